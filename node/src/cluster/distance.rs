@@ -31,7 +31,7 @@ const WARN_EVERY: Duration = Duration::from_secs(600);
 /// The shortest of so many counts: whatever else a node does only adds.
 const MEASUREMENTS: usize = 8;
 /// Elections wait for so many round trips at least: an answer may take three quarters of that
-/// (`leader::heartbeat_answer_ms`), and half as long again as usual.
+/// (`pace::heartbeat_answer_ms`), and half as long again as usual.
 const ELECTION_ROUND_TRIPS: u32 = 2;
 /// A lease must last so many round trips: a renewal takes two or three of them, and may be lost once.
 const LEASE_ROUND_TRIPS: u32 = 6;
@@ -124,8 +124,8 @@ pub(super) async fn measure(core: Arc<Core>, data_dir: PathBuf) {
         if far_turns >= FAR_TURNS && warned.is_none_or(|at| at.elapsed() > WARN_EVERY) {
             warned = Some(Instant::now());
             tracing::warn!(
-                ?farthest,
-                ?times,
+                round_trip_ms = farthest.as_millis(),
+                election_min_ms = times.min_ms,
                 "a node is too far away for the times in force, and may count as lost while it is well: {advice}"
             );
         }

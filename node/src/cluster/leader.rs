@@ -29,7 +29,6 @@ use super::{
     looks::{self, Looks},
     removal, roles,
 };
-use crate::ticks;
 
 /// The log's idea of people's time is corrected this often at most,
 const ANCHOR_EVERY_MS: u64 = 60_000;
@@ -154,27 +153,6 @@ impl Known {
     fn gave_up(&self, node: NodeId, epoch: Epoch) -> bool {
         self.given_up.get(&node).is_some_and(|given_up| *given_up >= epoch)
     }
-}
-
-/// Sends heartbeats whenever this node leads; ends with Raft.
-///
-/// openraft could send them by itself, but gives each up as soon as its next is due: were that
-/// `heartbeat_ms`, a leader farther away than it would never hear an answer. It waits longer
-/// (three quarters of `election_min_ms`), and here is their pace.
-pub async fn send_heartbeats(core: Arc<Core>) {
-    let mut pace = ticks::every(Duration::from_millis(core.config.heartbeat_ms));
-    loop {
-        pace.tick().await;
-        if core.raft.is_leader() && core.raft.trigger().heartbeat().await.is_err() {
-            return;
-        }
-    }
-}
-
-/// How long a heartbeat's answer may take: the longest that openraft allows below the shortest election
-/// time, with its own tick of a fifth.
-pub(super) const fn heartbeat_answer_ms(election_min_ms: u64) -> u64 {
-    election_min_ms * 3 / 4
 }
 
 /// Does the leader's work whenever this node leads; ends with Raft.

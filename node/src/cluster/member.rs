@@ -28,13 +28,14 @@ use super::{
     distance::{Distances, Elections, Remembered},
     followers::Copies,
     identity::{Claim, Member, set_back, wrong_disk},
-    leader::{self, Heard, heartbeat_answer_ms},
+    leader::{self, Heard},
     leadership::tell_leaders,
     lease::LeaseWatch,
     life::{self, Grant},
     machine::Replica,
     network::Network,
     observer::{Observed, Observer},
+    pace::{self, heartbeat_answer_ms},
     peers::Peers,
     proposer::Proposer,
     quorum::Quorum,
@@ -296,8 +297,9 @@ impl Membership {
         let farthest = farthest.or(Remembered::read(&self.config.node.data_dir).farthest());
         let elections = Elections::new(&timing, farthest);
         tracing::info!(
-            ?elections,
-            ?farthest,
+            min_ms = elections.min_ms,
+            max_ms = elections.max_ms,
+            round_trip_ms = farthest.map(|way| way.as_millis()),
             "elections wait as the distance between the nodes asks"
         );
         let stall = Duration::from_millis(elections.max_ms);
@@ -369,7 +371,7 @@ impl Membership {
         let core = || Arc::clone(core);
         let kept_for = self.config.node.history_kept_for();
         self.run_vital("the clock", keep_clock(core()));
-        self.run_vital("the heartbeat", leader::send_heartbeats(core()));
+        self.run_vital("the heartbeat", pace::keep(core()));
         self.run_vital("the leader's part", leader::run(core()));
         tokio::spawn(tell_leaders(core()));
         self.run_vital("what builds snapshots", super::snapshots::keep(core()));
@@ -476,7 +478,7 @@ fn raft_config(
     openraft::Config {
         cluster_name: "tandem".into(),
         heartbeat_interval: heartbeat_answer_ms(elections.min_ms),
-        // `leader::send_heartbeats` does, at its own pace.
+        // `pace::keep` does, at its own pace.
         enable_heartbeat: false,
         election_timeout_min: elections.min_ms,
         election_timeout_max: elections.max_ms,

@@ -37,6 +37,7 @@ pub mod machine;
 pub mod member;
 pub mod network;
 pub mod observer;
+mod pace;
 pub mod peer_service;
 pub mod peers;
 pub mod proposer;
