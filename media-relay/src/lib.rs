@@ -23,6 +23,7 @@ pub mod process;
 pub mod relay;
 pub mod repeats;
 pub mod sockets;
+pub mod text;
 pub mod tls;
 pub mod watchdog;
 pub mod witness;

@@ -14,7 +14,7 @@ pub mod entropy;
 pub mod exit;
 mod incoming;
 pub mod keys;
-pub mod lines;
+mod lines;
 pub mod phones;
 pub mod relay;
 pub mod run;

@@ -1,5 +1,4 @@
-//! Text files as people save them: with a byte order mark, in UTF-16, with other line ends, or as a table with titles and
-//! columns. Lines keep their numbers, so that an error names the right one.
+//! Lists and tables as people and spreadsheets save them. Lines keep their numbers, so that an error names the right one.
 
 use std::{
     io::{self, Read},
@@ -8,6 +7,12 @@ use std::{
 
 /// Largest file that is read, in bytes.
 const BYTES_MAX: u64 = 64 * 1024 * 1024;
+/// What stands between cells.
+const SEPARATORS: [char; 4] = [';', '\t', ',', '|'];
+/// Lines that tell which of them a file uses.
+const SAMPLE_LINES: usize = 200;
+/// Lines over which one quoted cell may go on: an address, a note.
+const CELL_LINES_MAX: usize = 20;
 
 /// Reads a file, or standard input for "-".
 ///
@@ -24,31 +29,7 @@ pub(crate) fn read(file: &Path) -> io::Result<String> {
     if read as u64 > BYTES_MAX {
         return Err(io::Error::other("it is larger than 64 MiB"));
     }
-    if bytes.contains(&0) && !bytes.starts_with(&[0xff, 0xfe]) && !bytes.starts_with(&[0xfe, 0xff])
-    {
-        return Err(io::Error::other("it is no text: save a spreadsheet as CSV"));
-    }
-    Ok(text(&bytes))
-}
-
-/// The text of a file, with LF behind each line.
-#[must_use]
-pub fn text(bytes: &[u8]) -> String {
-    let wide = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| unit([pair[0], pair[1]])).collect();
-        String::from_utf16_lossy(&units)
-    };
-    let text = match bytes {
-        [0xff, 0xfe, rest @ ..] => wide(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => wide(rest, u16::from_be_bytes),
-        bytes => {
-            let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
-            // What is no UTF-8 was saved by an old program, in letters of one byte.
-            let old = |_| bytes.iter().copied().map(char::from).collect();
-            std::str::from_utf8(bytes).map_or_else(old, str::to_owned)
-        }
-    };
-    text.replace("\r\n", "\n").replace('\r', "\n")
+    tandem_media_relay::text::decode(&bytes)
 }
 
 /// A line with something in it.
@@ -62,21 +43,54 @@ pub(crate) struct Line {
 
 /// The lines of a list or table, without empty ones and comments. Columns are told apart by whatever the file uses.
 pub(crate) fn lines(text: &str) -> Vec<Line> {
-    let separator = [';', '\t', ','].into_iter().find(|sign| text.contains(*sign));
-    let line = |(at, line): (usize, &str)| {
-        let cells = match separator {
-            Some(separator) => cells(line, separator),
-            None => vec![line.trim().to_owned()],
+    let all: Vec<&str> = text.lines().collect();
+    let separator = separator(&all);
+    let (mut found, mut at) = (Vec::new(), 0);
+    while let Some(rest @ [line, ..]) = all.get(at..) {
+        let (cells, taken) = match separator {
+            _ if is_comment(line) => (Vec::new(), 1),
+            Some(separator) => row(rest, separator),
+            None => (vec![line.trim().to_owned()], 1),
         };
-        let is_something =
-            !line.trim_start().starts_with('#') && cells.iter().any(|cell| !cell.is_empty());
-        is_something.then_some(Line { number: at + 1, cells })
-    };
-    text.lines().enumerate().filter_map(line).collect()
+        if cells.iter().any(|cell| !cell.is_empty()) {
+            found.push(Line { number: at + 1, cells });
+        }
+        at += taken;
+    }
+    found
 }
 
-/// The cells of a line (RFC 4180). A quoted one that goes on in the next line is none of ours.
-fn cells(line: &str, separator: char) -> Vec<String> {
+/// Also the line by which Excel is told the separator.
+pub(crate) fn is_comment(line: &str) -> bool {
+    let line = line.trim();
+    line.starts_with('#') || line.len() <= "sep=;".len() && line.starts_with("sep=")
+}
+
+/// The sign that divides most lines; one within a quoted cell or a comment divides none.
+fn separator(lines: &[&str]) -> Option<char> {
+    let sample = lines.iter().filter(|line| !is_comment(line)).take(SAMPLE_LINES);
+    let divides = |sign: &char| {
+        let is_divided = |line: &&&str| {
+            cells(line, *sign).is_none_or(|cells| cells.len() > 1) && line.contains(*sign)
+        };
+        sample.clone().filter(is_divided).count()
+    };
+    // Of equals the first.
+    SEPARATORS.into_iter().rev().filter(|sign| divides(sign) > 0).max_by_key(divides)
+}
+
+/// The cells of the row that begins with the first of these lines, and how many lines it takes.
+fn row(lines: &[&str], separator: char) -> (Vec<String>, usize) {
+    let whole = |taken: usize| Some((cells(&lines.get(..taken)?.join(" "), separator)?, taken));
+    // A quotation mark that nothing closes is a letter.
+    (1..=CELL_LINES_MAX).find_map(whole).unwrap_or_else(|| {
+        let cells = lines.first().into_iter().flat_map(|line| line.split(separator));
+        (cells.map(|cell| cell.trim().to_owned()).collect(), 1)
+    })
+}
+
+/// The cells of a line (RFC 4180); `None` when a quoted one does not end in it.
+pub(crate) fn cells(line: &str, separator: char) -> Option<Vec<String>> {
     let (mut cells, mut cell, mut quoted) = (Vec::new(), String::new(), false);
     let mut signs = line.chars().peekable();
     while let Some(sign) = signs.next() {
@@ -85,39 +99,18 @@ fn cells(line: &str, separator: char) -> Vec<String> {
                 cell.push('"');
                 signs.next();
             }
-            '"' => quoted = !quoted,
+            '"' if quoted || cell.trim().is_empty() => quoted = !quoted,
             sign if sign == separator && !quoted => cells.push(std::mem::take(&mut cell)),
             sign => cell.push(sign),
         }
     }
     cells.push(cell);
-    cells.into_iter().map(|cell| cell.trim().to_owned()).collect()
+    (!quoted).then(|| cells.into_iter().map(|cell| cell.trim().to_owned()).collect())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    // Goal: the same text comes out however it was saved.
-    #[test]
-    fn encodings_and_line_ends() {
-        let plain = "zone Europe/Berlin\nmon 09:00–17:00\n";
-        let wide = |mark: [u8; 2], bytes: fn(u16) -> [u8; 2]| {
-            let units = plain.encode_utf16().flat_map(bytes);
-            mark.into_iter().chain(units).collect::<Vec<u8>>()
-        };
-        for saved in [
-            plain.as_bytes().to_vec(),
-            format!("\u{feff}{plain}").into_bytes(),
-            plain.replace('\n', "\r\n").into_bytes(),
-            plain.replace('\n', "\r").into_bytes(),
-            wide([0xff, 0xfe], u16::to_le_bytes),
-            wide([0xfe, 0xff], u16::to_be_bytes),
-        ] {
-            assert_eq!(text(&saved), plain);
-        }
-        assert_eq!(text(b"M\xfcller"), "Müller");
-    }
 
     // Goal: lines keep their numbers, and columns are found by whatever separates them.
     #[test]
@@ -135,6 +128,26 @@ mod tests {
             };
             let name = if separator == "," { "Doe, J. \"X\"" } else { "Doe J. \"X\"" };
             assert_eq!(of(&table), [(1, cells(&["name", "number"])), (2, cells(&[name, "+4420"]))]);
+        }
+    }
+
+    // Goal: what stands within a cell or a comment divides neither columns nor rows.
+    #[test]
+    fn cells_may_hold_anything() {
+        for (table, expected) in [
+            ("# a; b\nAnn,+441\nBob,+442", "2:+441 3:+442"),
+            ("sep=;\nAnn;+441", "2:+441"),
+            ("\"Ann; Bob\",+441\nCy,+442", "1:+441 2:+442"),
+            ("Ann; and Bob,+441\nCy,+442", "1:+441 2:+442"),
+            ("Doe, Ann;+441\nDoe, Bob;+442", "1:+441 2:+442"),
+            ("\"Ann\nYork\";+441\nBob;+442", "1:+441 3:+442"),
+            ("5\" disk;+441\n3\" disk;+442", "1:+441 2:+442"),
+            ("\"Ann;+441\nBob;+442", "1:+441 2:+442"),
+            ("Ann | +441", "1:+441"),
+        ] {
+            let second = |line: Line| format!("{}:{}", line.number, line.cells[1]);
+            let found: Vec<String> = lines(table).into_iter().map(second).collect();
+            assert_eq!(found.join(" "), expected, "{table}");
         }
     }
 }

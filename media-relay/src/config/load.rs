@@ -49,7 +49,8 @@ pub struct UnknownKey {
 /// Reads and checks the tables `[relay]` and `[tls]` of `path`; paths inside them are looked up
 /// beside it.
 pub fn load(path: &Path) -> Result<Settings, ConfigError> {
-    let text = fs::read_to_string(path)
+    let text = fs::read(path)
+        .and_then(|bytes| crate::text::decode(&bytes))
         .map_err(|error| ConfigError::Unreadable { path: path.to_owned(), error })?;
     let mut settings = parse(&text)?;
     let beside = path.parent().unwrap_or(Path::new(""));

@@ -6,7 +6,10 @@
 //! (`cluster/horizon.rs`).
 
 mod compile;
+mod sheet;
 mod source;
+mod words;
 
 pub use compile::{Compiled, EXTEND_BELOW, next_closing, next_opening};
+pub(crate) use sheet::sentences;
 pub use source::{Source, SourceError};

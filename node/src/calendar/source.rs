@@ -23,11 +23,10 @@ use jiff::{
 };
 use tandem_routing::limits::CALENDAR_SOURCE_LEN_MAX;
 
-/// Minutes of a day.
-const DAY: u16 = 1_440;
+use super::words::{date, hours, spelled_plainly, weekdays};
+
 /// Days that one sentence may be about.
 const RANGE_DAYS_MAX: i32 = 366;
-const DAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
 /// A text that is no opening hours.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -62,7 +61,7 @@ pub(super) struct Hours {
 
 /// What is said of a day.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Day {
+pub(super) enum Day {
     Closed,
     Open(Vec<Hours>),
 }
@@ -79,6 +78,8 @@ pub struct Source {
     yearly: BTreeMap<(i8, i8), Day>,
     ranges: BTreeMap<Date, Day>,
     dates: BTreeMap<Date, Day>,
+    /// First and last days of ranges and seasons.
+    spans: Vec<(Date, Date)>,
     /// What is allowed, and may not be what was meant.
     notes: Vec<String>,
 }
@@ -103,7 +104,7 @@ impl Source {
         let mut zone = None;
         let (mut weekly, mut yearly) = (BTreeMap::new(), BTreeMap::new());
         let (mut dates, mut ranges) = (BTreeMap::new(), BTreeMap::new());
-        let (mut seasons, mut notes) = (Vec::new(), Vec::new());
+        let (mut seasons, mut spans, mut notes) = (Vec::new(), Vec::new(), Vec::new());
         let text = spelled_plainly(text);
         let lines = text.lines().map(|line| line.split('#').next().unwrap_or_default());
         let sentences = lines.flat_map(|line| line.split(';')).map(str::trim);
@@ -119,6 +120,9 @@ impl Source {
                 continue;
             }
             let about = about(subject).map_err(wrong)?;
+            if let About::Range(first, last) = about {
+                spans.push((first, last));
+            }
             if let (About::Range(first, last), Some((days, rest))) = (&about, weekdays_before(rest))
             {
                 let (days, day) = (weekdays(days).map_err(wrong)?, hours(rest).map_err(wrong)?);
@@ -131,10 +135,10 @@ impl Source {
             notes.extend(about.note(sentence, &day));
             let put = match about {
                 About::Weekdays(days) => {
-                    if adds_nothing(&weekly, &days, &day) {
+                    if overlaps(&weekly, &days, &day) {
                         notes.push(format!(
-                            "{sentence:?} changes nothing: the hours of a day add up, and these are among them already. For \
-                             fewer hours say them once: mon-wed,fri 09:00-17:00; thu 09:00-12:00"
+                            "{sentence:?} takes no hours away: what is said of a day adds up. For fewer hours say them \
+                             once: mon-wed,fri 09:00-17:00; thu 09:00-12:00"
                         ));
                     }
                     put_all(&mut weekly, days, &day)
@@ -156,14 +160,16 @@ impl Source {
         if !days.any(|day| matches!(day, Day::Open(_))) {
             return Err(SourceError::NoHours);
         }
-        Ok(Self { zone, zone_name, weekly, seasons, yearly, ranges, dates, notes })
+        Ok(Self { zone, zone_name, weekly, seasons, yearly, ranges, dates, spans, notes })
     }
 
     /// What is allowed, and may not be what was meant; `today` tells which days are over.
     #[must_use]
     pub fn notes(&self, today: Date) -> Vec<String> {
         let over = self.dates.keys().filter(|date| **date < today);
-        let over: Vec<String> = over.map(Date::to_string).collect();
+        let spans = self.spans.iter().filter(|(_, last)| *last < today);
+        let spans = spans.map(|(first, last)| format!("{first}..{last}"));
+        let over: Vec<String> = over.map(Date::to_string).chain(spans).collect();
         let mut notes = self.notes.clone();
         if !over.is_empty() {
             notes.push(format!("over, and without effect: {}", over.join(", ")));
@@ -224,24 +230,6 @@ impl About {
     }
 }
 
-/// Letters that word processors put in the place of others, and blanks around dashes.
-fn spelled_plainly(text: &str) -> String {
-    let dash = |letter: char| matches!(letter, '\u{2010}'..='\u{2015}' | '\u{2212}');
-    let text = text.replace(dash, "-").replace(['\u{a0}', '\u{202f}', '\u{feff}'], " ");
-    let mut plain = String::with_capacity(text.len());
-    for line in text.lines() {
-        let parts: Vec<&str> = line.split('-').collect();
-        let last = parts.len() - 1;
-        let part = |(at, part): (usize, &&str)| {
-            let part = if at > 0 { part.trim_start() } else { part };
-            if at < last { part.trim_end().to_owned() } else { part.to_owned() }
-        };
-        plain.push_str(&parts.iter().enumerate().map(part).collect::<Vec<_>>().join("-"));
-        plain.push('\n');
-    }
-    plain
-}
-
 /// Weekdays and the rest, if something begins with weekdays.
 fn weekdays_before(text: &str) -> Option<(&str, &str)> {
     let (days, rest) = text.trim().split_once(char::is_whitespace)?;
@@ -250,14 +238,14 @@ fn weekdays_before(text: &str) -> Option<(&str, &str)> {
     names_days.then_some((days, rest))
 }
 
-/// True when all of these hours were said of these days before.
-fn adds_nothing(known: &BTreeMap<i8, Day>, days: &[i8], said: &Day) -> bool {
+/// True when some of these hours were said of one of these days before: then other hours were meant, not more.
+fn overlaps(known: &BTreeMap<i8, Day>, days: &[i8], said: &Day) -> bool {
     let Day::Open(more) = said else { return false };
-    let within = |hours: &Hours, known: &[Hours]| {
-        known.iter().any(|before| before.from <= hours.from && hours.to <= before.to)
+    let meets = |hours: &Hours, known: &[Hours]| {
+        known.iter().any(|before| before.from < hours.to && hours.from < before.to)
     };
-    days.iter().all(|day| match known.get(day) {
-        Some(Day::Open(before)) => more.iter().all(|hours| within(hours, before)),
+    days.iter().any(|day| match known.get(day) {
+        Some(Day::Open(before)) => more.iter().any(|hours| meets(hours, before)),
         _ => false,
     })
 }
@@ -314,65 +302,6 @@ fn about(subject: &str) -> Result<About, String> {
         return Ok(About::EachYear((day.month(), day.day())));
     }
     date(subject).map(About::Date)
-}
-
-fn date(text: &str) -> Result<Date, String> {
-    let form = || format!("{text:?} is no date: write 2026-12-25, or 12-25 for each year");
-    let fits = text.len() == "2026-12-25".len() && !text.contains('T');
-    text.parse::<Date>().ok().filter(|_| fits).ok_or_else(form)
-}
-
-fn weekdays(text: &str) -> Result<Vec<i8>, String> {
-    let day = |text: &str| {
-        let found = DAYS.iter().position(|day| *day == text.to_ascii_lowercase());
-        let found = found.and_then(|at| i8::try_from(at).ok());
-        found.ok_or_else(|| {
-            format!(
-                "{text:?} is no day: write mon, tue, wed, thu, fri, sat, sun, mon-fri or a date"
-            )
-        })
-    };
-    let mut days = Vec::new();
-    for part in text.split(',') {
-        let (first, last) = part.split_once('-').unwrap_or((part, part));
-        let (mut at, last) = (day(first)?, day(last)?);
-        days.push(at);
-        while at != last {
-            at = (at + 1) % 7;
-            days.push(at);
-        }
-    }
-    Ok(days)
-}
-
-fn hours(text: &str) -> Result<Day, String> {
-    if text.trim().eq_ignore_ascii_case("closed") {
-        return Ok(Day::Closed);
-    }
-    text.split(',').map(span).collect::<Result<_, _>>().map(Day::Open)
-}
-
-fn span(text: &str) -> Result<Hours, String> {
-    let text: String = text.split_whitespace().collect();
-    let wrong = || format!("{text:?} are no hours: write 09:00-17:30, or closed");
-    let (from, to) = text.split_once('-').ok_or_else(wrong)?;
-    let (from, to) = (minute(from).ok_or_else(wrong)?, minute(to).ok_or_else(wrong)?);
-    if from == DAY || from == to {
-        return Err(wrong());
-    }
-    Ok(Hours { from, to: if to < from { to + DAY } else { to } })
-}
-
-/// `HH:MM`, up to 24:00.
-fn minute(text: &str) -> Option<u16> {
-    let (hour, minute) = text.split_once(':')?;
-    let number = |text: &str, digits: std::ops::RangeInclusive<usize>| {
-        let fits = digits.contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
-        fits.then(|| text.parse::<u16>().ok())?
-    };
-    let (hour, minute) = (number(hour, 1..=2)?, number(minute, 2..=2)?);
-    let all = hour * 60 + minute;
-    (minute < 60 && all <= DAY).then_some(all)
 }
 
 /// Says something of days, in addition to what was said of them.
@@ -447,6 +376,10 @@ mod tests {
             "Zone Europe/Berlin; Mon-Fri 09:00-17:30; 12-24 Closed",
             "ZONE europe/berlin\r\nMON – FRI 09:00 – 17:30\r\n12-24 CLOSED\r\n",
             "\u{feff}zone Europe/Berlin\nmon - fri\u{a0}09:00—17:30\n12-24 closed",
+            "zone Europe/Berlin; Monday to Friday 9:00 to 17:30; 12-24 closed",
+            "zone Europe/Berlin; Mon, Tues, Wed, Thurs., Fri: 9.00-17.30; 12-24 closed",
+            "zone Europe/Berlin; mon-fri 09:00:00-17:30:00; 12-24 closed",
+            "zone Europe/Berlin; mon-fri 9 AM - 5:30pm; 12-24 closed",
         ] {
             let source = Source::parse(text).unwrap();
             for date in ["2026-12-23", "2026-12-24", "2026-12-25", "2026-12-26"] {
@@ -489,7 +422,9 @@ mod tests {
                 "zone UTC; mon 09:00-17:00; 2025-12-25 closed",
                 "over, and without effect: 2025-12-25",
             ),
-            ("zone UTC; mon-fri 09:00-12:00; thu 09:00-12:00", "changes nothing"),
+            ("zone UTC; mon 09:00-17:00; 2025-12-24..2025-12-26 closed", "over, and without"),
+            ("zone UTC; mon-fri 09:00-12:00; thu 09:00-12:00", "takes no hours away"),
+            ("zone UTC; mon-fri 09:00-17:00; thu 08:00-12:00", "takes no hours away"),
             ("zone UTC; mon-fri 09:00-12:00; 2027-01-01..2027-01-31 09:00-10:00", "Saturdays"),
         ] {
             let notes = Source::parse(text).unwrap().notes(today);
@@ -521,7 +456,11 @@ mod tests {
             ("zone UTC; mon 09:60-10:00", "no hours: write"),
             ("zone UTC; mon 09:00-09:00", "no hours: write"),
             ("zone UTC; mon-fry 09:00-10:00", "\"fry\" is no day"),
-            ("zone UTC; monday 09:00-10:00", "\"monday\" is no day"),
+            ("zone UTC; mo 09:00-10:00", "\"mo\" is no day"),
+            ("zone UTC; mon 9-5pm", "no hours: write"),
+            ("zone UTC; mon 9:00-5:00pm", "no hours: write"),
+            ("zone UTC; mon 09:00:30-10:00", "no hours: write"),
+            ("zone UTC; 25.12.2026 closed", "is no date: write 2026-12-25"),
             ("zone UTC; 2026-13-01 closed", "is no date"),
             ("zone UTC; 2026-02-29 closed", "is no date"),
             ("zone UTC; 02-30 closed", "is no date"),

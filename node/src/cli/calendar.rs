@@ -14,7 +14,7 @@ use super::{
     foresight,
     output::{self, or_dash},
 };
-use crate::{lines, rpc::calendars_client::CalendarsClient};
+use crate::{calendar, lines, rpc::calendars_client::CalendarsClient};
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
@@ -59,13 +59,18 @@ enum Command {
 }
 
 #[derive(Debug, Args)]
-#[group(id = "written", required = true, multiple = true)]
+#[group(skip)]
 struct Written {
-    /// Time zone, a name of the IANA database.
-    #[arg(long, value_name = "ZONE", requires = "hours", conflicts_with = "file")]
+    /// Time zone, a name of the IANA database; also for a file that names none.
+    #[arg(long, value_name = "ZONE", required_unless_present = "file")]
     zone: Option<String>,
     /// Hours of weekdays; several with semicolons, or repeated.
-    #[arg(long, value_name = "DAYS HH:MM-HH:MM", requires = "zone", conflicts_with = "file")]
+    #[arg(
+        long,
+        value_name = "DAYS HH:MM-HH:MM",
+        required_unless_present = "file",
+        conflicts_with = "file"
+    )]
     hours: Vec<String>,
     /// Another day than weekdays say: a date, a date of each year or a range, and hours or closed; may be
     /// repeated.
@@ -81,30 +86,17 @@ struct Written {
     file: Option<PathBuf>,
 }
 
-/// A line as it is written by hand, of one that a spreadsheet has written: `"Mon-Fri";9:00-12:00;13:00-17:30`.
-fn sentence(line: &str) -> String {
-    let plain = line.replace('"', "");
-    let Some((first, rest)) = plain.split_once([';', '\t', ',']) else { return plain };
-    let (first, rest) = (first.trim(), rest.trim_matches([' ', ';', '\t', ',']));
-    let begins_hours = rest.starts_with(|sign: char| sign.is_ascii_digit())
-        || rest.to_lowercase().starts_with("closed");
-    // Commas between hours are how they are written by hand.
-    match !first.contains(':') && (begins_hours || first.eq_ignore_ascii_case("zone")) {
-        true => format!("{first} {}", rest.replace([';', '\t'], ", ")),
-        false => line.to_owned(),
-    }
-}
-
 impl Written {
     /// The text as it is kept: one sentence a line.
     fn into_source(self) -> Result<String, CliError> {
+        let zone = self.zone.map(|zone| format!("zone {zone}"));
         if let Some(file) = self.file {
             let text = lines::read(&file).map_err(|error| {
                 CliError::Local(format!("the file {} cannot be read: {error}", file.display()))
             })?;
-            return Ok(text.lines().map(sentence).collect::<Vec<_>>().join("\n"));
+            let text = calendar::sentences(&text);
+            return Ok(zone.into_iter().chain([text]).collect::<Vec<_>>().join("\n"));
         }
-        let zone = self.zone.map(|zone| format!("zone {zone}"));
         let sentences = self.hours.iter().chain(&self.exceptions);
         let sentences = sentences.flat_map(|text| text.split(';')).map(str::trim);
         let sentences = sentences.filter(|text| !text.is_empty()).map(str::to_owned);
@@ -210,23 +202,6 @@ fn show(calendar: &Calendar) -> String {
 mod tests {
     use super::*;
 
-    // Goal: what a spreadsheet saves says the same as what is written by hand, which stays as it is.
-    #[test]
-    fn lines_of_spreadsheets() {
-        for (line, expected) in [
-            ("zone,Europe/London", "zone Europe/London"),
-            ("\"Mon-Fri\";9:00-12:00;13:00-17:30", "Mon-Fri 9:00-12:00, 13:00-17:30"),
-            ("Sat\t10:00-14:00\t", "Sat 10:00-14:00"),
-            ("12-25;closed;", "12-25 closed"),
-            ("mon-fri 09:00-12:30, 13:30-17:30", "mon-fri 09:00-12:30, 13:30-17:30"),
-            (
-                "sat 22:00-02:00    # until the next morning",
-                "sat 22:00-02:00    # until the next morning",
-            ),
-        ] {
-            assert_eq!(sentence(line), expected);
-        }
-    }
     use crate::calendar::Source;
 
     // Goal: options become a text that is opening hours.

@@ -9,7 +9,6 @@ use tandem_media_relay::config::{RelayConfig, TlsConfig, UnknownKey, check_keys}
 use toml::de::{DeTable, DeValue};
 
 use super::{Config, InvalidSetting};
-use crate::lines;
 
 /// Tables of the file and their keys, for the check of unknown ones.
 pub const TABLES: &[(&str, &[&str])] = &[
@@ -86,7 +85,7 @@ pub enum ConfigError {
 /// [`ConfigError`] says line, key and what to do.
 pub fn load(path: &Path) -> Result<Config, ConfigError> {
     let text = fs::read(path)
-        .map(|bytes| lines::text(&bytes))
+        .and_then(|bytes| tandem_media_relay::text::decode(&bytes))
         .map_err(|error| ConfigError::Unreadable { path: path.to_owned(), error })?;
     let mut config = parse(&text)?;
     let beside = path.parent().unwrap_or(Path::new(""));

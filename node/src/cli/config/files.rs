@@ -6,6 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use tandem_media_relay::text;
 use tandem_proto::api::v1::ConfigDocument;
 
 use crate::{api::DOCUMENTS_BYTES_MAX, cli::CliError};
@@ -47,13 +48,13 @@ fn folder(path: &Path) -> io::Result<Vec<PathBuf>> {
 /// A text of at most so much as documents may have together.
 fn read_all(from: impl Read) -> io::Result<String> {
     let limit = DOCUMENTS_BYTES_MAX as u64;
-    let mut text = String::new();
-    from.take(limit + 1).read_to_string(&mut text)?;
-    if text.len() > DOCUMENTS_BYTES_MAX {
+    let mut bytes = Vec::new();
+    from.take(limit + 1).read_to_end(&mut bytes)?;
+    if bytes.len() > DOCUMENTS_BYTES_MAX {
         let text = format!("it has more than {DOCUMENTS_BYTES_MAX} bytes");
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, text));
     }
-    Ok(text)
+    text::decode(&bytes)
 }
 
 fn document(name: impl ToString, text: io::Result<String>) -> Result<ConfigDocument, CliError> {
@@ -88,8 +89,10 @@ mod tests {
             texts(&[at("b.toml"), dir.path().into()]).expect("read"),
             ["b.toml", "a.toml", "b.toml"]
         );
+        fs::write(at("wide"), b"\xff\xfea\0\r\0\n\0").expect("written");
+        assert_eq!(texts(&[at("wide")]).expect("read"), ["a\n"]);
         fs::create_dir(at("empty")).expect("a folder");
-        fs::write(at("bytes"), [0xff, 0xfe]).expect("written");
+        fs::write(at("bytes"), b"PK\0\0").expect("written");
         fs::write(at("large"), vec![b' '; DOCUMENTS_BYTES_MAX + 1]).expect("written");
         for (name, part) in [
             ("missing.toml", "missing.toml cannot be read"),

@@ -1,0 +1,122 @@
+//! Opening hours as a spreadsheet saves them: a row for each sentence, `"Mon-Fri";9:00;17:30`.
+
+use super::words::{hours, minute, spelled_plainly, weekdays};
+use crate::lines;
+
+/// The text of a file as it is kept: rows become sentences, and what is written by hand stays as it is.
+pub(crate) fn sentences(file: &str) -> String {
+    let mut has_begun = false;
+    let mut line = |line: &str| {
+        let cells = cells(line);
+        let kept = match &cells[..] {
+            _ if lines::is_comment(line) && !line.contains('#') => String::new(),
+            _ if lines::is_comment(line) => line.to_owned(),
+            [] => String::new(),
+            [one] => one.clone(),
+            [zone, name] if zone.eq_ignore_ascii_case("zone") => format!("{zone} {name}"),
+            _ if !has_begun && is_title(&cells) => format!("# {}", cells.join(", ")),
+            [about, rest @ ..] => row(about, rest).unwrap_or_else(|| line.to_owned()),
+        };
+        let is_about_days = !kept.trim().is_empty()
+            && !lines::is_comment(&kept)
+            && !kept.to_lowercase().starts_with("zone");
+        has_begun |= is_about_days;
+        kept
+    };
+    file.lines().map(&mut line).collect::<Vec<_>>().join("\n")
+}
+
+/// The cells of a line that are not empty.
+fn cells(line: &str) -> Vec<String> {
+    let divided = [';', '\t', ','].into_iter().filter_map(|sign| lines::cells(line, sign));
+    let mut cells = divided.clone().find(|cells| cells.len() > 1).or(divided.clone().next());
+    cells.iter_mut().for_each(|cells| cells.retain(|cell| !cell.is_empty()));
+    cells.unwrap_or_else(|| vec![line.to_owned()])
+}
+
+/// Names of columns: `Day;Opens;Closes`.
+fn is_title(cells: &[String]) -> bool {
+    let [about, first, ..] = cells else { return false };
+    !cells.iter().any(|cell| has_digit(cell))
+        && !is_closed(first)
+        && !about.to_lowercase().starts_with("zone")
+        && about.split_whitespace().all(|word| weekdays(&spelled_plainly(word)).is_err())
+}
+
+/// The sentence of a row: hours or `closed` behind what it is about, and perhaps a remark behind them.
+fn row(about: &str, rest: &[String]) -> Option<String> {
+    let is_time = |cell: &str| minute(cell).is_some();
+    let is_hours = |cell: &str| is_time(cell) || hours(&spelled_plainly(cell)).is_ok();
+    let (said, remarks) = rest.split_at(rest.iter().take_while(|cell| is_hours(cell)).count());
+    let has_hours = |cell: &str| cell.split_whitespace().any(is_hours) || cell.contains(':');
+    // By hand a semicolon stands between sentences, and a comma between days or hours.
+    if said.is_empty() || has_hours(about) || remarks.iter().any(|cell| has_hours(cell)) {
+        return None;
+    }
+    // A column for the afternoon may say that it is closed.
+    let mut open = said.iter().filter(|cell| !is_closed(cell));
+    let mut spans = Vec::new();
+    while let Some(cell) = open.next() {
+        spans.push(match is_time(cell) {
+            true => format!("{cell}-{}", open.next().filter(|next| is_time(next))?),
+            false => cell.clone(),
+        });
+    }
+    let said = if spans.is_empty() { "closed".to_owned() } else { spans.join(", ") };
+    Some(match remarks {
+        [] => format!("{about} {said}"),
+        _ => format!("{about} {said} # {}", remarks.join(", ")),
+    })
+}
+
+fn is_closed(cell: &str) -> bool {
+    cell.eq_ignore_ascii_case("closed")
+}
+
+fn has_digit(cell: &str) -> bool {
+    cell.contains(|sign: char| sign.is_ascii_digit())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: what a spreadsheet saves says the same as what is written by hand.
+    #[test]
+    fn rows_become_sentences() {
+        for (rows, expected) in [
+            ("zone,Europe/London,,", "zone Europe/London"),
+            ("\"zone Europe/London\";;", "zone Europe/London"),
+            ("\"Mon-Fri\";9:00-12:00;13:00-17:30", "Mon-Fri 9:00-12:00, 13:00-17:30"),
+            ("\"Mon,Tue\",09:00,12:00,13:00,17:30", "Mon,Tue 09:00-12:00, 13:00-17:30"),
+            ("Mon,\"9:00-12:00, 13:00-17:30\"", "Mon 9:00-12:00, 13:00-17:30"),
+            ("Sat\t10:00-14:00\tclosed\t", "Sat 10:00-14:00"),
+            ("Sat;9:00 AM;1:00 PM", "Sat 9:00 AM-1:00 PM"),
+            ("12-25;closed;Christmas Day", "12-25 closed # Christmas Day"),
+            ("sep=;\nDay;Open;Closed\n;;\nSun;closed", "\n# Day, Open, Closed\n\nSun closed"),
+        ] {
+            assert_eq!(sentences(rows), expected);
+        }
+    }
+
+    // Goal: what is written by hand stays as it is, and so does a row that cannot be understood: it is refused, not left out.
+    #[test]
+    fn nothing_else_is_touched() {
+        for text in [
+            "mon-fri 09:00-12:30, 13:30-17:30",
+            "mon,wed 09:00-12:30, 13:30-17:30",
+            "sat 22:00-02:00    # until the next morning, or so",
+            "12-25 closed; 12-26 closed",
+            "zone Europe/Berlin; 12-25 closed",
+            "zone UTC; sun closed",
+            "sat closed; sun closed",
+            "# Day;Hours",
+            "Sun;geschlossen",
+            "Mon;9:00-12:00;Tue;9:00-12:00",
+            "Mon;9:00;12:00;13:00",
+            "mon 09:00-17:00\nWeekend;none",
+        ] {
+            assert_eq!(sentences(text), text);
+        }
+    }
+}
