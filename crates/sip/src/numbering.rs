@@ -2,7 +2,9 @@
 //!
 //! [`NumberPlan::read`] takes what somebody typed, [`NumberPlan::of_caller`] what a carrier shows. With a country both end in
 //! one form, `+442079460893`. Without one a number that does not begin with `+` stays as it was written: nobody can know whose
-//! it is.
+//! it is. So does one that could be of this country or of another: a guess would be somebody else's number (ADR 23).
+
+use std::ops::RangeInclusive;
 
 use crate::identity::PhoneNumber;
 
@@ -10,6 +12,51 @@ use crate::identity::PhoneNumber;
 const SUBSCRIBER_DIGITS_MIN: usize = 7;
 /// Digits behind a slash that are a number, and not another end of it.
 const SLASH_DIGITS_MIN: usize = 3;
+/// Digits before a slash that are a whole number, and not an area code.
+const WHOLE_DIGITS_MIN: usize = 10;
+/// Digits of a number with its country's code (ITU-T E.164), and of the longest prefix for calls abroad.
+const DIGITS_MAX: usize = 15 + 3;
+
+/// Countries whose numbers are written without a prefix, and how many digits they have then. What is longer begins with a
+/// country's code.
+const UNPREFIXED: [(&str, RangeInclusive<usize>); 18] = [
+    ("1", 10..=10),
+    ("30", 10..=10),
+    ("34", 9..=9),
+    ("39", 9..=10),
+    ("45", 8..=8),
+    ("47", 8..=8),
+    ("48", 9..=9),
+    ("52", 10..=10),
+    ("57", 10..=10),
+    ("65", 8..=8),
+    ("351", 9..=9),
+    ("354", 7..=7),
+    ("356", 8..=8),
+    ("357", 8..=8),
+    ("371", 8..=8),
+    ("372", 7..=8),
+    ("420", 9..=9),
+    ("852", 8..=8),
+];
+/// Countries whose numbers may begin with a 0 that is dialled from abroad too.
+const OWN_ZERO: [&str; 7] = ["39", "225", "229", "241", "242", "378", "379"];
+/// Countries' codes of two digits; 1 and 7 have one, all others three.
+const TWO_DIGITS: [RangeInclusive<u8>; 13] = [
+    20..=20,
+    27..=27,
+    30..=34,
+    36..=36,
+    39..=41,
+    43..=49,
+    51..=58,
+    60..=66,
+    81..=82,
+    84..=84,
+    86..=86,
+    90..=95,
+    98..=98,
+];
 
 /// How numbers are dialled where a center is.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,6 +112,21 @@ pub enum NumberError {
     /// `+442079460003/04`: one number with two ends.
     #[error("has two or more numbers in one: write each of them on a line of its own")]
     Several,
+    /// `49301234567` in Britain: a `+` is missing, or a `0`.
+    #[error(
+        "may be of this country or of another: write it with + and its country's code (a spreadsheet drops a + or 0 in \
+         front unless the column is text). For a caller who is shown in this very form, put * behind it"
+    )]
+    Ambiguous,
+}
+
+/// What digits without a `+` are in a country.
+enum Global {
+    /// This number.
+    Is(String),
+    /// An extension or a service of the carrier; also whatever has a `+`, or when no country is told.
+    AsItIs,
+    Ambiguous,
 }
 
 impl NumberPlan {
@@ -94,7 +156,13 @@ impl NumberPlan {
         let international = text.starts_with('+') || text.starts_with(&self.international_prefix);
         let text = if international { text.replacen("(0)", "", 1) } else { text.to_owned() };
         let number = PhoneNumber::normalise(text.as_bytes()).ok_or(NumberError::NoNumber)?;
-        let number = self.of_caller(&number);
+        let number = match self.global(number.expose()) {
+            Global::Is(global) => global,
+            Global::AsItIs => number.expose().to_owned(),
+            Global::Ambiguous => return Err(NumberError::Ambiguous),
+        };
+        let number = PhoneNumber::normalise(without_trunk_zero(&number).as_bytes());
+        let number = number.ok_or(NumberError::NoNumber)?;
         let digits = number.expose().len();
         let is_certain = number.is_global() || digits < SUBSCRIBER_DIGITS_MIN;
         let scope = if is_certain { Scope::Certain } else { Scope::AsShown };
@@ -117,43 +185,91 @@ impl NumberPlan {
             prefix => behind(prefix),
         };
         let global = abroad.or_else(|| national.map(|rest| format!("+{country}{rest}")));
+        let global = global.map(|number| without_trunk_zero(&number));
         let global = global.and_then(|number| PhoneNumber::normalise(number.as_bytes()));
         Ok(global.map_or(read, |number| Reading { number, scope: Scope::Certain }))
     }
 
-    /// A number as a carrier shows it, in the one form.
+    /// A number as a carrier shows it, in the one form where it has one.
     pub fn of_caller(&self, shown: &PhoneNumber) -> PhoneNumber {
-        let global = self.global(shown.expose());
-        global
-            .and_then(|number| PhoneNumber::normalise(number.as_bytes()))
+        let global = match self.global(shown.expose()) {
+            Global::Is(global) => global,
+            Global::AsItIs if self.country.is_some() => shown.expose().to_owned(),
+            Global::AsItIs | Global::Ambiguous => return shown.clone(),
+        };
+        PhoneNumber::normalise(without_trunk_zero(&global).as_bytes())
             .unwrap_or_else(|| shown.clone())
     }
 
-    fn global(&self, number: &str) -> Option<String> {
-        let country = self.country.as_deref()?;
+    /// The other ways in which somebody here may have written a number that is in the one form: as it is dialled here first.
+    pub fn spellings(&self, number: &PhoneNumber) -> Vec<String> {
+        let (Some(country), Some(digits)) = (&self.country, number.expose().strip_prefix('+'))
+        else {
+            return Vec::new();
+        };
+        let national = digits.strip_prefix(country);
+        let dialled = national.map(|rest| format!("{}{rest}", self.national_prefix));
+        // North America writes its numbers without what is dialled before them.
+        let bare = national.filter(|_| self.national_prefix == *country).map(str::to_owned);
+        let abroad = format!("{}{digits}", self.international_prefix);
+        dialled.into_iter().chain(bare).chain([abroad, digits.to_owned()]).collect()
+    }
+
+    fn global(&self, number: &str) -> Global {
+        let Some(country) = self.country.as_deref() else { return Global::AsItIs };
         let is_subscriber = |digits: &str| {
             digits.len() >= SUBSCRIBER_DIGITS_MIN
                 && digits.bytes().all(|byte| byte.is_ascii_digit())
         };
-        if number.starts_with('+') || !is_subscriber(number) {
-            return None;
+        if !is_subscriber(number) {
+            return Global::AsItIs;
         }
         if let Some(abroad) = number.strip_prefix(&self.international_prefix) {
-            return is_subscriber(abroad).then(|| format!("+{abroad}"));
+            return if is_subscriber(abroad) {
+                Global::Is(format!("+{abroad}"))
+            } else {
+                Global::AsItIs
+            };
         }
-        // Without the prefix that callers from the same country dial it is one with the country's code.
-        let is_national =
-            !self.national_prefix.is_empty() && number.starts_with(&self.national_prefix);
-        let with_code =
-            number.strip_prefix(country).is_some_and(|rest| rest.len() >= SUBSCRIBER_DIGITS_MIN);
-        match number.strip_prefix(&self.national_prefix) {
+        let national = |digits: &str| Global::Is(format!("+{country}{digits}"));
+        let lengths = UNPREFIXED.iter().find(|(code, _)| *code == country).map(|(_, all)| all);
+        let behind_code = number.strip_prefix(country).filter(|rest| is_subscriber(rest));
+        match (self.national_prefix.as_str(), lengths) {
             // North America dials the country's code for itself.
-            Some(rest) if is_national && self.national_prefix != country => {
-                Some(format!("+{country}{rest}"))
+            (prefix, _) if !prefix.is_empty() && prefix != country => {
+                match (number.strip_prefix(prefix), behind_code) {
+                    (Some(rest), _) | (None, Some(rest)) => return national(rest),
+                    (None, None) if lengths.is_none() => return Global::Ambiguous,
+                    (None, None) => {}
+                }
             }
-            _ if with_code => Some(format!("+{number}")),
-            _ => Some(format!("+{country}{number}")),
+            // No country's code begins with it.
+            _ if number.starts_with('0') => return national(number),
+            _ => {}
         }
+        match (lengths, behind_code) {
+            (Some(lengths), _) if lengths.contains(&number.len()) => national(number),
+            (Some(lengths), Some(rest)) if number.len() > *lengths.end() => national(rest),
+            (None, None) => national(number),
+            _ => Global::Ambiguous,
+        }
+    }
+}
+
+/// Leaves out the 0 that people keep behind a country's code: `+44 020 7946 0893`.
+fn without_trunk_zero(number: &str) -> String {
+    let Some(digits) = number.strip_prefix('+') else { return number.to_owned() };
+    let two = digits.get(..2).and_then(|two| two.parse::<u8>().ok());
+    let length = match two {
+        _ if digits.starts_with(['1', '7']) => 1,
+        Some(two) if TWO_DIGITS.iter().any(|codes| codes.contains(&two)) => 2,
+        _ => 3,
+    };
+    match digits.split_at_checked(length).map(|(code, rest)| (code, rest.as_bytes(), rest)) {
+        Some((code, [b'0', b'1'..=b'9', ..], rest)) if !OWN_ZERO.contains(&code) => {
+            format!("+{code}{}", rest.trim_start_matches('0'))
+        }
+        _ => number.to_owned(),
     }
 }
 
@@ -178,11 +294,17 @@ fn plain(written: &str) -> String {
 /// What a spreadsheet makes of a column of numbers.
 fn spoiled(text: &str) -> Result<(), NumberError> {
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    let digits = |text: &str| text.bytes().filter(u8::is_ascii_digit).count();
     // An area code ends with a slash, and is shorter than what follows.
-    if let Some((_, end)) = text.rsplit_once('/')
-        && (1..SLASH_DIGITS_MIN).contains(&end.trim().len())
-        && is_number(end.trim())
+    if let Some((start, end)) = text.rsplit_once('/')
+        && digits(end) > 0
+        && (digits(end) < SLASH_DIGITS_MIN || digits(start) >= WHOLE_DIGITS_MIN)
     {
+        return Err(NumberError::Several);
+    }
+    // Digits without a break are meant as they are, however many.
+    let number = text.split(';').next().unwrap_or_default();
+    if digits(number) > DIGITS_MAX && number.contains([' ', '-']) {
         return Err(NumberError::Several);
     }
     let unsigned = text.trim_start_matches('+');
@@ -248,6 +370,13 @@ mod tests {
             ("4.42079E+11", "Shortened"),
             ("4,42E+11", "Shortened"),
             ("+442079460003/04", "Several"),
+            ("+442079460003/004", "Several"),
+            ("020 7946 0003 / 020 7946 0004", "Several"),
+            ("020 7946 0003 020 7946 0004", "Several"),
+            ("+49 (0)33203/12345", "+493320312345"),
+            ("+44 020 7946 0893", "+442079460893"),
+            ("+353 01 234 5678", "+35312345678"),
+            ("+39 06 1234 5678", "+390612345678"),
             ("n/a", "NoNumber"),
             ("", "NoNumber"),
             ("+", "NoNumber"),
@@ -269,6 +398,8 @@ mod tests {
                     ("0044 (0)20 7946 0893", "+442079460893"),
                     ("442079460893", "+442079460893"),
                     ("0049 30 1234567", "+49301234567"),
+                    ("+44 020 7946 0893", "+442079460893"),
+                    ("0049 030 1234567", "+49301234567"),
                     ("999", "999"),
                 ][..],
             ),
@@ -283,8 +414,20 @@ mod tests {
             ),
             (
                 plan("39", "", "00"),
-                &[("06 1234 5678", "+390612345678"), ("0039 06 1234 5678", "+390612345678")],
+                &[
+                    ("06 1234 5678", "+390612345678"),
+                    ("0039 06 1234 5678", "+390612345678"),
+                    ("392 1234567", "+393921234567"),
+                    ("39 392 1234567", "+393921234567"),
+                    ("39 06 1234 5678", "+390612345678"),
+                ],
             ),
+            (
+                plan("45", "", "00"),
+                &[("45 12 34 56", "+4545123456"), ("45 45 12 34 56", "+4545123456")],
+            ),
+            // Who sets the country alone leaves the prefix of others.
+            (plan("34", "0", "00"), &[("912 345 678", "+34912345678")]),
         ] {
             for (written, number) in numbers {
                 assert_eq!(read(&plan, written), *number, "{written}");
@@ -298,6 +441,38 @@ mod tests {
                     .expect("a number");
                 assert_eq!(plan.of_caller(&shown).expose(), *number, "shown as {written}");
             }
+        }
+    }
+
+    // Goal: a number that may be of two countries becomes neither: who writes it is told, who calls with it is shown as they came.
+    #[test]
+    fn nothing_is_guessed() {
+        for (plan, written) in [
+            (plan("44", "0", "00"), "49301234567"),
+            (plan("44", "0", "00"), "2079460893"),
+            (plan("1", "1", "011"), "442079460893"),
+            (plan("1", "1", "011"), "5550100"),
+            (plan("39", "", "00"), "442079460893"),
+            (plan("352", "", "00"), "3521234567"),
+        ] {
+            assert_eq!(read(&plan, written), "Ambiguous", "{written}");
+            let shown = PhoneNumber::normalise(written.as_bytes()).expect("a number");
+            assert_eq!(plan.of_caller(&shown), shown, "{written}");
+            assert_eq!(plan.read_beginning(written).expect("a beginning").number, shown);
+        }
+    }
+
+    // Goal: each other spelling of a number is read as that number.
+    #[test]
+    fn spellings_lead_back() {
+        for (plan, number, first) in [
+            (plan("44", "0", "00"), "+442079460893", "02079460893"),
+            (plan("1", "1", "011"), "+12125550100", "12125550100"),
+            (plan("39", "", "00"), "+390612345678", "0612345678"),
+        ] {
+            let spellings = plan.spellings(&plan.read(number).expect("a number").number);
+            assert_eq!(spellings.first().map(String::as_str), Some(first));
+            assert!(spellings.iter().all(|other| read(&plan, other) == number), "{spellings:?}");
         }
     }
 }

@@ -105,6 +105,10 @@ fn called(request: &Request, plan: &NumberPlan) -> Vec<Name> {
     for number in [&called.target, &called.party, &called.to].into_iter().flatten() {
         texts.extend([number, &plan.of_caller(number)].map(|number| number.expose().to_owned()));
     }
+    // An administrator may have written it in another way than the carrier does.
+    for number in [&called.target, &called.party, &called.to].into_iter().flatten() {
+        texts.extend(plan.spellings(&plan.of_caller(number)));
+    }
     let mut names: Vec<Name> = Vec::new();
     for name in texts.iter().filter_map(|text| text.parse().ok()) {
         if !names.contains(&name) {
