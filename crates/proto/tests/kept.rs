@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use prost::Message;
 use prost_types::{DescriptorProto, EnumDescriptorProto, FileDescriptorSet};
 
-/// One line for each thing that was ever released. Only grows: UPDATE=1 adds what is new.
+/// One line for each thing that was ever there. Only grows: UPDATE=1 adds what is new.
 const KEPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/kept.txt");
 
 fn of_message(path: &str, message: &DescriptorProto, lines: &mut BTreeSet<String>) {
@@ -68,9 +68,10 @@ fn released_fields_and_calls_stay() {
     let kept: BTreeSet<String> = kept.lines().map(str::to_owned).collect();
     let gone: Vec<&String> = kept.difference(&today).collect();
     assert!(gone.is_empty(), "released, and not there any more: {gone:#?}");
-    assert!(kept.len() > 1_000 || std::env::var_os("UPDATE").is_some(), "{KEPT} is not whole");
     if std::env::var_os("UPDATE").is_some() {
         let lines: Vec<String> = today.into_iter().collect();
-        std::fs::write(KEPT, lines.join("\n") + "\n").unwrap();
+        return std::fs::write(KEPT, lines.join("\n") + "\n").unwrap();
     }
+    let new: Vec<&String> = today.difference(&kept).collect();
+    assert!(new.is_empty(), "not kept yet; run this test with UPDATE=1: {new:#?}");
 }

@@ -169,13 +169,10 @@ pub fn unmet(requirement: &BoundRequirement, by: &Abilities<'_>) -> Vec<BoundReq
     }
 }
 
-/// Contacts that go before a waiting one in its queue, those included whose agent's phone rings.
+/// Whether another contact goes before a waiting one in its queue, also one whose agent's phone rings.
 #[must_use]
-pub fn ahead(state: &State, contact: &Contact) -> usize {
-    let key = contact.wait_key();
-    let before =
-        |row: &&Contact| row.queue == contact.queue && row.is_waiting() && row.wait_key() < key;
-    state.contacts().iter().filter(before).count()
+pub fn is_ahead(other: &Contact, contact: &Contact) -> bool {
+    other.queue == contact.queue && other.is_waiting() && other.wait_key() < contact.wait_key()
 }
 
 /// What an agent was to a decision, as far as the rows still tell.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     command::{Command, Event, PlanSpec, Rejection},
-    entity::{Contact, Number, Plan, Queue, QueueInterval},
+    entity::{Contact, Plan, Queue, QueueInterval},
     ids::{GroupId, Ordinal, QueueId, SiteId, TenantId},
     limits::{EXPECTED_FROM_MS, EXPECTED_HANDLE_MS},
     name::Name,
@@ -207,14 +207,14 @@ impl State {
                     found.entry(contact.queue).or_default().waiting += 1;
                 }
             }
-            let mut lost = |queue: QueueId, own: &SharedRequirement| {
-                now.is_anybody_for_newcomers(queue, own)
-                    && !then.is_anybody_for_newcomers(queue, own)
-            };
-            let lost =
-                self.numbers.iter().filter(|row: &&Number| lost(row.queue, &row.requirement));
-            for number in lost {
-                found.entry(number.queue).or_default().numbers.push(number.number.clone());
+            for number in self.numbers.iter() {
+                // As it is then: it may lead to another queue, or ask for more.
+                let changed = after.numbers.get(&number.number).unwrap_or(number);
+                if now.is_anybody_for_newcomers(number.queue, &number.requirement)
+                    && !then.is_anybody_for_newcomers(changed.queue, &changed.requirement)
+                {
+                    found.entry(changed.queue).or_default().numbers.push(number.number.clone());
+                }
             }
         }
         for queue in found.values_mut() {

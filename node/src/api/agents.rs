@@ -63,43 +63,8 @@ impl Agents for Api {
                 IDEMPOTENCY_KEY_LEN_MAX - PASSWORD_KEY.len()
             )));
         }
-        let agent = AgentSpec {
-            name: name("name", &asked.name)?,
-            site: name("site", &asked.site)?,
-            skills: asked
-                .skills
-                .iter()
-                .map(|(skill, level)| Ok((name("skills", skill)?, narrow("skills", *level)?)))
-                .collect::<Result<_, Status>>()?,
-            queues: asked
-                .queues
-                .iter()
-                .map(|queue| name("queues", queue))
-                .collect::<Result<_, Status>>()?,
-        };
+        let (agent, rules) = agent_of(&asked)?;
         let who = agent.name.clone();
-        let tiers = asked
-            .tiers
-            .iter()
-            .map(|(queue, tier)| {
-                let level = narrow("level of a tier", tier.level)?;
-                let position = narrow("position in a tier", tier.position)?;
-                Ok((name("tiers", queue)?, Tier { level, position }))
-            })
-            .collect::<Result<_, Status>>()?;
-        let reserves = asked
-            .reserve
-            .iter()
-            .map(|(queue, level)| Ok((name("reserve", queue)?, narrow("reserve level", *level)?)))
-            .collect::<Result<_, Status>>()?;
-        let attributes = asked
-            .attributes
-            .iter()
-            .map(|(key, value)| Ok((name("attributes", key)?, name("attributes", value)?)))
-            .collect::<Result<_, Status>>()?;
-        let abroad = asked.abroad.iter().map(abroad).collect::<Result<_, Status>>()?;
-        let capacity = capacity(&asked.capacity, &asked.beside)?;
-        let rules = AgentRules { tiers, reserves, attributes, abroad, capacity };
         let tenant = self.tenant(&asked.tenant).await?;
         let command = QueueCommand::ConfigureAgent { tenant, agent, rules };
         let reply = self.change(command, asked.idempotency_key.clone(), within).await?;
@@ -217,6 +182,47 @@ impl Agents for Api {
         let command = QueueCommand::Release { tenant, agent, to };
         self.change(command, asked.idempotency_key, within).await.map(state)
     }
+}
+
+/// An agent as the queue takes them.
+pub(super) fn agent_of(asked: &PutAgentRequest) -> Result<(AgentSpec, AgentRules), Status> {
+    let agent = AgentSpec {
+        name: name("name", &asked.name)?,
+        site: name("site", &asked.site)?,
+        skills: asked
+            .skills
+            .iter()
+            .map(|(skill, level)| Ok((name("skills", skill)?, narrow("skills", *level)?)))
+            .collect::<Result<_, Status>>()?,
+        queues: asked
+            .queues
+            .iter()
+            .map(|queue| name("queues", queue))
+            .collect::<Result<_, Status>>()?,
+    };
+    let tiers = asked
+        .tiers
+        .iter()
+        .map(|(queue, tier)| {
+            let level = narrow("level of a tier", tier.level)?;
+            let position = narrow("position in a tier", tier.position)?;
+            Ok((name("tiers", queue)?, Tier { level, position }))
+        })
+        .collect::<Result<_, Status>>()?;
+    let reserves = asked
+        .reserve
+        .iter()
+        .map(|(queue, level)| Ok((name("reserve", queue)?, narrow("reserve level", *level)?)))
+        .collect::<Result<_, Status>>()?;
+    let attributes = asked
+        .attributes
+        .iter()
+        .map(|(key, value)| Ok((name("attributes", key)?, name("attributes", value)?)))
+        .collect::<Result<_, Status>>()?;
+    let abroad = asked.abroad.iter().map(abroad).collect::<Result<_, Status>>()?;
+    let capacity = capacity(&asked.capacity, &asked.beside)?;
+    let rules = AgentRules { tiers, reserves, attributes, abroad, capacity };
+    Ok((agent, rules))
 }
 
 impl Api {

@@ -25,7 +25,11 @@ use tandem_raft_store::OpenError;
 use tandem_routing::{entity::LoginState, name::Name};
 use tonic::{Request, Response, Status};
 
-use super::{Api, quorum, read::View};
+use super::{
+    Api, quorum,
+    read::{Counts, View},
+    survey::{Cursor, Look},
+};
 use crate::{
     cluster::{
         core::Core,
@@ -97,16 +101,19 @@ impl Cluster for Api {
             // A new disk: that is a state, not an error.
             return Ok(Response::new(StatusReply { version, ..StatusReply::default() }));
         };
-        let now = core.clock.now();
         let (as_of, mut reply) = self
             .read(asked.consistency, |machine| StatusReply {
                 digest: format!("{:032x}", machine.digest().0),
                 machine_version: u32::from(machine.header().machine_version),
                 nodes: nodes(machine),
-                totals: Some(totals(View::of_cluster(machine, now))),
                 ..StatusReply::default()
             })
             .await?;
+        let (_, (totals, legs)) = self.survey("", 0, totals()).await?;
+        reply.totals = Some(totals);
+        for node in &mut reply.nodes {
+            node.legs = legs.get(&NodeId(node.id)).copied().unwrap_or_default();
+        }
         add_raft(&core, &mut reply);
         let known = async {
             match api::Consistency::try_from(asked.consistency) {
@@ -232,10 +239,6 @@ fn backup_name(asked: &str) -> Result<String, Status> {
 
 fn nodes(machine: &Machine) -> Vec<Node> {
     let view = View::of_cluster(machine, machine.now());
-    let mut legs: BTreeMap<NodeId, u64> = BTreeMap::new();
-    for leg in machine.legs().iter() {
-        *legs.entry(leg.owner.node).or_default() += 1;
-    }
     let node = |row: &tandem_cluster::node::Node| Node {
         id: row.id.0,
         name: row.name.to_string(),
@@ -257,7 +260,11 @@ fn nodes(machine: &Machine) -> Vec<Node> {
         .to_owned(),
         epoch: row.epoch.0,
         cluster_address: row.cluster_address.to_string(),
-        api_address: row.api_address.to_string(),
+        // A node says it when it first runs as a member.
+        api_address: match row.life {
+            NodeLife::Admitted => String::new(),
+            _ => row.api_address.to_string(),
+        },
         sip: row
             .sip
             .iter()
@@ -267,26 +274,39 @@ fn nodes(machine: &Machine) -> Vec<Node> {
             })
             .collect(),
         relay: row.relay.as_ref().map(|relay| relay.id.to_string()).unwrap_or_default(),
-        legs: legs.get(&row.id).copied().unwrap_or_default(),
         supports: u32::from(row.supports),
         ..Node::default()
     };
     machine.nodes().iter().map(node).collect()
 }
 
-fn totals(view: View<'_>) -> QueueTotals {
-    let queue = view.machine.queue();
-    let counts = view.counts();
-    let logged_in = |agent: &&tandem_routing::entity::Agent| agent.login != LoginState::LoggedOut;
-    QueueTotals {
-        waiting: counts.waiting(),
-        unconfirmed: counts.unconfirmed,
-        offered: counts.offered,
-        connected: counts.connected,
-        agents_ready: queue.agents().iter().filter(|agent| queue.is_available(agent)).count()
-            as u64,
-        agents_logged_in: queue.agents().iter().filter(logged_in).count() as u64,
-        longest_wait_ms: counts.longest_wait_ms,
+/// The queue's totals, and how many legs each node has.
+type Totals = (QueueTotals, BTreeMap<NodeId, u64>);
+
+pub(super) fn totals() -> impl FnMut(View<'_>, &Look) -> Result<Option<Totals>, Status> {
+    let (mut contacts, mut agents, mut legs) = (Cursor::Begin, Cursor::Begin, Cursor::Begin);
+    let (mut counts, mut ready, mut logged_in) = (Counts::default(), 0, 0);
+    let mut by_node: BTreeMap<NodeId, u64> = BTreeMap::new();
+    move |view, look| {
+        let state = view.machine.queue();
+        let seen = contacts.each(look, state.contacts(), |row| counts.add(row, view.now))
+            && agents.each(look, state.agents(), |agent| {
+                ready += u64::from(state.is_available(agent));
+                logged_in += u64::from(agent.login != LoginState::LoggedOut);
+            })
+            && legs.each(look, view.machine.legs(), |leg| {
+                *by_node.entry(leg.owner.node).or_default() += 1;
+            });
+        let totals = QueueTotals {
+            waiting: counts.waiting(),
+            unconfirmed: counts.unconfirmed,
+            offered: counts.offered,
+            connected: counts.connected,
+            agents_ready: ready,
+            agents_logged_in: logged_in,
+            longest_wait_ms: counts.longest_wait_ms,
+        };
+        Ok(seen.then(|| (totals, std::mem::take(&mut by_node))))
     }
 }
 

@@ -27,7 +27,8 @@ use tonic::{Request, Response, Status};
 use super::{
     Api,
     agents::channel,
-    explain, name, narrow,
+    explain::{self, Subject},
+    name, narrow,
     read::View,
     story,
     survey::{Cursor, Found, Look, PAGE_BYTES_MAX, PAGE_ROWS_MAX, Page, Seen},
@@ -97,25 +98,18 @@ impl Contacts for Api {
             0 => explain::LIMIT,
             limit => limit.min(explain::LIMIT_MAX),
         };
-        let (as_of, live) = self
-            .look(&asked.tenant, asked.consistency, |view| {
-                let Some(row) = live(view, id)? else { return Ok(None) };
-                let explained = explain::live(view, row, only.as_ref(), limit).map_err(refused)?;
-                Ok(Some((explained, (row.admitted, view.now))))
-            })
-            .await?;
-        let (explanation, time) = match live {
-            Some(explained) => explained,
+        let row = |view: View<'_>| Ok((live(view, id)?.cloned(), view.now));
+        let (as_of, (row, now)) = self.look(&asked.tenant, asked.consistency, row).await?;
+        let (until, subject) = match row {
+            Some(row) => (now, Subject::Live(Box::new(row))),
             None => {
                 let ended = find_ended(&*self.core()?, id).await?.ok_or_else(|| no_contact(id))?;
-                let look = |view: View<'_>| {
-                    view.own_contact(&ended.contact)?;
-                    explain::ended(view, &ended, only.as_ref(), limit).map_err(refused)
-                };
-                let explained = self.look(&asked.tenant, 0, look).await?.1;
-                (explained, (ended.contact.admitted, ended.ended))
+                (ended.ended, Subject::Ended(Box::new(ended)))
             }
         };
+        let time = (subject.contact().admitted, until);
+        let explanation = explain::explanation(subject, only, limit);
+        let (_, explanation) = self.survey(&asked.tenant, 0, explanation).await?;
         let story = story::of(&*self.core()?, id, time).await?;
         Ok(Response::new(Explanation {
             as_of: Some(as_of),
@@ -320,9 +314,6 @@ pub(super) fn contacts(
             return Ok(None);
         }
         while rows.len() < limit {
-            if look.is_over() {
-                return Ok(None);
-            }
             let Some((at, id)) = first.pop_first() else { break };
             // Who has left in the meantime is in no list.
             let Some(row) = state.contacts().get(&id) else { continue };
@@ -333,6 +324,9 @@ pub(super) fn contacts(
                 break;
             }
             rows.push(shown);
+            if look.is_over() {
+                return Ok(None);
+            }
         }
         let next = first.first_key_value().map(|(at, _)| *at);
         Ok(Some(Found { rows: std::mem::take(&mut rows), next }))

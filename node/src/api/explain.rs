@@ -1,5 +1,7 @@
 //! Explanations in the API's words.
 
+use std::ops::ControlFlow;
+
 use tandem_cluster::{history::EndedContact, ids::ContactId};
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
@@ -10,57 +12,117 @@ use tandem_routing::{
     strategy::Strategy,
     time::ClusterTime,
 };
+use tonic::Status;
 
-use super::read::{View, reason_name};
+use super::{
+    read::{View, reason_name},
+    survey::{Cursor, Look},
+    tenancy::refused,
+};
 
 /// Agents in one answer, when nothing else is asked for.
 pub(super) const LIMIT: usize = 200;
 /// Agents in one answer at most.
 pub(super) const LIMIT_MAX: usize = 10_000;
 
-/// Explains a contact that is live.
-pub(super) fn live(
-    view: View<'_>,
-    contact: &Contact,
-    only: Option<&Name>,
+/// The contact that is explained.
+#[derive(Debug, Clone)]
+pub(super) enum Subject {
+    /// As it was when it was asked for.
+    Live(Box<Contact>),
+    Ended(Box<EndedContact>),
+}
+
+impl Subject {
+    pub(super) fn contact(&self) -> &Contact {
+        match self {
+            Self::Live(contact) => contact,
+            Self::Ended(ended) => &ended.contact,
+        }
+    }
+}
+
+/// Explains a contact: what its row tells, who is ahead of it, and why each agent of its queues has it or not.
+pub(super) fn explanation(
+    subject: Subject,
+    only: Option<Name>,
     limit: usize,
-) -> Result<api::Explanation, Rejection> {
-    let state = view.machine.queue();
-    let waits = matches!(
+) -> impl FnMut(View<'_>, &Look) -> Result<Option<api::Explanation>, Status> {
+    let is_in_line = matches!(&subject, Subject::Live(contact) if waits(contact));
+    let mut contacts = if is_in_line { Cursor::Begin } else { Cursor::End };
+    let mut agents = if only.is_none() { Cursor::Begin } else { Cursor::End };
+    let (mut ahead, mut reasons, mut more_agents) = (0, Vec::new(), false);
+    move |view, look| {
+        let (state, contact) = (view.machine.queue(), subject.contact());
+        view.own_contact(contact)?;
+        let row = |agent: &Agent| {
+            let (why, detail) = match &subject {
+                Subject::Live(contact) => while_live(view, contact, agent),
+                Subject::Ended(ended) => when_ended(view, ended, agent),
+            };
+            let (name, site) = (view.agent_name(agent.id), view.site_name(agent.site));
+            api::AgentReason { name, site, why: why.to_owned(), detail }
+        };
+        let seen = contacts.each(look, state.contacts(), |other| {
+            ahead += u64::from(explain::is_ahead(other, contact));
+        }) && agents.go_on(look, state.agents(), |agent| {
+            if agent.queues.iter().any(|queue| contact.waits_in(*queue)) {
+                more_agents = reasons.len() == limit;
+                if more_agents {
+                    return ControlFlow::Break(());
+                }
+                reasons.push(row(agent));
+            }
+            ControlFlow::Continue(())
+        });
+        if !seen {
+            return Ok(None);
+        }
+        if let Some(name) = &only {
+            let agent = state.agent_named(contact.tenant, name);
+            reasons
+                .push(row(agent.ok_or_else(|| refused(Rejection::AgentMustExist(name.clone())))?));
+        }
+        let shown = match &subject {
+            Subject::Live(contact) => view.contact(contact),
+            Subject::Ended(ended) => view.ended(ended),
+        };
+        Ok(Some(api::Explanation {
+            contact: Some(shown),
+            ahead,
+            agents: std::mem::take(&mut reasons),
+            more_agents,
+            ..of_row(view, contact, view.now)
+        }))
+    }
+}
+
+fn waits(contact: &Contact) -> bool {
+    matches!(
         contact.state,
         ContactState::Queued | ContactState::Unconfirmed | ContactState::Resting { .. }
-    );
-    let ahead = if waits { explain::ahead(state, contact) as u64 } else { 0 };
-    let reason = |agent: &Agent| match &contact.decision {
-        Some(decision) if !waits => then(view, contact, decision, agent),
+    )
+}
+
+fn while_live(view: View<'_>, contact: &Contact, agent: &Agent) -> (&'static str, String) {
+    match &contact.decision {
+        Some(decision) if !waits(contact) => then(view, contact, decision, agent),
         _ if matches!(contact.state, ContactState::Resting { .. }) => (
             "resting",
             "the caller was called back and not reached; the next try comes later".to_owned(),
         ),
-        _ => match explain::why_not(state, contact, agent) {
+        _ => match explain::why_not(view.machine.queue(), contact, agent) {
             Some(why) => why_not(view, agent, &why),
             // Its offer was made before decisions were kept.
             None => ("changed-since", "why it went to its agent was not kept".to_owned()),
         },
-    };
-    let shown = api::Explanation {
-        contact: Some(view.contact(contact)),
-        ahead,
-        ..of_row(view, contact, view.now)
-    };
-    with_agents(view, contact, only, limit, shown, reason)
+    }
 }
 
-/// Explains a contact of the history.
-pub(super) fn ended(
-    view: View<'_>,
-    ended: &EndedContact,
-    only: Option<&Name>,
-    limit: usize,
-) -> Result<api::Explanation, Rejection> {
+fn when_ended(view: View<'_>, ended: &EndedContact, agent: &Agent) -> (&'static str, String) {
     let contact = &ended.contact;
     // What was decided in a queue that it left says nothing of who serves the one in which it ended.
-    let reason = |agent: &Agent| match &contact.decision {
+    match &contact.decision {
         Some(decision) if contact.waits_in(decision.queue) => then(view, contact, decision, agent),
         // They have done the same since: what keeps them from it now kept them then.
         _ if agent.work_since <= ended.ended && contact.state == ContactState::Queued => {
@@ -70,41 +132,7 @@ pub(super) fn ended(
             }
         }
         _ => ("changed-since", "nobody was asked in this queue".to_owned()),
-    };
-    let shown =
-        api::Explanation { contact: Some(view.ended(ended)), ..of_row(view, contact, view.now) };
-    with_agents(view, contact, only, limit, shown, reason)
-}
-
-fn with_agents(
-    view: View<'_>,
-    contact: &Contact,
-    only: Option<&Name>,
-    limit: usize,
-    mut shown: api::Explanation,
-    reason: impl Fn(&Agent) -> (&'static str, String),
-) -> Result<api::Explanation, Rejection> {
-    let state = view.machine.queue();
-    let row = |agent: &Agent| {
-        let (why, detail) = reason(agent);
-        api::AgentReason {
-            name: view.agent_name(agent.id),
-            site: view.site_name(agent.site),
-            why: why.to_owned(),
-            detail,
-        }
-    };
-    if let Some(name) = only {
-        let agent = state.agent_named(contact.tenant, name);
-        let agent = agent.ok_or_else(|| Rejection::AgentMustExist(name.clone()))?;
-        shown.agents.push(row(agent));
-        return Ok(shown);
     }
-    let serves = |agent: &&Agent| agent.queues.iter().any(|queue| contact.waits_in(*queue));
-    let mut serving = state.agents().iter().filter(serves);
-    shown.agents = serving.by_ref().take(limit).map(row).collect();
-    shown.more_agents = serving.next().is_some();
-    Ok(shown)
 }
 
 /// What the row itself tells.

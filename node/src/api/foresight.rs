@@ -4,12 +4,13 @@ use tandem_proto::api::v1::{self as api, preview_change_request::Change};
 use tandem_routing::{
     command::Command,
     ids::{GroupId, TenantId},
+    state::State,
 };
 use tonic::Status;
 
 use super::{
-    Api, calendars, configuration::aside, name, queues, read::View, rebalance::stranded_queues,
-    sites,
+    Api, agents, calendars, configuration::aside, name, queues, read::View,
+    rebalance::stranded_queues, sites,
 };
 use crate::configuration::warnings;
 
@@ -24,10 +25,14 @@ impl Api {
         let consistency = api::Consistency::Linearizable.into();
         let copy = |view: View<'_>| {
             let can_call_out = view.machine.can_call_out();
-            Ok((view.tenant, view.machine.queue().rows(), can_call_out))
+            let state = view.machine.queue();
+            Ok((view.tenant, (!only_adds(state, &command)).then(|| state.rows()), can_call_out))
         };
         let (as_of, (tenant, rows, can_call_out)) =
             self.look(&asked.tenant, consistency, copy).await?;
+        let Some(rows) = rows else {
+            return Ok(api::ChangePreview { as_of: Some(as_of), ..api::ChangePreview::default() });
+        };
         // It is tried where nobody waits for it.
         let trial = move || {
             let state = rows.into_state();
@@ -52,9 +57,28 @@ impl Api {
                 Command::RemoveAgent { tenant, agent: name("name", &asked.name)? }
             }
             Change::PutQueue(asked) => queues::put_command(tenant, asked.queue)?,
+            Change::PutAgent(asked) => {
+                let (agent, rules) = agents::agent_of(&asked)?;
+                Command::ConfigureAgent { tenant, agent, rules }
+            }
+            Change::PutNumber(asked) => {
+                let (number, rules) = queues::number_of(asked.number)?;
+                Command::ConfigureNumber { tenant, number, rules }
+            }
             Change::PutCalendar(asked) => {
                 calendars::put_command(tenant, &asked, &calendars::source(&asked)?, self.utc()?)?
             }
         })
+    }
+}
+
+/// A new agent or number strands nobody. Scripts put thousands, and a trial for each would grow with those before it.
+fn only_adds(state: &State, command: &Command) -> bool {
+    match command {
+        Command::ConfigureAgent { tenant, agent, .. } => {
+            state.agent_named(*tenant, &agent.name).is_none()
+        }
+        Command::ConfigureNumber { number, .. } => !state.numbers().contains(&number.number),
+        _ => false,
     }
 }

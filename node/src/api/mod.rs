@@ -13,7 +13,11 @@ mod configuration;
 mod contacts;
 mod events;
 mod explain;
+#[cfg(test)]
+mod fixture;
 mod foresight;
+#[cfg(test)]
+mod long_lists;
 mod queues;
 pub(crate) mod quorum;
 mod read;

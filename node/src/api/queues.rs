@@ -76,8 +76,8 @@ impl Queues for Api {
         let asked = Self::admit(request)?;
         // What would be done now, as well as this node knows it.
         let consistency = Consistency::Linearizable.into();
-        let look = |view: View<'_>| retire::preview(view, &asked);
-        let (as_of, preview) = self.look(&asked.tenant, consistency, look).await?;
+        let preview = retire::preview(&asked);
+        let (as_of, preview) = self.survey(&asked.tenant, consistency, preview).await?;
         Ok(Response::new(RetirePreview { as_of: Some(as_of), ..preview }))
     }
 
@@ -112,21 +112,7 @@ impl Queues for Api {
         request: Request<PutNumberRequest>,
     ) -> Result<Response<PutReply>, Status> {
         let (asked, within) = Self::admit_change(request)?;
-        let number = asked.number.ok_or_else(|| Status::invalid_argument("number is missing"))?;
-        let spec = NumberSpec {
-            number: name("number", &number.number)?,
-            queue: name("queue", &number.queue)?,
-            requirement: requirement(&number.requirement)?,
-            priority: narrow("priority", number.priority)?,
-        };
-        let prefers = match number.prefers_agent.as_str() {
-            "" => None,
-            agent => Some((name("prefers_agent", agent)?, Millis(number.prefers_patience_ms))),
-        };
-        let rules = NumberRules {
-            prefers,
-            lists: number.lists.iter().map(rules::list_rule).collect::<Result<_, _>>()?,
-        };
+        let (spec, rules) = number_of(asked.number)?;
         let tenant = self.tenant(&asked.tenant).await?;
         if !rules.lists.is_empty() {
             // One that is named for the first time is mostly a spelling mistake.
@@ -189,6 +175,26 @@ fn known_lists(view: View<'_>, rules: &NumberRules) -> Result<(), Status> {
         Some((list, _)) => Err(refused(Rejection::ListMustExist(list.clone()))),
         None => Ok(()),
     }
+}
+
+/// A called number as the queue takes it.
+pub(super) fn number_of(number: Option<Number>) -> Result<(NumberSpec, NumberRules), Status> {
+    let number = number.ok_or_else(|| Status::invalid_argument("number is missing"))?;
+    let spec = NumberSpec {
+        number: name("number", &number.number)?,
+        queue: name("queue", &number.queue)?,
+        requirement: requirement(&number.requirement)?,
+        priority: narrow("priority", number.priority)?,
+    };
+    let prefers = match number.prefers_agent.as_str() {
+        "" => None,
+        agent => Some((name("prefers_agent", agent)?, Millis(number.prefers_patience_ms))),
+    };
+    let rules = NumberRules {
+        prefers,
+        lists: number.lists.iter().map(rules::list_rule).collect::<Result<_, _>>()?,
+    };
+    Ok((spec, rules))
 }
 
 /// A page of a tenant's numbers.

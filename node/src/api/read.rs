@@ -1,7 +1,5 @@
 //! The state in the API's words. Callers' numbers are shown redacted.
 
-use std::collections::BTreeMap;
-
 use tandem_cluster::{
     history::EndedContact,
     ids::ContactId,
@@ -12,7 +10,7 @@ use tandem_proto::api::v1 as api;
 use tandem_routing::{
     entity::{
         Agent, AtHand, Channel, Contact, ContactState, DeviceState, EndReason, HandState,
-        LoginState, LogoutAfter, NotReadyReason, Queue, SiteChoice, SiteState, WorkState,
+        LoginState, LogoutAfter, NotReadyReason, Queue, SiteChoice, WorkState,
     },
     ids::{CalendarId, QueueId, SiteId, SkillId, TenantId},
     rules::Urgent,
@@ -110,14 +108,6 @@ impl View<'_> {
         named.map(|named| named.to_string()).unwrap_or_default()
     }
 
-    pub(super) fn counts(&self) -> Counts {
-        let mut counts = Counts::default();
-        for contact in self.machine.queue().contacts().iter() {
-            counts.add(contact, self.now);
-        }
-        counts
-    }
-
     pub(super) fn queue(&self, queue: &Queue) -> api::Queue {
         let mut row = api::Queue {
             name: queue.name.to_string(),
@@ -139,65 +129,6 @@ impl View<'_> {
         };
         rules::show(self, &queue.rules, &mut row);
         row
-    }
-
-    pub(super) fn sites(&self) -> Vec<api::Site> {
-        let queue = self.machine.queue();
-        let mut sites: BTreeMap<SiteId, api::Site> = BTreeMap::new();
-        for site in queue.sites().iter() {
-            let row = api::Site {
-                name: site.name.to_string(),
-                region: site.region.to_string(),
-                weight: u32::from(site.weight),
-                contacts_max: site.contacts_max,
-                ..api::Site::default()
-            };
-            sites.insert(site.id, row);
-        }
-        for agent in queue.agents().iter() {
-            let Some(row) = sites.get_mut(&agent.site) else { continue };
-            row.agents_logged_in += u64::from(agent.login != LoginState::LoggedOut);
-            row.agents_ready += u64::from(agent.is_waiting());
-            match agent.work {
-                WorkState::Offered(_) => row.ringing += 1,
-                WorkState::Busy(_) => row.talking += 1,
-                _ => {}
-            }
-            for item in &agent.hand {
-                match item.state {
-                    HandState::Offered(_) => row.ringing += 1,
-                    HandState::Taken => row.talking += 1,
-                }
-            }
-        }
-        for contact in queue.contacts().iter() {
-            if let Some(row) = sites.get_mut(&contact.ingress) {
-                row.callers += 1;
-            }
-            if contact.is_waiting()
-                && let Some(row) = sites.get_mut(&contact.serving)
-            {
-                row.waiting += 1;
-            }
-        }
-        for node in self.machine.nodes().iter().filter(|node| node.is_up()) {
-            if let Some(row) = sites.get_mut(&node.site) {
-                row.nodes.push(node.name.to_string());
-            }
-        }
-        for site in queue.sites().iter() {
-            if let Some(row) = sites.get_mut(&site.id) {
-                let busy = row.talking + row.ringing > 0;
-                row.state = match site.state {
-                    SiteState::Open => "open",
-                    SiteState::Draining if busy => "draining",
-                    SiteState::Draining => "drained",
-                    SiteState::Closed => "closed",
-                }
-                .to_owned();
-            }
-        }
-        sites.into_values().collect()
     }
 
     pub(super) fn agent(&self, agent: &Agent) -> api::Agent {

@@ -3,13 +3,19 @@
 use tandem_proto::api::v1::{RetirePreview, RetireQueueRequest};
 use tandem_routing::{
     command::Rejection,
-    entity::{Agent, ContactState, Queue},
+    entity::{ContactState, Queue},
+    ids::QueueId,
     name::Name,
     rules::Target,
 };
 use tonic::Status;
 
-use super::{name, read::View, tenancy::refused};
+use super::{
+    name,
+    read::View,
+    survey::{Cursor, Look},
+    tenancy::refused,
+};
 
 /// The queue that is taken out, and where those who wait go.
 pub(super) fn names(asked: &RetireQueueRequest) -> Result<(Name, Target<Name>), Status> {
@@ -20,8 +26,8 @@ pub(super) fn names(asked: &RetireQueueRequest) -> Result<(Name, Target<Name>), 
     Ok((name("name", &asked.name)?, to))
 }
 
-/// What taking a queue out would do; refused as that would be.
-pub(super) fn preview(view: View<'_>, asked: &RetireQueueRequest) -> Result<RetirePreview, Status> {
+/// The queue that is to be taken out; refused as that would be.
+fn retiring(view: View<'_>, asked: &RetireQueueRequest) -> Result<QueueId, Status> {
     let (queue, to) = names(asked)?;
     let state = view.machine.queue();
     let find = |name: Name| match state.queue_named(view.tenant, &name) {
@@ -35,30 +41,43 @@ pub(super) fn preview(view: View<'_>, asked: &RetireQueueRequest) -> Result<Reti
     {
         return Err(refused(Rejection::QueueMustNotLeadToItself(queue)));
     }
+    Ok(id)
+}
+
+/// What taking a queue out would do.
+pub(super) fn preview(
+    asked: &RetireQueueRequest,
+) -> impl FnMut(View<'_>, &Look) -> Result<Option<RetirePreview>, Status> {
     let mut shown = RetirePreview::default();
-    for contact in state.contacts().iter().filter(|contact| contact.queue == id) {
-        match contact.state {
+    let (mut contacts, mut numbers) = (Cursor::Begin, Cursor::Begin);
+    let (mut queues, mut agents) = (Cursor::Begin, Cursor::Begin);
+    move |view, look| {
+        let (state, id) = (view.machine.queue(), retiring(view, asked)?);
+        let seen = contacts.each(look, state.contacts(), |contact| match contact.state {
+            _ if contact.queue != id => {}
             ContactState::Connected { .. } | ContactState::Calling { .. } => shown.connected += 1,
             ContactState::Queued
             | ContactState::Unconfirmed
             | ContactState::Resting { .. }
             | ContactState::Offered { .. } => shown.waiting += 1,
-        }
+        }) && numbers.each(look, state.numbers(), |number| {
+            if number.queue == id {
+                shown.numbers.push(number.number.to_string());
+            }
+        }) && queues.each(look, state.queues(), |row| {
+            if row.rules.overflow.iter().any(|rule| rule.to == Target::Queue(id))
+                || row.rules.also.iter().any(|also| also.queue == id)
+            {
+                shown.overflows.push(row.name.to_string());
+            }
+        }) && agents.each(look, state.agents(), |agent| {
+            if agent.queues.contains(&id) {
+                shown.agents += 1;
+                shown.agents_abroad += u64::from(agent.tenant != view.tenant);
+            }
+        });
+        Ok(seen.then(|| std::mem::take(&mut shown)))
     }
-    let numbers = state.numbers().iter().filter(|number| number.queue == id);
-    shown.numbers = numbers.map(|number| number.number.to_string()).collect();
-    let leads_here = |row: &&Queue| {
-        row.rules.overflow.iter().any(|rule| rule.to == Target::Queue(id))
-            || row.rules.also.iter().any(|also| also.queue == id)
-    };
-    let overflows = state.queues().iter().filter(leads_here);
-    shown.overflows = overflows.map(|row| row.name.to_string()).collect();
-    let serves = |agent: &&Agent| agent.queues.contains(&id);
-    for agent in state.agents().iter().filter(serves) {
-        shown.agents += 1;
-        shown.agents_abroad += u64::from(agent.tenant != view.tenant);
-    }
-    Ok(shown)
 }
 
 /// Whether a queue takes callers, and where those go who wait in one that is on its way out.

@@ -1,16 +1,23 @@
 //! `Sites`: what each site has and does, and the levers that move load between sites.
 
+use std::collections::BTreeMap;
+
 use tandem_proto::api::v1::{
-    ListSitesReply, ListSitesRequest, SetSiteCapRequest, SetSiteStateRequest, SetSiteWeightRequest,
-    SiteChangedReply,
+    self as api, ListSitesReply, ListSitesRequest, SetSiteCapRequest, SetSiteStateRequest,
+    SetSiteWeightRequest, SiteChangedReply,
 };
 use tandem_routing::{
     command::{Command, Reply, Unfinished},
-    entity::SiteState,
+    entity::{HandState, LoginState, Site, SiteState, WorkState},
+    ids::SiteId,
 };
 use tonic::{Request, Response, Status};
 
-use super::{Api, name, narrow, read::View};
+use super::{
+    Api, name, narrow,
+    read::View,
+    survey::{Cursor, Look},
+};
 use crate::rpc::sites_server::Sites;
 
 #[tonic::async_trait]
@@ -20,9 +27,7 @@ impl Sites for Api {
         request: Request<ListSitesRequest>,
     ) -> Result<Response<ListSitesReply>, Status> {
         let asked = Self::admit(request)?;
-        let now = self.core()?.clock.now();
-        let (as_of, sites) =
-            self.read(asked.consistency, |machine| View::of_cluster(machine, now).sites()).await?;
+        let (as_of, sites) = self.survey("", asked.consistency, sites()).await?;
         Ok(Response::new(ListSitesReply { as_of: Some(as_of), sites }))
     }
 
@@ -52,6 +57,55 @@ impl Sites for Api {
         let (site, contacts_max) = (name("site", &asked.site)?, asked.contacts_max);
         let command = Command::SetSiteCap { site, contacts_max };
         self.change(command, asked.idempotency_key, within).await.map(changed)
+    }
+}
+
+/// All sites, with who works and who calls there.
+pub(super) fn sites() -> impl FnMut(View<'_>, &Look) -> Result<Option<Vec<api::Site>>, Status> {
+    let mut counted: BTreeMap<SiteId, api::Site> = BTreeMap::new();
+    let (mut agents, mut contacts) = (Cursor::Begin, Cursor::Begin);
+    move |view, look| {
+        let state = view.machine.queue();
+        let seen = agents.each(look, state.agents(), |agent| {
+            let row = counted.entry(agent.site).or_default();
+            row.agents_logged_in += u64::from(agent.login != LoginState::LoggedOut);
+            row.agents_ready += u64::from(agent.is_waiting());
+            match agent.work {
+                WorkState::Offered(_) => row.ringing += 1,
+                WorkState::Busy(_) => row.talking += 1,
+                _ => {}
+            }
+            for item in &agent.hand {
+                match item.state {
+                    HandState::Offered(_) => row.ringing += 1,
+                    HandState::Taken => row.talking += 1,
+                }
+            }
+        }) && contacts.each(look, state.contacts(), |contact| {
+            counted.entry(contact.ingress).or_default().callers += 1;
+            counted.entry(contact.serving).or_default().waiting += u64::from(contact.is_waiting());
+        });
+        let show = |row: &Site| site(view, row, counted.remove(&row.id).unwrap_or_default());
+        Ok(seen.then(|| state.sites().iter().map(show).collect()))
+    }
+}
+
+fn site(view: View<'_>, row: &Site, counted: api::Site) -> api::Site {
+    let nodes = view.machine.nodes().iter().filter(|node| node.is_up() && node.site == row.id);
+    api::Site {
+        name: row.name.to_string(),
+        region: row.region.to_string(),
+        weight: u32::from(row.weight),
+        contacts_max: row.contacts_max,
+        nodes: nodes.map(|node| node.name.to_string()).collect(),
+        state: match row.state {
+            SiteState::Open => "open",
+            SiteState::Draining if counted.talking + counted.ringing > 0 => "draining",
+            SiteState::Draining => "drained",
+            SiteState::Closed => "closed",
+        }
+        .to_owned(),
+        ..counted
     }
 }
 

@@ -5,14 +5,18 @@ use std::collections::BTreeMap;
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
     command::{Command, Rejection, SkillUsers},
-    entity::Skill,
     ids::SkillId,
     name::Name,
     requirement::{BoundRequirement, Requirement, SharedRequirement},
 };
 use tonic::{Request, Response, Status};
 
-use super::{Api, name, read::View, tenancy::refused};
+use super::{
+    Api, name,
+    read::View,
+    survey::{Cursor, Look},
+    tenancy::refused,
+};
 use crate::rpc::skills_server::Skills;
 
 #[tonic::async_trait]
@@ -26,8 +30,7 @@ impl Skills for Api {
             "" => None,
             only => Some(name("name", only)?),
         };
-        let look = |view: View<'_>| skills(view, only.as_ref());
-        let (as_of, skills) = self.look(&asked.tenant, asked.consistency, look).await?;
+        let (as_of, skills) = self.survey(&asked.tenant, asked.consistency, skills(only)).await?;
         Ok(Response::new(api::ListSkillsReply { as_of: Some(as_of), skills }))
     }
 
@@ -54,40 +57,43 @@ impl Skills for Api {
 }
 
 /// A tenant's skills with who has and who asks for them.
-pub(super) fn skills(view: View<'_>, only: Option<&Name>) -> Result<Vec<api::SkillStatus>, Status> {
-    let state = view.machine.queue();
-    let own = |row: &&Skill| row.tenant == view.tenant && only.is_none_or(|name| row.name == *name);
-    let named =
-        |row: &Skill| (row.id, api::SkillStatus { name: row.name.to_string(), ..<_>::default() });
-    let mut skills: BTreeMap<SkillId, api::SkillStatus> =
-        state.skills().iter().filter(own).map(named).collect();
-    if let Some(name) = only.filter(|_| skills.is_empty()) {
-        return Err(refused(Rejection::SkillMustExist(name.clone())));
-    }
-    for agent in state.agents().iter() {
-        for skill in agent.skills.keys() {
-            skills.entry(*skill).and_modify(|row| row.agents += 1);
-        }
-    }
-    for queue in state.queues().iter().filter(|row| row.tenant == view.tenant) {
-        let steps = queue.rules.steps.iter().map(|step| &step.requirement);
-        for skill in asked_for(steps.chain([&queue.requirement])) {
-            skills.entry(skill).and_modify(|row| row.queues.push(queue.name.to_string()));
-        }
-    }
-    for number in state.numbers().iter().filter(|row| row.tenant == view.tenant) {
-        for skill in asked_for([&number.requirement]) {
-            skills.entry(skill).and_modify(|row| row.numbers.push(number.number.to_string()));
-        }
-    }
-    for contact in state.contacts().iter().filter(|row| row.is_waiting()) {
-        if contact.tenant == view.tenant {
-            for skill in asked_for([&contact.requirement]) {
+pub(super) fn skills(
+    only: Option<Name>,
+) -> impl FnMut(View<'_>, &Look) -> Result<Option<Vec<api::SkillStatus>>, Status> {
+    let mut skills: BTreeMap<SkillId, api::SkillStatus> = BTreeMap::new();
+    let (mut named, mut agents, mut queues) = (Cursor::Begin, Cursor::Begin, Cursor::Begin);
+    let (mut numbers, mut contacts) = (Cursor::Begin, Cursor::Begin);
+    move |view, look| {
+        let state = view.machine.queue();
+        let seen = named.each(look, state.skills(), |row| {
+            if row.tenant == view.tenant && only.as_ref().is_none_or(|name| row.name == *name) {
+                skills.entry(row.id).or_default().name = row.name.to_string();
+            }
+        }) && agents.each(look, state.agents(), |agent| {
+            for skill in agent.skills.keys() {
+                skills.entry(*skill).and_modify(|row| row.agents += 1);
+            }
+        }) && queues.each(look, state.queues(), |queue| {
+            let steps = queue.rules.steps.iter().map(|step| &step.requirement);
+            for skill in asked_for(steps.chain([&queue.requirement])) {
+                skills.entry(skill).and_modify(|row| row.queues.push(queue.name.to_string()));
+            }
+        }) && numbers.each(look, state.numbers(), |number| {
+            for skill in asked_for([&number.requirement]) {
+                skills.entry(skill).and_modify(|row| row.numbers.push(number.number.to_string()));
+            }
+        }) && contacts.each(look, state.contacts(), |contact| {
+            for skill in asked_for(contact.is_waiting().then_some(&contact.requirement)) {
                 skills.entry(skill).and_modify(|row| row.waiting += 1);
             }
+        });
+        match &only {
+            Some(name) if seen && skills.is_empty() => {
+                Err(refused(Rejection::SkillMustExist(name.clone())))
+            }
+            _ => Ok(seen.then(|| std::mem::take(&mut skills).into_values().collect())),
         }
     }
-    Ok(skills.into_values().collect())
 }
 
 /// Skills that stand in requirements, each once.

@@ -1,11 +1,14 @@
 //! `Statistics`: what was counted, by quarters of an hour.
 
-use std::collections::BTreeMap;
+use std::{
+    collections::BTreeMap,
+    ops::{ControlFlow, Range},
+};
 
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
     command::Rejection,
-    entity::{AgentInterval, QueueInterval, SiteInterval},
+    entity::{Agent, AgentInterval, QueueInterval, SiteInterval},
     ids::{AgentId, QueueId, SiteId, TenantId},
     limits::{INTERVAL_MS, INTERVALS_KEPT_MS},
     name::Name,
@@ -16,7 +19,7 @@ use tonic::{Request, Response, Status};
 use super::{
     Api, name,
     read::View,
-    survey::{Cursor, Look},
+    survey::{Cursor, Look, Page},
     tenancy::refused,
 };
 use crate::rpc::statistics_server::Statistics;
@@ -53,10 +56,11 @@ impl Statistics for Api {
             (from_ms, 0, _) => Span::Between { from_ms, before_ms: u64::MAX },
             (from_ms, before_ms, _) => Span::Between { from_ms, before_ms },
         };
+        let page = Page::asked(asked.page_size, &asked.page_token, |at| at.parse().ok())?;
         let (as_of, found) = if asked.agents || agent.is_some() {
-            self.survey(&asked.tenant, asked.consistency, of_agents(agent, span)).await?
+            self.survey(&asked.tenant, asked.consistency, of_agents(agent, span, page)).await?
         } else {
-            self.survey(&asked.tenant, asked.consistency, intervals(queue, span)).await?
+            self.survey(&asked.tenant, asked.consistency, intervals(queue, span, page)).await?
         };
         let interval_ms = INTERVAL_MS;
         Ok(Response::new(api::IntervalsReply { as_of: Some(as_of), interval_ms, ..found }))
@@ -78,6 +82,22 @@ impl View<'_> {
         }
     }
 
+    /// By what intervals are ordered and paged: the time for people, and the cluster's while nobody has said it.
+    fn place_of(&self, start: ClusterTime) -> u64 {
+        match self.began_utc(start) {
+            0 => start.0,
+            began => began,
+        }
+    }
+
+    /// The first moment at which an interval of this place may have begun.
+    fn first_at(&self, place: u64) -> ClusterTime {
+        let wall = self.machine.queue().counters().wall;
+        let at =
+            wall.map_or(place, |wall| place.saturating_add(wall.at.0).saturating_sub(wall.utc.0));
+        ClusterTime(at) - Millis(OFF_MS)
+    }
+
     /// The first moment at which an interval that is asked for may have begun.
     fn first(&self, span: Span) -> Result<ClusterTime, Status> {
         let state = self.machine.queue();
@@ -87,12 +107,12 @@ impl View<'_> {
                 state.interval_at(self.now) - Millis(back.min(INTERVALS_KEPT_MS))
             }
             Span::Between { from_ms, .. } => {
-                let wall = state.counters().wall.ok_or_else(|| {
+                state.counters().wall.ok_or_else(|| {
                     Status::failed_precondition(
                         "the cluster does not know what time it is yet: ask for the last intervals",
                     )
                 })?;
-                ClusterTime((wall.at.0 + from_ms).saturating_sub(wall.utc.0))
+                return Ok(self.first_at(from_ms));
             }
         };
         Ok(first - Millis(OFF_MS))
@@ -104,26 +124,75 @@ impl View<'_> {
 struct Sums<K, I> {
     first: ClusterTime,
     before_ms: u64,
+    /// The places of this page's intervals.
+    page: Range<u64>,
     rows: BTreeMap<(u64, K), (ClusterTime, I)>,
 }
 
 impl<K: Ord, I: Default> Sums<K, I> {
-    fn new(view: View<'_>, span: Span) -> Result<Self, Status> {
+    fn new(view: View<'_>, span: Span, page: &Page<u64>) -> Result<Self, Status> {
         let before_ms = match span {
             Span::Last(_) => u64::MAX,
             Span::Between { before_ms, .. } => before_ms,
         };
-        Ok(Self { first: view.first(span)?, before_ms, rows: BTreeMap::new() })
+        let first = page.from.map_or_else(|| view.first(span), |from| Ok(view.first_at(from)))?;
+        let oldest = first.max(view.now - Millis(INTERVALS_KEPT_MS));
+        let begins = page.from.unwrap_or_else(|| view.place_of(oldest));
+        let ends = page.size.map(|size| begins.saturating_add(size as u64 * INTERVAL_MS));
+        let is_last = |ends: &u64| *ends >= before_ms || *ends > view.place_of(view.now);
+        let ends = ends.filter(|ends| !is_last(ends)).unwrap_or(u64::MAX);
+        let page = page.from.unwrap_or_default()..ends;
+        Ok(Self { first, before_ms, page, rows: BTreeMap::new() })
     }
 
-    /// Adds to an interval, if it is asked for.
-    fn add(&mut self, view: View<'_>, start: ClusterTime, of: K, add: impl FnOnce(&mut I)) {
-        let began = view.began_utc(start);
-        if start >= self.first && began < self.before_ms {
-            let at = if began == 0 { start.0 } else { began };
-            let row = self.rows.entry((at, of)).or_insert_with(|| (start, I::default()));
-            add(&mut row.1);
+    /// Adds to an interval, if it is asked for. Breaks at one behind those that are.
+    fn add(
+        &mut self,
+        view: View<'_>,
+        start: ClusterTime,
+        of: K,
+        add: impl FnOnce(&mut I),
+    ) -> ControlFlow<()> {
+        let at = view.place_of(start);
+        if view.began_utc(start) >= self.before_ms || at >= self.page.end {
+            return ControlFlow::Break(());
         }
+        if start >= self.first && at >= self.page.start {
+            add(&mut self.rows.entry((at, of)).or_insert_with(|| (start, I::default())).1);
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Adds an agent's time that no row has yet, of the intervals that are asked for.
+    fn add_going_on(&mut self, view: View<'_>, agent: &Agent, of: K, add: impl Fn(&mut I, Millis))
+    where
+        K: Copy,
+    {
+        for (start, time) in view.machine.queue().going_on(agent, view.now) {
+            if self.add(view, start, of, |sum| add(sum, time)).is_break() {
+                break;
+            }
+        }
+    }
+
+    /// Puts the sums into the API's words while the look lasts. True once all are.
+    fn show<T>(
+        &mut self,
+        look: &Look,
+        shown: &mut Vec<T>,
+        show: impl Fn(K, &(ClusterTime, I)) -> T,
+    ) -> bool {
+        while let Some(((_, of), sum)) = self.rows.pop_first() {
+            shown.push(show(of, &sum));
+            if look.is_over() {
+                break;
+            }
+        }
+        self.rows.is_empty()
+    }
+
+    fn next_page_token(&self) -> String {
+        if self.page.end == u64::MAX { String::new() } else { self.page.end.to_string() }
     }
 }
 
@@ -131,8 +200,9 @@ impl<K: Ord, I: Default> Sums<K, I> {
 pub(super) fn intervals(
     only: Option<Name>,
     span: Span,
+    page: Page<u64>,
 ) -> impl FnMut(View<'_>, &Look) -> Result<Option<api::IntervalsReply>, Status> {
-    let mut sums = None;
+    let (mut sums, mut reply) = (None, api::IntervalsReply::default());
     let (mut of_queues, mut of_sites) = (Cursor::Begin, Cursor::Begin);
     let mut agents = Cursor::Begin;
     move |view, look| {
@@ -147,8 +217,8 @@ pub(super) fn intervals(
         let (queues, sites) = match &mut sums {
             Some(sums) => sums,
             None => {
-                let queues = Sums::<QueueId, QueueInterval>::new(view, span)?;
-                let sites = Sums::<SiteId, SiteInterval>::new(view, span)?;
+                let queues = Sums::<QueueId, QueueInterval>::new(view, span, &page)?;
+                let sites = Sums::<SiteId, SiteInterval>::new(view, span, &page)?;
                 of_queues = Cursor::At((queues.first, QueueId::default()));
                 of_sites = Cursor::At((sites.first, SiteId::default()));
                 // Sites are the cluster's, and so is what is counted of them.
@@ -158,22 +228,21 @@ pub(super) fn intervals(
                 sums.insert((queues, sites))
             }
         };
-        let all = of_queues.each(look, state.queue_intervals(), |row| {
-            if row.tenant == view.tenant && only.is_none_or(|only| only == row.queue) {
-                queues.add(view, row.start, row.queue, |sum| sum.add(row));
+        let all = of_queues.go_on(look, state.queue_intervals(), |row| {
+            if row.tenant != view.tenant || only.is_some_and(|only| only != row.queue) {
+                return ControlFlow::Continue(());
             }
-        }) && of_sites.each(look, state.site_intervals(), |row| {
-            sites.add(view, row.start, row.site, |sum| sum.add(row));
+            queues.add(view, row.start, row.queue, |sum| sum.add(row))
+        }) && of_sites.go_on(look, state.site_intervals(), |row| {
+            sites.add(view, row.start, row.site, |sum| sum.add(row))
         }) && agents.each(look, state.agents(), |agent| {
-            for (start, time) in state.going_on(agent, view.now) {
-                sites.add(view, start, agent.site, |sum| sum.count_time(&agent.work, time));
-            }
-        });
-        Ok(all.then(|| api::IntervalsReply {
-            queues: queues.rows.iter().map(|(at, row)| of_queue(view, *at, row)).collect(),
-            sites: sites.rows.iter().map(|(at, row)| of_site(view, *at, row)).collect(),
-            ..api::IntervalsReply::default()
-        }))
+            sites.add_going_on(view, agent, agent.site, |sum, time| {
+                sum.count_time(&agent.work, time);
+            });
+        }) && queues.show(look, &mut reply.queues, |id, sum| of_queue(view, id, sum))
+            && sites.show(look, &mut reply.sites, |id, sum| of_site(view, id, sum));
+        reply.next_page_token = queues.next_page_token();
+        Ok(all.then(|| std::mem::take(&mut reply)))
     }
 }
 
@@ -181,8 +250,10 @@ pub(super) fn intervals(
 pub(super) fn of_agents(
     only: Option<Name>,
     span: Span,
+    page: Page<u64>,
 ) -> impl FnMut(View<'_>, &Look) -> Result<Option<api::IntervalsReply>, Status> {
     let (mut sums, mut over, mut agents) = (None, Cursor::Begin, Cursor::Begin);
+    let mut reply = api::IntervalsReply::default();
     move |view, look| {
         let state = view.machine.queue();
         let only = match &only {
@@ -195,7 +266,7 @@ pub(super) fn of_agents(
         let sums = match &mut sums {
             Some(sums) => sums,
             None => {
-                let new = Sums::<AgentId, AgentInterval>::new(view, span)?;
+                let new = Sums::<AgentId, AgentInterval>::new(view, span, &page)?;
                 over = Cursor::At((new.first, AgentId::default()));
                 sums.insert(new)
             }
@@ -203,31 +274,32 @@ pub(super) fn of_agents(
         let is_asked = |tenant: TenantId, agent: AgentId| {
             tenant == view.tenant && only.is_none_or(|only| only == agent)
         };
-        let all = over.each(look, state.agent_intervals(), |row| {
-            if is_asked(row.tenant, row.agent) {
-                sums.add(view, row.start, row.agent, |sum| sum.add(row));
+        let all = over.go_on(look, state.agent_intervals(), |row| {
+            if !is_asked(row.tenant, row.agent) {
+                return ControlFlow::Continue(());
             }
+            sums.add(view, row.start, row.agent, |sum| sum.add(row))
         }) && agents.each(look, state.agents(), |agent| {
-            if !is_asked(agent.tenant, agent.id) {
-                return;
+            let counted = &agent.counted;
+            let goes_on = is_asked(agent.tenant, agent.id)
+                && (counted.is_empty()
+                    || sums
+                        .add(view, counted.start, agent.id, |sum| sum.add(counted))
+                        .is_continue());
+            if goes_on {
+                sums.add_going_on(view, agent, agent.id, |sum, time| {
+                    *sum.time_in(&agent.work) += time;
+                });
             }
-            if !agent.counted.is_empty() {
-                sums.add(view, agent.counted.start, agent.id, |sum| sum.add(&agent.counted));
-            }
-            for (start, time) in state.going_on(agent, view.now) {
-                sums.add(view, start, agent.id, |sum| *sum.time_in(&agent.work) += time);
-            }
-        });
-        Ok(all.then(|| api::IntervalsReply {
-            agents: sums.rows.iter().map(|(at, row)| of_agent(view, *at, row)).collect(),
-            ..api::IntervalsReply::default()
-        }))
+        }) && sums.show(look, &mut reply.agents, |id, sum| of_agent(view, id, sum));
+        reply.next_page_token = sums.next_page_token();
+        Ok(all.then(|| std::mem::take(&mut reply)))
     }
 }
 
 fn of_agent(
     view: View<'_>,
-    (_, id): (u64, AgentId),
+    id: AgentId,
     (start, row): &(ClusterTime, AgentInterval),
 ) -> api::AgentInterval {
     let agent = view.machine.queue().agents().get(&id);
@@ -250,7 +322,7 @@ fn of_agent(
 
 fn of_queue(
     view: View<'_>,
-    (_, id): (u64, QueueId),
+    id: QueueId,
     (start, row): &(ClusterTime, QueueInterval),
 ) -> api::QueueInterval {
     api::QueueInterval {
@@ -293,7 +365,7 @@ fn of_queue(
 
 fn of_site(
     view: View<'_>,
-    (_, id): (u64, SiteId),
+    id: SiteId,
     (start, row): &(ClusterTime, SiteInterval),
 ) -> api::SiteInterval {
     api::SiteInterval {

@@ -97,7 +97,7 @@ pub(super) struct Page<K> {
     /// The first row.
     pub(super) from: Option<K>,
     /// `None`: all rows, in one message.
-    size: Option<usize>,
+    pub(super) size: Option<usize>,
 }
 
 impl<K> Page<K> {
@@ -123,7 +123,7 @@ fn no_page() -> Status {
 }
 
 /// Rows of a list, as they are sent.
-#[derive(Debug)]
+#[derive(Debug, PartialEq)]
 pub(super) struct Found<T, K> {
     pub(super) rows: Vec<T>,
     /// The first row of the next page.
@@ -207,6 +207,19 @@ pub(super) fn at_once<R>(
     }
 }
 
+/// How many looks a survey takes when each is over before it begins: then each gets one row further.
+#[cfg(test)]
+pub(super) fn looks<R>(
+    view: View<'_>,
+    mut on: impl FnMut(View<'_>, &Look) -> Result<Option<R>, Status>,
+) -> (usize, R) {
+    let found = (1..).find_map(|looks| {
+        let found = on(view, &Look { until: Instant::now() }).expect("no refusal");
+        Some((looks, found?))
+    });
+    found.expect("it ends")
+}
+
 #[cfg(test)]
 mod tests {
     use tandem_routing::{
@@ -215,6 +228,14 @@ mod tests {
     };
 
     use super::*;
+
+    // Goal: a look is over after less than the millisecond that a decision may wait.
+    #[test]
+    fn a_look_ends() {
+        let look = Look::begin();
+        std::thread::sleep(Duration::from_micros(500));
+        assert!(look.is_over());
+    }
 
     // Goal: pages put together are the list, whatever their size and however short the looks were; a page is never larger
     // than a client takes.

@@ -1,10 +1,8 @@
 //! Nothing of one tenant is seen through another: all listings, one machine, two tenants.
 
 use tandem_cluster::{
-    command::{AdmitNode, Batch, Command, Envelope, Outcome, RegisterNode, Reply, decode_outcome},
-    ids::{BootId, ClusterId, ContactId, DiskId, Epoch, GroupId, NodeId, TenantId},
-    leg::Endpoint,
-    machine::{MACHINE_VERSION, Machine},
+    command::Command,
+    ids::{ContactId, GroupId, TenantId},
 };
 use tandem_routing::{
     command::{
@@ -20,7 +18,9 @@ use tandem_routing::{
 };
 
 use super::{
-    agents, calendars, callers, contacts, explain, queues,
+    agents, calendars, callers, contacts, explain,
+    fixture::{Log, name},
+    queues,
     read::View,
     rebalance, retire, skills,
     statistics::{self, Span},
@@ -32,96 +32,18 @@ use crate::phones;
 /// Names of whom must not be seen begin so.
 const TENANTS: [&str; 2] = ["acme", "bolt"];
 
-fn name(text: &str) -> Name {
-    text.parse().expect("a name")
-}
-
 /// A whole list.
 fn whole<T, K>(view: View<'_>, list: impl FnMut(View<'_>, &Look) -> Seen<T, K>) -> Vec<T> {
     at_once(view, list).expect("a list").rows
 }
 
-/// A machine that commands go into, one an entry.
-struct Log {
-    machine: Machine,
-    index: u64,
-    time: u64,
-    life: (Epoch, u64),
-}
-
-impl Log {
-    fn new() -> Self {
-        let machine = Machine::new(GroupId(0));
-        let mut log = Self { machine, index: 0, time: 0, life: (Epoch(0), 0) };
-        let (cluster, machine_version) = (ClusterId(9), MACHINE_VERSION);
-        log.apply(Command::Initialise { cluster, machine_version }).expect("a cluster");
-        let endpoint = || Endpoint { address: "127.0.0.1".to_owned(), port: 7_100 };
-        let (node, disk) = (NodeId(1), DiskId(101));
-        let admit = AdmitNode {
-            node,
-            name: name("n1"),
-            site: name("lon"),
-            region: name("eu"),
-            disk,
-            cluster_address: endpoint(),
-        };
-        log.apply(Command::AdmitNode(admit)).expect("admitted");
-        let register = RegisterNode {
-            node,
-            disk,
-            boot: BootId::after(Epoch(0), 1),
-            supports: MACHINE_VERSION,
-            cluster_address: endpoint(),
-            api_address: endpoint(),
-            sip: Vec::new(),
-            relay: None,
-            leg_ids: 100,
-        };
-        let Ok(Reply::Registered { epoch, .. }) = log.apply(Command::RegisterNode(register)) else {
-            unreachable!("the node registers")
-        };
-        log.life = (epoch, 1);
-        log
-    }
-
-    fn apply(&mut self, command: Command) -> Outcome {
-        let (epoch, sequence) = self.life;
-        self.life.1 += u64::from(epoch != Epoch(0));
-        let envelope = Envelope {
-            node: NodeId(1),
-            epoch,
-            sequence,
-            ack_below: sequence,
-            age: Millis(0),
-            idempotency: None,
-            command,
-        };
-        let batch = Batch {
-            machine_version: MACHINE_VERSION,
-            group: GroupId(0),
-            time: ClusterTime(self.time),
-            envelopes: vec![envelope],
-        };
-        self.index += 1;
-        let entry = batch.encode().expect("an entry");
-        let applied = self.machine.apply(self.index, &entry).expect("applied");
-        decode_outcome(applied.outcomes.get(0).expect("an outcome")).expect("readable")
-    }
-
-    fn queue(&mut self, command: QueueCommand) {
-        let shown = format!("{command:?}");
-        let outcome = self.apply(Command::Queue(command));
-        assert!(outcome.is_ok(), "{shown}: {outcome:?}");
-    }
-
-    fn tenant(&self, tenant: &str) -> TenantId {
-        self.machine.queue().tenant_named(&name(tenant)).expect("a tenant")
-    }
-
-    fn view(&self, tenant: &str) -> View<'_> {
-        let now = ClusterTime(self.time);
-        View { machine: &self.machine, now, tenant: self.tenant(tenant) }
-    }
+fn explained(
+    view: View<'_>,
+    contact: &tandem_routing::entity::Contact,
+    only: Option<Name>,
+) -> Result<tandem_proto::api::v1::Explanation, tonic::Status> {
+    let subject = explain::Subject::Live(Box::new(contact.clone()));
+    at_once(view, explain::explanation(subject, only, 100))
 }
 
 /// Everything that a tenant can have, each thing with the tenant's name in its own.
@@ -227,32 +149,39 @@ fn everything(view: View<'_>, owner: &str) -> Vec<(&'static str, String)> {
         json("contact", serde_json::to_string(&view.contact(contact))),
         json(
             "explanation",
-            serde_json::to_string(&explain::live(view, contact, None, 100).expect("explained")),
+            serde_json::to_string(&explained(view, contact, None).expect("explained")),
         ),
         json(
             "intervals",
             serde_json::to_string(
-                &at_once(view, statistics::intervals(None, Span::Last(8))).expect("intervals"),
+                &at_once(view, statistics::intervals(None, Span::Last(8), Page::whole()))
+                    .expect("intervals"),
             ),
         ),
         json(
             "intervals of agents",
             serde_json::to_string(
-                &at_once(view, statistics::of_agents(None, Span::Last(8))).expect("intervals"),
+                &at_once(view, statistics::of_agents(None, Span::Last(8), Page::whole()))
+                    .expect("intervals"),
             ),
         ),
         json("plans", serde_json::to_string(&rebalance::plans(view))),
         json("plan's preview", serde_json::to_string(&rebalance::show(view, &preview))),
         json(
             "retirement's preview",
-            serde_json::to_string(&retire::preview(view, &retire).expect("a preview")),
+            serde_json::to_string(&at_once(view, retire::preview(&retire)).expect("a preview")),
         ),
         json("calendars", serde_json::to_string(&calendars::calendars(view))),
-        json("lists", serde_json::to_string(&callers::lists(view))),
-        json("skills", serde_json::to_string(&skills::skills(view, None).expect("skills"))),
+        json("lists", serde_json::to_string(&at_once(view, callers::lists()).expect("lists"))),
+        json(
+            "skills",
+            serde_json::to_string(&at_once(view, skills::skills(None)).expect("skills")),
+        ),
         json(
             "callers",
-            serde_json::to_string(&callers::show(view, &of("list"), None, 10).expect("callers")),
+            serde_json::to_string(
+                &at_once(view, callers::show(of("list"), None, 10)).expect("callers"),
+            ),
         ),
     ]
 }
@@ -286,7 +215,7 @@ fn nothing_of_another_tenant_is_listed() {
     // What the default tenant sees is neither's.
     let outside = log.view(TenantId::DEFAULT_NAME);
     assert_eq!(whole(outside, queues::statuses(Page::whole())), vec![]);
-    assert_eq!(callers::lists(outside), vec![]);
+    assert_eq!(at_once(outside, callers::lists()).expect("lists"), vec![]);
 }
 
 // Goal: what is another tenant's is not there, in the words for what never was.
@@ -313,19 +242,35 @@ fn anothers_things_are_not_there() {
         ),
         (
             "list",
-            callers::show(view, &name("bolt-list"), None, 9).err(),
-            callers::show(view, &nowhere, None, 9).err(),
+            at_once(view, callers::show(name("bolt-list"), None, 9)).err(),
+            at_once(view, callers::show(nowhere.clone(), None, 9)).err(),
         ),
         ("contact", contacts::live(view, there).err(), Some(no_contact(there))),
         (
             "intervals of a queue",
-            at_once(view, statistics::intervals(Some(name("bolt-sales")), Span::Last(9))).err(),
-            at_once(view, statistics::intervals(Some(nowhere.clone()), Span::Last(9))).err(),
+            at_once(
+                view,
+                statistics::intervals(Some(name("bolt-sales")), Span::Last(9), Page::whole()),
+            )
+            .err(),
+            at_once(
+                view,
+                statistics::intervals(Some(nowhere.clone()), Span::Last(9), Page::whole()),
+            )
+            .err(),
         ),
         (
             "intervals of an agent",
-            at_once(view, statistics::of_agents(Some(name("bolt-amy")), Span::Last(9))).err(),
-            at_once(view, statistics::of_agents(Some(nowhere.clone()), Span::Last(9))).err(),
+            at_once(
+                view,
+                statistics::of_agents(Some(name("bolt-amy")), Span::Last(9), Page::whole()),
+            )
+            .err(),
+            at_once(
+                view,
+                statistics::of_agents(Some(nowhere.clone()), Span::Last(9), Page::whole()),
+            )
+            .err(),
         ),
     ] {
         let (other, none) = (other.expect(what), none.expect(what));
@@ -361,19 +306,19 @@ fn agents_abroad_have_no_name() {
 
     let view = log.view("bolt");
     let contact = contacts::live(view, waiting(&log, "bolt")).expect("own").expect("waits");
-    let explained = explain::live(view, contact, None, 10).expect("explained");
-    let somebody: Vec<_> = explained.agents.iter().filter(|agent| agent.name == SOMEBODY).collect();
-    assert_eq!(somebody.len(), 1, "{:?}", explained.agents);
+    let told = explained(view, contact, None).expect("explained");
+    let somebody: Vec<_> = told.agents.iter().filter(|agent| agent.name == SOMEBODY).collect();
+    assert_eq!(somebody.len(), 1, "{:?}", told.agents);
     assert_eq!((somebody[0].why.as_str(), somebody[0].detail.as_str()), ("not-ready", ""));
     let shown = everything(view, "bolt");
     assert!(shown.iter().all(|(_, shown)| !shown.contains("acme")), "{shown:?}");
-    let named = explain::live(view, contact, Some(&name("acme-amy")), 10).expect_err("not theirs");
+    let named = explained(view, contact, Some(name("acme-amy"))).expect_err("not theirs");
     assert!(named.to_string().contains("there is no agent"));
     let retire = tandem_proto::api::v1::RetireQueueRequest {
         name: "bolt-sales".to_owned(),
         ..<_>::default()
     };
-    assert_eq!(retire::preview(view, &retire).expect("a preview").agents_abroad, 1);
+    assert_eq!(at_once(view, retire::preview(&retire)).expect("a preview").agents_abroad, 1);
 
     // Their own tenant has said whom they serve.
     let own = whole(log.view("acme"), agents::agents(Some(name("acme-amy")), Page::whole()));
@@ -395,7 +340,7 @@ fn intervals_of_agents() {
     }
     let rows = |last| {
         let only = Some(name("acme-amy"));
-        let list = statistics::of_agents(only, Span::Last(last));
+        let list = statistics::of_agents(only, Span::Last(last), Page::whole());
         at_once(log.view("acme"), list).expect("there").agents
     };
     assert_eq!(rows(1).len(), 1, "the running one");

@@ -219,6 +219,8 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     password: password_file.map(password).transpose()?.unwrap_or_default(),
                     idempotency_key: session.key(),
                 };
+                let tried = PutAgentRequest { password: String::new(), ..request.clone() };
+                foresight::warn(&session, Change::PutAgent(tried)).await?;
                 let reply = session
                     .change(|channel| {
                         let request = request.clone();

@@ -1,31 +1,27 @@
 //! `tandem callers`: lists of callers. Numbers are printed by `show` and `export` alone.
 
-use std::{
-    collections::BTreeMap,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use tandem_proto::api::v1::{
-    ChangeCallersReply, ChangeCallersRequest, ListCallerListsReply, ListCallerListsRequest,
-    ShowCallersReply, ShowCallersRequest,
+    ChangeCallersReply, ChangeCallersRequest, CheckCallersReply, ListCallerListsReply,
+    ListCallerListsRequest, ShowCallersReply, ShowCallersRequest,
 };
-use tandem_routing::{limits::LIST_CHANGES_MAX, name::Name};
-use tandem_sip::numbering::NumberPlan;
+use tandem_routing::limits::LIST_CHANGES_MAX;
+use tonic::{Code, Response};
 
 use super::{
     CliError, Connection, Reading,
+    caller_files::{Entry, by_list, check, one_a_line},
     connect::{Session, block_on},
     output::{self, or_dash},
 };
-use crate::{
-    api::entry,
-    lines::{self, Line},
-    rpc::callers_client::CallersClient,
-};
+use crate::{lines, rpc::callers_client::CallersClient};
 
 /// Callers that are asked for at a time.
 const PAGE: u32 = 10_000;
+/// Callers that are changed at a time: with each go two forms at most in which they were stored before.
+const PART: usize = LIST_CHANGES_MAX / 3;
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
@@ -92,17 +88,10 @@ struct Change {
     file: Option<PathBuf>,
 }
 
-/// A caller of a change, and the line of the file that names them.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Entry {
-    line: Option<usize>,
-    caller: String,
-}
-
 impl Change {
-    /// Everybody who is named.
-    fn read(&mut self) -> Result<Vec<Entry>, CliError> {
-        let named = std::mem::take(&mut self.callers).into_iter();
+    /// The list, and everybody who is named.
+    fn read(self) -> Result<(String, Vec<Entry>), CliError> {
+        let named = self.callers.into_iter();
         let mut entries: Vec<Entry> = named.map(|caller| Entry { line: None, caller }).collect();
         if let Some(file) = &self.file {
             entries.extend(one_a_line(&read_file(file)?)?);
@@ -111,10 +100,9 @@ impl Change {
             return Err(CliError::Local("no caller is named".to_owned()));
         }
         for (at, Entry { line, caller }) in entries.iter().enumerate() {
-            let place = line.map_or(format!("entry {}", at + 1), |line| format!("line {line}"));
-            check(&place, caller)?;
+            check(&place(*line, at), caller)?;
         }
-        Ok(entries)
+        Ok((self.list, entries))
     }
 }
 
@@ -124,147 +112,79 @@ fn read_file(file: &Path) -> Result<String, CliError> {
     lines::read(file).map_err(unreadable)
 }
 
-/// Refuses what is no number, before anything is sent: a list is changed as a whole or not at all. An error tells the line,
-/// and no number.
-fn check(place: &str, caller: &str) -> Result<(), CliError> {
-    let read = entry(&NumberPlan::default(), caller);
-    read.map(|_| ())
-        .map_err(|error| CliError::Local(format!("{place} {error}; nothing was changed")))
+/// What becomes of the callers that are named.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Direction {
+    Add,
+    Remove,
 }
 
-fn is_caller(text: &str) -> bool {
-    entry(&NumberPlan::default(), text).is_ok()
-}
-
-/// What titles of columns with telephone numbers have in them, in small letters.
-const TITLES: [&str; 9] =
-    ["phone", "tel", "mobile", "caller", "cell", "handy", "rufnummer", "msisdn", "ani"];
-
-/// One caller a line; of a table the column with the callers' numbers.
-fn one_a_line(text: &str) -> Result<Vec<Entry>, CliError> {
-    let mut lines = lines::lines(text);
-    let titles = drop_title(&mut lines, |line| line.cells.iter().any(|cell| is_caller(cell)));
-    let cell = |line: &Line, column: usize| line.cells.get(column).cloned().unwrap_or_default();
-    let columns = lines.iter().map(|line| line.cells.len()).max().unwrap_or_default();
-    let column = match columns {
-        0 | 1 => 0,
-        _ => column_of_callers(&lines, &titles, columns)?,
+/// Changes lists, in parts that one command may have; none of them unless the cluster would take all.
+async fn change_lists(
+    session: &Session,
+    direction: Direction,
+    lists: &[(String, Vec<Entry>)],
+) -> Result<(), CliError> {
+    let parts = lists.iter().flat_map(|(list, all)| all.chunks(PART).map(move |part| (list, part)));
+    let request = |(at, (list, part)): (usize, (&String, &[Entry]))| {
+        let callers: Vec<String> = part.iter().map(|entry| entry.caller.clone()).collect();
+        let (add, remove) = match direction {
+            Direction::Add => (callers, Vec::new()),
+            Direction::Remove => (Vec::new(), callers),
+        };
+        // Each part has an idempotency key of its own.
+        let (idempotency_key, tenant) = (format!("{}/{at}", session.key()), session.tenant());
+        ChangeCallersRequest { list: list.clone(), add, remove, idempotency_key, tenant }
     };
-    let entry = |line: &Line| Entry { line: Some(line.number), caller: cell(line, column) };
-    let entries: Vec<Entry> = lines.iter().map(entry).collect();
-    if columns < 2 {
-        return Ok(entries);
-    }
-    let (named, without): (Vec<Entry>, Vec<Entry>) =
-        entries.into_iter().partition(|entry| !entry.caller.is_empty());
-    if !without.is_empty() {
-        output::say(&format!("{} lines have no number in that column", without.len()));
-    }
-    Ok(named)
-}
-
-/// Account numbers and dates look like callers as well: the title decides, then how the numbers begin.
-fn column_of_callers(lines: &[Line], titles: &[String], columns: usize) -> Result<usize, CliError> {
-    let cells = |column: usize| {
-        let cells = lines.iter().filter_map(move |line| line.cells.get(column));
-        cells.filter(|cell| !cell.is_empty())
-    };
-    let title = |column: usize| titles.get(column).cloned().unwrap_or_default();
-    let callers = |column: &usize| cells(*column).filter(|cell| is_caller(cell)).count();
-    let mut found: Vec<usize> =
-        (0..columns).filter(|column| callers(column) * 2 > cells(*column).count()).collect();
-    let is_titled = |column: &usize| {
-        let title = title(*column).to_lowercase();
-        TITLES.iter().any(|word| title.contains(word))
-    };
-    if found.is_empty() {
-        // Its cells say what is wrong with them.
-        found = (0..columns).filter(is_titled).collect();
-    }
-    let is_written_out = |column: &usize| cells(*column).all(|cell| cell.starts_with('+'));
-    let ways: [&dyn Fn(&usize) -> bool; 3] = [&|_| true, &is_titled, &is_written_out];
-    for fits in ways {
-        let mut fitting = found.iter().copied().filter(|column| fits(column));
-        if let (Some(column), None) = (fitting.next(), fitting.next()) {
-            let name = match title(column).as_str() {
-                "" => (column + 1).to_string(),
-                title => format!("{} ({title})", column + 1),
-            };
-            output::say(&format!("callers are taken from column {name}"));
-            return Ok(column);
+    let requests: Vec<ChangeCallersRequest> = parts.clone().enumerate().map(request).collect();
+    let parts: Vec<&[Entry]> = parts.map(|(_, part)| part).collect();
+    let (mut new, mut before) = (0, 0);
+    for (request, part) in requests.iter().zip(&parts) {
+        let checked = try_out(session, request).await?;
+        if !checked.problem.is_empty() {
+            let at = checked.problem_at as usize;
+            let place = place(part.get(at).and_then(|entry| entry.line), before + at);
+            let text = format!("{place} {}; nothing was changed", checked.problem);
+            return Err(CliError::Refused(text));
+        }
+        (new, before) = (new + checked.new, before + part.len());
+        if new > checked.room {
+            return Err(CliError::Refused(format!(
+                "all lists together have room for {} more callers, and these are more: take others out first, or name \
+                 how numbers begin ('+4499*'); nothing was changed",
+                checked.room
+            )));
         }
     }
-    let found: Vec<String> = found.iter().map(|column| (column + 1).to_string()).collect();
-    Err(CliError::Local(match found.len() {
-        0 => "no column of this table has telephone numbers; nothing was changed".to_owned(),
-        _ => format!(
-            "columns {} may all be telephone numbers: leave only the callers' in the file; nothing was changed",
-            found.join(", ")
-        ),
-    }))
-}
-
-/// The first line of a table may name its columns; returns them.
-fn drop_title(lines: &mut Vec<Line>, fits: impl Fn(&Line) -> bool) -> Vec<String> {
-    if let [title, rest @ ..] = &lines[..]
-        && !fits(title)
-        && rest.iter().any(fits)
-        && !title.cells.iter().any(|cell| cell.contains(|sign: char| sign.is_ascii_digit()))
-    {
-        output::say(&format!("line {} is taken for a title", title.number));
-        return lines.remove(0).cells;
+    let (mut as_shown, mut done) = (Vec::new(), 0);
+    for (request, part) in requests.iter().zip(&parts) {
+        let reply = carry_out(session, request, done).await?;
+        as_shown.extend(reply.as_shown.iter().filter_map(|at| part.get(*at as usize)));
+        done += part.len();
     }
-    Vec::new()
-}
-
-/// The callers of each list in what `export` printed, or in a table with the list first. An error tells the line, and no number.
-fn by_list(text: &str) -> Result<BTreeMap<String, Vec<Entry>>, CliError> {
-    let pair = |line: &Line| match &line.cells[..] {
-        [one] => one
-            .split_once(char::is_whitespace)
-            .map(|(list, caller)| (list.to_owned(), caller.trim().to_owned())),
-        [list, caller, ..] => Some((list.clone(), caller.clone())),
-        [] => None,
-    };
-    let mut lines = lines::lines(text);
-    drop_title(&mut lines, |line| pair(line).is_some_and(|(_, caller)| is_caller(&caller)));
-    let mut lists: BTreeMap<String, Vec<Entry>> = BTreeMap::new();
-    for line in &lines {
-        let Some((list, caller)) = pair(line) else {
-            return Err(CliError::Local(format!(
-                "line {} names no list and caller: write annoying +442079460089",
-                line.number
-            )));
-        };
-        list.parse::<Name>().map_err(|_| {
-            CliError::Local(format!(
-                "line {} does not begin with the name of a list; nothing was changed",
-                line.number
-            ))
-        })?;
-        check(&format!("line {}", line.number), &caller)?;
-        lists.entry(list).or_default().push(Entry { line: Some(line.number), caller });
-    }
-    Ok(lists)
-}
-
-/// Puts callers into a list, in parts that one command may have.
-async fn add(
-    session: &Session,
-    list: &str,
-    entries: &[Entry],
-    done: &mut usize,
-) -> Result<(), CliError> {
-    for part in entries.chunks(LIST_CHANGES_MAX) {
-        let add = part.iter().map(|entry| entry.caller.clone()).collect();
-        let request =
-            ChangeCallersRequest { list: list.to_owned(), add, ..numbered(session, *done) };
-        let reply = carry_out(session, request, *done).await?;
-        let shown = reply.as_shown.iter().filter_map(|at| part.get(*at as usize));
-        warn_as_shown(&shown.collect::<Vec<_>>());
-        *done += 1;
-    }
+    warn_as_shown(&as_shown);
     Ok(())
+}
+
+/// Where a caller was named: in a line of a file, or at this place (from 0) of the command.
+fn place(line: Option<usize>, at: usize) -> String {
+    line.map_or(format!("entry {}", at + 1), |line| format!("line {line}"))
+}
+
+async fn try_out(
+    session: &Session,
+    request: &ChangeCallersRequest,
+) -> Result<CheckCallersReply, CliError> {
+    let ask = |channel| async {
+        match CallersClient::new(channel).check(request.clone()).await {
+            // A node of an earlier release tells by the change itself.
+            Err(status) if status.code() == Code::Unimplemented => {
+                Ok(Response::new(CheckCallersReply::default()))
+            }
+            answer => answer,
+        }
+    };
+    session.look(ask).await
 }
 
 fn warn_as_shown(entries: &[&Entry]) {
@@ -290,21 +210,14 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     let form = arguments.connection.output;
     let session = Session::new(&arguments.connection)?;
     let tenant = session.tenant();
+    let changed = async |direction, lists: Vec<(String, Vec<Entry>)>| {
+        change_lists(&session, direction, &lists).await?;
+        output::print(form, &ChangeCallersReply::default(), |_| "done".to_owned())
+    };
     block_on(async {
         match arguments.command {
-            Command::Add(mut change) => {
-                add(&session, &change.list.clone(), &change.read()?, &mut 0).await?;
-                output::print(form, &ChangeCallersReply::default(), |_| "done".to_owned())
-            }
-            Command::Remove(mut change) => {
-                for (at, part) in change.read()?.chunks(LIST_CHANGES_MAX).enumerate() {
-                    let remove = part.iter().map(|entry| entry.caller.clone()).collect();
-                    let list = change.list.clone();
-                    let request = ChangeCallersRequest { list, remove, ..numbered(&session, at) };
-                    carry_out(&session, request, at).await?;
-                }
-                output::print(form, &ChangeCallersReply::default(), |_| "done".to_owned())
-            }
+            Command::Add(change) => changed(Direction::Add, vec![change.read()?]).await,
+            Command::Remove(change) => changed(Direction::Remove, vec![change.read()?]).await,
             Command::Show { list, limit, after, reading } => {
                 let consistency = reading.consistency.into();
                 let request = ShowCallersRequest { consistency, list, after, limit, tenant };
@@ -321,11 +234,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 output::print(form, &text, |text| text.callers.join("\n"))
             }
             Command::Import { file } => {
-                let mut done = 0;
-                for (list, callers) in by_list(&read_file(&file)?)? {
-                    add(&session, &list, &callers, &mut done).await?;
-                }
-                output::print(form, &ChangeCallersReply::default(), |_| "done".to_owned())
+                changed(Direction::Add, by_list(&read_file(&file)?)?.into_iter().collect()).await
             }
             Command::List { reading } => {
                 let request =
@@ -378,18 +287,9 @@ async fn export(session: &Session, consistency: i32) -> Result<ShowCallersReply,
     Ok(ShowCallersReply { callers, ..ShowCallersReply::default() })
 }
 
-/// One of the parts of a long change: each has an idempotency key of its own.
-fn numbered(session: &Session, at: usize) -> ChangeCallersRequest {
-    ChangeCallersRequest {
-        idempotency_key: format!("{}/{at}", session.key()),
-        tenant: session.tenant(),
-        ..ChangeCallersRequest::default()
-    }
-}
-
 async fn carry_out(
     session: &Session,
-    request: ChangeCallersRequest,
+    request: &ChangeCallersRequest,
     done: usize,
 ) -> Result<ChangeCallersReply, CliError> {
     let changed = session
@@ -399,8 +299,7 @@ async fn carry_out(
         })
         .await;
     if changed.is_err() && done > 0 {
-        let before = done * LIST_CHANGES_MAX;
-        output::say(&format!("the first {before} callers are changed: repeat the whole command"));
+        output::say(&format!("the first {done} callers are changed: repeat the whole command"));
     }
     changed
 }
@@ -424,67 +323,4 @@ fn table(reply: &ListCallerListsReply) -> String {
         ]
     });
     output::table(["list", "callers", "of them prefixes", "numbers"], rows)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn shown(entries: &[Entry]) -> Vec<(usize, &str)> {
-        entries.iter().map(|entry| (entry.line.unwrap_or_default(), &*entry.caller)).collect()
-    }
-
-    // Goal: what is exported is read by lists, and so is a table; a line that says less is told by its number, not by what it
-    // says.
-    #[test]
-    fn exported_lists_are_read() {
-        for text in [
-            "# kept\npests +4499*\n\n  vip\t+44 20 7946\npests +4488\n".replace('\t', " "),
-            "list;number\npests;+4499*\n\nvip;\"+44 20 7946\"\npests;+4488\n".to_owned(),
-        ] {
-            let lists = by_list(&text).unwrap();
-            assert_eq!(shown(&lists["pests"]), [(2, "+4499*"), (5, "+4488")], "{text}");
-            assert_eq!(shown(&lists["vip"]), [(4, "+44 20 7946")]);
-        }
-        let refused = by_list("pests +4499\n+4930123456\n").unwrap_err().to_string();
-        assert!(refused.contains("line 2") && !refused.contains("4930123456"), "{refused}");
-        let refused = by_list("aa +441\nbb +442\nbb n/a\ncc +443\n").unwrap_err().to_string();
-        assert!(refused.contains("line 3") && refused.contains("nothing was changed"), "{refused}");
-        assert!(by_list("\n# nobody\n").unwrap().is_empty());
-    }
-
-    // Goal: one caller a line, or a table with other columns and a title; the error names the file's own line.
-    #[test]
-    fn files_of_callers() {
-        let plain = one_a_line("\n+441\n# no\n+442\n").unwrap();
-        assert_eq!(shown(&plain), [(2, "+441"), (4, "+442")]);
-        for separator in [",", ";", "\t"] {
-            let table =
-                "name,phone,city\n\"Ann\",+441,York\n,,\nBob,+442,\n".replace(',', separator);
-            assert_eq!(shown(&one_a_line(&table).unwrap()), [(2, "+441"), (4, "+442")]);
-        }
-        for (table, expected) in [
-            ("Customer No;Phone;City\n1000234;+441;York\n1000235;+442;Leeds", "+441 +442"),
-            ("Name;Account;Phone\nAnn;1000234;020 7946 0089\nBob;1000235;", "020 7946 0089"),
-            ("Since\tCaller\n2026-12-01\t+441", "+441"),
-            ("Name;Mobile\nAnn;\nBob;+441", "+441"),
-            ("1000234,+441\n1000235,+442", "+441 +442"),
-        ] {
-            let found = one_a_line(table).unwrap();
-            let callers: Vec<&str> = found.iter().map(|entry| entry.caller.as_str()).collect();
-            assert_eq!(callers.join(" "), expected, "{table}");
-        }
-        let bad = one_a_line("Name;Phone\nAnn;unknown\nBob;+442").unwrap();
-        assert_eq!(shown(&bad), [(2, "unknown"), (3, "+442")], "the line is told");
-        let both = one_a_line("Name;Phone;Mobile\nAnn;+441;+442").unwrap_err().to_string();
-        assert!(both.contains("columns 2, 3"), "{both}");
-        let mut many: Vec<String> = (0..1_500).map(|n| format!("+44207000{n:04}")).collect();
-        many[1_202] = "n/a".to_owned();
-        let refused = one_a_line(&many.join("\n")).unwrap();
-        let error = refused
-            .iter()
-            .find_map(|entry| check(&format!("line {}", entry.line.unwrap()), &entry.caller).err())
-            .unwrap();
-        assert!(error.to_string().contains("line 1203"), "{error}");
-    }
 }

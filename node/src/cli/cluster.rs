@@ -388,7 +388,7 @@ fn status(reply: &StatusReply) -> String {
             node.fitness.as_ref().map_or_else(|| "-".to_owned(), disk),
             if node.round_trip_us == 0 { "-".to_owned() } else { tenths(node.round_trip_us) },
             or_dash(&node.relay),
-            node.api_address.clone(),
+            or_dash(&node.api_address),
         ]
     });
     let head = [

@@ -202,6 +202,23 @@ impl Session {
         reply.map_err(|failed| failed.into_error(Effect::Look))
     }
 
+    /// Looks at something at each node in turn until one answers, once and for a moment at each.
+    pub(super) async fn look_around<T, F>(&self, call: impl Fn(Way) -> F) -> Result<T, CliError>
+    where
+        F: Future<Output = Result<Response<T>, Status>>,
+    {
+        let mut last = no_node();
+        for node in &self.nodes {
+            let until = Instant::now() + CONNECT_WITHIN.min(self.patience());
+            match self.call_one(node, until, &call).await {
+                Ok(reply) => return Ok(reply),
+                Err(Failed::ForGood(error)) => return Err(error),
+                Err(failed) => last = failed.into_error(Effect::Look),
+            }
+        }
+        Err(last)
+    }
+
     /// Changes something that may be asked for twice: calls until a node has an answer that another
     /// try cannot better.
     pub(super) async fn change<T, F>(&self, call: impl Fn(Way) -> F) -> Result<T, CliError>

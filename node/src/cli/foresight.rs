@@ -11,12 +11,12 @@ use crate::rpc::queues_client::QueuesClient;
 pub(super) async fn warn(session: &Session, change: Change) -> Result<(), CliError> {
     let request = PreviewChangeRequest { tenant: session.tenant(), change: Some(change) };
     let reply = session
-        .look_once(|channel| {
+        .look_around(|channel| {
             let request = request.clone();
             async { QueuesClient::new(channel).preview_change(request).await }
         })
         .await;
-    // Of an older node, or one that is away, nothing can be learned; what forbids the change, the change itself tells.
+    // Of an older node, or when all are away, nothing can be learned; what forbids the change, the change itself tells.
     let warnings = reply.map(|reply| reply.warnings).unwrap_or_default();
     if warnings.is_empty() {
         return Ok(());

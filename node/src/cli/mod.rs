@@ -7,6 +7,7 @@
 mod agent;
 mod calendar;
 mod callback;
+mod caller_files;
 mod callers;
 mod certs;
 mod cluster;

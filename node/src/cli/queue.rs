@@ -425,6 +425,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 });
                 let request =
                     PutNumberRequest { number, idempotency_key: key, tenant: session.tenant() };
+                foresight::warn(&session, Change::PutNumber(request.clone())).await?;
                 let reply = session
                     .change(|channel| {
                         let request = request.clone();

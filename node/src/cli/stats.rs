@@ -13,6 +13,11 @@ use super::{
 };
 use crate::rpc::statistics_client::StatisticsClient;
 
+/// Quarters of an hour that are asked for at a time; of all agents one.
+const PAGE_INTERVALS: u32 = 8;
+/// A quarter of an hour of as many agents as there may be.
+const PAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
+
 #[derive(Debug, Args)]
 #[command(
     after_help = "Examples:\n  tandem stats --from 09:00 --to 10:00\n  tandem stats --from yesterday --to yesterday \
@@ -100,7 +105,9 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         ));
     }
     block_on(async {
-        let request = IntervalsRequest {
+        let mut request = IntervalsRequest {
+            page_size: if arguments.agents { 1 } else { PAGE_INTERVALS },
+            page_token: String::new(),
             consistency: arguments.reading.consistency.into(),
             queue: arguments.queue,
             last: arguments.last,
@@ -110,12 +117,26 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             from_utc_ms: utc_ms(arguments.from),
             to_utc_ms: utc_ms(arguments.to),
         };
-        let mut reply = session
-            .look(|channel| {
-                let request = request.clone();
-                async { StatisticsClient::new(channel).intervals(request).await }
-            })
-            .await?;
+        let mut reply = IntervalsReply::default();
+        loop {
+            let page = session
+                .look(|channel| {
+                    let request = request.clone();
+                    let client = StatisticsClient::new(channel);
+                    async {
+                        client.max_decoding_message_size(PAGE_BYTES_MAX).intervals(request).await
+                    }
+                })
+                .await?;
+            (reply.as_of, reply.interval_ms) = (reply.as_of.or(page.as_of), page.interval_ms);
+            reply.queues.extend(page.queues);
+            reply.sites.extend(page.sites);
+            reply.agents.extend(page.agents);
+            request.page_token = page.next_page_token;
+            if request.page_token.is_empty() {
+                break;
+            }
+        }
         if arguments.sites {
             reply.queues.clear();
         }

@@ -19,26 +19,29 @@ const RINGS: AnswerPolicy =
     AnswerPolicy::Ring { ring_after_ms: 0, give_up_after_ms: PATIENCE_MS * 2 };
 
 /// A cluster with one carrier at its first node.
-struct Desk {
-    lab: Lab,
-    world: World,
+pub(crate) struct Desk {
+    pub(crate) lab: Lab,
+    pub(crate) world: World,
     trunk: Caller,
 }
 
 impl Desk {
-    async fn open() -> Self {
-        let lab = Lab::start().await;
+    pub(crate) async fn open() -> Self {
+        Self::at(Lab::start().await).await
+    }
+
+    pub(crate) async fn at(lab: Lab) -> Self {
         let world = World::start(WorldOptions::default()).await.unwrap();
         let trunk = center::trunk(&lab.cluster, &world, 0).await.unwrap();
         Self { lab, world, trunk }
     }
 
-    fn json(&self, words: &[&str]) -> Value {
+    pub(crate) fn json(&self, words: &[&str]) -> Value {
         json(&self.lab, &[0], words)
     }
 
     /// What a command that is refused says, beside its code.
-    fn refused(&self, words: &[&str]) -> (Option<i32>, String) {
+    pub(crate) fn refused(&self, words: &[&str]) -> (Option<i32>, String) {
         let output = self.lab.tandem(&[0], words);
         assert!(!output.status.success(), "{words:?} was taken");
         (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
@@ -53,14 +56,14 @@ impl Desk {
     }
 
     /// A caller who is taken in.
-    async fn welcome(&self, number: &str, from: &str) -> Call {
+    pub(crate) async fn welcome(&self, number: &str, from: &str) -> Call {
         let call = self.call(number, from).await;
         call.wait_established(PATIENCE_MS).await.unwrap();
         call
     }
 
     /// The status with which a caller is turned away.
-    async fn turned_away(&self, number: &str, from: &str) -> u16 {
+    pub(crate) async fn turned_away(&self, number: &str, from: &str) -> u16 {
         let call = self.call(number, from).await;
         match call.wait_ended(PATIENCE_MS).await.unwrap().end {
             Some(EndCause::RejectedThere { code, .. }) => code,
@@ -68,7 +71,7 @@ impl Desk {
         }
     }
 
-    async fn leave(&self, call: &Call) {
+    pub(crate) async fn leave(&self, call: &Call) {
         call.hang_up().await.unwrap();
         call.wait_ended(PATIENCE_MS).await.unwrap();
     }
@@ -159,58 +162,6 @@ async fn a_calendar_closes_a_queue() {
     desk.json(&["calendar", "remove", "office"]);
     assert_eq!(desk.json(&["calendar", "list"])["calendars"], Value::Array(Vec::new()));
     desk.close().await;
-}
-
-// Goal: who is in a list is refused with 603, alone or among all whose numbers begin so; who is not in the only
-// list is refused too; others are taken in, and go first where a list says so. Only `show` tells numbers.
-#[tokio::test(flavor = "multi_thread")]
-async fn lists_of_callers() {
-    let desk = Desk::open().await;
-    let (known, other) = ("+441632960001", "+441632960002");
-    desk.json(&["queue", "put", "sales"]);
-    desk.json(&["callers", "add", "annoying", known, "+4499*"]);
-    desk.json(&["callers", "add", "gold", other]);
-    let lists = ["--refuse", "annoying", "--list-priority", "gold=5"];
-    desk.json(&[&["queue", "number", "8200", "--queue", "sales"][..], &lists].concat());
-    desk.json(&["queue", "number", "8201", "--queue", "sales", "--only", "gold"]);
-
-    assert_eq!(desk.turned_away("8200", known).await, 603);
-    assert_eq!(desk.turned_away("8200", "+449912345678").await, 603);
-    assert_eq!(desk.turned_away("8201", known).await, 603);
-    let calls = [desk.welcome("8200", "+441632960003").await, desk.welcome("8200", other).await];
-    let contacts = desk.json(&["contact", "list"])["contacts"].as_array().unwrap().clone();
-    let priorities: Vec<&Value> = contacts.iter().map(|row| &row["priority"]).collect();
-    assert_eq!(priorities, [&Value::from(5), &Value::from(0)], "who came later goes first");
-    for call in &calls {
-        desk.leave(call).await;
-    }
-
-    let shown = desk.json(&["callers", "show", "annoying"]);
-    assert_eq!(shown["callers"], serde_json::json!([known, "+4499*"]));
-    let listed = desk.json(&["callers", "list"]).to_string();
-    assert!(listed.contains("annoying") && !listed.contains(known), "{listed}");
-    let (_, said) = desk.refused(&["callers", "add", "annoying", "+44 no number 12345678"]);
-    assert!(said.contains("entry 1") && !said.contains("12345678"), "{said}");
-    let (_, said) =
-        desk.refused(&["queue", "number", "8202", "--queue", "sales", "--refuse", "nobody"]);
-    assert!(said.contains("nobody in list nobody"), "{said}");
-
-    desk.json(&["callers", "remove", "annoying", known]);
-    let call = desk.welcome("8200", known).await;
-    desk.leave(&call).await;
-    desk.world.stop(5_000).await.unwrap();
-    // No process has written a number down.
-    let mut read = 0;
-    for place in desk.lab.cluster.places() {
-        let files = fs::read_dir(&place.dir).unwrap().map(|entry| entry.unwrap().path());
-        for file in files.filter(|file| file.extension().is_some_and(|ending| ending == "log")) {
-            let text = fs::read_to_string(&file).unwrap();
-            assert!(!text.contains("1632960001"), "{} has a caller's number", file.display());
-            read += text.lines().count();
-        }
-    }
-    assert!(read > 10, "{read} lines were read");
-    desk.lab.end();
 }
 
 /// Registers a phone that rings until it is told to answer.
