@@ -25,7 +25,7 @@ pub enum Exit {
     #[error(
         "this node's state differed from the majority's after log entry {index}: it has left service \
          so that it spreads no wrong decisions; keep its data directory for an investigation, and \
-         let the node join anew under a new number"
+         bring the machine back under a new number, in its own place (tandem cluster replace)"
     )]
     Diverged {
         /// After which entry.

@@ -105,14 +105,14 @@ async fn keep(config: Arc<Config>, file: PathBuf, peers: Peers, mut running: Run
         let how = match ended {
             Some(how) => how,
             None => {
-                tracing::error!("the relay runs and does not answer: it is killed");
+                tracing::warn!("the relay runs and does not answer: it is killed");
                 if let Err(error) = running.kill() {
                     tracing::error!(%error, "the relay cannot be killed");
                 }
                 running.until_ended().await
             }
         };
-        tracing::error!(how, "the relay has ended: it is started again");
+        tracing::warn!(how, "the relay has ended: it is started again");
         pause = if since.elapsed() > RAN_WELL { AGAIN } else { (pause * 2).min(AGAIN_MAX) };
         running = loop {
             tokio::time::sleep(pause).await;

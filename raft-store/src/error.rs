@@ -14,9 +14,9 @@ use crate::format::FormatError;
 use crate::types::{ClusterId, NodeId};
 
 /// What a damaged data directory still leaves its operator to do.
-const REJOIN: &str = "Leave the directory as it is for inspection, remove this node at another \
-    member (tandem cluster remove NODE), start the machine with an empty data directory and let it \
-    join under a new number (tandem cluster join HOST:PORT); its state comes back from its peers";
+const REJOIN: &str = "Leave the directory as it is for inspection, start the machine with an empty \
+    data directory and a new number, and put it in this node's place (tandem cluster replace); its \
+    state comes back from its peers";
 
 /// Why a data directory cannot be opened or created.
 #[derive(Debug, thiserror::Error)]
@@ -93,7 +93,7 @@ pub enum OpenError {
     #[error(
         "{dir} is a backup of node {node}; a backup forgot everything promised after it was taken, \
          so it may not run as that node; where peers are left, start the node with an empty data \
-         directory and let it join (tandem cluster join HOST:PORT); where none are, begin a new \
+         directory and a new number (tandem cluster replace); where none are, begin a new \
          cluster with it (tandem cluster restore)"
     )]
     Backup {
@@ -521,9 +521,7 @@ mod tests {
             rows.to_string(),
         ];
         for error in errors {
-            for command in ["(tandem cluster remove NODE)", "(tandem cluster join HOST:PORT)"] {
-                assert!(error.contains(command), "{command}: {error}");
-            }
+            assert!(error.contains("(tandem cluster replace)"), "{error}");
         }
     }
 

@@ -147,7 +147,7 @@ impl Relay for Control {
         let plane = Arc::clone(&self.plane);
         let opening = on_thread(move || plane.opening_events(node)).await?;
         let stream = listener.open(opening, self.vitals.incarnation());
-        tracing::info!(node = node.0, "a node listens");
+        tracing::debug!(node = node.0, "a node follows what happens to its calls here");
         Ok(Response::new(Events { stream, vitals: Arc::clone(&self.vitals) }))
     }
 

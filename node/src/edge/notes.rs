@@ -3,7 +3,10 @@
 use std::{sync::Arc, time::Instant};
 
 use tandem_callcontrol::io::Note;
-use tandem_cluster::leg::Endpoint;
+use tandem_cluster::{
+    ids::LegId,
+    leg::{Endpoint, LegRole},
+};
 use tandem_media_relay::journal;
 use tandem_routing::name::Name;
 
@@ -36,7 +39,39 @@ impl Notes {
         }
         self.had_a_lease |= matches!(note, Note::Released);
         self.log_refusal(note);
+        self.log_audio(note);
         log(note);
+    }
+
+    /// Audio from an unexpected address, once for each leg and address.
+    fn log_audio(&mut self, note: &Note) {
+        let (leg, described, from) = match note {
+            Note::AudioFromElsewhere { leg, described, from } => (*leg, Some(described), from),
+            Note::AudioRefused { leg, described, from } => (*leg, described.as_ref(), from),
+            _ => return,
+        };
+        let (described, from) = (described.map(shown).unwrap_or_default(), shown(from));
+        let (contact, agent) = self.whose(leg);
+        if matches!(note, Note::AudioFromElsewhere { .. }) {
+            tracing::info!(%leg, contact, agent, described, from, "audio comes from elsewhere than described");
+        } else if self.repeated.is_due(Instant::now(), format!("audio {leg} {from}")).is_some() {
+            tracing::warn!(
+                %leg, contact, agent, described, from,
+                "nobody is heard in this call: audio comes from an address that is neither described nor the trunk's or phone's"
+            );
+        }
+    }
+
+    /// A leg's contact and agent, as far as it has them: commands know those, and no legs.
+    fn whose(&self, leg: LegId) -> (Option<String>, Option<String>) {
+        self.core.store.read(|replica, _| {
+            let Some(leg) = replica.0.legs().get(&leg) else { return (None, None) };
+            let agent = match leg.role {
+                LegRole::Agent { agent, .. } => replica.0.queue().agents().get(&agent),
+                LegRole::Caller => None,
+            };
+            (Some(leg.contact.to_string()), agent.map(|agent| agent.name.to_string()))
+        })
     }
 
     /// Who was refused, from where and why. Each is written once, and then with how often it happened since.
@@ -105,19 +140,11 @@ fn log(note: &Note) {
             tracing::info!(%leg, "a phone was in a call that nobody had: it is ended");
         }
         Note::LegOver { leg } => tracing::debug!(%leg, "a leg is over"),
-        Note::CallRefused { .. } | Note::RegisterRefused { .. } | Note::Malformed { .. } => {}
-        Note::AudioFromElsewhere { leg, described, from } => {
-            let (described, from) = (shown(described), shown(from));
-            tracing::info!(%leg, described, from, "audio comes from elsewhere than described");
-        }
-        Note::AudioRefused { leg, described, from } => {
-            let described = described.as_ref().map(shown).unwrap_or_default();
-            let from = shown(from);
-            tracing::warn!(
-                %leg, described, from,
-                "nobody is heard in this call: audio comes from an address that is neither described nor the trunk's or phone's"
-            );
-        }
+        Note::CallRefused { .. }
+        | Note::RegisterRefused { .. }
+        | Note::Malformed { .. }
+        | Note::AudioFromElsewhere { .. }
+        | Note::AudioRefused { .. } => {}
         Note::TransferRefused { leg } => {
             tracing::info!(%leg, "an agent pressed the transfer key, which does nothing yet");
         }

@@ -134,6 +134,7 @@ fn only_what_a_person_must_cure_stays_down() {
     assert_eq!(prevented, stays);
     for unit in [NODE, RELAY] {
         assert_eq!(value(unit, "Restart"), "always");
+        assert_eq!(value(unit, "Type"), "notify", "`systemctl restart` fails when {unit} does");
     }
 }
 

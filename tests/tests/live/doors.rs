@@ -2,17 +2,19 @@
 
 use std::{
     fs,
-    net::TcpListener,
-    os::unix::net::UnixDatagram,
+    io::{ErrorKind, Read},
+    net::{TcpListener, TcpStream},
+    os::unix::{fs::MetadataExt, net::UnixDatagram},
     path::Path,
     process::{Command, Stdio},
     time::Duration,
 };
 
 use rcgen::{CertificateParams, Issuer, KeyPair};
+use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use tandem_chaos::{
     center::{self, PASSWORD, QueueSetup},
-    cluster::{API_PORT, Api, LocalCluster},
+    cluster::{API_PORT, Api, CLUSTER_PORT, LocalCluster},
 };
 use tandem_node::rpc::peer_client::PeerClient;
 use tandem_phone::{
@@ -26,10 +28,15 @@ use crate::support::{Lab, NUMBER, PATIENCE_MS, QUEUE, agents, programs};
 
 /// Runs `tandem node` with a site's settings until it ends by itself; exit code and what it said.
 fn node_ends(cluster: &LocalCluster, site: usize) -> (i32, String) {
+    node_ends_with(cluster, site, &[])
+}
+
+fn node_ends_with(cluster: &LocalCluster, site: usize, options: &[&str]) -> (i32, String) {
     let config = cluster.places()[site].dir.join("node.toml");
     let output = Command::new(programs().join("tandem"))
         .args(["node", "--config"])
         .arg(config)
+        .args(options)
         .output()
         .unwrap();
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
@@ -45,7 +52,7 @@ fn rewrite(cluster: &LocalCluster, site: usize, from: &str, to: &str) {
 }
 
 // Goal: settings that cannot work, a port that is taken and a certificate for something else each
-// end the node at once with its own exit code and one sentence that names what to correct.
+// end the node and its check at once with its own exit code and one sentence that names what to correct.
 #[tokio::test]
 async fn broken_settings_end_the_node_clearly() {
     type Break = fn(&LocalCluster);
@@ -93,12 +100,14 @@ async fn broken_settings_end_the_node_clearly() {
     for (what, break_it, code, parts) in cases {
         let lab = Lab::prepare();
         break_it(&lab.cluster);
-        let (ended, said) = node_ends(&lab.cluster, 0);
-        assert_eq!(ended, code, "{what}: {said}");
-        for part in parts {
-            assert!(said.contains(part), "{what}: {part} is not in {said}");
+        for options in [&["--check"][..], &[]] {
+            let (ended, said) = node_ends_with(&lab.cluster, 0, options);
+            assert_eq!(ended, code, "{what} {options:?}: {said}");
+            for part in parts {
+                assert!(said.contains(part), "{what} {options:?}: {part} is not in {said}");
+            }
+            assert!(!said.contains("panicked"), "{what}: {said}");
         }
-        assert!(!said.contains("panicked"), "{what}: {said}");
     }
     let lab = Lab::prepare();
     let address = lab.cluster.sip(0).ip();
@@ -134,8 +143,94 @@ async fn systemd_hears_that_a_node_is_ready() {
     lab.cluster.kill_relay(0).unwrap();
 }
 
+// Goal: a member is ready for systemd when a majority hears it, and no sooner; in the journal each line has its level.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_member_is_ready_with_its_lease() {
+    let mut lab = Lab::start().await;
+    for node in 0..3 {
+        lab.cluster.kill_node(node).unwrap();
+    }
+    let place = tempfile::tempdir().unwrap();
+    let socket = UnixDatagram::bind(place.path().join("notify")).unwrap();
+    let hear = |within_ms: u64| {
+        socket.set_read_timeout(Some(Duration::from_millis(within_ms))).unwrap();
+        let mut said = [0; 256];
+        let length = socket.recv(&mut said).ok()?;
+        Some(String::from_utf8_lossy(&said[..length]).into_owned())
+    };
+    let journal = fs::File::create(place.path().join("journal")).unwrap();
+    let stream = journal.metadata().unwrap();
+    let mut node = Command::new(programs().join("tandem"))
+        .args(["node", "--config"])
+        .arg(lab.cluster.places()[0].dir.join("node.toml"))
+        .env("NOTIFY_SOCKET", place.path().join("notify"))
+        .env("JOURNAL_STREAM", format!("{}:{}", stream.dev(), stream.ino()))
+        .stderr(journal)
+        .spawn()
+        .unwrap();
+    let alone = [hear(PATIENCE_MS), hear(1_000)];
+    lab.cluster.start_node(1).unwrap();
+    let heard = hear(PATIENCE_MS);
+    node.kill().unwrap();
+    node.wait().unwrap();
+    assert!(matches!(&alone, [Some(said), None] if said.contains("STATUS=waits")), "{alone:?}");
+    assert!(heard.as_ref().is_some_and(|said| said.contains("READY=1")), "{heard:?}");
+    let journal = fs::read_to_string(place.path().join("journal")).unwrap();
+    let runs = journal.lines().find(|line| line.contains("the node runs"));
+    assert!(runs.is_some_and(|line| line.starts_with("<6>")), "{journal}");
+    lab.end();
+}
+
+// Goal: who connects and says nothing is let go, at both ports. While such connections use up the node's files its log says so
+// once, and afterwards it answers again.
+#[tokio::test(flavor = "multi_thread")]
+async fn silent_connections_end() {
+    let lab = Lab::start().await;
+    let (host, pid) = (lab.cluster.sip(0).ip(), lab.cluster.node(0).unwrap().pid());
+    let files = fs::read_dir(format!("/proc/{pid}/fd")).unwrap().count() as u64 + 20;
+    let limit = Rlimit { current: Some(files), maximum: Some(files) };
+    prlimit(Pid::from_raw(pid), Resource::Nofile, limit).unwrap();
+    let connect = |port| TcpStream::connect((host, port)).unwrap();
+    let mut silent = vec![connect(CLUSTER_PORT)];
+    silent.extend((0..30).map(|_| connect(API_PORT)));
+    for mut connection in silent {
+        connection.set_read_timeout(Some(Duration::from_millis(PATIENCE_MS))).unwrap();
+        let ended = connection.read_to_end(&mut Vec::new()).map_err(|error| error.kind());
+        assert!(matches!(ended, Ok(_) | Err(ErrorKind::ConnectionReset)), "{ended:?}");
+    }
+    assert_eq!(
+        lab.log(0).matches("a connection cannot be taken").count(),
+        1,
+        "{}",
+        lab.cluster.tail(0)
+    );
+    assert!(lab.tandem(&[0], &["cluster", "status"]).status.success());
+    lab.end();
+}
+
+// Goal: node and relay read their one settings file however an editor has saved it.
+#[tokio::test]
+async fn settings_from_any_editor() {
+    let lab = Lab::prepare();
+    let file = lab.cluster.places()[0].dir.join("node.toml");
+    let text = format!("# Zürich\n{}", fs::read_to_string(&file).unwrap()).replace('\n', "\r\n");
+    let marked = format!("\u{feff}{text}");
+    for (how, saved) in [
+        ("with a mark", marked.clone().into_bytes()),
+        ("UTF-16", marked.encode_utf16().flat_map(u16::to_le_bytes).collect()),
+        ("Latin-1", text.chars().map(|letter| u8::try_from(letter).unwrap()).collect()),
+    ] {
+        fs::write(&file, saved).unwrap();
+        for (program, words) in [("tandem", &["node"][..]), ("tandem-relay", &[])] {
+            let mut check = Command::new(programs().join(program));
+            let checked = check.args(words).args(["--check", "--config"]).arg(&file).output();
+            assert!(checked.as_ref().unwrap().status.success(), "{program}, {how}: {checked:?}");
+        }
+    }
+}
+
 // Goal: a wrong password, a number that leads nowhere and a full queue are each refused with the one
-// status that says so; the right password, number and place are taken before and after.
+// status that says so, and the log says whose and why; the right password, number and place are taken before and after.
 #[tokio::test(flavor = "multi_thread")]
 async fn callers_and_phones_are_refused_clearly() {
     let lab = Lab::start().await;
@@ -180,6 +275,15 @@ async fn callers_and_phones_are_refused_clearly() {
             matches!(ended, Some(EndCause::RejectedThere { code: said, .. }) if said == code);
         assert!(refused, "{what}: {ended:?}");
     }
+    let log = lab.log(0);
+    let says =
+        |parts: &[&str]| log.lines().any(|line| parts.iter().all(|part| line.contains(part)));
+    let phone = listen(6_001).to_string();
+    assert!(
+        says(&["registration was refused", "agent00", &phone, "the password is wrong"]),
+        "{log}"
+    );
+    assert!(says(&["a call was refused", "404", "127."]), "{log}");
     center::log_in(&lab.cluster, &agents(1)).await.unwrap();
     let agent = right.wait_call(PATIENCE_MS).await.unwrap();
     waits.wait_hears(agent.sender_tag(), PATIENCE_MS).await.unwrap();

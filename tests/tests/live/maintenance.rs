@@ -31,6 +31,12 @@ async fn a_host_is_emptied_and_restarted() {
     let legs = status.nodes.iter().find(|row| row.id.to_string() == node).map(|row| row.legs);
     assert_eq!(legs, Some(1), "it serves again");
 
+    for node in 0..3 {
+        let log = center.lab.log(node);
+        let errors: Vec<&str> = log.lines().filter(|line| line.contains("ERROR")).collect();
+        assert!(errors.is_empty(), "nobody has to act at node {node}: {errors:#?}");
+    }
+
     // Where no relay is lost, no pause above 200 ms is clean.
     let judgement = center.end_clean().await;
     assert_eq!(judgement.lost, 0);

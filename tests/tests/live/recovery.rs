@@ -140,7 +140,7 @@ async fn a_backup_is_brought_back() {
     assert!(as_of.duration_until(jiff::Timestamp::now()).as_hours() < 1, "{held}");
     lose_half_of_a_file(&alone.join("db"));
     let said = refused(&lab, &["cluster", "inspect", alone.to_str().unwrap()]);
-    assert!(said.contains("take another one") && !said.contains("cluster remove"), "{said}");
+    assert!(said.contains("take another one") && !said.contains("cluster replace"), "{said}");
 
     let (data, config) = (folder(&lab, 0).join("data"), folder(&lab, 0).join("node.toml"));
     let (backup_text, config) = (backup.to_str().unwrap(), config.to_str().unwrap());

@@ -57,16 +57,6 @@ fn agents() -> Vec<AgentSetup> {
     (0..SITES).flat_map(|site| (0..=AGENTS).map(move |index| agent(site, index))).collect()
 }
 
-/// SIPp 3.6 looks only at the first challenge, and knows MD5.
-fn only_md5(cluster: &LocalCluster) {
-    for place in cluster.places() {
-        let file = place.dir.join("node.toml");
-        let text = fs::read_to_string(&file).unwrap();
-        let digest = "digest = [\"md5\"]\nregister_min_s";
-        fs::write(file, text.replacen("register_min_s", digest, 1)).unwrap();
-    }
-}
-
 fn phone_address(cluster: &LocalCluster, site: usize) -> String {
     let [a, b, c, _] = cluster.plan().sites[site].address.octets();
     format!("{a}.{b}.{c}.100")
@@ -300,9 +290,8 @@ impl Heard {
 // gets at least 99 % of the packets that the other one sent, by a capture, and callers hear the agent from the first words.
 #[tokio::test(flavor = "multi_thread")]
 async fn sipp_plays_callers_and_agents() {
-    let mut lab = Lab::prepare();
-    only_md5(&lab.cluster);
-    lab.cluster.found().await.unwrap();
+    // With the default settings: SIPp 3.6 looks only at the first challenge, and knows MD5.
+    let lab = Lab::start().await;
     let cluster = &lab.cluster;
     let dir: PathBuf = cluster.plan().dir.join("sipp");
     fs::create_dir_all(&dir).unwrap();

@@ -137,6 +137,11 @@ impl Lab {
             .unwrap()
     }
 
+    /// What a node, and the relay that it started, have logged.
+    pub(crate) fn log(&self, node: usize) -> String {
+        fs::read_to_string(self.cluster.places()[node].dir.join("node.log")).unwrap()
+    }
+
     /// Waits until a node that was killed counts as lost, as another one sees it.
     pub(crate) async fn until_lost(&self, as_seen_by: usize) {
         let lost = async || {

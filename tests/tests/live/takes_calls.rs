@@ -3,7 +3,6 @@
 
 use std::{
     collections::BTreeMap,
-    fs,
     net::{SocketAddr, UdpSocket},
     process::{Child, Command, Stdio},
     time::{Duration, Instant},
@@ -203,8 +202,7 @@ async fn nodes_take_calls_on_a_busy_machine() {
         println!("node {node}: {watched:?}");
     }
     for (node, watched) in watched {
-        let log = fs::read_to_string(lab.cluster.places()[node].dir.join("node.log")).unwrap();
-        let slept = log.matches("this machine slept").count();
+        let slept = lab.log(node).matches("this machine slept").count();
         assert_eq!(slept, 0, "{}", lab.cluster.tail(node));
         assert!(!watched.answers.is_empty());
         let allowed = Duration::from_millis(timing.lease_ms);
