@@ -314,7 +314,8 @@ fn read_address(connection: &Connection) -> Option<MediaAddress> {
     if text.is_empty() || text.contains('/') {
         return None;
     }
-    match text.parse::<IpAddr>() {
+    // Hosts with one socket for both families write an IPv4 address as `::ffff:192.0.2.1`.
+    match text.parse::<IpAddr>().map(|address| address.to_canonical()) {
         Ok(address) if address.is_multicast() => None,
         Ok(address) => Some(MediaAddress::Ip(address)),
         Err(_) => Some(MediaAddress::Name(text.to_owned())),
@@ -338,10 +339,8 @@ fn read_formats(media: &Media) -> (Vec<Format>, Vec<TelephoneEvent>) {
         *first = true;
         let slot = usize::from(payload_type);
         let map = maps.get(slot).copied().flatten();
-        let codec = match map {
-            Some(map) => read_codec(map),
-            None => Codec::of_static(payload_type),
-        };
+        // A static number says enough where its `rtpmap` cannot be read, as one without a clock rate.
+        let codec = map.and_then(read_codec).or_else(|| Codec::of_static(payload_type));
         let Some(codec) = codec else { continue };
         let parameters = parameters.get(slot).copied().flatten().map(str::to_owned);
         if codec.is_telephone_event() {

@@ -3,7 +3,7 @@
 //! What `sdp-types` 0.3.1 refuses as a whole although only a line that we never read is odd, is taken
 //! out before: every line but `v=`, `c=`, `m=` and `a=`, and attributes that are not UTF-8. Runs of
 //! blanks in `m=` lines become one. Line breaks may be CRLF or LF (RFC 8866 section 5 asks readers to
-//! accept both).
+//! accept both). Blanks at the end of a line go, and so does the NUL that some devices send with their string.
 
 use super::audio::AudioMedia;
 use crate::limits::{SDP_BYTES_MAX, SDP_LINES_MAX, SDP_MEDIA_MAX};
@@ -126,7 +126,7 @@ fn filter(body: &[u8]) -> Result<Filtered, SdpError> {
     let (mut lines, mut streams) = (0, 0);
     for (index, line) in body.split(|b| *b == b'\n').enumerate() {
         tick(line.len() + 1);
-        let line = line.strip_suffix(b"\r").unwrap_or(line);
+        let line = without_padding(line);
         if line.is_empty() {
             continue;
         }
@@ -152,6 +152,13 @@ fn filter(body: &[u8]) -> Result<Filtered, SdpError> {
         }
     }
     Ok(filtered)
+}
+
+fn without_padding(mut line: &[u8]) -> &[u8] {
+    while let [rest @ .., b'\r' | b' ' | b'\t' | 0] = line {
+        line = rest;
+    }
+    line
 }
 
 fn push_line(text: &mut Vec<u8>, line: &[u8]) {

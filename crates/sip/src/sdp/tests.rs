@@ -312,6 +312,30 @@ fn refused_answers() {
     assert_eq!(refuse("m=audio 9 RTP/SAVP 0\r\n"), AnswerError::Profile);
 }
 
+// Goal: audio is agreed on only at an address that we can send to, in offers and in answers alike.
+#[test]
+fn addresses_that_are_not_reached() {
+    use AddressFamily::{Any, Ipv4, Ipv6};
+    for (addresses, at, is_reached) in [
+        (Ipv4, "IP4 192.0.2.1", true),
+        (Ipv4, "IP6 ::ffff:192.0.2.1", true),
+        (Ipv4, "IP6 ::", true),
+        (Ipv4, "IP6 2001:db8::1", false),
+        (Ipv6, "IP6 2001:db8::1", true),
+        (Ipv6, "IP4 192.0.2.1", false),
+        (Any, "IP4 media.example", false),
+    ] {
+        let ours = Capabilities { addresses, ..Capabilities::default() };
+        let theirs = describe(&format!("m=audio 9 RTP/AVP 0\r\nc=IN {at}\r\n"));
+        let fault = negotiate(&theirs, &ours, Direction::SendRecv).err();
+        assert_eq!(fault, (!is_reached).then_some(NegotiationError::Address), "{at}");
+        let here = local(Direction::SendRecv);
+        let (_, offered) = offer(&ours, None, &here, &mut description()).unwrap();
+        let fault = accept_answer(&offered, &theirs, &ours).err();
+        assert_eq!(fault, (!is_reached).then_some(AnswerError::Address), "{at}");
+    }
+}
+
 // Goal: the version grows exactly when the description changes (RFC 3264 section 8).
 #[test]
 fn versions_follow_changes() {
