@@ -203,7 +203,7 @@ fn caller_of(addresses: &[NameAddr], presentation: Presentation, source: CallerS
         Some(_) => None,
         None => addresses
             .iter()
-            .filter(|address| !is_anonymous(&address.uri))
+            .filter(|address| !is_anonymous(&address.uri) && !is_unknown(&address.uri))
             .find_map(|address| user_of(&address.uri)),
     };
     let name = addresses
@@ -216,22 +216,33 @@ fn user_of(uri: &Uri) -> Option<PrivateText> {
     PrivateText::not_empty(uri.as_sip()?.user_decoded()?)
 }
 
-/// RFC 3323 section 4.1.1.3: `sip:anonymous@anonymous.invalid`; the user part alone is in use too.
+/// RFC 3323 section 4.1.1.3: `sip:anonymous@anonymous.invalid`; the user part alone is in use too, and gateways have
+/// other words for it.
 fn is_anonymous(uri: &Uri) -> bool {
-    uri.as_sip().is_some_and(|sip| {
-        sip.host.text().eq_ignore_case("anonymous.invalid")
-            || sip.user.as_ref().is_some_and(|user| user.eq_ignore_case("anonymous"))
-    })
+    uri.as_sip().is_some_and(|sip| sip.host.text().eq_ignore_case("anonymous.invalid"))
+        || has_user(uri, &["anonymous", "restricted", "private", "withheld"])
+}
+
+/// The network does not know who calls (`sip:unavailable@unknown.invalid` of 3GPP TS 23.003). As a name
+/// it would make one caller of all of them.
+fn is_unknown(uri: &Uri) -> bool {
+    has_user(uri, &["unavailable", "unknown"])
+}
+
+fn has_user(uri: &Uri, words: &[&str]) -> bool {
+    let user = uri.as_sip().and_then(|sip| sip.user.as_ref());
+    user.is_some_and(|user| words.iter().any(|word| user.eq_ignore_case(word)))
 }
 
 /// RFC 3323 section 4.2: `Privacy: id; user`, values separated by semicolons (and, by mistake, commas).
+/// `history` is not among them: it hides who forwarded the call, and says nothing of who calls.
 fn asks_for_privacy(headers: &Headers) -> bool {
     headers.all(&HeaderName::Privacy).flat_map(split_list).any(|piece| {
         let mut at = 0;
         piece.as_bytes().split(|b| *b == b';').any(|value| {
             let value_text = trim(&piece.slice(at, at + value.len()));
             at += value.len() + 1;
-            ["id", "user", "header", "history"].iter().any(|p| value_text.eq_ignore_case(p))
+            ["id", "user", "header"].iter().any(|p| value_text.eq_ignore_case(p))
         })
     })
 }
