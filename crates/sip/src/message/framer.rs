@@ -152,6 +152,7 @@ impl StreamFramer {
             return self.half_line_break();
         }
         let Some(head_len) = find_head_end(&self.buffer, self.searched) else {
+            self.refuse_bare_line_feeds()?;
             self.searched = self.buffer.len();
             if self.buffer.len() > HEAD_BYTES_MAX {
                 let fault = ParseError::TooLarge { len: self.buffer.len(), max: HEAD_BYTES_MAX };
@@ -171,6 +172,20 @@ impl StreamFramer {
                 Err(answerable(head_bytes, ParseError::TooLarge { len, max: MESSAGE_BYTES_MAX }))
             }
             Err(fault) => Err(answerable(head_bytes, fault)),
+        }
+    }
+
+    /// A head whose lines end with LF alone would never end: its peer would be closed for silence, and nobody told why.
+    fn refuse_bare_line_feeds(&self) -> Result<(), FramingError> {
+        // Line feeds before any message may be meant as a keep-alive.
+        if self.buffer.starts_with(b"\n") {
+            return Ok(());
+        }
+        let from = self.searched.saturating_sub(1);
+        let new = self.buffer.get(from..).unwrap_or_default();
+        match new.windows(2).position(|pair| pair == b"\n\n") {
+            Some(at) => Err(framing_error(ParseError::BareLineBreak { at: from + at })),
+            None => Ok(()),
         }
     }
 
@@ -312,6 +327,20 @@ mod tests {
             assert_eq!(error.failure.salvage.is_some(), answer, "{text}");
             framer.push(message("").as_bytes());
             assert_eq!(drain(&mut framer).unwrap_err(), error, "the stream stays closed");
+        }
+    }
+
+    // Goal: a message whose lines end with LF alone is refused for that, however it is cut, and not waited for.
+    #[test]
+    fn bare_line_feeds_are_named() {
+        let text = message("").replace("\r\n", "\n");
+        for piece in [1, 7, text.len()] {
+            let mut framer = StreamFramer::new(KeepAliveRole::AnswersPings);
+            let fault = text.as_bytes().chunks(piece).find_map(|chunk| {
+                framer.push(chunk);
+                drain(&mut framer).err().map(|error| error.failure.error)
+            });
+            assert!(matches!(fault, Some(ParseError::BareLineBreak { .. })), "pieces of {piece}");
         }
     }
 
