@@ -19,6 +19,7 @@ use super::{
     World,
     log::{TENANT, binding, name},
     net::Net,
+    relays::Session,
 };
 
 /// What callers dial.
@@ -166,6 +167,13 @@ impl World {
         let leg = self.caller_leg(caller)?.id;
         let session = self.relays.iter().find_map(|relay| relay.sessions.get(&leg))?;
         session.spec.learn_from.clone()
+    }
+
+    /// The relay's session for the call with this Call-ID.
+    pub fn session_of(&self, call_id: &str) -> Option<&Session> {
+        let mut legs = self.log.machine.legs().iter();
+        let leg = legs.find(|leg| leg.dialog().is_some_and(|dialog| dialog.call_id == call_id))?;
+        self.relays.iter().find_map(|relay| relay.sessions.get(&leg.id))
     }
 
     /// Whether a caller hears the queue's music.

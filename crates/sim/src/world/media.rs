@@ -166,6 +166,14 @@ impl World {
         self.at(1, Ev::Node { node, process, input });
     }
 
+    /// The relay tells the owner of this user agent's last call what happened to its session.
+    pub fn relay_tells(&mut self, ua: &str, event: MediaEvent) {
+        let session = self.session_of(&self.see(ua).call().call_id).expect("a call with a session");
+        let (leg, epoch, (node, process)) = (session.spec.leg, session.spec.epoch, session.owner);
+        let input = NodeInput::Plain(Input::MediaEvent { leg, epoch, event });
+        self.at(1, Ev::Node { node, process, input });
+    }
+
     pub(super) fn media_tick(&mut self) {
         self.at(500, Ev::Media);
         let now = self.now;

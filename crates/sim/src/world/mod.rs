@@ -265,6 +265,8 @@ pub struct World {
     pub nodes: BTreeMap<u64, Node>,
     /// Callers and phones.
     pub uas: Vec<Ua>,
+    /// Datagrams for sockets at which nobody of this world listens, once a test has asked for them: it plays that device by hand.
+    pub by_hand: Option<Vec<(SocketAddr, Vec<u8>)>>,
     /// Relays, in the order of their nodes.
     pub relays: Vec<Relay>,
     /// What is judged after every step.
@@ -347,6 +349,7 @@ impl World {
             log: Log::new(),
             nodes: BTreeMap::new(),
             uas: Vec::new(),
+            by_hand: None,
             relays: Vec::new(),
             checks: Checks::default(),
             quorum: true,

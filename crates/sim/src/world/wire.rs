@@ -38,7 +38,8 @@ impl World {
         }
     }
 
-    pub(super) fn send_datagram(&mut self, from: SocketAddr, to: SocketAddr, bytes: Vec<u8>) {
+    /// Puts a datagram on its way, to fare as the network has it.
+    pub fn send_datagram(&mut self, from: SocketAddr, to: SocketAddr, bytes: Vec<u8>) {
         let net = self.net;
         if self.chance.per_mille(net.loss) {
             return;
@@ -60,7 +61,12 @@ impl World {
             }
             return;
         }
-        let Some(node) = self.nodes.values().find(|node| node.udp == to) else { return };
+        let Some(node) = self.nodes.values().find(|node| node.udp == to) else {
+            if let Some(kept) = &mut self.by_hand {
+                kept.push((to, bytes));
+            }
+            return;
+        };
         let (id, local) = (node.id, node.udp);
         let Some(process) = node.process.as_ref().map(|process| process.number) else { return };
         let source = Flow::udp(local, from);

@@ -163,11 +163,12 @@ pub struct Call {
     pub peer_target: String,
     /// Number of our last request.
     pub local_cseq: u32,
+    /// Who they are: what a phone shows of its caller.
+    pub remote_uri: String,
     remote_cseq: u32,
     /// Branch of the request that used a number.
     used_cseq: BTreeMap<u32, String>,
     local_uri: String,
-    remote_uri: String,
     route: Vec<String>,
     invite: Option<(Msg, SocketAddr)>,
     sent_invite: Option<String>,
@@ -233,6 +234,8 @@ pub struct Ua {
     pub name: String,
     /// Where it speaks SIP.
     pub addr: SocketAddr,
+    /// What its Contact names instead, behind a NAT.
+    pub inner: Option<SocketAddr>,
     /// A carrier's proxy before it, which passes INVITEs on and stays out of the calls that follow.
     pub proxied: Option<SocketAddr>,
     /// The only node that its network reaches; `None`: it reaches all.
@@ -279,6 +282,7 @@ impl Ua {
         Self {
             name: name.to_owned(),
             addr,
+            inner: None,
             proxied: None,
             behind: None,
             rtp: SocketAddr::new(addr.ip(), addr.port() + 10_000),
@@ -474,7 +478,7 @@ impl Ua {
     /// Its Contact URI.
     pub fn contact(&self) -> String {
         let transport = if self.tcp { ";transport=tcp" } else { "" };
-        format!("sip:{}@{}{transport}", self.name, self.addr)
+        format!("sip:{}@{}{transport}", self.name, self.inner.unwrap_or(self.addr))
     }
 
     fn via(&self, branch: &str) -> String {
