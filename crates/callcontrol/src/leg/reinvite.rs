@@ -416,6 +416,10 @@ impl Core {
 pub(crate) fn take_peer(leg: &mut Leg) {
     let next = leg.sip.dialog.as_ref().and_then(|dialog| address_of(dialog.next_hop()));
     if let (Reach::ByContact, Some(peer)) = (leg.sip.reach, next) {
-        leg.sip.peer = peer;
+        // A trunk that we call shows only by its answer that it is behind a NAT.
+        leg.sip.reach = Reach::of_trunk(next, leg.sip.peer);
+        if leg.sip.reach == Reach::ByContact {
+            leg.sip.peer = peer;
+        }
     }
 }

@@ -81,6 +81,21 @@ fn a_caller_is_called_back() {
     }
 }
 
+// Goal: a trunk behind a NAT, whose answer names a private address, is reached where it was called: the ACK and the BYE arrive.
+#[test]
+fn a_callback_by_a_trunk_behind_a_nat() {
+    let mut world = promised(1);
+    world.ua(CAROL).inner = Some("192.168.7.20:5060".parse().unwrap());
+    world.add_agent("amy", 2);
+    world.expect(20_000, "they talk", |w| w.connected() == 1 && w.see(CAROL).is_up());
+    world.run(1_000);
+    assert!(world.see(CAROL).call().acked, "{}", world.describe());
+    world.ua("amy").hang_up();
+    world.expect(1_000, "she is told", |w| w.see(CAROL).call().ended_by_peer);
+    world.run(60_000);
+    assert_at_rest(&world);
+}
+
 // Goal: who is not reached keeps the place for another try after the pause, and the agent is free; after as many
 // calls as the queue allows it ends with its reason.
 #[test]
