@@ -154,7 +154,13 @@ impl Core {
             self.note_refused(server_tx, 420, "it requires an extension that is not supported");
             return None;
         }
-        let timer = self.judge_timer(now, server_tx, request, to_tag)?;
+        let timer = match self.judge_timer(now, server_tx, request, to_tag) {
+            Ok(timer) => timer,
+            Err((status, why)) => {
+                self.note_refused(server_tx, status.code(), why);
+                return None;
+            }
+        };
         match self.read_offer(request) {
             Ok(agreed) => Some(Checked { agreed, timer }),
             Err((status, why)) => {
@@ -191,25 +197,25 @@ impl Core {
         }
     }
 
-    /// The session timer that a request leads to; `None` when it was answered instead.
+    /// The session timer that a request leads to; else with what it was answered instead, and why.
     pub(crate) fn judge_timer(
         &mut self,
         now: Now,
         server_tx: ServerTx,
         request: &Request,
         to_tag: &SipText,
-    ) -> Option<Option<session_timer::SessionTimer>> {
-        let Some(policy) = self.settings.session_timer else { return Some(None) };
+    ) -> Result<Option<session_timer::SessionTimer>, (StatusCode, &'static str)> {
+        let Some(policy) = self.settings.session_timer else { return Ok(None) };
         match session_timer::judge_request(request, &policy) {
-            Ok(UasVerdict::Accept(timer)) => Some(timer),
+            Ok(UasVerdict::Accept(timer)) => Ok(timer),
             Ok(UasVerdict::TooSmall { min_se_s }) => {
                 let response = session_timer::too_small_response(request, to_tag, min_se_s);
                 self.respond(now, server_tx, &response);
-                None
+                Err((response.status, "its session interval is too short"))
             }
             Err(_) => {
                 self.answer(now, server_tx, StatusCode::BAD_REQUEST);
-                None
+                Err((StatusCode::BAD_REQUEST, "its Session-Expires or Min-SE cannot be read"))
             }
         }
     }

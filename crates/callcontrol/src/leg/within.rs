@@ -96,7 +96,7 @@ impl Core {
         if !self.has_no_glare(now, leg, server_tx, request) {
             return;
         }
-        let Some(timer) = self.judge_timer(now, server_tx, request, to_tag) else { return };
+        let Ok(timer) = self.judge_timer(now, server_tx, request, to_tag) else { return };
         let agreed = match self.read_offer(request) {
             Ok(agreed) => agreed,
             Err((status, _)) => return self.answer(now, server_tx, status),

@@ -150,21 +150,26 @@ impl Registrar {
         source: &Flow,
         to_tag: &SipText,
     ) {
+        let user = request.to.uri.as_sip().and_then(SipUri::user_decoded);
+        let user = user.and_then(|user| String::from_utf8(user).ok());
+        let user = user.and_then(|user| user.parse::<Name>().ok());
+        let refused = |status: StatusCode, why| {
+            let (agent, from) = (user.clone(), source.remote);
+            Note::RegisterRefused { status: status.code(), agent, from, why }
+        };
         if self.open.len() >= REGISTERS_OPEN_MAX || core.life.is_none() {
+            let why = "this node is not in service, or too many registrations wait for it";
+            core.note(refused(StatusCode::SERVICE_UNAVAILABLE, why));
             return core.answer_unavailable(now, server_tx);
         }
         if !core.understands(now, server_tx, &request, to_tag) {
-            return;
+            let why = "it requires an extension that is not supported";
+            return core.note(refused(StatusCode::BAD_EXTENSION, why));
         }
-        let user = request.to.uri.as_sip().and_then(SipUri::user_decoded);
-        let user = user.and_then(|user| String::from_utf8(user).ok());
-        let Some(user) = user.and_then(|user| user.parse::<Name>().ok()) else {
+        let Some(user) = user.clone() else {
             // The same answer as for a name that could exist but does not.
             if request.headers.has(&HeaderName::Authorization) {
-                let (status, why) =
-                    (StatusCode::UNAUTHORIZED.code(), "no agent can have such a name");
-                let from = source.remote;
-                core.note(Note::RegisterRefused { status, agent: None, from, why });
+                core.note(refused(StatusCode::UNAUTHORIZED, "no agent can have such a name"));
             }
             return self.challenge(core, now, server_tx, Staleness::NotStale);
         };
@@ -258,6 +263,10 @@ impl Registrar {
             }
             Verdict::Rejected(DigestRejection::WrongResponse) => {
                 let why = match credential {
+                    // The name is a part of the digest: no password would do.
+                    Some(_) if credentials.username != open.user.as_str().as_bytes() => {
+                        "the phone's authentication name is not the agent's name"
+                    }
                     Some(_) => "the password is wrong",
                     None => "there is no such agent, or they have no password",
                 };

@@ -1,5 +1,6 @@
 //! Callers at the door: what is admitted, how, and what is refused with which status.
 
+use tandem_callcontrol::io::Note;
 use tandem_routing::{
     command::{Command as QueueCommand, QueueSpec},
     entity::{EndReason, SiteState},
@@ -44,7 +45,7 @@ fn an_offer_in_the_200() {
     rest(&mut world);
 }
 
-// Goal: each reason to refuse a call has its one status, and nothing is left of the call.
+// Goal: each reason to refuse a call has its one status, the log says who was refused, and nothing is left of the call.
 #[test]
 fn one_status_for_each_reason() {
     type Prepare = fn(&mut World);
@@ -119,7 +120,7 @@ fn one_status_for_each_reason() {
         ("audio at an IPv6 address", plain, NUMBER, vec![], media_at("IP6 2001:db8::1"), 488),
         ("on hold by either family", plain, NUMBER, vec![], media_at("IP6 ::"), 200),
         (
-            "the account, and the number in To",
+            "the account, and the number that was dialled",
             plain,
             "K123abcd",
             head("P-Called-Party-ID", "<sip:100@h>"),
@@ -145,6 +146,12 @@ fn one_status_for_each_reason() {
         let call = world.see("carol").call();
         assert_eq!(call.status, Some(status), "{what}\n{}", world.describe());
         assert_eq!(world.legs() > legs, status == 200, "{what}");
+        let carol = Some(world.see("carol").addr);
+        let told = world.noted(1, |note| {
+            matches!(note, Note::CallRefused { status: with, why, from }
+                if (*with, *from) == (status, carol) && !why.is_empty())
+        });
+        assert_eq!(told, usize::from(status != 200), "{what}");
         if status == 200 {
             world.ua("carol").hang_up();
         }
@@ -158,6 +165,21 @@ fn one_status_for_each_reason() {
             assert_at_rest(&world);
         }
     }
+}
+
+// Goal: a caller who has a name instead of a number is known by it, in the queue and at the agent's phone.
+#[test]
+fn a_caller_with_a_name() {
+    let mut world = world(9);
+    world.add_agent("amy", 2);
+    world.ua("carol").number = Some("carol.jones".into());
+    world.ua("carol").invite(NUMBER);
+    world.expect(10_000, "they talk", |w| w.connected() == 1);
+    let contact = world.log.machine.queue().contacts().iter().next().unwrap();
+    assert_eq!(contact.caller.expose(), "carol.jones");
+    assert_eq!(world.see("amy").call().remote_uri, "sip:carol.jones@tandem.example");
+    world.ua("carol").hang_up();
+    rest(&mut world);
 }
 
 // Goal: a body that is no SDP is refused with 415.

@@ -1,6 +1,6 @@
 //! Phones that register: digest, contacts, lifetimes, order, edges that die.
 
-use tandem_callcontrol::{credential_context, credential_secret};
+use tandem_callcontrol::{credential_context, credential_secret, io::Note};
 use tandem_cluster::{
     command::Command,
     seal::{ClusterKey, seal},
@@ -17,10 +17,10 @@ use crate::world::{
     text::Msg,
 };
 
-const PASSWORD: &str = "correct horse";
+pub const PASSWORD: &str = "correct horse";
 
 /// Amy has a password; her phone is not bound yet.
-fn world(seed: u64) -> World {
+pub fn world(seed: u64) -> World {
     let mut world = World::center(seed, Net::clean());
     world.add_agent("amy", 2);
     world.unbind_phone("amy");
@@ -167,6 +167,50 @@ fn wrong_credentials() {
     let forged = right.authorization(&challenge, 1).replace("nonce=\"", "nonce=\"00");
     assert_eq!(send(&mut world, &Register::amy(22), Some(forged)).status(), 401);
     assert_eq!(bindings(&world), Vec::<String>::new());
+}
+
+// Goal: the log says whose registration was refused, from where and why; a challenge and a success are not worth a line.
+#[test]
+fn refused_registrations_are_told() {
+    let no_agent = "there is no such agent, or they have no password";
+    let too_brief = "it asks for a shorter time than [sip] register_min_s";
+    let amy = || Register::amy(1);
+    let rows = [
+        (amy(), None),
+        (
+            Register { password: "wrong", ..amy() },
+            Some((403, Some("amy"), "the password is wrong")),
+        ),
+        (Register { user: "nobody", ..amy() }, Some((403, Some("nobody"), no_agent))),
+        (Register { user: "a~b", ..amy() }, Some((401, None, "no agent can have such a name"))),
+        (Register { expires: Some(59), ..amy() }, Some((423, Some("amy"), too_brief))),
+    ];
+    for (request, told) in rows {
+        let mut world = world(2);
+        register(&mut world, &request);
+        let from = world.see("amy").addr;
+        let told = told.map(|(status, agent, why)| Note::RegisterRefused {
+            status,
+            agent: agent.map(name),
+            from,
+            why,
+        });
+        let notes = world.nodes[&2].notes.iter().map(|(_, note)| note.clone());
+        let refusals = notes.filter(|note| matches!(note, Note::RegisterRefused { .. }));
+        assert_eq!(refusals.collect::<Vec<_>>(), Vec::from_iter(told));
+    }
+}
+
+// Goal: a node that is not in service yet says whom it sends away.
+#[test]
+fn a_registration_that_comes_too_early() {
+    let mut world = world(2);
+    world.quorum = false;
+    world.crash_node(2, true);
+    world.start_node(2);
+    assert_eq!(send(&mut world, &Register::amy(1), None).status(), 503);
+    let is_told = |note: &Note| matches!(note, Note::RegisterRefused { status: 503, .. });
+    assert_eq!(world.noted(2, is_told), 1);
 }
 
 // Goal: a nonce is good for a while and each count once: a replay and an old one are challenged anew
