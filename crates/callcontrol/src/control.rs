@@ -442,6 +442,7 @@ impl Core {
             TimerKind::Audit => self.audit(now, leg),
             TimerKind::Farewell => self.reconcile(now, leg),
             TimerKind::Heard => self.confirm_if_heard(leg),
+            TimerKind::Refused => self.note_refused_audio(leg),
         }
     }
 

@@ -78,6 +78,9 @@ pub const PEER_SILENT_AFTER: Duration = Duration::from_secs(30);
 /// A phone that has said nothing to an INVITE for so long is not there: four copies have left by then, the last one a second
 /// before.
 pub const PHONE_REACTS_WITHIN: Duration = Duration::from_millis(4_500);
+/// Audio from where it should not come is told of when the peer is still not heard after so long: who has just left a call sends
+/// some packets more.
+pub const REFUSED_AUDIO_TOLD_AFTER: Duration = Duration::from_secs(2);
 /// A phone that hangs up within this time after its transfer key was refused has not ended the conversation.
 pub const TRANSFER_FORGOTTEN_AFTER: Duration = Duration::from_secs(10);
 /// For how long a caller who is promised a callback stays on the line, to hear a tone.

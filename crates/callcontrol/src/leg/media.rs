@@ -3,7 +3,7 @@
 //! The wanted session follows from the leg's stage and goal; whenever it differs from what the relay
 //! was told, the relay is told. One request per leg is under way at a time.
 
-use std::sync::Arc;
+use std::{net::SocketAddr, sync::Arc};
 
 use tandem_cluster::{
     ids::LegEpoch,
@@ -31,7 +31,7 @@ use crate::{
         MediaEvent, MediaOperation, MediaReply, MediaRequest, Note, Now, Output, SessionSpec,
         Source,
     },
-    limits::{MEDIA_AGAIN, MEDIA_AGAIN_MAX, MEDIA_TRIES},
+    limits::{MEDIA_AGAIN, MEDIA_AGAIN_MAX, MEDIA_TRIES, REFUSED_AUDIO_TOLD_AFTER},
 };
 
 impl MediaSide {
@@ -61,6 +61,7 @@ impl MediaSide {
             asking: None,
             failures: 0,
             flow: Flow::Silent { since: now.instant },
+            refused: None,
             unanswered: None,
             successor: None,
             successors_refused: 0,
@@ -285,6 +286,7 @@ impl Core {
             MediaEvent::Flowing { ref from } => {
                 self.note_source(leg, from.as_ref());
                 leg.media.flow = Flow::Flows;
+                leg.media.refused = None;
                 leg.sip.silent_since = None;
                 self.clear_timer(leg.id, TimerKind::Audit);
                 // A caller whose audio arrives is no ghost, whatever their signalling does.
@@ -300,9 +302,12 @@ impl Core {
                 leg.media.falls_silent(now);
                 self.session_lost(now, leg);
             }
+            MediaEvent::Refused { ref from } if is_of_a_rung_phone(leg, from) => {}
             MediaEvent::Refused { ref from } => {
-                let described = leg.media.remote.clone();
-                self.note(Note::AudioRefused { leg: leg.id, described, from: from.clone() });
+                if leg.media.refused.replace(from.clone()).is_none() {
+                    let due = now.instant + REFUSED_AUDIO_TOLD_AFTER;
+                    self.set_timer(leg.id, TimerKind::Refused, due);
+                }
             }
             MediaEvent::Restarted { ssrc, first_sequence, first_timestamp } => {
                 leg.media.stream_restarted(now, leg.epoch, ssrc, first_sequence, first_timestamp);
@@ -331,6 +336,14 @@ impl Core {
         }
     }
 
+    /// Tells of refused audio, unless the peer has been heard since.
+    pub(crate) fn note_refused_audio(&mut self, leg: &mut Leg) {
+        if let Some(from) = leg.media.refused.take() {
+            let described = leg.media.remote.clone();
+            self.note(Note::AudioRefused { leg: leg.id, described, from });
+        }
+    }
+
     /// The session as it should be now, with revision zero.
     pub(crate) fn wanted_session(&self, leg: &Leg) -> SessionSpec {
         let trunk = match leg.kind {
@@ -344,6 +357,16 @@ impl Core {
         let networks = trunk.map(|trunk| Arc::clone(&trunk.networks)).unwrap_or_default();
         SessionSpec { networks, ..wanted(leg) }
     }
+}
+
+/// All phones of an agent are offered the same socket: one that answers too late sends there until our BYE reaches it.
+fn is_of_a_rung_phone(leg: &Leg, from: &Endpoint) -> bool {
+    let (Kind::Agent(_), Some(view)) = (leg.kind, &leg.view) else { return false };
+    let first = view.leg.invitation.iter().map(|invitation| &invitation.target);
+    first
+        .chain(&view.other_phones)
+        .filter_map(|phone| phone.source.parse::<SocketAddr>().ok())
+        .any(|source| from.address.parse() == Ok(source.ip()))
 }
 
 fn wanted(leg: &Leg) -> SessionSpec {

@@ -333,6 +333,8 @@ pub(crate) struct MediaSide {
     pub(crate) failures: u32,
     /// Whether the peer's audio came, as the relay said last.
     pub(crate) flow: Flow,
+    /// From where the relay has refused audio while it did not hear the peer, until that is told.
+    pub(crate) refused: Option<Endpoint>,
     /// A relay that was asked for a session, answered nothing, and was left for another one: it may have
     /// made the session all the same, and keeps it for as long as this node listens there.
     pub(crate) unanswered: Option<RelayRecord>,
@@ -415,6 +417,8 @@ pub(crate) enum TimerKind {
     Farewell,
     /// See whether a caller in doubt is still heard.
     Heard,
+    /// Tell of audio that was refused.
+    Refused,
 }
 
 impl MediaSide {
@@ -434,7 +438,7 @@ impl MediaSide {
 }
 
 impl TimerKind {
-    pub(crate) const ALL: [Self; 10] = [
+    pub(crate) const ALL: [Self; 11] = [
         Self::Ok,
         Self::Ring,
         Self::Unheard,
@@ -445,6 +449,7 @@ impl TimerKind {
         Self::Audit,
         Self::Farewell,
         Self::Heard,
+        Self::Refused,
     ];
 }
 
