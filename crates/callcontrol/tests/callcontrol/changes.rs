@@ -108,10 +108,15 @@ fn one_status_for_each_request() {
     let unusable = "v=0\r\no=- 1 9 IN IP4 198.51.100.1\r\ns=-\r\nc=IN IP4 198.51.100.1\r\nt=0 0\r\n\
                     m=audio 4000 RTP/AVP 9\r\n";
     let require = ("Require", "100rel".to_owned());
-    let rows: [(&str, &[Header], &str, u16); 7] = [
+    let at = |to: &str| unusable.replace("AVP 9", &format!("AVP 0\r\nc=IN {to}"));
+    let (named, ipv6) = (at("IP4 media.example"), at("IP6 2001:db8::1"));
+    let rows: [(&str, &[Header], &str, u16); 10] = [
         ("OPTIONS", &[], "", 200),
         ("INVITE", &[], unusable, 488),
         ("UPDATE", &[], unusable, 488),
+        ("INVITE", &[], &named, 488),
+        ("INVITE", &[], &ipv6, 488),
+        ("UPDATE", &[], &ipv6, 488),
         ("INVITE", std::slice::from_ref(&require), "", 420),
         ("INFO", &[], "", 405),
         ("REFER", &[], "", 405),

@@ -14,6 +14,7 @@ mod facts;
 mod phones;
 mod planned;
 mod registrar;
+mod shapes;
 mod simulation;
 mod takeover;
 mod unheard;

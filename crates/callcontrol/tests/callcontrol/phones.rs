@@ -327,3 +327,21 @@ fn two_phones_ring_for_a_dead_node() {
     }
     over(&mut world);
 }
+
+// Goal: a phone that comes back gets a copy of an INVITE that was given up (RFC 3261 section 17.1.1.2): it is cancelled as soon as
+// the phone reacts, and the caller stays where they are.
+#[test]
+fn a_phone_that_comes_back() {
+    let mut world = world(23);
+    world.ua("amy").alive = false;
+    world.ua("carol").invite(NUMBER);
+    world.run(10_000);
+    world.ua("amy").alive = true;
+    world.ua("amy").plan.invited = Reaction::Rings(10);
+    world.expect(10_000, "a copy arrives", |w| w.see("amy").open() == 1);
+    world.expect(100, "it is cancelled", |w| w.see("amy").call().status == Some(487));
+    world.run(60_000);
+    assert_eq!(world.see("amy").calls.len(), 1);
+    assert!(world.hears_music("carol"));
+    over(&mut world);
+}
