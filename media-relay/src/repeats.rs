@@ -29,7 +29,7 @@ pub async fn tell() {
         tokio::time::sleep(QUIET).await;
         let left_out = REPEATS.lock().take();
         for (library, times) in left_out {
-            tracing::warn!(library, times, "the last warning of a library has come again");
+            tracing::warn!(library, times, "in the last minute a warning of a library came again");
         }
     }
 }

@@ -94,7 +94,7 @@ impl Witness {
             let node = attestation.request.node;
             match wait_for_exit(&process, &given_up) {
                 Ok(Ending::Exited) => {
-                    tracing::warn!(node, "the watched node's process has exited");
+                    tracing::info!(node, "the watched node's process has exited");
                     let mut telling = task.lock();
                     if matches!(*telling, Telling::NotYet) {
                         *telling =

@@ -70,7 +70,7 @@ impl CallControl {
         self.core.judge_lease(now);
         self.take(now, input);
         self.drain_sip(now);
-        self.follow_phones();
+        self.follow_phones(now);
         while let Some(id) = self.core.turns.next() {
             self.with_leg(id, |core, leg| {
                 if leg.takeover.as_ref().is_some_and(|t| t.step == TakeoverStep::Waiting) {
@@ -122,7 +122,11 @@ impl CallControl {
             Input::RelayStays { relay } => self.core.leaving.ends(&relay),
             Input::RelayRestarted { relay } => {
                 self.core.leaving.ends(&relay);
-                for leg in self.legs_at(&relay) {
+                let there = self.legs_at(&relay);
+                if !there.is_empty() {
+                    self.core.note(Note::SessionsLost { relay, legs: there.len() });
+                }
+                for leg in there {
                     self.with_leg(leg, |core, leg| core.session_lost(now, leg));
                 }
             }
@@ -161,7 +165,7 @@ impl CallControl {
     }
 
     /// A phone that registers from elsewhere is reached there, also in the call that it is in.
-    fn follow_phones(&mut self) {
+    fn follow_phones(&mut self, now: Now) {
         for ((agent, contact_uri), source) in std::mem::take(&mut self.core.moved_phones) {
             // It may have been invited at another port, that of its connection then.
             let is_its = |leg: &&Leg| {
@@ -174,7 +178,7 @@ impl CallControl {
             let legs: Vec<LegId> = self.legs.values().filter(is_its).map(|leg| leg.id).collect();
             for leg in legs {
                 let named = Uri::parse(&contact_uri).ok().and_then(|uri| address_of(&uri));
-                self.with_leg(leg, |core, leg| core.take_source(leg, &source, named));
+                self.with_leg(leg, |core, leg| core.take_source(now, leg, &source, named));
             }
         }
     }

@@ -13,7 +13,7 @@ use crate::{
     CallControl,
     core::Core,
     io::{Now, Output},
-    leg::{Ending, Leg, Stage},
+    leg::{Ending, Leg, Stage, Way},
     limits::RETRY_AFTER_S,
 };
 
@@ -148,6 +148,7 @@ impl Core {
         client_tx: ClientTx,
         response: Option<&Response>,
     ) {
+        leg.sip.way = if response.is_some() { Way::Open } else { Way::Closed };
         let inviting = match &leg.stage {
             Stage::Inviting(invite) | Stage::Ending(Ending::Cancelling(invite)) => {
                 Some(invite.client_tx)

@@ -432,6 +432,10 @@ pub enum Note {
     /// An agent's phone was not rung, for no fault of its own: no relay had a socket for it, or the request
     /// could not be sent.
     PhoneNotRung { leg: LegId },
+    /// The peer of a call sends nothing and answers nothing: it is given up.
+    PeerSilent { leg: LegId },
+    /// The peer of a call knows it no more.
+    PeerForgot { leg: LegId },
     /// A leg of a lost node is being taken over.
     TakeoverBegan { leg: LegId, epoch: LegEpoch },
     /// Its peer confirmed it, after so many milliseconds.
@@ -440,8 +444,12 @@ pub enum Note {
     TakeoverLost { leg: LegId, status: Option<u16> },
     /// It will be tried again.
     TakeoverAgain { leg: LegId, status: Option<u16> },
+    /// A relay runs anew, which had sessions of so many legs.
+    SessionsLost { relay: Name, legs: usize },
     /// The relay of a leg is lost; the leg moves to another.
     MediaMoved { leg: LegId, from: Name, to: Name },
+    /// The relay of a leg is about to end; the leg has gone over to another.
+    MediaHandedOver { leg: LegId, from: Name, to: Name },
     /// This node no longer owns a leg.
     LegDropped { leg: LegId },
     /// A leg is over.

@@ -81,6 +81,8 @@ pub const PHONE_REACTS_WITHIN: Duration = Duration::from_millis(4_500);
 /// Audio from where it should not come is told of when the peer is still not heard after so long: who has just left a call sends
 /// some packets more.
 pub const REFUSED_AUDIO_TOLD_AFTER: Duration = Duration::from_secs(2);
+/// A phone in a call whose audio has stopped and that no connection reaches has this long to make one.
+pub const PHONE_RECONNECTS_WITHIN: Duration = Duration::from_secs(10);
 /// A phone that hangs up within this time after its transfer key was refused has not ended the conversation.
 pub const TRANSFER_FORGOTTEN_AFTER: Duration = Duration::from_secs(10);
 /// For how long a caller who is promised a callback stays on the line, to hear a tone.
@@ -91,6 +93,9 @@ pub const RETRY_AFTER_S: u32 = 5;
 pub const NONCE_LIFE: Duration = Duration::from_secs(300);
 /// A phone gets this much longer than it was granted: its refresh may be under way.
 pub const REGISTRATION_GRACE: Duration = Duration::from_secs(5);
+/// Longest registration over a stream, in seconds, unless the settings' shortest is longer. Its connection ends with the node, and
+/// many phones connect anew only when their registration is due. A refresh takes no log entry.
+pub const STREAM_REGISTRATION_S_MAX: u32 = 60;
 /// The replicated lifetime of a binding is at least this long, so that quick refreshes of a phone
 /// need no entry each.
 pub const BINDING_LIFETIME_MS_MIN: u64 = 600_000;

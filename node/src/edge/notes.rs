@@ -40,6 +40,7 @@ impl Notes {
         self.had_a_lease |= matches!(note, Note::Released);
         self.log_refusal(note);
         self.log_audio(note);
+        self.log_peer(note);
         log(note);
     }
 
@@ -59,6 +60,25 @@ impl Notes {
                 %leg, contact, agent, described, from,
                 "nobody is heard in this call: audio comes from an address that is neither described nor the trunk's or phone's"
             );
+        }
+    }
+
+    /// A phone or a carrier that fails.
+    fn log_peer(&self, note: &Note) {
+        match *note {
+            Note::PhoneFailed { leg, status } => {
+                let (contact, agent) = self.whose(leg);
+                tracing::info!(%leg, contact, agent, status, "an agent's phone did not take a call");
+            }
+            Note::PeerSilent { leg } => {
+                let (contact, agent) = self.whose(leg);
+                tracing::warn!(%leg, contact, agent, "a phone or carrier sends and answers nothing: its call is ended");
+            }
+            Note::PeerForgot { leg } => {
+                let (contact, agent) = self.whose(leg);
+                tracing::info!(%leg, contact, agent, "a phone or carrier knows its call no more");
+            }
+            _ => {}
         }
     }
 
@@ -114,9 +134,6 @@ fn shown(endpoint: &Endpoint) -> String {
 fn log(note: &Note) {
     match note {
         Note::CallAnswered { leg } => tracing::debug!(%leg, "a caller is in the queue"),
-        Note::PhoneFailed { leg, status } => {
-            tracing::info!(%leg, status, "an agent's phone did not take a call");
-        }
         Note::PhoneNotRung { leg } => {
             tracing::warn!(%leg, "this node could not make an agent's phone ring");
         }
@@ -132,8 +149,14 @@ fn log(note: &Note) {
         Note::TakeoverAgain { leg, status } => {
             tracing::info!(%leg, status, "a takeover is not settled: it is tried again");
         }
+        Note::SessionsLost { relay, legs } => {
+            tracing::warn!(%relay, legs, "a relay runs anew: its sessions are made again");
+        }
         Note::MediaMoved { leg, from, to } => {
             tracing::warn!(%leg, %from, %to, "the media of a leg moves to another relay");
+        }
+        Note::MediaHandedOver { leg, from, to } => {
+            tracing::info!(%leg, %from, %to, "the media of a leg has left a relay that is about to end");
         }
         Note::LegDropped { leg } => tracing::info!(%leg, "this node acts for a leg no longer"),
         Note::UnownedEnded { leg } => {
@@ -143,6 +166,9 @@ fn log(note: &Note) {
         Note::CallRefused { .. }
         | Note::RegisterRefused { .. }
         | Note::Malformed { .. }
+        | Note::PhoneFailed { .. }
+        | Note::PeerSilent { .. }
+        | Note::PeerForgot { .. }
         | Note::AudioFromElsewhere { .. }
         | Note::AudioRefused { .. } => {}
         Note::TransferRefused { leg } => {

@@ -164,7 +164,7 @@ impl Shared {
     async fn saw(&self, incarnation: String) {
         let before = self.incarnation.lock().replace(incarnation.clone());
         if before.is_some_and(|before| before != incarnation) {
-            tracing::warn!(relay = %self.relay, "a relay runs anew: its sessions are made again");
+            tracing::info!(relay = %self.relay, "a relay has started again");
             self.tell(Input::RelayRestarted { relay: self.relay.clone() }).await;
         }
     }

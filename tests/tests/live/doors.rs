@@ -283,7 +283,7 @@ async fn callers_and_phones_are_refused_clearly() {
         says(&["registration was refused", "agent00", &phone, "the password is wrong"]),
         "{log}"
     );
-    assert!(says(&["a call was refused", "404", "127."]), "{log}");
+    assert!(says(&["a call was refused", "404", "127.", "8999"]), "{log}");
     center::log_in(&lab.cluster, &agents(1)).await.unwrap();
     let agent = right.wait_call(PATIENCE_MS).await.unwrap();
     waits.wait_hears(agent.sender_tag(), PATIENCE_MS).await.unwrap();

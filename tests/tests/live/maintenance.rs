@@ -31,9 +31,11 @@ async fn a_host_is_emptied_and_restarted() {
     let legs = status.nodes.iter().find(|row| row.id.to_string() == node).map(|row| row.legs);
     assert_eq!(legs, Some(1), "it serves again");
 
+    let alarms = ["ERROR", "a relay runs anew", "moves to another relay"];
+    let is_alarm = |line: &str| alarms.iter().any(|alarm| line.contains(alarm));
     for node in 0..3 {
         let log = center.lab.log(node);
-        let errors: Vec<&str> = log.lines().filter(|line| line.contains("ERROR")).collect();
+        let errors: Vec<&str> = log.lines().filter(|line| is_alarm(line)).collect();
         assert!(errors.is_empty(), "nobody has to act at node {node}: {errors:#?}");
     }
 

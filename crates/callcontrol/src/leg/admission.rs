@@ -321,7 +321,13 @@ impl Core {
             }
             (Ok(Err(rejection)), Cancelled::No) => {
                 let (status, why) = refusal(&rejection);
-                self.refuse_admission(now, leg, status, why);
+                // Whoever reads the log learns how the carrier writes it. It is the center's number, and nobody's data.
+                let asked = called(&pending.request, &self.settings.numbers).into_iter().next();
+                let why = match asked.filter(|_| status == StatusCode::NOT_FOUND) {
+                    Some(asked) => format!("{why}: {asked}"),
+                    None => why.to_owned(),
+                };
+                self.refuse_admission(now, leg, status, &why);
             }
             // Not done, or not known: the carrier shall move on. Should it have been done after all,
             // the leg appears in the log without us, and is ended then.

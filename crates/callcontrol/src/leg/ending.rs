@@ -100,6 +100,11 @@ impl Core {
         if matches!(leg.stage, Stage::Over) {
             return;
         }
+        match how {
+            LegEnd::PeerSilent => self.note(Note::PeerSilent { leg: leg.id }),
+            LegEnd::PeerGone => self.note(Note::PeerForgot { leg: leg.id }),
+            _ => {}
+        }
         let media_ended = matches!(leg.stage, Stage::Ending(Ending::Bye(_)));
         leg.stage = Stage::Over;
         leg.sip.ok = None;

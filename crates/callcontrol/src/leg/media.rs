@@ -295,7 +295,9 @@ impl Core {
                 }
             }
             MediaEvent::Stopped => {
-                leg.media.falls_silent(now);
+                if leg.media.flow == Flow::Flows {
+                    leg.media.flow = Flow::Stopped { since: now.instant };
+                }
                 self.audit(now, leg);
             }
             MediaEvent::Gone => {

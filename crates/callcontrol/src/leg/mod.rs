@@ -4,6 +4,7 @@
 //! this folder, one per part of a leg's life.
 
 pub(crate) mod admission;
+pub(crate) mod audit;
 pub(crate) mod ending;
 pub(crate) mod facts;
 pub(crate) mod media;
@@ -282,6 +283,8 @@ pub(crate) struct SipSide {
     pub(crate) audit: Option<Audit>,
     /// When the first question was asked that got no answer, and no audio instead of one.
     pub(crate) silent_since: Option<Instant>,
+    /// Whether our last request got to the peer.
+    pub(crate) way: Way,
     /// A re-INVITE that waits until it may be sent.
     pub(crate) wanted: Option<Why>,
     /// Until when none may be sent, because of how the last one ended.
@@ -293,6 +296,14 @@ pub(crate) struct SipSide {
     pub(crate) other_contact: Option<String>,
     /// When the agent last asked for a transfer.
     pub(crate) transfer_asked: Option<Instant>,
+}
+
+/// See [`SipSide::way`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Way {
+    Open,
+    /// It could not be sent, or got no answer, and the peer has said nothing since.
+    Closed,
 }
 
 /// How the peer of a leg is reached.
@@ -347,9 +358,14 @@ pub(crate) struct MediaSide {
 /// See [`MediaSide::flow`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Flow {
-    /// Nothing came yet, or nothing comes any more.
+    /// Nothing came yet, or the relay has changed.
     Silent {
         /// Since when.
+        since: Instant,
+    },
+    /// It came to this relay, and comes no more.
+    Stopped {
+        /// Since when the relay says so.
         since: Instant,
     },
     /// It comes.
@@ -424,15 +440,16 @@ pub(crate) enum TimerKind {
 impl MediaSide {
     /// The peer's audio does not come, as far as is known now.
     pub(crate) fn falls_silent(&mut self, now: Now) {
-        if self.flow == Flow::Flows {
-            self.flow = Flow::Silent { since: now.instant };
-        }
+        self.flow = match self.flow {
+            Flow::Flows => Flow::Silent { since: now.instant },
+            Flow::Silent { since } | Flow::Stopped { since } => Flow::Silent { since },
+        };
     }
 
     /// True when the peer should send, and has not for so long.
     pub(crate) fn is_silent_for(&self, now: Now, time: Duration) -> bool {
         let sends = [MediaDirection::SendReceive, MediaDirection::ReceiveOnly];
-        let silent = matches!(self.flow, Flow::Silent { since } if now.instant - since >= time);
+        let silent = matches!(self.flow, Flow::Silent { since } | Flow::Stopped { since } if now.instant - since >= time);
         silent && sends.contains(&self.direction)
     }
 }
@@ -481,6 +498,7 @@ impl SipSide {
             last_ack: None,
             audit: None,
             silent_since: None,
+            way: Way::Open,
             wanted: None,
             not_before: None,
             stated: None,

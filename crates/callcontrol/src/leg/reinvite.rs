@@ -1,12 +1,8 @@
-//! Re-INVITEs of ours (a takeover, a new relay, a session refresh) and questions to silent peers.
+//! Re-INVITEs of ours: a takeover, a new relay, a session refresh.
 
 use std::{net::SocketAddr, time::Duration};
 
-use tandem_cluster::{
-    command::LegEnd,
-    leg::{MediaDirection, Transport},
-    node::Duty,
-};
+use tandem_cluster::{command::LegEnd, leg::Transport, node::Duty};
 use tandem_sip::{
     dialog::{Dialog, DialogRole, RequestParts, glare_retry_wait, session_timer},
     message::{HeaderName, Method, Request, Response, StatusCode},
@@ -15,7 +11,7 @@ use tandem_sip::{
 };
 
 use super::{
-    Audit, Leg, Reach, Reinvite, TakeoverStep, TimerKind, Why,
+    Leg, Reach, Reinvite, TakeoverStep, TimerKind, Way, Why,
     admission::{leg_transport, media_at, sip_transport},
     facts::Fact,
     ring::{hop_of, listens_at},
@@ -23,7 +19,7 @@ use super::{
 use crate::{
     core::Core,
     io::Now,
-    limits::{AUDIT_EVERY, PEER_SILENT_AFTER, REFRESH_PARTS, REINVITE_AGAIN},
+    limits::{REFRESH_PARTS, REINVITE_AGAIN},
     replies::{Described, SDP, address_of, described},
 };
 
@@ -326,64 +322,16 @@ impl Core {
         }
     }
 
-    // --- silent peers -------------------------------------------------------------------------------
-
-    /// No media comes: is the call still there? A lost BYE must not keep anybody busy for ever.
-    pub(crate) fn audit(&mut self, now: Now, leg: &mut Leg) {
-        let expects_media = matches!(
-            leg.media.direction,
-            MediaDirection::SendReceive | MediaDirection::ReceiveOnly
-        );
-        if !expects_media || !leg.is_established() {
-            return;
-        }
-        // Who may not ask learns nothing from silence; a takeover asks by itself.
-        if leg.sip.audit.is_none() && self.may_act(now) && !leg.is_being_taken_over() {
-            if leg.sip.stated.is_none() {
-                self.reinvite(now, leg, Why::NewMedia);
-            }
-            let question = self.send_within(now, leg, Method::Options, RequestParts::default());
-            let asked = now.instant;
-            leg.sip.audit = question.map(|client_tx| Audit { client_tx, asked });
-            leg.sip.silent_since.get_or_insert(asked);
-        }
-        self.set_timer(leg.id, TimerKind::Audit, now.instant + AUDIT_EVERY);
-    }
-
-    /// The peer answered whether the call still stands, or did not (`None`).
-    pub(crate) fn audit_answered(&mut self, now: Now, leg: &mut Leg, status: Option<StatusCode>) {
-        let Some(audit) = leg.sip.audit.take() else { return };
-        if !leg.is_established() {
-            return;
-        }
-        match status.map(Settled::by) {
-            Some(Settled::Gone) => self.ended(leg, LegEnd::PeerGone),
-            // From somebody who knows the dialog; the timer asks again.
-            Some(_) => leg.sip.silent_since = None,
-            None if leg.media.flow == super::Flow::Flows => leg.sip.silent_since = None,
-            // The question, or its copies, were held back here.
-            None if !self.could_ask_for(now, now.instant - audit.asked) => {
-                leg.sip.silent_since = None
-            }
-            None => {
-                // While nobody might ask, nobody could be silent.
-                let since = leg.sip.silent_since.max(self.acting_since).unwrap_or(audit.asked);
-                // A phone without a connection cannot be asked at all, and may be about to make one.
-                if !leg.is_being_taken_over() && now.instant - since >= PEER_SILENT_AFTER {
-                    self.hang_up(now, leg, LegEnd::PeerSilent);
-                }
-            }
-        }
-    }
-
-    /// True when nothing of ours has been held back for so long.
-    pub(crate) fn could_ask_for(&self, now: Now, time: Duration) -> bool {
-        self.may_act(now) && self.acting_since.is_some_and(|since| now.instant - since >= time)
-    }
-
     /// Where a phone speaks from is where it is reached: behind NAT, and on connections, that changes in a call. `named` is the
     /// address that it says it listens at; without one that of its Contact so far.
-    pub(crate) fn take_source(&mut self, leg: &mut Leg, source: &Flow, named: Option<SocketAddr>) {
+    pub(crate) fn take_source(
+        &mut self,
+        now: Now,
+        leg: &mut Leg,
+        source: &Flow,
+        named: Option<SocketAddr>,
+    ) {
+        leg.sip.way = Way::Open;
         let transport = leg_transport(source.transport);
         let known = || address_of(leg.sip.dialog.as_ref()?.next_hop());
         let peer = listens_at(transport, named.or_else(known), source.remote);
@@ -399,6 +347,10 @@ impl Core {
             // Its audio may come from there, and whoever takes the leg over asks there.
             self.sync_media(leg);
             self.tell(leg, Fact::Report);
+        }
+        if leg.takeover.as_ref().is_some_and(|takeover| takeover.step == TakeoverStep::Again) {
+            // There is a way now: the pause after the tries in vain is for nothing.
+            self.set_timer(leg.id, TimerKind::Reinvite, now.instant);
         }
     }
 

@@ -456,5 +456,11 @@ fn unreachable_call_id() -> CallId {
 
 /// The way to the phone of a leg.
 pub(crate) fn hop_of(core: &Core, leg: &Leg) -> Hop {
-    core.hop(sip_transport(leg.sip.transport), leg.sip.peer, leg.sip.connection)
+    let hop = core.hop(sip_transport(leg.sip.transport), leg.sip.peer, leg.sip.connection);
+    // A connection ends with its node, and many phones make no new one by themselves: they listen at their Contact, which
+    // leads to them unless a NAT is between.
+    let contact = leg.sip.dialog.as_ref().and_then(|dialog| address_of(dialog.next_hop()));
+    let is_itself = |at: &SocketAddr| at.ip().to_canonical() == leg.sip.peer.ip().to_canonical();
+    let is_stream = leg.sip.transport == LegTransport::Tcp;
+    Hop { reconnect: contact.filter(|at| is_stream && is_itself(at)), ..hop }
 }

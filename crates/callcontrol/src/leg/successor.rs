@@ -178,7 +178,7 @@ impl Core {
         // Of the relay before.
         media.asking.take().map(|ticket| self.tickets.remove(&ticket));
         let (from_id, to) = (from.id.clone(), media.relay.id.clone());
-        self.note(Note::MediaMoved { leg: leg.id, from: from_id, to });
+        self.note(Note::MediaHandedOver { leg: leg.id, from: from_id, to });
         from
     }
 }

@@ -227,7 +227,9 @@ impl Core {
             Settled::Accepted | Settled::Kept => {
                 takeover.step = TakeoverStep::Confirming;
                 let after_ms = u64::try_from(waited.as_millis()).unwrap_or(u64::MAX);
-                self.note(Note::TakeoverKept { leg: leg.id, after_ms });
+                if takeover.cause == Cause::Adopted {
+                    self.note(Note::TakeoverKept { leg: leg.id, after_ms });
+                }
                 self.sync_media(leg);
                 self.tell(leg, Fact::Confirmed);
                 if settled == Settled::Kept {

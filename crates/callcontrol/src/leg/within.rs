@@ -40,7 +40,7 @@ impl Core {
             // RFC 3261 section 12.2.2.
             return self.answer(now, server_tx, StatusCode::SERVER_INTERNAL_ERROR);
         }
-        self.take_source(leg, source, contact_address(request));
+        self.take_source(now, leg, source, contact_address(request));
         match request.method {
             // A fact, whatever it requires.
             Method::Bye => self.peer_hangs_up(now, leg, server_tx),

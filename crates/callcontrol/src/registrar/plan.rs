@@ -18,6 +18,7 @@ use crate::{
     leg::admission::leg_transport,
     limits::{
         BINDING_LIFETIME_MS_MIN, CONTACTS_PER_REGISTER_MAX, REGISTRATION_GRACE, REGISTRATIONS_MAX,
+        STREAM_REGISTRATION_S_MAX,
     },
 };
 
@@ -132,7 +133,7 @@ impl Registrar {
             plan.unwatch.push(phone);
             return Ok(());
         }
-        let granted_s = grant_s(core, wanted.expires_s).ok_or(Refusal::TooBrief)?;
+        let granted_s = grant_s(core, open, wanted.expires_s).ok_or(Refusal::TooBrief)?;
         // A refresh takes no new row.
         let is_new = |phone: &Phone| self.watch.get(phone).is_none();
         let coming = plan.watch.iter().filter(|(phone, _)| is_new(phone)).count();
@@ -215,8 +216,10 @@ fn remove(agent: &AgentEntry, contact_uri: String) -> Command {
 }
 
 /// The lifetime that a phone gets; `None`: it asked for less than is allowed.
-fn grant_s(core: &Core, wanted: Option<u32>) -> Option<u32> {
+fn grant_s(core: &Core, open: &Open, wanted: Option<u32>) -> Option<u32> {
     let (least, most) = (core.settings.register_s_min, core.settings.register_s_max);
+    let is_stream = open.source.transport.is_reliable();
+    let most = if is_stream { most.min(STREAM_REGISTRATION_S_MAX.max(least)) } else { most };
     match wanted {
         None => Some(most),
         Some(wanted) if wanted < least => None,

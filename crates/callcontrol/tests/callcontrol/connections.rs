@@ -1,5 +1,6 @@
 //! Phones on streams: they can be reached only by the node that holds their connection.
 
+use tandem_callcontrol::io::Note;
 use tandem_cluster::leg::Control;
 
 use crate::world::{
@@ -79,5 +80,48 @@ fn the_node_of_a_connected_phone_dies() {
         assert_eq!(world.connected(), 1, "{}", world.describe());
         assert_talks(&world);
         over(&mut world);
+    }
+}
+
+// Goal: a phone that makes no new connection by itself is asked at its Contact by whoever takes its call over, so that the end of
+// the call gets through, from either side.
+#[test]
+fn a_phone_that_listens_is_connected_to() {
+    for (leaves, hears) in [("amy", "carol"), ("carol", "amy")] {
+        let (mut world, ..) = talking(3);
+        world.ua("amy").listens = true;
+        world.crash_node(2, true);
+        world.expect(2_000, "the phone is asked", |w| {
+            w.see("amy").call().requests.iter().any(|(_, method, _)| method == "INVITE")
+        });
+        world.run(1_000);
+        world.ua(leaves).hang_up();
+        world.expect(500, "the other side hears it", |w| w.see(hears).call().ended_by_peer);
+        over(&mut world);
+    }
+}
+
+// Goal: the caller of a phone that has neither a connection nor audio is back in line within 16 s, also when its node has
+// died before; the log says so. One that only sends no audio keeps the call.
+#[test]
+fn a_connected_phone_dies() {
+    for node_dies in [false, true] {
+        let (mut world, _, conn) = talking(4);
+        world.ua("amy").plan.sends = false;
+        world.run(60_000);
+        world.ua("amy").plan.sends = true;
+        world.run(2_000);
+        assert_eq!(world.connected(), 1, "{}", world.describe());
+        if node_dies {
+            world.crash_node(2, true);
+            world.run(3_000);
+        } else {
+            world.disconnect(conn);
+        }
+        world.ua("amy").alive = false;
+        world.expect(16_000, "the caller waits again", |w| w.connected() == 0);
+        assert!(world.see("carol").is_up());
+        let noted = |node: &u64| world.noted(*node, |note| matches!(note, Note::PeerSilent { .. }));
+        assert_eq!([1, 2, 3].iter().map(noted).sum::<usize>(), 1);
     }
 }

@@ -272,6 +272,21 @@ fn contacts_and_lifetimes() {
     assert_eq!(bindings(&world), Vec::<String>::new());
 }
 
+// Goal: a phone on a stream is to come again within a minute, whatever it asks for: only then it notices that its node has
+// restarted.
+#[test]
+fn registrations_over_streams_are_short() {
+    for (tcp, granted) in [(false, "expires=3600"), (true, "expires=60")] {
+        let mut world = world(4);
+        if tcp {
+            let index = world.uas.iter().position(|ua| ua.name == "amy").unwrap();
+            world.connect(index, 2);
+        }
+        let answer = register(&mut world, &Register { expires: Some(3_600), ..Register::amy(1) });
+        assert!(answer.get("Contact").ends_with(granted), "{}", answer.get("Contact"));
+    }
+}
+
 // Goal: a registration that is not refreshed ends some seconds after its lifetime; one that is
 // refreshed does not, and refreshes cost the log nothing.
 #[test]

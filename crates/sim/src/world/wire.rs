@@ -143,7 +143,10 @@ impl World {
             .iter()
             .find(|(_, conn)| conn.open && conn.node == node && self.uas[conn.ua].addr == remote)
             .map(|(id, _)| *id);
-        match by_id.or(by_remote) {
+        let listens =
+            |ua: &super::ua::Ua| ua.alive && ua.listens && Some(ua.addr) == transmit.reconnect;
+        let listener = self.uas.iter().position(listens);
+        match by_id.or(by_remote).or_else(|| Some(self.connect(listener?, node))) {
             Some(conn) => {
                 let bytes = transmit.bytes.to_vec();
                 self.at(3, Ev::Stream { conn, to_node: false, bytes });

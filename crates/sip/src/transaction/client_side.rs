@@ -16,6 +16,7 @@ use crate::limits::MESSAGE_BYTES_MAX;
 use crate::message::{Method, Reason, Request, Response};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::time::Instant;
 
 /// All client transactions.
@@ -33,6 +34,7 @@ struct ClientEntry {
     key: ClientKey,
     owner: Owner,
     flow: Flow,
+    reconnect: Option<SocketAddr>,
     /// What ACK and CANCEL are made from.
     skeleton: Box<Request>,
     bytes: Bytes,
@@ -80,6 +82,7 @@ struct NewClient {
     request: Request,
     bytes: Bytes,
     flow: Flow,
+    reconnect: Option<SocketAddr>,
     owner: Owner,
     reporting: Reporting,
 }
@@ -185,6 +188,7 @@ impl TransactionLayer {
             request: invite,
             bytes,
             flow: hop.flow,
+            reconnect: hop.reconnect,
             owner,
             reporting: Reporting::ToCore,
         });
@@ -231,7 +235,7 @@ impl TransactionLayer {
             return Sent::Withheld;
         }
         let (flow, bytes) = (hop.flow, ack.to_bytes());
-        self.transmit(Transmit { flow, reconnect: None, bytes, transaction: None });
+        self.transmit(Transmit { flow, reconnect: hop.reconnect, bytes, transaction: None });
         Sent::Yes
     }
 
@@ -328,9 +332,17 @@ impl TransactionLayer {
             let (machine, actions) = Client::start(reliability, &self.config.timers);
             (Machine::Other(machine), actions)
         };
-        let flow = hop.flow;
-        let tx =
-            self.insert_client(NewClient { machine, key, request, bytes, flow, owner, reporting });
+        let (flow, reconnect) = (hop.flow, hop.reconnect);
+        let tx = self.insert_client(NewClient {
+            machine,
+            key,
+            request,
+            bytes,
+            flow,
+            reconnect,
+            owner,
+            reporting,
+        });
         self.run_client(now, tx, actions, None);
         Ok(tx)
     }
@@ -361,6 +373,7 @@ impl TransactionLayer {
             key: new.key,
             owner: new.owner,
             flow: new.flow,
+            reconnect: new.reconnect,
             skeleton: Box::new(new.request.skeleton()),
             bytes: new.bytes,
             ack: None,
@@ -474,9 +487,10 @@ impl TransactionLayer {
                 Some(entry.bytes.clone())
             }
         };
-        let (flow, transaction) = (entry.flow, Some(TransactionId::Client(tx)));
+        let (flow, reconnect) = (entry.flow, entry.reconnect);
+        let transaction = Some(TransactionId::Client(tx));
         if let Some(bytes) = bytes {
-            self.transmit(Transmit { flow, reconnect: None, bytes, transaction });
+            self.transmit(Transmit { flow, reconnect, bytes, transaction });
         }
     }
 

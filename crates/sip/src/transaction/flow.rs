@@ -76,6 +76,8 @@ pub struct Hop {
     pub sent_by_host: Host,
     /// Its port.
     pub sent_by_port: Option<u16>,
+    /// For a stream whose connection is gone: where the peer takes a new one.
+    pub reconnect: Option<SocketAddr>,
 }
 
 impl Hop {
@@ -85,6 +87,7 @@ impl Hop {
             flow,
             sent_by_host: Host::from_address(flow.local.ip()),
             sent_by_port: Some(flow.local.port()),
+            reconnect: None,
         }
     }
 

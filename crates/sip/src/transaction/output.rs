@@ -52,7 +52,7 @@ pub enum Output {
 pub struct Transmit {
     /// The way.
     pub flow: Flow,
-    /// For a response on a stream whose connection is gone: open one to this address.
+    /// For a message on a stream whose connection is gone: open one to this address.
     pub reconnect: Option<SocketAddr>,
     /// The message.
     pub bytes: Bytes,

@@ -248,6 +248,8 @@ pub struct Ua {
     pub conn: Option<u64>,
     /// Whether it speaks over a stream.
     pub tcp: bool,
+    /// Whether it takes streams that a node opens to its Contact.
+    pub listens: bool,
     /// One that is not neither hears nor is heard.
     pub alive: bool,
     /// What it does by itself.
@@ -289,6 +291,7 @@ impl Ua {
             proxy,
             conn: None,
             tcp: false,
+            listens: false,
             alive: true,
             plan: Plan::default(),
             calls: Vec::new(),
