@@ -31,7 +31,7 @@ impl<'a> Reach<'a> {
     pub(crate) fn of(state: &'a State, staff: Staff) -> Self {
         let counts = |agent: &&Agent| {
             let site = state.sites.get(&agent.site);
-            site.is_some_and(Site::takes_contacts)
+            site.is_some_and(Site::may_get_contacts)
                 && (staff == Staff::Everybody
                     || agent.is_at_work() && agent.logout_after == LogoutAfter::No)
         };

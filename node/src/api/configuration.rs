@@ -340,7 +340,8 @@ fn not_kept(version: u64) -> Status {
 fn text_of(version: u64, document: Option<&Document>) -> Result<String, Status> {
     let document = document.ok_or_else(|| {
         Status::not_found(format!(
-            "version {version} is not kept with a document: tandem config history shows those that are"
+            "version {version} is not kept with a document: tandem config history shows those that are (of a line with several \
+             versions only the last)"
         ))
     })?;
     configuration::unpack(document).ok_or_else(|| {

@@ -22,6 +22,7 @@ use tandem_routing::{
     name::{CallerNumber, Name},
     time::{ClusterTime, Millis},
 };
+use tandem_sip::numbering::NumberPlan;
 use tonic::{Request, Response, Status};
 
 use super::{
@@ -235,7 +236,10 @@ impl Contacts for Api {
         let (asked, within) = Self::admit_change(request)?;
         let contact = contact_id(&asked.id)?;
         self.must_be_own(&asked.tenant, contact).await?;
-        let to = (!asked.to.is_empty()).then(|| CallerNumber::new(&asked.to));
+        // As it is written, which is how the trunk dials it.
+        let to = (!asked.to.is_empty()).then(|| NumberPlan::default().read(&asked.to)).transpose();
+        let to = to.map_err(|error| Status::invalid_argument(format!("to {error}")))?;
+        let to = to.map(|read| CallerNumber::new(read.number.expose()));
         self.change(Command::CallBack { contact, to }, asked.idempotency_key, within).await?;
         Ok(Response::new(CallBackReply {}))
     }

@@ -6,7 +6,7 @@ use tandem_cluster::{history::EndedContact, ids::ContactId};
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
     command::{DeclineCause, OfferEnd, Rejection},
-    entity::{Agent, Choice, Contact, ContactState, Decision, Occasion},
+    entity::{Agent, Choice, Contact, ContactState, Decision, Occasion, SiteState},
     explain::{self, Then, WhyNot},
     name::Name,
     strategy::Strategy,
@@ -289,7 +289,15 @@ fn in_words(view: View<'_>, why: &WhyNot) -> (&'static str, String) {
         ),
         WhyNot::SiteTakesNone(site) => (
             "site-takes-none",
-            format!("site {} drains, is closed or has no weight", view.site_name(*site)),
+            format!(
+                "site {} {}",
+                view.site_name(*site),
+                match view.machine.queue().sites().get(site).map(|site| site.state) {
+                    Some(SiteState::Draining) => "drains",
+                    Some(SiteState::Closed) => "is closed",
+                    Some(SiteState::Open) | None => "has no weight",
+                }
+            ),
         ),
         WhyNot::WaitsFor(agent, end) => (
             "waits-for-another",

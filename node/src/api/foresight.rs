@@ -52,6 +52,7 @@ impl Api {
         Ok(match change {
             Change::SetSiteState(asked) => sites::state_command(&asked)?,
             Change::SetSiteWeight(asked) => sites::weight_command(&asked)?,
+            Change::SetSiteCap(asked) => sites::cap_command(&asked)?,
             Change::LogOut(asked) => Command::LogOut { tenant, agent: name("name", &asked.name)? },
             Change::RemoveAgent(asked) => {
                 Command::RemoveAgent { tenant, agent: name("name", &asked.name)? }

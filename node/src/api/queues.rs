@@ -9,13 +9,14 @@ use tandem_proto::api::v1::{
 };
 use tandem_routing::{
     command::{Command, NumberRules, NumberSpec, QueueSpec, Rejection, Reply},
-    entity::{LoginState, Queue, SiteChoice},
+    entity::{LoginState, Queue, Site, SiteChoice},
     ids::{QueueId, TenantId},
     name::Name,
     reach::Newcomers,
     requirement::NamedRequirement,
     time::Millis,
 };
+use tandem_sip::numbering::NumberPlan;
 use tonic::{Request, Response, Status};
 
 use super::{
@@ -128,7 +129,7 @@ impl Queues for Api {
         request: Request<RemoveNumberRequest>,
     ) -> Result<Response<PutReply>, Status> {
         let (asked, within) = Self::admit_change(request)?;
-        let number = name("number", &asked.number)?;
+        let number = called(&asked.number)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let command = Command::RemoveNumber { tenant, number };
         self.change(command, asked.idempotency_key, within).await.map(put)
@@ -177,11 +178,19 @@ fn known_lists(view: View<'_>, rules: &NumberRules) -> Result<(), Status> {
     }
 }
 
+/// What is called: a name, or a telephone number with its blanks and brackets.
+fn called(text: &str) -> Result<Name, Status> {
+    name("number", text).or_else(|refusal| match NumberPlan::default().read(text) {
+        Ok(read) => name("number", read.number.expose()),
+        Err(_) => Err(refusal),
+    })
+}
+
 /// A called number as the queue takes it.
 pub(super) fn number_of(number: Option<Number>) -> Result<(NumberSpec, NumberRules), Status> {
     let number = number.ok_or_else(|| Status::invalid_argument("number is missing"))?;
     let spec = NumberSpec {
-        number: name("number", &number.number)?,
+        number: called(&number.number)?,
         queue: name("queue", &number.queue)?,
         requirement: requirement(&number.requirement)?,
         priority: narrow("priority", number.priority)?,
@@ -242,11 +251,12 @@ pub(super) fn statuses(
             && agents.each(look, state.agents(), |agent| {
                 let logged_in = agent.login != LoginState::LoggedOut;
                 let is_ready = state.is_available(agent);
+                let is_asked = state.sites().get(&agent.site).is_some_and(Site::may_get_contacts);
                 for queue in agent.queues.iter().filter(|_| logged_in) {
                     let of_queue = staff.entry(*queue).or_default();
                     let helps = newcomers.may_come_to(state, agent, *queue);
                     of_queue.logged_in += 1;
-                    of_queue.able += u64::from(helps);
+                    of_queue.able += u64::from(helps && is_asked);
                     of_queue.ready += u64::from(is_ready && helps);
                 }
             });

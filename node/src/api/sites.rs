@@ -54,8 +54,7 @@ impl Sites for Api {
         request: Request<SetSiteCapRequest>,
     ) -> Result<Response<SiteChangedReply>, Status> {
         let (asked, within) = Self::admit_change(request)?;
-        let (site, contacts_max) = (name("site", &asked.site)?, asked.contacts_max);
-        let command = Command::SetSiteCap { site, contacts_max };
+        let command = cap_command(&asked)?;
         self.change(command, asked.idempotency_key, within).await.map(changed)
     }
 }
@@ -139,4 +138,9 @@ pub(super) fn weight_command(asked: &SetSiteWeightRequest) -> Result<Command, St
         site: name("site", &asked.site)?,
         weight: narrow("weight", asked.weight)?,
     })
+}
+
+/// What limits the contacts of a site's agents.
+pub(super) fn cap_command(asked: &SetSiteCapRequest) -> Result<Command, Status> {
+    Ok(Command::SetSiteCap { site: name("site", &asked.site)?, contacts_max: asked.contacts_max })
 }

@@ -104,7 +104,10 @@ fn column_of_callers(lines: &[Line], titles: &[String], columns: usize) -> Resul
 
 /// A line before the first caller may name the columns, and a heading may stand above it; returns the names.
 fn drop_title(lines: &mut Vec<Line>, fits: impl Fn(&Line) -> bool) -> Vec<String> {
-    let Some(first) = lines.iter().position(fits) else { return Vec::new() };
+    // Where no number can be read, the title still tells which column to complain of.
+    let Some(first) = lines.iter().position(fits).or(lines.len().checked_sub(1)) else {
+        return Vec::new();
+    };
     let cells = |line: &Line| line.cells.iter().filter(|cell| !cell.is_empty()).count();
     let has_digits = |line: &Line| line.cells.concat().contains(|sign: char| sign.is_ascii_digit());
     // A heading is one text that begins with a word; a number that cannot be read does not.
@@ -208,6 +211,8 @@ mod tests {
         }
         let bad = one_a_line("Name;Phone\nAnn;unknown\nBob;+442").unwrap();
         assert_eq!(shown(&bad), [(2, "unknown"), (3, "+442")], "the line is told");
+        let spoiled = one_a_line("Name;Phone\nAnn;4.42079E+11").unwrap();
+        assert_eq!(shown(&spoiled), [(2, "4.42079E+11")], "the line is told");
         let both = one_a_line("Name;Phone;Mobile\nAnn;+441;+442").unwrap_err().to_string();
         assert!(both.contains("columns 2, 3"), "{both}");
         let mut many: Vec<String> = (0..1_500).map(|n| format!("+44207000{n:04}")).collect();

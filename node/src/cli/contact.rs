@@ -319,6 +319,7 @@ fn table(reply: &ListContactsReply) -> String {
             contact.queue.clone(),
             match contact.on_hold_ms {
                 Some(since) => format!("on hold {}", duration(since)),
+                None if contact.callback.is_some() => format!("{}, callback", contact.state),
                 None => contact.state.clone(),
             },
             or_dash(&contact.agent),

@@ -122,7 +122,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                         async { RebalanceClient::new(channel).apply(request).await }
                     })
                     .await?;
-                output::print(form, &reply, begun)
+                output::print(form, &reply, |reply| begun(reply, "is under way"))
             }
             Command::Status { reading } => {
                 let request = PlanStatusRequest {
@@ -150,7 +150,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                         async { RebalanceClient::new(channel).undo(request).await }
                     })
                     .await?;
-                output::print(form, &reply, begun)
+                output::print(form, &reply, |reply| begun(reply, "is being undone"))
             }
         }
     })
@@ -247,7 +247,7 @@ fn preview(reply: &PlanPreview) -> String {
     )
 }
 
-fn begun(reply: &PlanReply) -> String {
+fn begun(reply: &PlanReply, what: &str) -> String {
     let left = reply.left_sites.iter().map(|site| format!("the weight of site {site}"));
     let left = left.chain(reply.left_agents.iter().map(|agent| format!("queues of agent {agent}")));
     let left: Vec<String> = left.collect();
@@ -255,7 +255,7 @@ fn begun(reply: &PlanReply) -> String {
         0 => String::new(),
         _ => format!("\nleft as somebody has changed it since: {}", left.join(", ")),
     };
-    format!("plan {} is under way; tandem rebalance status shows how far it is{left}", reply.plan)
+    format!("plan {} {what}; tandem rebalance status shows how far it is{left}", reply.plan)
 }
 
 fn status(reply: &PlanStatusReply) -> String {

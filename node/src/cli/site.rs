@@ -110,6 +110,9 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             Command::Cap { site, contacts_max: Cap(contacts_max) } => {
                 let request =
                     SetSiteCapRequest { site, contacts_max, idempotency_key: session.key() };
+                if contacts_max == Some(0) {
+                    foresight::warn(&session, Change::SetSiteCap(request.clone())).await?;
+                }
                 let reply = session
                     .change(|channel| {
                         let request = request.clone();

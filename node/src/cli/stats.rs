@@ -185,6 +185,7 @@ fn text(reply: &IntervalsReply) -> String {
             or_removed(&row.queue),
             row.offered.to_string(),
             format!("+{} -{}", row.overflowed_in, row.overflowed_out),
+            row.requeued.to_string(),
             row.answered.to_string(),
             row.abandoned.to_string(),
             row.ended_waiting.to_string(),
@@ -204,6 +205,7 @@ fn text(reply: &IntervalsReply) -> String {
         "queue",
         "offered",
         "overflow",
+        "given back",
         "answered",
         "abandoned",
         "sent away",
@@ -289,7 +291,7 @@ fn agents(reply: &IntervalsReply) -> String {
     output::table(head, rows)
 }
 
-const QUEUE_COLUMNS: [&str; 27] = [
+const QUEUE_COLUMNS: [&str; 28] = [
     "began",
     "queue",
     "offered",
@@ -317,9 +319,10 @@ const QUEUE_COLUMNS: [&str; 27] = [
     "wrap_up_s",
     "ringing_s",
     "offers_failed",
+    "given_back",
 ];
 
-fn queue_cells(row: &QueueInterval) -> [String; 27] {
+fn queue_cells(row: &QueueInterval) -> [String; 28] {
     [
         cell_of_time(row.start_utc_ms),
         or_removed(&row.queue),
@@ -348,6 +351,7 @@ fn queue_cells(row: &QueueInterval) -> [String; 27] {
         seconds(Some(row.wrap_up_ms)),
         seconds(Some(row.ringing_ms)),
         row.offers_failed.to_string(),
+        row.requeued.to_string(),
     ]
 }
 

@@ -42,6 +42,7 @@ async fn a_command_says_whom_it_strands() {
     let queue = "queue put chats --hours office";
     for (change, warning, back) in [
         ("site drain lon", everybody, "site open lon"),
+        ("site cap lon 0", everybody, "site cap lon none"),
         ("agent logout dan", everybody, "agent login dan --not-ready lunch"),
         (
             "agent put dan --site lon --capacity chat=1",

@@ -35,7 +35,9 @@ pub enum Rejection {
     #[error("agent {0} must be logged out first: `tandem agent logout {0}`")]
     AgentMustBeLoggedOut(Name),
     /// The queue must be empty first.
-    #[error("queue {0} must be empty first: {1} contacts are in it")]
+    #[error(
+        "queue {0} must be empty first: {1} contacts are in it; `tandem queue retire` lets them go on elsewhere"
+    )]
     QueueMustBeEmpty(Name, u32),
     /// A queue is still reached by numbers or served by agents.
     #[error("queue {0} must not be in use: number {1} leads to it; point that elsewhere first")]

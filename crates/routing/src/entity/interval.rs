@@ -250,16 +250,16 @@ impl QueueInterval {
         ppm(u64::from(self.answered_in_time), u64::from(self.answered))
     }
 
-    /// SL2, per million: answered or abandoned in time, of those who were offered and did not overflow to
-    /// another queue, with those who came from one; who is called back did not wait to be answered. `None` when nobody
-    /// was.
+    /// SL2, per million: answered or abandoned in time, of those who began to wait here (offered, from another queue, or given
+    /// back by an agent) and did not leave for another queue or a callback. `None` when nobody did.
     #[must_use]
     pub fn service_level_2_ppm(&self) -> Option<u64> {
         let in_time = u64::from(self.answered_in_time) + u64::from(self.abandoned_in_time);
-        let all = u64::from(self.offered) + u64::from(self.overflowed_in);
-        // Who waited here before and after a loss may be answered twice.
+        let came = [self.offered, self.overflowed_in, self.requeued].map(u64::from);
         let left = u64::from(self.overflowed_out) + u64::from(self.callbacks);
-        ppm(in_time, all.saturating_sub(left).max(in_time))
+        // Some have begun to wait in the interval before, or have called again after they asked for a callback.
+        let ended = u64::from(self.answered) + u64::from(self.abandoned);
+        ppm(in_time, came.iter().sum::<u64>().saturating_sub(left).max(ended).max(in_time))
     }
 
     /// ASA: the mean wait of those who were answered.
@@ -358,6 +358,12 @@ mod tests {
         let again =
             QueueInterval { offered: 1, answered: 2, answered_in_time: 2, ..<_>::default() };
         assert_eq!(again.service_level_2_ppm(), Some(1_000_000));
+        let given_back = QueueInterval { offered: 3, requeued: 1, ..again };
+        assert_eq!(given_back.service_level_2_ppm(), Some(500_000));
+        let called_again =
+            QueueInterval { offered: 2, callbacks: 1, answered: 1, ..<_>::default() };
+        let called_again = QueueInterval { abandoned: 1, abandoned_in_time: 1, ..called_again };
+        assert_eq!(called_again.service_level_2_ppm(), Some(500_000));
 
         let mut site = SiteInterval::default();
         assert_eq!(site.occupancy_ppm(), None);

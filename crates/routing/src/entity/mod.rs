@@ -148,6 +148,12 @@ impl Site {
     pub fn takes_contacts(&self) -> bool {
         self.state == SiteState::Open && self.weight > 0
     }
+
+    /// True when its agents are asked sooner or later: a cap of none at all is never left.
+    #[must_use]
+    pub fn may_get_contacts(&self) -> bool {
+        self.takes_contacts() && self.contacts_max != Some(0)
+    }
 }
 
 /// A named ability.

@@ -108,7 +108,11 @@ pub(super) fn history(reply: &ConfigHistory) -> String {
             name(row),
             duration(row.ago_ms),
             made(row),
-            if row.kept { "yes" } else { "-" }.to_owned(),
+            match row.kept {
+                true if row.first < row.version => format!("to {}", row.version),
+                true => "yes".to_owned(),
+                false => "-".to_owned(),
+            },
             or_dash(&row.author),
             or_dash(&row.summary),
             or_dash(&row.comment),
