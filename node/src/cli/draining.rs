@@ -1,6 +1,6 @@
 //! `tandem cluster drain` and `serve`: a node is emptied before maintenance, and takes calls again.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::Args;
 use tandem_proto::api::v1::{DrainReply, DrainRequest, Duty};
@@ -10,6 +10,9 @@ use crate::rpc::cluster_client::ClusterClient;
 
 /// How often a drain is looked at.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
+
+/// Calls that can move have done so after this time.
+const MOVED_WITHIN: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Args)]
 pub(super) struct Drain {
@@ -23,12 +26,18 @@ pub(super) struct Drain {
 
 pub(super) async fn drain(session: &Session, form: Form, asked: Drain) -> Result<(), CliError> {
     let mut reply = set(session, asked.number, Duty::Draining).await?;
-    let mut said = None;
+    let (mut said, mut explains_at) = (None, Some(Instant::now() + MOVED_WITHIN));
     while asked.wait && (reply.legs, reply.sessions) != (0, Some(0)) {
         let left = left(&reply);
         if said.as_ref() != Some(&left) {
             output::say(&left);
             said = Some(left);
+        }
+        if explains_at.take_if(|at| reply.legs > 0 && *at <= Instant::now()).is_some() {
+            output::say(
+                "calls of phones that registered there over TCP stay until the node stops, and so do their next ones. To go \
+                 on, interrupt this and stop the node: other nodes then connect to these phones",
+            );
         }
         tokio::time::sleep(LOOK_EVERY).await;
         reply = set(session, asked.number, Duty::Draining).await?;

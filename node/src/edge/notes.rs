@@ -72,7 +72,7 @@ impl Notes {
             }
             Note::PeerSilent { leg } => {
                 let (contact, agent) = self.whose(leg);
-                tracing::warn!(%leg, contact, agent, "a phone or carrier sends and answers nothing: its call is ended");
+                tracing::warn!(%leg, contact, agent, "a phone or carrier neither sends nor answers: it is hung up");
             }
             Note::PeerForgot { leg } => {
                 let (contact, agent) = self.whose(leg);

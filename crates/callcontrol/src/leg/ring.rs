@@ -457,10 +457,14 @@ fn unreachable_call_id() -> CallId {
 /// The way to the phone of a leg.
 pub(crate) fn hop_of(core: &Core, leg: &Leg) -> Hop {
     let hop = core.hop(sip_transport(leg.sip.transport), leg.sip.peer, leg.sip.connection);
-    // A connection ends with its node, and many phones make no new one by themselves: they listen at their Contact, which
-    // leads to them unless a NAT is between.
-    let contact = leg.sip.dialog.as_ref().and_then(|dialog| address_of(dialog.next_hop()));
+    if leg.sip.transport != LegTransport::Tcp {
+        return hop;
+    }
+    // A connection ends with its node, and many phones make no new one by themselves. They listen at the Contact that they
+    // registered, which leads to them unless a NAT is between; that of a dialog may name the port of the connection.
+    let invited = leg.view.as_ref().and_then(|view| view.leg.invitation.as_ref());
+    let registered = leg.sip.other_contact.as_ref().or(invited.map(|it| &it.target.contact_uri));
+    let contact = registered.and_then(|uri| address_of(&Uri::parse(uri).ok()?));
     let is_itself = |at: &SocketAddr| at.ip().to_canonical() == leg.sip.peer.ip().to_canonical();
-    let is_stream = leg.sip.transport == LegTransport::Tcp;
-    Hop { reconnect: contact.filter(|at| is_stream && is_itself(at)), ..hop }
+    Hop { reconnect: contact.filter(is_itself), ..hop }
 }

@@ -20,6 +20,12 @@ fn talking(seed: u64) -> (World, usize, u64) {
     world.unbind_phone("amy");
     world.bind_phone("amy", 2);
     world.ua("carol").invite(NUMBER);
+    // As baresip does, it names the port of its connection in its answer, and not the one that it has registered.
+    world.expect(2_000, "it rings", |w| !w.see("amy").calls.is_empty());
+    let registered = world.see("amy").addr;
+    world.ua("amy").addr.set_port(48_698);
+    world.expect(10_000, "it answers", |w| w.see("amy").is_up());
+    world.ua("amy").addr = registered;
     world.expect(10_000, "they talk", |w| w.connected() == 1 && w.see("carol").is_up());
     world.run(2_000);
     assert_talks(&world);
@@ -83,7 +89,7 @@ fn the_node_of_a_connected_phone_dies() {
     }
 }
 
-// Goal: a phone that makes no new connection by itself is asked at its Contact by whoever takes its call over, so that the end of
+// Goal: a phone that makes no new connection by itself is asked where it has registered by whoever takes its call over, so that the end of
 // the call gets through, from either side.
 #[test]
 fn a_phone_that_listens_is_connected_to() {
