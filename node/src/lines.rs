@@ -60,6 +60,19 @@ pub(crate) fn lines(text: &str) -> Vec<Line> {
     found
 }
 
+/// The lines of a text; those over which a quoted cell goes on are one.
+pub(crate) fn rows(text: &str, separators: &[char]) -> Vec<String> {
+    let all: Vec<&str> = text.lines().collect();
+    let (mut found, mut at) = (Vec::new(), 0);
+    while let Some(rest @ [line, ..]) = all.get(at..) {
+        let taken = separators.iter().filter(|_| !is_comment(line)).map(|sign| row(rest, *sign).1);
+        let taken = taken.max().unwrap_or(1);
+        found.push(rest.get(..taken).unwrap_or(rest).join(" "));
+        at += taken;
+    }
+    found
+}
+
 /// Also the line by which Excel is told the separator.
 pub(crate) fn is_comment(line: &str) -> bool {
     let line = line.trim();

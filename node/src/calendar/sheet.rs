@@ -3,44 +3,61 @@
 use super::words::{hours, minute, spelled_plainly, weekdays};
 use crate::lines;
 
+/// Lines that may stand above the names of the columns.
+const HEADINGS_MAX: usize = 5;
+const SEPARATORS: [char; 3] = [';', '\t', ','];
+
 /// The text of a file as it is kept: rows become sentences, and what is written by hand stays as it is.
 pub(crate) fn sentences(file: &str) -> String {
-    let mut has_begun = false;
-    let mut line = |line: &str| {
-        let cells = cells(line);
-        let kept = match &cells[..] {
-            _ if lines::is_comment(line) && !line.contains('#') => String::new(),
-            _ if lines::is_comment(line) => line.to_owned(),
-            [] => String::new(),
-            [one] => one.clone(),
-            [zone, name] if zone.eq_ignore_ascii_case("zone") => format!("{zone} {name}"),
-            _ if !has_begun && is_title(&cells) => format!("# {}", cells.join(", ")),
-            [about, rest @ ..] => row(about, rest).unwrap_or_else(|| line.to_owned()),
+    let rows = lines::rows(file, &SEPARATORS);
+    let is_about_days = |line: &&String| names_days(&cells(line).next().unwrap_or_default());
+    let above = rows.iter().take(HEADINGS_MAX + 1).take_while(|line| !is_about_days(line));
+    let titles = above.enumerate().filter(|(_, line)| cells(line).any(|cells| is_title(&cells)));
+    let title = titles.last().map(|(at, _)| at);
+    let sentence = |(at, line): (usize, &String)| {
+        let said = |cells: Vec<String>| match &cells[..] {
+            _ if lines::is_comment(line) => None,
+            [] => Some(String::new()),
+            [zone, name] if zone.eq_ignore_ascii_case("zone") => Some(format!("{zone} {name}")),
+            [first, ..] if Some(at) <= title && !is_zone(first) => {
+                Some(format!("# {}", cells.join(", ")))
+            }
+            [one] => Some(one.clone()),
+            [about, rest @ ..] => row(about, rest),
         };
-        let is_about_days = !kept.trim().is_empty()
-            && !lines::is_comment(&kept)
-            && !kept.to_lowercase().starts_with("zone");
-        has_begun |= is_about_days;
-        kept
+        match cells(line).find_map(said) {
+            Some(said) => said,
+            None if lines::is_comment(line) && !line.contains('#') => String::new(),
+            None => line.clone(),
+        }
     };
-    file.lines().map(&mut line).collect::<Vec<_>>().join("\n")
+    rows.iter().enumerate().map(sentence).collect::<Vec<_>>().join("\n")
 }
 
-/// The cells of a line that are not empty.
-fn cells(line: &str) -> Vec<String> {
-    let divided = [';', '\t', ','].into_iter().filter_map(|sign| lines::cells(line, sign));
-    let mut cells = divided.clone().find(|cells| cells.len() > 1).or(divided.clone().next());
-    cells.iter_mut().for_each(|cells| cells.retain(|cell| !cell.is_empty()));
-    cells.unwrap_or_else(|| vec![line.to_owned()])
+/// The cells of a line that are not empty, by each sign that divides it: a remark may hold another one.
+fn cells(line: &str) -> impl Iterator<Item = Vec<String>> {
+    let all = SEPARATORS.into_iter().filter_map(|sign| lines::cells(line, sign));
+    let (divided, whole): (Vec<_>, Vec<_>) = all.partition(|cells| cells.len() > 1);
+    let ways = if divided.is_empty() { whole } else { divided };
+    ways.into_iter().map(|cells| cells.into_iter().filter(|cell| !cell.is_empty()).collect())
+}
+
+/// Whether a row begins with weekdays or a date.
+fn names_days(cells: &[String]) -> bool {
+    let first = cells.first().map(|cell| spelled_plainly(cell)).unwrap_or_default();
+    let word = first.split_whitespace().next().unwrap_or_default();
+    word.starts_with(|sign: char| sign.is_ascii_digit()) || weekdays(word).is_ok()
 }
 
 /// Names of columns: `Day;Opens;Closes`.
 fn is_title(cells: &[String]) -> bool {
     let [about, first, ..] = cells else { return false };
-    !cells.iter().any(|cell| has_digit(cell))
-        && !is_closed(first)
-        && !about.to_lowercase().starts_with("zone")
-        && about.split_whitespace().all(|word| weekdays(&spelled_plainly(word)).is_err())
+    let is_words = !cells.iter().any(|cell| has_digit(cell)) && !about.starts_with('#');
+    is_words && !is_closed(first) && !is_zone(about)
+}
+
+fn is_zone(cell: &str) -> bool {
+    cell.split_whitespace().next().is_some_and(|word| word.eq_ignore_ascii_case("zone"))
 }
 
 /// The sentence of a row: hours or `closed` behind what it is about, and perhaps a remark behind them.
@@ -92,6 +109,12 @@ mod tests {
             ("Mon,\"9:00-12:00, 13:00-17:30\"", "Mon 9:00-12:00, 13:00-17:30"),
             ("Sat\t10:00-14:00\tclosed\t", "Sat 10:00-14:00"),
             ("Sat;9:00 AM;1:00 PM", "Sat 9:00 AM-1:00 PM"),
+            ("Mon,9:00,17:00,short; ask Ann", "Mon 9:00-17:00 # short; ask Ann"),
+            ("Mon,9:00,17:00,\"short\nday\"", "Mon 9:00-17:00 # short day"),
+            (
+                "Hours 2027;\nzone;UTC\nDay;Hours\nSun;closed",
+                "# Hours 2027\nzone UTC\n# Day, Hours\nSun closed",
+            ),
             ("12-25;closed;Christmas Day", "12-25 closed # Christmas Day"),
             ("sep=;\nDay;Open;Closed\n;;\nSun;closed", "\n# Day, Open, Closed\n\nSun closed"),
         ] {

@@ -115,7 +115,9 @@ impl Source {
             if subject.eq_ignore_ascii_case("zone") {
                 let found = time_zone(rest.trim()).map_err(wrong)?;
                 if zone.replace(found).is_some() {
-                    return Err(wrong("there is a zone already".to_owned()));
+                    return Err(wrong(
+                        "there is a zone already, in an earlier line or by --zone".to_owned(),
+                    ));
                 }
                 continue;
             }
@@ -294,7 +296,12 @@ fn about(subject: &str) -> Result<About, String> {
         }
         return Ok(About::Range(first, last));
     }
-    if subject.len() == "12-25".len() {
+    if subject.bytes().all(|byte| byte.is_ascii_digit()) {
+        return Err(format!(
+            "{subject:?} is no date: write 2026-12-25, and format a spreadsheet's column so"
+        ));
+    }
+    if subject.len() == "12-25".len() && !subject.contains(['/', '.']) {
         // A leap year knows each day that there is.
         let day = date(&format!("2024-{subject}")).map_err(|_| {
             format!("{subject:?} is no date of each year: the month comes first, 12-25")
@@ -379,7 +386,7 @@ mod tests {
             "zone Europe/Berlin; Monday to Friday 9:00 to 17:30; 12-24 closed",
             "zone Europe/Berlin; Mon, Tues, Wed, Thurs., Fri: 9.00-17.30; 12-24 closed",
             "zone Europe/Berlin; mon-fri 09:00:00-17:30:00; 12-24 closed",
-            "zone Europe/Berlin; mon-fri 9 AM - 5:30pm; 12-24 closed",
+            "zone Europe/Berlin; mon-fri 9 AM - 5:30pm; 2026/12/24 closed",
         ] {
             let source = Source::parse(text).unwrap();
             for date in ["2026-12-23", "2026-12-24", "2026-12-25", "2026-12-26"] {
@@ -460,6 +467,9 @@ mod tests {
             ("zone UTC; mon 9-5pm", "no hours: write"),
             ("zone UTC; mon 9:00-5:00pm", "no hours: write"),
             ("zone UTC; mon 09:00:30-10:00", "no hours: write"),
+            ("zone UTC; 46384 closed", "format a spreadsheet's column"),
+            ("zone UTC; 05/06 closed", "is no date: write"),
+            ("zone UTC; 05.06.2027 closed", "is no date: write"),
             ("zone UTC; 25.12.2026 closed", "is no date: write 2026-12-25"),
             ("zone UTC; 2026-13-01 closed", "is no date"),
             ("zone UTC; 2026-02-29 closed", "is no date"),

@@ -22,7 +22,7 @@ pub(super) fn spelled_plainly(text: &str) -> String {
 pub(super) fn date(text: &str) -> Result<Date, String> {
     let form = || format!("{text:?} is no date: write 2026-12-25, or 12-25 for each year");
     let fits = text.len() == "2026-12-25".len() && !text.contains('T');
-    text.parse::<Date>().ok().filter(|_| fits).ok_or_else(form)
+    text.replace(['/', '.'], "-").parse::<Date>().ok().filter(|_| fits).ok_or_else(form)
 }
 
 /// From Monday, 0.
@@ -32,7 +32,7 @@ pub(super) fn weekdays(text: &str) -> Result<Vec<i8>, String> {
         let found = DAYS.iter().position(|day| name.len() >= 3 && day.starts_with(&name));
         found.and_then(|at| i8::try_from(at).ok()).ok_or_else(|| {
             format!(
-                "{text:?} is no day: write mon, tue, wed, thu, fri, sat, sun, mon-fri or a date"
+                "{text:?} is no day: a line or row begins with mon, tue, wed, thu, fri, sat, sun, mon-fri or a date"
             )
         })
     };
@@ -52,6 +52,9 @@ pub(super) fn weekdays(text: &str) -> Result<Vec<i8>, String> {
 pub(super) fn hours(text: &str) -> Result<Day, String> {
     if text.trim().eq_ignore_ascii_case("closed") {
         return Ok(Day::Closed);
+    }
+    if text.trim().is_empty() {
+        return Err("it has no hours: write 09:00-17:30, or closed".to_owned());
     }
     text.split(',').map(span).collect::<Result<_, _>>().map(Day::Open)
 }

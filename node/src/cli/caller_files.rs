@@ -127,14 +127,17 @@ fn drop_title(lines: &mut Vec<Line>, fits: impl Fn(&Line) -> bool) -> Vec<String
     title.cells
 }
 
-/// The callers of each list in what `export` printed, or in a table with the list first. An error tells the line, and no number.
+/// The callers of each list in what `export` printed, or in a table of lists and callers. An error tells the line, and no number.
 pub(super) fn by_list(text: &str) -> Result<BTreeMap<String, Vec<Entry>>, CliError> {
-    let pair = |line: &Line| match &line.cells[..] {
-        [one] => one
-            .split_once(char::is_whitespace)
-            .map(|(list, caller)| (list.to_owned(), caller.trim().to_owned())),
-        [list, caller, ..] => Some((list.clone(), caller.clone())),
-        [] => None,
+    let pair = |line: &Line| {
+        let mut cells = line.cells.iter().filter(|cell| !cell.is_empty());
+        let (first, second) = match (cells.next()?, cells.next()) {
+            (first, Some(second)) => (first.as_str(), second.as_str()),
+            (one, None) => one.split_once(char::is_whitespace)?,
+        };
+        let is_turned = line.cells.len() > 1 && is_caller(first) && !is_caller(second);
+        let (list, caller) = if is_turned { (second, first) } else { (first, second) };
+        Some((list.to_owned(), caller.trim().to_owned()))
     };
     let mut lines = lines::lines(text);
     drop_title(&mut lines, |line| pair(line).is_some_and(|(_, caller)| is_caller(&caller)));
@@ -173,6 +176,7 @@ mod tests {
         for text in [
             "# kept\npests +4499*\n\n  vip\t+44 20 7946\npests +4488\n".replace('\t', " "),
             "list;number\npests;+4499*\n\nvip;\"+44 20 7946\"\npests;+4488\n".to_owned(),
+            ";number;list\n;+4499*;pests\n\n;+44 20 7946;vip\n;+4488;pests\n".to_owned(),
         ] {
             let lists = by_list(&text).unwrap();
             assert_eq!(shown(&lists["pests"]), [(2, "+4499*"), (5, "+4488")], "{text}");
