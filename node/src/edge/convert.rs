@@ -134,3 +134,46 @@ pub(super) fn event(event: wire::RelayEvent) -> Option<(LegId, LegEpoch, MediaEv
     };
     Some((leg, LegEpoch(event.leg_epoch), what))
 }
+
+#[cfg(test)]
+mod tests {
+    use tandem_cluster::leg::StreamOrigin;
+
+    use super::*;
+
+    // Goal: what call control has learned of a device's habits reaches its relay.
+    #[test]
+    fn a_devices_habits_reach_the_relay() {
+        let (began, epoch) = (ClusterTime(0), LegEpoch(1));
+        let spec = SessionSpec {
+            leg: LegId::default(),
+            epoch,
+            revision: 1,
+            local_port: None,
+            remote: None,
+            learn_from: None,
+            networks: ["198.51.100.0/24".parse().expect("a network")].into(),
+            codec: Codec::Pcma,
+            payload_type: 8,
+            dtmf_payload_type: Some(96),
+            dtmf_payload_type_received: Some(101),
+            packet_ms: Some(30),
+            direction: MediaDirection::SendReceive,
+            origin: StreamOrigin {
+                ssrc: 1,
+                first_sequence: 0,
+                first_timestamp: 0,
+                began,
+                takeovers: 0,
+                taken_over: began,
+                told_by: epoch,
+            },
+            source: Source::Silence,
+        };
+        let told = session(&spec, began);
+        assert_eq!((told.dtmf_payload_type, told.dtmf_payload_type_received), (96, 101));
+        assert_eq!(told.packet_ms, 30);
+        let latching = told.latching.expect("rules");
+        assert!(latching.learn && latching.networks == ["198.51.100.0/24"], "{latching:?}");
+    }
+}
