@@ -100,7 +100,15 @@ impl<M: Machine> Live<M> {
     /// Applies one entry. A panic of the machine is the machine's end: half of a change may be in
     /// it, so the store stops.
     pub(crate) fn apply(&self, entry: &Entry) -> Result<Applied<M::Effect>, Fatal> {
-        let mut inner = self.inner.write();
+        let mut inner = self.inner.try_write().unwrap_or_else(|| {
+            let began = Instant::now();
+            let inner = self.inner.write();
+            tracing::debug!(
+                waited_us = began.elapsed().as_micros(),
+                "a decision waited for a reader"
+            );
+            inner
+        });
         let Inner { machine, .. } = &mut *inner;
         let applied = catch_unwind(AssertUnwindSafe(|| match &entry.payload {
             Payload::Blank => Applied::default(),
