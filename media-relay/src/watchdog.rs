@@ -1,4 +1,4 @@
-//! Tells systemd that the relay goes on, for as long as it does: `WatchdogSec=` in its unit ends a relay that runs and does
+//! Tells systemd that the relay has started, and that it goes on for as long as it does: `WatchdogSec=` in its unit ends a relay that runs and does
 //! nothing (systemd.service(5), sd_notify(3)). A node whose settings say `start_relay = "node"` looks after its relay itself.
 
 use std::time::Duration;
@@ -20,8 +20,12 @@ impl Watchdog {
         Self { patience: sd_notify::watchdog_enabled() }
     }
 
-    /// Speaks up twice within systemd's patience, each time that all threads of the relay have answered. Never ends.
+    /// Says that the relay is ready. Then speaks up twice within systemd's patience, each time that all threads of the relay have answered. Never ends.
     pub async fn keep(self, relay: &Relay) -> std::convert::Infallible {
+        // Without systemd this does nothing.
+        if let Err(error) = sd_notify::notify(&[NotifyState::Ready]) {
+            tracing::warn!(%error, "systemd cannot be told that this relay has started");
+        }
         let Some(patience) = self.patience else { return std::future::pending().await };
         let mut looks = tokio::time::interval(patience / 2);
         looks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);

@@ -213,6 +213,8 @@ fn spawn(file: &Path) -> io::Result<Child> {
     command.arg("--config").arg(file).stdin(Stdio::null()).stdout(Stdio::null());
     // A group of its own: what a terminal sends to this process must not reach the calls.
     command.process_group(0);
+    // systemd waits for this node's word, not for its relay's.
+    command.env_remove("NOTIFY_SOCKET");
     let mut command = tokio::process::Command::from(command);
     command.kill_on_drop(false).spawn()
 }

@@ -376,9 +376,9 @@ async fn systemd_hears_of_a_relay_that_goes_on() {
     command.env("NOTIFY_SOCKET", &socket).env("WATCHDOG_USEC", "200000");
     let mut child = command.spawn().expect("the program starts");
     let mut word = [0; 64];
-    for _ in 0..3 {
+    for expected in ["READY=1\n", "WATCHDOG=1\n", "WATCHDOG=1\n", "WATCHDOG=1\n"] {
         let length = heard.recv(&mut word).await.expect("a word");
-        assert_eq!(&word[..length], b"WATCHDOG=1\n");
+        assert_eq!(&word[..length], expected.as_bytes());
     }
     signal(&child, Signal::STOP);
     // What it had said before is heard first.
