@@ -13,8 +13,8 @@ use tandem_cluster::{
 };
 use tandem_routing::{
     command::{
-        AgentSpec, CalendarSpec, Command as QueueCommand, DeclineCause, OfferEnd, QueueSpec,
-        Readiness,
+        AgentRules, AgentSpec, CalendarSpec, Command as QueueCommand, DeclineCause, OfferEnd,
+        QueueSpec, Readiness, ServiceAbroad,
     },
     entity::{EndReason, NotReadyReason},
     rules::{Also, AtClose, Hours, NamedQueueRules, Overflow, Target, Trigger},
@@ -388,4 +388,25 @@ fn gaps_are_told() {
     let mut reader = begin(1);
     assert!(matches!(page(&mut reader, &damaged, &sim, 99), Ok(Page::Rows(_))));
     assert_eq!(page(&mut reader, &damaged, &sim, 99).unwrap_err().begins, at(second + 1));
+}
+
+// Goal: queues that an agent serves for another tenant are not told as their own tenant's.
+#[test]
+fn queues_abroad_have_no_name() {
+    let mut sim = Sim::center();
+    sim.queue(QueueCommand::PutTenant { name: name("acme"), quotas: <_>::default() }).unwrap();
+    let tenant = sim.machine.queue().tenant_named(&name("acme")).unwrap();
+    sim.queue(QueueCommand::PutQueue { tenant, queue: QueueSpec::named(name("sales")) }).unwrap();
+    let before = count(&sim);
+    let (queues, skills) = ([name("sales")].into(), BTreeMap::new());
+    let agent = AgentSpec { name: name("amy"), site: name("lon"), skills, queues };
+    let service = ServiceAbroad { queues: [name("sales")].into(), skills: BTreeMap::new() };
+    let rules = AgentRules { abroad: [(name("acme"), service)].into(), ..AgentRules::default() };
+    sim.queue(QueueCommand::ConfigureAgent { tenant: TENANT, agent, rules }).unwrap();
+    sim.queue(QueueCommand::LogOut { tenant: TENANT, agent: name("amy") }).unwrap();
+    let told = since(&sim, before);
+    let [What::Configured { .. }, What::AgentLoggedOut { queues, .. }] = &told[..] else {
+        panic!("{told:?}")
+    };
+    assert_eq!(queues, &[name("sales")]);
 }

@@ -21,7 +21,7 @@ use tandem_cluster::{
 };
 use tandem_proto::api::v1 as api;
 use tandem_raft_store::StoreError;
-use tandem_routing::{command::Rejection, entity::Tenant};
+use tandem_routing::command::Rejection;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tonic::{Request, Response, Status};
 
@@ -109,13 +109,17 @@ impl Api {
             if text.is_empty() { Ok(None) } else { name(field, text).map(Some) }
         };
         let (queue, agent) = (read("queue", &asked.queue)?, read("agent", &asked.agent)?);
-        let is_asked =
-            |tenant: &Tenant| asked.tenant.is_empty() || tenant.name.as_str() == asked.tenant;
+        let tenant = read("tenant", &asked.tenant)?;
         let look = |machine: &Machine| {
             let state = machine.queue();
-            let tenants =
-                || state.tenants().iter().filter(|tenant| is_asked(tenant)).map(|row| row.id);
-            let any = |is_there: &dyn Fn(TenantId) -> bool| tenants().any(is_there);
+            let any = |is_there: &dyn Fn(TenantId) -> bool| match &tenant {
+                Some(name) => state.tenant_named(name).is_some_and(is_there),
+                // The one that every cluster has needs no row.
+                None => {
+                    is_there(TenantId::DEFAULT)
+                        || state.tenants().iter().any(|row| is_there(row.id))
+                }
+            };
             if let Some(queue) =
                 queue.filter(|name| !any(&|id| state.queue_named(id, name).is_some()))
             {

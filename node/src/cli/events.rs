@@ -118,7 +118,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         ..WatchEventsRequest::default()
     };
     let place = arguments.from.unwrap_or(usual);
-    let follow = Follow { session, request, format, place, lost: 0 };
+    let follow = Follow { session, request, format, place, lost: 0, events: 0 };
     block_on(follow.run())
 }
 
@@ -131,6 +131,8 @@ struct Follow {
     place: Place,
     /// Nodes in a row that do not have it any more.
     lost: usize,
+    /// How many were read.
+    events: usize,
 }
 
 /// How the stream of one node ended.
@@ -209,6 +211,18 @@ impl Follow {
             let batch = match tokio::time::timeout(SILENT, stream.message()).await {
                 Ok(Ok(Some(batch))) => batch,
                 Ok(Ok(None)) if self.request.end() == EventEnd::Now => {
+                    let names = [&self.request.queue, &self.request.agent];
+                    let names: Vec<&str> = names
+                        .into_iter()
+                        .filter(|name| !name.is_empty())
+                        .map(String::as_str)
+                        .collect();
+                    if self.events == 0 && !names.is_empty() {
+                        output::say(&format!(
+                            "tandem: no event names {}, of those that are asked for; is it spelled so?",
+                            names.join(" and ")
+                        ));
+                    }
                     if let Place::At(index, _) = self.place {
                         output::say(&format!(
                             "tandem: that is all up to now; go on with --from {index}"
@@ -261,8 +275,9 @@ impl Follow {
         }
     }
 
-    fn write(&self, batch: &EventBatch) -> std::io::Result<()> {
+    fn write(&mut self, batch: &EventBatch) -> std::io::Result<()> {
         let mut out = std::io::stdout().lock();
+        self.events += batch.events.len();
         for event in &batch.events {
             match self.format {
                 Format::Table => writeln!(out, "{}", line(event))?,

@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 use tandem_node::rpc::{
-    agents_client::AgentsClient, contacts_client::ContactsClient, queues_client::QueuesClient,
+    agents_client::AgentsClient, contacts_client::ContactsClient, events_client::EventsClient,
+    queues_client::QueuesClient,
 };
 use tandem_phone::AnswerPolicy;
 use tandem_proto::api::v1 as api;
@@ -96,6 +97,14 @@ async fn an_administrator_reads_the_truth() {
 
     let (done, refused) = said(&["events", "--queue", "chatz"]);
     assert!(!done && refused.contains("there is no queue chatz"), "{refused}");
+    let (done, told) = said(&["events", "--until-now", "--queue", "chatz"]);
+    assert!(done && told.contains("no event names chatz"), "{told}");
+    for tenant in ["default", ""] {
+        let (tenant, queue, agent) = (tenant.to_owned(), "chats".to_owned(), "dan".to_owned());
+        let request = api::WatchEventsRequest { tenant, queue, agent, ..<_>::default() };
+        let mut client = EventsClient::new(lab.cluster.api(0).unwrap().channel());
+        client.watch(request).await.expect("a queue and an agent that exist are followed");
+    }
     lab.end();
 }
 

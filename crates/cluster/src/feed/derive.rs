@@ -463,7 +463,11 @@ impl<'a> Noting<'a> {
     fn agent(&mut self, id: AgentId, before: &Agent) {
         let Some(after) = self.machine.queue.agents().get(&id) else { return };
         let (tenant, agent, site) = (after.tenant, after.name.clone(), self.site(after.site));
-        let queues = |row: &Agent| row.queues.iter().map(|queue| self.queue(*queue)).collect();
+        // A queue of another tenant may have the name of one of their own.
+        let is_own = |id: &&QueueId| self.queue_row(**id).is_none_or(|row| row.tenant == tenant);
+        let queues = |row: &Agent| {
+            row.queues.iter().filter(is_own).map(|queue| self.queue(*queue)).collect()
+        };
         let device = (before.device != after.device).then(|| What::DeviceChanged {
             agent: agent.clone(),
             site: site.clone(),
@@ -484,10 +488,18 @@ impl<'a> Noting<'a> {
             }),
             (LoginState::LoggedOut, LoginState::LoggedOut) => None,
             (LoginState::LoggedIn(_), LoginState::LoggedIn(_)) => {
-                let joined: Vec<Name> =
-                    after.queues.difference(&before.queues).map(|id| self.queue(*id)).collect();
-                let left: Vec<Name> =
-                    before.queues.difference(&after.queues).map(|id| self.queue(*id)).collect();
+                let joined: Vec<Name> = after
+                    .queues
+                    .difference(&before.queues)
+                    .filter(is_own)
+                    .map(|id| self.queue(*id))
+                    .collect();
+                let left: Vec<Name> = before
+                    .queues
+                    .difference(&after.queues)
+                    .filter(is_own)
+                    .map(|id| self.queue(*id))
+                    .collect();
                 let changed = !joined.is_empty() || !left.is_empty();
                 let serves =
                     changed.then(|| What::AgentServes { agent: agent.clone(), joined, left });
