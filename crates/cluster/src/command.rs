@@ -420,8 +420,8 @@ pub enum Rejection {
     },
     /// The name is taken.
     #[error(
-        "the node name {0} belongs to another member: remove that one first (tandem cluster remove), or \
-         give this node another name"
+        "the node name {0} belongs to another member: put this node in its place (tandem cluster replace), or \
+         give it another name"
     )]
     NameMustBeFree(Name),
     /// A node that runs cannot be removed.

@@ -36,7 +36,8 @@ impl Callers for Api {
         request: Request<api::ListCallerListsRequest>,
     ) -> Result<Response<api::ListCallerListsReply>, Status> {
         let asked = Self::admit(request)?;
-        let (as_of, lists) = self.survey(&asked.tenant, asked.consistency, lists()).await?;
+        let (as_of, lists) =
+            self.survey(&asked.tenant, asked.consistency, lists(&self.numbers)).await?;
         Ok(Response::new(api::ListCallerListsReply { as_of: Some(as_of), lists }))
     }
 
@@ -234,8 +235,9 @@ fn written(row: &ListedCaller) -> String {
 }
 
 /// A tenant's lists, with the numbers that go by them.
-pub(super) fn lists() -> impl FnMut(View<'_>, &Look) -> Result<Option<Vec<api::CallerList>>, Status>
-{
+pub(super) fn lists(
+    plan: &NumberPlan,
+) -> impl FnMut(View<'_>, &Look) -> Result<Option<Vec<api::CallerList>>, Status> {
     let mut lists: BTreeMap<Name, api::CallerList> = BTreeMap::new();
     let (mut callers, mut numbers) = (Cursor::Begin, Cursor::Begin);
     move |view, look| {
@@ -245,6 +247,8 @@ pub(super) fn lists() -> impl FnMut(View<'_>, &Look) -> Result<Option<Vec<api::C
                 let list = lists.entry(row.list.clone()).or_default();
                 list.callers += 1;
                 list.prefixes += u64::from(row.matches == Matches::Prefix);
+                let today = entry(plan, &written(row));
+                list.outdated += u64::from(today.is_ok_and(|(caller, ..)| caller != row.caller));
             }
         }) && numbers.each(look, state.numbers(), |number| {
             // Also those that a number goes by, and that are empty now.

@@ -25,13 +25,22 @@ impl Api {
         let consistency = api::Consistency::Linearizable.into();
         let copy = |view: View<'_>| {
             let can_call_out = view.machine.can_call_out();
-            let state = view.machine.queue();
-            Ok((view.tenant, (!only_adds(state, &command)).then(|| state.rows()), can_call_out))
+            let (state, twins) = (view.machine.queue(), self.other_spellings(view, &command));
+            Ok((
+                view.tenant,
+                (!only_adds(state, &command)).then(|| state.rows()),
+                can_call_out,
+                twins,
+            ))
         };
-        let (as_of, (tenant, rows, can_call_out)) =
+        let (as_of, (tenant, rows, can_call_out, twins)) =
             self.look(&asked.tenant, consistency, copy).await?;
         let Some(rows) = rows else {
-            return Ok(api::ChangePreview { as_of: Some(as_of), ..api::ChangePreview::default() });
+            return Ok(api::ChangePreview {
+                as_of: Some(as_of),
+                warnings: twins,
+                ..<_>::default()
+            });
         };
         // It is tried where nobody waits for it.
         let trial = move || {
@@ -39,6 +48,7 @@ impl Api {
             // What the log refuses it tells itself.
             let found = state.foresee(GroupId(0), &command).unwrap_or_default();
             let mut warnings = warnings::stranding(&state, tenant, &found);
+            warnings.extend(twins);
             warnings.extend(warnings::vain_callbacks(&command, can_call_out));
             (found.stranded, warnings)
         };
@@ -46,6 +56,27 @@ impl Api {
         let show = |view: View<'_>| Ok(stranded_queues(view, &stranded));
         let (_, stranded_queues) = self.look(&asked.tenant, 0, show).await?;
         Ok(api::ChangePreview { as_of: Some(as_of), stranded_queues, warnings })
+    }
+
+    /// The same called number may be there in another spelling, and lead elsewhere.
+    fn other_spellings(&self, view: View<'_>, command: &Command) -> Vec<String> {
+        let Command::ConfigureNumber { number, .. } = command else { return Vec::new() };
+        let Ok(read) = self.numbers.read(number.number.as_str()) else { return Vec::new() };
+        let spellings = self.numbers.spellings(&read.number).into_iter();
+        let names = spellings.chain([read.number.expose().to_owned()]);
+        let names = names.filter_map(|text| text.parse().ok()).filter(|it| *it != number.number);
+        let rows = names.filter_map(|name| view.machine.queue().numbers().get(&name));
+        let own = rows.filter(|row| row.tenant == view.tenant);
+        own.map(|row| (row, view.queue_name(row.queue)))
+            .filter(|(_, queue)| queue != number.queue.as_str())
+            .map(|(row, queue)| {
+                format!(
+                    "{} is there as {} too, which leads to {queue}: callers go by the spelling that their carrier \
+                     sends. Remove one of them (tandem queue remove-number)",
+                    number.number, row.number
+                )
+            })
+            .collect()
     }
 
     fn command_of(&self, tenant: TenantId, change: Change) -> Result<Command, Status> {

@@ -86,7 +86,8 @@ fn no_reading_holds_decisions_up() {
     lets_go(view, 2, sites::sites);
     lets_go(view, 2, cluster::totals);
     lets_go(view, 5, || skills::skills(None));
-    lets_go(view, 2, callers::lists);
+    let plan = <_>::default();
+    lets_go(view, 2, || callers::lists(&plan));
     lets_go(view, 1, || callers::show(name("all"), None, 100));
     lets_go(view, 4, || retire::preview(&retire));
     lets_go(view, 2, || explain::explanation(Subject::Live(Box::new(last.clone())), None, 100));

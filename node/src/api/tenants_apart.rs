@@ -172,7 +172,10 @@ fn everything(view: View<'_>, owner: &str) -> Vec<(&'static str, String)> {
             serde_json::to_string(&at_once(view, retire::preview(&retire)).expect("a preview")),
         ),
         json("calendars", serde_json::to_string(&calendars::calendars(view))),
-        json("lists", serde_json::to_string(&at_once(view, callers::lists()).expect("lists"))),
+        json(
+            "lists",
+            serde_json::to_string(&at_once(view, callers::lists(&<_>::default())).expect("lists")),
+        ),
         json(
             "skills",
             serde_json::to_string(&at_once(view, skills::skills(None)).expect("skills")),
@@ -215,7 +218,7 @@ fn nothing_of_another_tenant_is_listed() {
     // What the default tenant sees is neither's.
     let outside = log.view(TenantId::DEFAULT_NAME);
     assert_eq!(whole(outside, queues::statuses(Page::whole())), vec![]);
-    assert_eq!(at_once(outside, callers::lists()).expect("lists"), vec![]);
+    assert_eq!(at_once(outside, callers::lists(&<_>::default())).expect("lists"), vec![]);
 }
 
 // Goal: what is another tenant's is not there, in the words for what never was.
@@ -266,11 +269,7 @@ fn anothers_things_are_not_there() {
                 statistics::of_agents(Some(name("bolt-amy")), Span::Last(9), Page::whole()),
             )
             .err(),
-            at_once(
-                view,
-                statistics::of_agents(Some(nowhere.clone()), Span::Last(9), Page::whole()),
-            )
-            .err(),
+            at_once(view, statistics::of_agents(Some(nowhere), Span::Last(9), Page::whole())).err(),
         ),
     ] {
         let (other, none) = (other.expect(what), none.expect(what));

@@ -314,6 +314,13 @@ fn show(reply: &ShowCallersReply) -> String {
 }
 
 fn table(reply: &ListCallerListsReply) -> String {
+    for list in reply.lists.iter().filter(|list| list.outdated > 0) {
+        output::say(&format!(
+            "warning: {} callers of list {} match nobody: they were added before [sip] country was set. To bring them \
+             into today's form: tandem callers export | tandem callers import -",
+            list.outdated, list.name
+        ));
+    }
     let rows = reply.lists.iter().map(|list| {
         [
             list.name.clone(),

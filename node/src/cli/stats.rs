@@ -5,6 +5,7 @@ use jiff::{Timestamp, Zoned, civil};
 use tandem_proto::api::v1::{
     AgentInterval, IntervalsReply, IntervalsRequest, QueueInterval, SiteInterval,
 };
+use tandem_routing::limits::INTERVAL_MS;
 
 use super::{
     CliError, Connection, Reading,
@@ -103,6 +104,11 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         return Err(CliError::Refused(
             "--to is not after --from: there is nothing between".to_owned(),
         ));
+    }
+    if !utc_ms(arguments.from).is_multiple_of(INTERVAL_MS) {
+        output::say(
+            "note: figures are kept by quarters of an hour, and these begin with the first one after --from",
+        );
     }
     block_on(async {
         let mut request = IntervalsRequest {

@@ -89,7 +89,8 @@ impl Member {
 pub fn wrong_disk(node: NodeId, expected: DiskId, found: DiskId) -> Status {
     refusal(format!(
         "{node} belongs to {expected}, here is {found}: a node that lost its disk has forgotten \
-         what it promised and must come back under a new number, in its own place (tandem cluster replace)"
+         what it promised and must come back under a new number, in its own place (tandem cluster replace); \
+         a new one needs a [node] id that no other has had"
     ))
 }
 

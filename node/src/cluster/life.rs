@@ -37,6 +37,8 @@ const REGISTER_WITHIN: Duration = Duration::from_secs(3);
 const LOOK_AGAIN: Duration = Duration::from_millis(100);
 /// How often a lease is renewed while it lasts, and how often a node looks at itself in that time.
 const LOOKS_PER_LEASE: u32 = 5;
+/// How long after the leader this node may apply its own goodbye.
+const GOODBYE_APPLIED_WITHIN: Duration = Duration::from_millis(200);
 /// How long a leader that stops waits for the next one.
 const HAND_OVER_WITHIN: Duration = Duration::from_secs(1);
 /// How long a node waits for a last proposal when it stops.
@@ -115,11 +117,18 @@ pub async fn stop(core: &Core) {
     match core.propose(Command::StopNode, STOP_WITHIN).await {
         Ok(Ok(_)) => tracing::info!("the cluster knows that this node stops"),
         Ok(Err(rejection)) => tracing::warn!(%rejection, "the cluster refused the goodbye"),
-        // The entry may come back before the answer to it.
-        Err(_) if has_said_goodbye(core) => {
-            tracing::info!("the cluster knows that this node stops");
-        }
-        Err(error) => tracing::warn!(%error, "nobody heard the goodbye: the lease will run out"),
+        // The end of the life ends its proposals, this one too; the entry tells.
+        Err(error) => match tokio::time::timeout(GOODBYE_APPLIED_WITHIN, until_stopped(core)).await
+        {
+            Ok(()) => tracing::info!("the cluster knows that this node stops"),
+            Err(_) => tracing::warn!(%error, "nobody heard the goodbye: the lease will run out"),
+        },
+    }
+}
+
+async fn until_stopped(core: &Core) {
+    while !has_said_goodbye(core) {
+        tokio::time::sleep(GOODBYE_APPLIED_WITHIN / 20).await;
     }
 }
 

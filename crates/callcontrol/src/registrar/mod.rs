@@ -267,6 +267,12 @@ impl Registrar {
                     Some(_) if credentials.username != open.user.as_str().as_bytes() => {
                         "the phone's authentication name is not the agent's name"
                     }
+                    Some(set) if set.realm != core.settings.realm => {
+                        "the password was set under another [sip] realm than this node has"
+                    }
+                    Some(_) if ha1.is_none() => {
+                        "the password cannot be unsealed: this node has another cluster.key than the one that took it"
+                    }
                     Some(_) => "the password is wrong",
                     None => "there is no such agent, or they have no password",
                 };

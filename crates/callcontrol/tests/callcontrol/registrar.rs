@@ -24,15 +24,19 @@ pub fn world(seed: u64) -> World {
     let mut world = World::center(seed, Net::clean());
     world.add_agent("amy", 2);
     world.unbind_phone("amy");
-    let secret = credential_secret("amy", REALM, PASSWORD);
-    let context = credential_context("amy", REALM);
-    let sealed = seal(&ClusterKey::new(KEY), [1; 24], &context, &secret).unwrap();
+    set_password(&mut world, REALM, KEY);
+    world
+}
+
+fn set_password(world: &mut World, realm: &str, key: [u8; 32]) {
+    let secret = credential_secret("amy", realm, PASSWORD);
+    let context = credential_context("amy", realm);
+    let sealed = seal(&ClusterKey::new(key), [1; 24], &context, &secret).unwrap();
     let put =
-        Command::PutCredential { tenant: TENANT, agent: name("amy"), realm: REALM.into(), sealed };
+        Command::PutCredential { tenant: TENANT, agent: name("amy"), realm: realm.into(), sealed };
     world.command(put).unwrap();
     // Every node's own copy has it.
     world.run(20);
-    world
 }
 
 /// What a phone says in a REGISTER.
@@ -198,6 +202,19 @@ fn refused_registrations_are_told() {
         let notes = world.nodes[&2].notes.iter().map(|(_, note)| note.clone());
         let refusals = notes.filter(|note| matches!(note, Note::RegisterRefused { .. }));
         assert_eq!(refusals.collect::<Vec<_>>(), Vec::from_iter(told));
+    }
+}
+
+// Goal: a node whose realm or cluster key is not that of the passwords says so, and does not blame them.
+#[test]
+fn settings_that_differ_are_told() {
+    for (realm, key, cause) in [("other.example", KEY, "realm"), (REALM, [9; 32], "cluster.key")] {
+        let mut world = world(2);
+        set_password(&mut world, realm, key);
+        assert_eq!(register(&mut world, &Register::amy(1)).status(), 403);
+        let is_told =
+            |note: &Note| matches!(note, Note::RegisterRefused { why, .. } if why.contains(cause));
+        assert_eq!(world.noted(2, is_told), 1, "{cause}");
     }
 }
 
