@@ -52,7 +52,9 @@ const WITNESS_EVERY: Duration = Duration::from_secs(1);
 /// # Errors
 /// [`Exit::Relay`] when it does not start or does not answer.
 pub async fn start(config: Arc<Config>, file: PathBuf, peers: &Peers) -> Result<(), Exit> {
-    tokio::spawn(keep_alive(Arc::clone(&config), peers.clone()));
+    if config.relay.orphan_exit_ms > 0 {
+        tokio::spawn(keep_alive(Arc::clone(&config), peers.clone()));
+    }
     if config.node.start_relay == StartRelay::Supervisor {
         return Ok(());
     }

@@ -299,10 +299,9 @@ impl Marker {
         let interval = interval.max(Duration::from_millis(1));
         let mut quiet_rounds = 0_u32;
         loop {
-            if quiet_rounds >= QUIET_ROUNDS {
-                self.rest(interval * REST_INTERVALS);
-            }
-            if self.pause(interval) {
+            // More news may follow the first: they are written together.
+            let has_rested = quiet_rounds >= QUIET_ROUNDS && self.rest(interval * REST_INTERVALS);
+            if self.pause(if has_rested { Duration::ZERO } else { interval }) {
                 return Ok(());
             }
             let writes = self.writes();
@@ -314,22 +313,23 @@ impl Marker {
         }
     }
 
-    /// Sleeps until something is published, for so long at most.
-    fn rest(&self, most: Duration) {
+    /// Sleeps until something is published, for so long at most; true when nothing was.
+    fn rest(&self, most: Duration) -> bool {
         let mut pending = self.pending.lock();
         let deadline = std::time::Instant::now() + most;
         while !pending.is_new && !pending.stopping {
             if self.wake.wait_until(&mut pending, deadline).timed_out() {
-                return;
+                return true;
             }
         }
+        false
     }
 
     /// Sleeps one interval; returns whether the store is stopping.
     fn pause(&self, interval: Duration) -> bool {
         let mut pending = self.pending.lock();
         let deadline = std::time::Instant::now() + interval;
-        while !pending.stopping {
+        while !pending.stopping && !interval.is_zero() {
             if self.wake.wait_until(&mut pending, deadline).timed_out() {
                 break;
             }

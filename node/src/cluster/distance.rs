@@ -22,6 +22,10 @@ use crate::{config::ClusterConfig, rpc::peer_client::PeerClient, ticks};
 
 /// How often the ways are measured.
 const MEASURE_EVERY: Duration = Duration::from_secs(2);
+/// A way that is known well is measured once in so many turns.
+const STEADY_TURNS: u32 = 5;
+/// A round trip that is longer than twice the known one by this much may be the first of a longer way.
+const STEADY_WITHIN: Duration = Duration::from_millis(20);
 /// How long an answer may take.
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 /// A node is too far away for the times in force when so many turns say so: one bad minute is no distance.
@@ -70,6 +74,14 @@ impl Distances {
         last.push_back(round_trip);
     }
 
+    /// True when a way has been measured often enough, and was as long as ever the last time.
+    fn is_steady(&self, node: NodeId) -> bool {
+        let known = self.0.lock();
+        let all = known.round_trips.get(&node).filter(|all| all.len() == MEASUREMENTS);
+        let ends = all.and_then(|all| all.back().zip(all.iter().min()));
+        ends.is_some_and(|(last, shortest)| *last <= *shortest * 2 + STEADY_WITHIN)
+    }
+
     /// Forgets who is no member any more, and says how far the farthest other voter is, once all are measured.
     pub(super) fn look(&self, others: &[NodeId], voters: &[NodeId]) -> Option<Duration> {
         self.0.lock().round_trips.retain(|node, _| others.contains(node));
@@ -99,9 +111,12 @@ pub(super) async fn measure(core: Arc<Core>, data_dir: PathBuf) {
     let mut remembered = Remembered::read(&data_dir);
     let (mut far_turns, mut warned) = (0_u32, None::<Instant>);
     let mut turns = ticks::every(MEASURE_EVERY);
+    let mut turn = 0;
     while core.store.fatal().is_none() {
         turns.tick().await;
-        for node in core.others() {
+        turn = (turn + 1) % STEADY_TURNS;
+        let is_due = |node: &NodeId| turn == 0 || !core.distances.is_steady(*node);
+        for node in core.others().into_iter().filter(is_due) {
             let Ok((mut client, _)) = core.peer(node) else { continue };
             // Of the first answer the connection may be a part.
             let questions = if core.distances.to(node).is_some() { 1 } else { 2 };
@@ -321,5 +336,19 @@ mod tests {
         }
         std::fs::write(folder.path().join(REMEMBERED), "soon").expect("writable");
         assert_eq!(Remembered::read(folder.path()).farthest(), None);
+    }
+
+    // Goal: a way is measured in every turn until it is known, and again while it is longer than it was.
+    #[test]
+    fn a_way_that_changes_is_watched() {
+        let (distances, node, ms) = (Distances::default(), NodeId(2), Duration::from_millis);
+        for way in [10, 300] {
+            for _ in 0..MEASUREMENTS - 1 {
+                distances.measured(node, ms(way));
+                assert!(!distances.is_steady(node), "{way} ms");
+            }
+            distances.measured(node, ms(way + 1));
+            assert!(distances.is_steady(node) && distances.to(node) == Some(ms(way)), "{way} ms");
+        }
     }
 }

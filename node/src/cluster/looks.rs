@@ -13,7 +13,7 @@ use crate::ticks;
 /// How long it rests at least between two looks.
 pub(super) const REST: Duration = Duration::from_millis(20);
 /// How often it looks though nothing tells it to.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 /// The leader's looks; also those of a node that may come to lead.
 #[derive(Debug)]

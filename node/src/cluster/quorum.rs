@@ -101,7 +101,16 @@ async fn follow_heartbeats(
         let overdue = waiting.first().map(|(since, _)| *since + within);
         tokio::select! {
             next = asked.recv(), if waiting.len() < WAITING_MAX => match next {
-                Some(next) => waiting.push((Instant::now(), next)),
+                Some(next) => {
+                    if waiting.is_empty() {
+                        answers.mark_unchanged();
+                    }
+                    waiting.push((Instant::now(), next));
+                    // Only a later answer can prove anything to it; who does not lead says so at once.
+                    if raft.is_leader() {
+                        continue;
+                    }
+                }
                 None => return,
             },
             Ok(()) = answers.changed(), if overdue.is_some() => {}
