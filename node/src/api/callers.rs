@@ -157,6 +157,8 @@ impl Api {
                 }
                 (Ok((caller, ..)), false) => remove.extend([caller]),
                 (Err(_), false) if !stored.is_empty() => {}
+                // It stays as it is, so that an export can be imported.
+                (Err(_), true) if !stored.is_empty() => continue,
                 (Err(error), _) => return Ok(Err((at, error))),
             }
             remove.extend(stored.into_iter().filter(|caller| !add.contains_key(caller)));

@@ -195,6 +195,7 @@ impl Cluster for Api {
         let report = copied.map_err(|error| {
             let why = match &error {
                 OpenError::Io { path, source, .. } => format!("{}: {source}", path.display()),
+                OpenError::Engine { path, message } => format!("{}: {message}", path.display()),
                 other => other.to_string(),
             };
             Status::failed_precondition(format!(

@@ -138,3 +138,20 @@ fn pages_make_the_figures() {
         }
     }
 }
+
+// Goal: quarters that are over keep their times when the cluster's clock is corrected, as after all nodes were down.
+#[test]
+fn quarters_stay_on_the_clock() {
+    for off_ms in [-20_000, 40_000, 400_000] {
+        let mut log = center();
+        let quarters = |log: &Log| {
+            let view = log.view(TenantId::DEFAULT_NAME);
+            let figures = at_once(view, statistics::intervals(None, Span::Last(99), Page::whole()));
+            figures.expect("figures").queues.iter().map(|row| row.start_utc_ms).collect::<Vec<_>>()
+        };
+        let before = quarters(&log);
+        let utc = UtcMillis((FOUNDED_UTC_MS + log.time).saturating_add_signed(off_ms));
+        log.queue(Command::AnchorWall { utc });
+        assert_eq!((before.len(), quarters(&log)), (ROWS, before), "{off_ms} ms");
+    }
+}

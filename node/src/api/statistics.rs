@@ -27,8 +27,8 @@ use crate::rpc::statistics_server::Statistics;
 /// Intervals in one answer, when nothing else is asked for: an hour.
 const LAST: u32 = 4;
 
-/// By how much the beginning of an interval may be off the clock: clocks are corrected all the time.
-const OFF_MS: u64 = 5_000;
+/// By how much an interval may seem to begin before its quarter: clocks are corrected all the time.
+const OFF_MS: u64 = 60_000;
 
 /// Which intervals are asked for.
 #[derive(Debug, Clone, Copy)]
@@ -68,18 +68,14 @@ impl Statistics for Api {
 }
 
 impl View<'_> {
-    /// What time an interval began for people, to the quarter of an hour; 0 while nobody has said what time it is. One of
-    /// before intervals went by the clock began between quarters.
+    /// The quarter of an hour in which an interval began; 0 while nobody has said what time it is. The cluster's time stands
+    /// still while all nodes are down, so that intervals of before seem to have begun later: they keep their quarter.
     fn began_utc(&self, start: ClusterTime) -> u64 {
         let Some(wall) = self.machine.queue().counters().wall else { return 0 };
         let utc = (wall.utc.0 + start.0).saturating_sub(wall.at.0);
-        let quarter = (utc + INTERVAL_MS / 2) / INTERVAL_MS * INTERVAL_MS;
-        match start.0 {
-            // The cluster was founded in the middle of it.
-            0 => utc / INTERVAL_MS * INTERVAL_MS,
-            _ if quarter.abs_diff(utc) <= OFF_MS => quarter,
-            _ => utc,
-        }
+        // The cluster was founded in the middle of the first one.
+        let early_ms = if start.0 == 0 { 0 } else { OFF_MS };
+        (utc + early_ms) / INTERVAL_MS * INTERVAL_MS
     }
 
     /// By what intervals are ordered and paged: the time for people, and the cluster's while nobody has said it.

@@ -91,8 +91,14 @@ fn standing(contact: &Contact, ahead: u64) -> String {
     let waited = duration(contact.waited_ms);
     match contact.state.as_str() {
         "queued" | "unconfirmed" => format!(
-            "{} is {} in {} and has waited for {waited}; {ahead} go before it",
-            contact.id, contact.state, contact.queue
+            "{} is {} in {} and has waited for {waited}; {ahead} go before it{}",
+            contact.id,
+            contact.state,
+            contact.queue,
+            match contact.also.join(", ") {
+                also if also.is_empty() => also,
+                also => format!(". It waits in {also} as well, by the rules there"),
+            }
         ),
         "offered" => format!(
             "{} rings at {}; it has waited in {} for {waited}",

@@ -101,7 +101,7 @@ async fn one_reading_of_numbers() {
 
     let behind = desk.json(&["callers", "show", "earlier", "--after", earlier[0]]);
     assert_eq!(behind["callers"], serde_json::json!(earlier[1..]));
-    desk.json(&["callers", "add", "earlier", earlier[0]]);
+    desk.json(&["callers", "add", "earlier", earlier[0], earlier[2]]);
     desk.json(&["callers", "remove", "earlier", earlier[1], earlier[2]]);
     let left = desk.json(&["callers", "show", "earlier"]);
     assert_eq!(left["callers"], serde_json::json!(["+441632960001"]));
