@@ -7,7 +7,10 @@ use std::{
 
 use anyhow::{Result, bail};
 
-use crate::cluster::{API_PORT, CLUSTER_PORT, CONTROL_PORT, LINK_PORT, Plan, SIP_PORT};
+use crate::cluster::{
+    API_PORT, CLUSTER_PORT, CONTROL_PORT, LINK_PORT, METRICS_PORT, Plan, RELAY_METRICS_PORT,
+    SIP_PORT,
+};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Protocol {
@@ -16,13 +19,15 @@ enum Protocol {
 }
 
 /// Every port that a node or a relay will open.
-const PORTS: [(Protocol, u16); 6] = [
+const PORTS: [(Protocol, u16); 8] = [
     (Protocol::Udp, SIP_PORT),
     (Protocol::Tcp, SIP_PORT),
     (Protocol::Tcp, CLUSTER_PORT),
     (Protocol::Tcp, API_PORT),
     (Protocol::Tcp, CONTROL_PORT),
     (Protocol::Udp, LINK_PORT),
+    (Protocol::Tcp, METRICS_PORT),
+    (Protocol::Tcp, RELAY_METRICS_PORT),
 ];
 
 /// Checks that every port of the plan can be opened.

@@ -91,6 +91,12 @@ const PACKAGES: &[Package] = &[
         wanted: &[For::Tests],
     },
     Package {
+        name: PROMETHEUS,
+        present: || program("prometheus") && program("promtool"),
+        why: "tries the alerts and dashboards in deploy/; its own service is not needed and stays off",
+        wanted: &[For::Tests],
+    },
+    Package {
         name: ETCD,
         present: || program("etcd"),
         why: "is measured beside the store; its own service is not needed and stays off",
@@ -99,6 +105,7 @@ const PACKAGES: &[Package] = &[
 ];
 
 const ETCD: &str = "etcd-server";
+const PROMETHEUS: &str = "prometheus";
 
 /// Installs what is missing and builds RocksDB if this machine has not yet.
 pub(crate) fn run(consent: Consent, wanted: For) -> Result<(), Failure> {
@@ -133,6 +140,9 @@ fn install(consent: Consent, wanted: For) -> Result<(), Failure> {
     apt(&[&["install", "-y", "-qq", "--no-install-recommends"], names.as_slice()].concat())?;
     if names.contains(&ETCD) {
         quiet_service("etcd")?;
+    }
+    if names.contains(&PROMETHEUS) {
+        quiet_service(PROMETHEUS)?;
     }
     let still: Vec<&str> =
         missing.iter().filter(|package| !(package.present)()).map(|package| package.name).collect();

@@ -6,6 +6,7 @@ mod ground;
 mod process;
 mod settings;
 mod stopping;
+mod telemetry;
 
 use std::{
     fs,
@@ -23,6 +24,7 @@ pub use api::Api;
 pub use ground::{Dress, Ground, Loopback};
 pub use process::Process;
 pub use settings::{Timing, Trunk};
+pub use telemetry::{METRICS_PORT, RELAY_METRICS_PORT};
 
 /// Port of a node for the other nodes; every site has its own address, so ports are the same.
 pub const CLUSTER_PORT: u16 = 7100;
@@ -221,6 +223,7 @@ impl LocalCluster {
         let place = self.places.get_mut(index).context("no such site")?;
         let program = self.plan.programs.join(&place.program);
         let config = place.dir.join("node.toml");
+        telemetry::fit(&config, &place.site, &program)?;
         let log = place.dir.join("node.log");
         let arguments = ["node".into(), "--config".into(), config.into_os_string()];
         let command = place.dress.command(&program, &arguments);

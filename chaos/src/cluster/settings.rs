@@ -129,11 +129,13 @@ key = {node_key}
 relay_cert = {relay_cert}
 relay_key = {relay_key}
 
+{telemetry}
 [log]
 level = "{log}"
 "#,
         site = site.name,
         region = site.region,
+        telemetry = super::telemetry::table(site),
         log = plan.log,
     )
 }

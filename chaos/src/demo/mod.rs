@@ -294,6 +294,11 @@ fn invitation(cluster: &LocalCluster, run: &Path) -> String {
         sip.iter().map(|sip| format!("{}:{}", sip.ip(), crate::cluster::API_PORT)).collect();
     let tandem = cluster.plan().programs.join("tandem").display().to_string();
     let certs = run.join("certs").display().to_string();
+    let page = |site| {
+        let (node, relay) = (cluster.metrics(site), cluster.relay_metrics(site));
+        format!("  http://{node}/metrics   http://{relay}/metrics\n")
+    };
+    let metrics: String = (0..sip.len()).map(page).collect();
     format!(
         "\nThe cluster stays up; Ctrl-C ends it.\n\n\
          Call in with any softphone on this machine (no account, UDP, G.711):\n  \
@@ -301,6 +306,8 @@ fn invitation(cluster: &LocalCluster, run: &Path) -> String {
          Look, in another terminal:\n  \
          export TANDEM_NODE={}\n  export TANDEM_CERTS={certs}\n  \
          {tandem} cluster status\n  {tandem} queue list\n\n\
+         Metrics of each site's node and relay (rules and dashboards: deploy/prometheus, deploy/grafana):\n\
+         {metrics}\n\
          Be an agent: register a phone as user {GUEST}, password {}, server {first}; then\n  \
          {tandem} agent login {GUEST}\n",
         NUMBERS[0],

@@ -4,10 +4,12 @@
 use std::{
     collections::BTreeSet,
     fs,
-    net::UdpSocket,
+    io::{Read, Write},
+    net::{SocketAddr, TcpStream, UdpSocket},
     path::{Path, PathBuf},
     process::{Command, Output},
     sync::Arc,
+    time::Duration,
 };
 
 use tandem_chaos::{
@@ -58,6 +60,20 @@ pub(crate) fn programs() -> PathBuf {
     folder
 }
 
+/// Status and body of a plain HTTP GET; an error while nobody listens there.
+pub(crate) fn get(address: SocketAddr, path: &str) -> anyhow::Result<(u16, String)> {
+    let patience = Duration::from_millis(PATIENCE_MS);
+    let mut stream = TcpStream::connect_timeout(&address, patience)?;
+    stream.set_read_timeout(Some(patience))?;
+    // In this version the body comes in one piece, and ends with the connection.
+    stream.write_all(format!("GET {path} HTTP/1.0\r\nHost: {address}\r\n\r\n").as_bytes())?;
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer)?;
+    let status = answer.split(' ').nth(1).unwrap_or_default().parse()?;
+    let body = answer.split_once("\r\n\r\n").unwrap_or_default().1;
+    Ok((status, body.to_owned()))
+}
+
 /// A cluster of three sites without a center: its folder stays when the test fails.
 pub(crate) struct Lab {
     pub(crate) cluster: LocalCluster,
@@ -91,6 +107,13 @@ impl Lab {
             let settings = fs::read_to_string(&file).unwrap();
             assert!(settings.contains(from), "{from} is not in {settings}");
             fs::write(file, settings.replacen(from, to, 1)).unwrap();
+        }
+    }
+
+    /// Gives keys of a table other values in the settings of all nodes: `put("backup", "keep = 2")`.
+    pub(crate) fn put(&self, table: &str, lines: &str) {
+        for site in 0..self.cluster.places().len() {
+            self.cluster.put_settings(site, table, lines).unwrap();
         }
     }
 
@@ -301,7 +324,7 @@ impl Center {
         let deadline = self.world.now().plus_ms(PATIENCE_MS);
         while !holds(&self.evidence().await) {
             assert!(self.world.now() < deadline, "waited in vain until {what}");
-            tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+            tokio::time::sleep(Duration::from_millis(100)).await;
         }
     }
 
