@@ -1,0 +1,488 @@
+# `promtool test rules alerts.test.yml`. One value a minute; `0x9` is ten times 0, `0+5x9` ten values that rise by 5.
+# The last tests look at all alerts at once: what one loss, a planned restart and an idle center raise.
+
+rule_files:
+  - alerts.yml
+evaluation_interval: 1m
+
+tests:
+  - name: a caller waits beside a free agent for more than a moment; two nodes say so, and it is one alert
+    interval: 1m
+    input_series:
+      - { series: 'tandem_queue_waiting_beside_free_agent{tenant="default", queue="sales", instance="a"}', values: 0 1 0 1x4 0x4 }
+      - { series: 'tandem_queue_waiting_beside_free_agent{tenant="default", queue="sales", instance="b"}', values: 0 0 0 1x4 0x4 }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: TandemCallerWaitsBesideFreeAgent, exp_alerts: [] }
+      - { eval_time: 2m, alertname: TandemCallerWaitsBesideFreeAgent, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: TandemCallerWaitsBesideFreeAgent
+        exp_alerts:
+          - exp_labels: { severity: critical, tenant: default, queue: sales }
+            exp_annotations:
+              summary: In queue sales callers wait although an agent who may serve them is free.
+              runbook: docs/alerts/TandemCallerWaitsBesideFreeAgent.md
+      - { eval_time: 9m, alertname: TandemCallerWaitsBesideFreeAgent, exp_alerts: [] }
+
+  - name: deadlines pass under a leader; at a node that is behind they say nothing
+    interval: 1m
+    input_series:
+      - { series: 'tandem_decision_overdue_seconds{instance="a"}', values: 0x4 60+60x4 0x4 }
+      - { series: 'tandem_node_current{instance="a"}', values: 1x14 }
+      - { series: 'tandem_decision_overdue_seconds{instance="b"}', values: 60+60x14 }
+      - { series: 'tandem_node_current{instance="b"}', values: 0x14 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: TandemDecisionsStopped, exp_alerts: [] }
+      - eval_time: 8m
+        alertname: TandemDecisionsStopped
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: The cluster has a leader, and its decisions do not happen.
+              runbook: docs/alerts/TandemDecisionsStopped.md
+      - { eval_time: 11m, alertname: TandemDecisionsStopped, exp_alerts: [] }
+
+  - name: commands fail on and on; those of one election do not count
+    interval: 1m
+    input_series:
+      - { series: 'tandem_decisions_failed_total{instance="a", outcome="unknown"}', values: 0 9x5 10+5x4 30x4 }
+      - { series: 'tandem_node_current{instance="a"}', values: 1x16 }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: TandemDecisionsStopped, exp_alerts: [] }
+      - { eval_time: 3m, alertname: TandemDecisionsStopped, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: TandemDecisionsStopped
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: The cluster has a leader, and its decisions do not happen.
+              runbook: docs/alerts/TandemDecisionsStopped.md
+      - { eval_time: 14m, alertname: TandemDecisionsStopped, exp_alerts: [] }
+
+  - name: a site has no relay; a closed one, and one whose second node accepts, are left alone
+    interval: 1m
+    input_series:
+      - { series: 'tandem_raft_lease_held{node="lon-1", site="lon"}', values: 1x12 }
+      - { series: 'tandem_node_accepts_calls{node="lon-1", site="lon"}', values: 1 0x5 1x5 }
+      - { series: 'tandem_node_refusing{node="lon-1", site="lon", reason="no-relay"}', values: 0 1x5 0x5 }
+      - { series: 'tandem_node_accepts_calls{node="fra-1", site="fra"}', values: 0x12 }
+      - { series: 'tandem_node_refusing{node="fra-1", site="fra", reason="site-closed"}', values: 1x12 }
+      - { series: 'tandem_node_accepts_calls{node="mil-1", site="mil"}', values: 0x12 }
+      - { series: 'tandem_node_accepts_calls{node="mil-2", site="mil"}', values: 1x12 }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: TandemSiteRefusesCallers, exp_alerts: [] }
+      - eval_time: 4m
+        alertname: TandemSiteRefusesCallers
+        exp_alerts:
+          - exp_labels: { severity: critical, site: lon }
+            exp_annotations:
+              summary: No node of site lon takes callers in.
+              runbook: docs/alerts/TandemSiteRefusesCallers.md
+      - { eval_time: 8m, alertname: TandemSiteRefusesCallers, exp_alerts: [] }
+
+  - name: a replica differs until it is removed
+    interval: 1m
+    input_series:
+      - { series: 'tandem_cluster_member_diverged{member="lon-1", site="lon"}', values: 0 0 1x4 stale }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: TandemReplicasDiffer, exp_alerts: [] }
+      - eval_time: 2m
+        alertname: TandemReplicasDiffer
+        exp_alerts:
+          - exp_labels: { severity: critical, member: lon-1, site: lon }
+            exp_annotations:
+              summary: The state of node lon-1 differs from the majority's.
+              runbook: docs/alerts/TandemReplicasDiffer.md
+      - { eval_time: 8m, alertname: TandemReplicasDiffer, exp_alerts: [] }
+
+  - name: five callers are lost; one, counted by three nodes, is not enough
+    interval: 1m
+    input_series:
+      - { series: 'tandem_contacts_ended_total{instance="a", reason="caller-leg-lost"}', values: 0x10 1x11 6x15 }
+      - { series: 'tandem_contacts_ended_total{instance="b", reason="caller-leg-lost"}', values: 0x10 1x11 6x15 }
+      - { series: 'tandem_contacts_ended_total{instance="c", reason="caller-leg-lost"}', values: 0x10 1x11 6x15 }
+      - { series: 'tandem_contacts_ended_total{instance="a", reason="caller-hung-up"}', values: 0+10x38 }
+    alert_rule_test:
+      - { eval_time: 12m, alertname: TandemCallersLost, exp_alerts: [] }
+      - eval_time: 24m
+        alertname: TandemCallersLost
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: Calls end without anybody hanging up.
+              runbook: docs/alerts/TandemCallersLost.md
+      - { eval_time: 36m, alertname: TandemCallersLost, exp_alerts: [] }
+
+  - name: five of a thousand callers are lost
+    interval: 1m
+    input_series:
+      - { series: 'tandem_contacts_ended_total{reason="failed"}', values: 0x10 5x5 }
+      - { series: 'tandem_contacts_ended_total{reason="caller-hung-up"}', values: 0+100x16 }
+    alert_rule_test:
+      - { eval_time: 12m, alertname: TandemCallersLost, exp_alerts: [] }
+
+  - name: a caller waits for nobody; an empty queue needs nobody
+    interval: 1m
+    input_series:
+      - { series: 'tandem_queue_longest_wait_seconds{tenant="default", queue="sales"}', values: 0x3 30+60x4 0x4 }
+      - { series: 'tandem_queue_agents_logged_in{tenant="default", queue="sales"}', values: 0x8 1x4 }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: TandemNobodyAtWork, exp_alerts: [] }
+      - { eval_time: 5m, alertname: TandemNobodyAtWork, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: TandemNobodyAtWork
+        exp_alerts:
+          - exp_labels: { severity: critical, tenant: default, queue: sales }
+            exp_annotations:
+              summary: Callers wait in queue sales, and none of its agents is logged in.
+              runbook: docs/alerts/TandemNobodyAtWork.md
+      - { eval_time: 10m, alertname: TandemNobodyAtWork, exp_alerts: [] }
+
+  - name: waits stay long; a queue without agents has its own alert
+    interval: 1m
+    input_series:
+      - { series: 'tandem_queue_longest_wait_seconds{tenant="default", queue="sales"}', values: 90x4 20 90x12 20x4 }
+      - { series: 'tandem_queue_agents_logged_in{tenant="default", queue="sales"}', values: 5x23 }
+      - { series: 'tandem_queue_longest_wait_seconds{tenant="default", queue="night"}', values: 90x23 }
+      - { series: 'tandem_queue_agents_logged_in{tenant="default", queue="night"}', values: 0x23 }
+    alert_rule_test:
+      - { eval_time: 12m, alertname: TandemLongWaits, exp_alerts: [] }
+      - eval_time: 17m
+        alertname: TandemLongWaits
+        exp_alerts:
+          - exp_labels: { severity: warning, tenant: default, queue: sales }
+            exp_annotations:
+              summary: In queue sales callers wait for more than a minute, again and again.
+              runbook: docs/alerts/TandemLongWaits.md
+      - { eval_time: 20m, alertname: TandemLongWaits, exp_alerts: [] }
+
+  - name: an address floods; one burst is let pass
+    interval: 1m
+    input_series:
+      - { series: 'tandem_sip_rate_limited_total{node="lon-1", site="lon", method="REGISTER"}', values: 0 500x7 600+100x7 1300x5 }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: TandemRateLimited, exp_alerts: [] }
+      - { eval_time: 6m, alertname: TandemRateLimited, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: TandemRateLimited
+        exp_alerts:
+          - exp_labels: { severity: warning, node: lon-1, site: lon, method: REGISTER }
+            exp_annotations:
+              summary: Node lon-1 refuses REGISTER requests of an address that sends too many.
+              runbook: docs/alerts/TandemRateLimited.md
+      - { eval_time: 20m, alertname: TandemRateLimited, exp_alerts: [] }
+
+  - name: the majority is lost; one node without a lease is not that
+    interval: 1m
+    input_series:
+      - { series: 'tandem_raft_lease_held{node="lon-1", site="lon"}', values: 0x12 }
+      - { series: 'tandem_raft_lease_held{node="fra-1", site="fra"}', values: 1x3 0x3 1x4 }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: TandemNoQuorum, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: TandemNoQuorum
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: No node that Prometheus reaches hears a majority.
+              runbook: docs/alerts/TandemNoQuorum.md
+      - { eval_time: 9m, alertname: TandemNoQuorum, exp_alerts: [] }
+
+  - name: no voter is spare; a cluster of one is left alone
+    interval: 1m
+    input_series:
+      - { series: 'tandem_cluster_spare_voters', values: 0x40 1x4 }
+      - { series: 'tandem_cluster_voters', values: 1x19 3x25 }
+    alert_rule_test:
+      - { eval_time: 19m, alertname: TandemNoSpareVoter, exp_alerts: [] }
+      - { eval_time: 30m, alertname: TandemNoSpareVoter, exp_alerts: [] }
+      - eval_time: 37m
+        alertname: TandemNoSpareVoter
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: The loss of one more voter stops the cluster.
+              runbook: docs/alerts/TandemNoSpareVoter.md
+      - { eval_time: 42m, alertname: TandemNoSpareVoter, exp_alerts: [] }
+
+  - name: a node is down; one that differs has its own alert
+    interval: 1m
+    input_series:
+      - { series: 'tandem_cluster_member_up{member="lon-1", site="lon"}', values: 1 0x8 1x4 }
+      - { series: 'tandem_cluster_member_up{member="fra-1", site="fra"}', values: 0x14 }
+      - { series: 'tandem_cluster_member_diverged{member="fra-1", site="fra"}', values: 1x14 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: TandemNodeDown, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: TandemNodeDown
+        exp_alerts:
+          - exp_labels: { severity: warning, member: lon-1, site: lon }
+            exp_annotations:
+              summary: Node lon-1 is lost or stopped.
+              runbook: docs/alerts/TandemNodeDown.md
+      - { eval_time: 11m, alertname: TandemNodeDown, exp_alerts: [] }
+
+  - name: a node that is up is not scraped
+    interval: 1m
+    input_series:
+      - { series: 'tandem_cluster_member_up{member="lon-1", site="lon"}', values: 1x16 }
+      - { series: 'tandem_node_current{node="lon-1", site="lon"}', values: 1 1 stale _x8 1x5 }
+      - { series: 'tandem_cluster_member_up{member="fra-1", site="fra"}', values: 0x16 }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: TandemNodeNotScraped, exp_alerts: [] }
+      - { eval_time: 5m, alertname: TandemNodeNotScraped, exp_alerts: [] }
+      - eval_time: 8m
+        alertname: TandemNodeNotScraped
+        exp_alerts:
+          - exp_labels: { severity: warning, member: lon-1, site: lon }
+            exp_annotations:
+              summary: Node lon-1 is up, and Prometheus gets no metrics from it.
+              runbook: docs/alerts/TandemNodeNotScraped.md
+      - { eval_time: 12m, alertname: TandemNodeNotScraped, exp_alerts: [] }
+
+  - name: a disk fills
+    interval: 1m
+    input_series:
+      - { series: 'tandem_disk_free_bytes{node="lon-1", site="lon"}', values: 11x6 9x6 50x3 }
+      - { series: 'tandem_disk_size_bytes{node="lon-1", site="lon"}', values: 100x17 }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: TandemDiskFilling, exp_alerts: [] }
+      - eval_time: 13m
+        alertname: TandemDiskFilling
+        exp_alerts:
+          - exp_labels: { severity: warning, node: lon-1, site: lon }
+            exp_annotations:
+              summary: Less than a tenth of the disk of node lon-1 is free.
+              runbook: docs/alerts/TandemDiskFilling.md
+      - { eval_time: 15m, alertname: TandemDiskFilling, exp_alerts: [] }
+
+  - name: a disk is slow; at rest its last sync does not count
+    interval: 1m
+    input_series:
+      - { series: 'tandem_disk_sync_seconds{node="lon-1", site="lon"}', values: 0.3x20 }
+      - { series: 'tandem_disk_syncs_total{node="lon-1", site="lon"}', values: 0x7 10+10x7 80x4 }
+      - { series: 'tandem_disk_queued_bytes{node="lon-1", site="lon"}', values: 0x20 }
+    alert_rule_test:
+      - { eval_time: 7m, alertname: TandemDiskSlow, exp_alerts: [] }
+      - eval_time: 14m
+        alertname: TandemDiskSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, node: lon-1, site: lon }
+            exp_annotations:
+              summary: A sync on the disk of node lon-1 takes more than 100 ms.
+              runbook: docs/alerts/TandemDiskSlow.md
+      - { eval_time: 19m, alertname: TandemDiskSlow, exp_alerts: [] }
+
+  - name: a sync hangs while entries wait
+    interval: 1m
+    input_series:
+      - { series: 'tandem_disk_sync_seconds{node="lon-1", site="lon"}', values: 0.002 60+60x6 0.002x3 }
+      - { series: 'tandem_disk_syncs_total{node="lon-1", site="lon"}', values: 7x7 8+1x3 }
+      - { series: 'tandem_disk_queued_bytes{node="lon-1", site="lon"}', values: 0 4096x6 0x3 }
+    alert_rule_test:
+      - { eval_time: 0m, alertname: TandemDiskSlow, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: TandemDiskSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, node: lon-1, site: lon }
+            exp_annotations:
+              summary: A sync on the disk of node lon-1 takes more than 100 ms.
+              runbook: docs/alerts/TandemDiskSlow.md
+      - { eval_time: 9m, alertname: TandemDiskSlow, exp_alerts: [] }
+
+  - name: hourly backups stop; one that is missed is let pass
+    interval: 1m
+    input_series:
+      - { series: 'tandem_backup_interval_seconds{node="lon-1", site="lon"}', values: 3600x150 }
+      - { series: 'tandem_backup_last_success_timestamp_seconds{node="lon-1", site="lon"}', values: 0x139 8400x10 }
+    alert_rule_test:
+      - { eval_time: 119m, alertname: TandemBackupOverdue, exp_alerts: [] }
+      - eval_time: 137m
+        alertname: TandemBackupOverdue
+        exp_alerts:
+          - exp_labels: { severity: warning, node: lon-1, site: lon }
+            exp_annotations:
+              summary: Node lon-1 has made no backup for two of its intervals.
+              runbook: docs/alerts/TandemBackupOverdue.md
+      - { eval_time: 141m, alertname: TandemBackupOverdue, exp_alerts: [] }
+
+  - name: a certificate has fourteen days left after twenty minutes, and is renewed
+    interval: 1m
+    input_series:
+      - { series: 'tandem_certificate_expiry_timestamp_seconds{job="tandem-relay", instance="192.0.2.10:9471", site="lon"}', values: 1210800x39 31536000x4 }
+    alert_rule_test:
+      - { eval_time: 19m, alertname: TandemCertificateEndsSoon, exp_alerts: [] }
+      - eval_time: 37m
+        alertname: TandemCertificateEndsSoon
+        exp_alerts:
+          - exp_labels: { severity: warning, job: tandem-relay, instance: "192.0.2.10:9471", site: lon }
+            exp_annotations:
+              summary: The certificate of tandem-relay at 192.0.2.10:9471 ends within 14 days.
+              runbook: docs/alerts/TandemCertificateEndsSoon.md
+      - { eval_time: 41m, alertname: TandemCertificateEndsSoon, exp_alerts: [] }
+
+  - name: a relay is down beside its node; a host that is gone is not counted twice
+    interval: 1m
+    input_series:
+      - { series: 'up{job="tandem-relay", instance="192.0.2.10:9471"}', values: 1 0x8 1x4 }
+      - { series: 'up{job="tandem-node", instance="192.0.2.10:9470"}', values: 1x14 }
+      - { series: 'up{job="tandem-relay", instance="192.0.2.20:9471"}', values: 0x14 }
+      - { series: 'up{job="tandem-node", instance="192.0.2.20:9470"}', values: 0x14 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: TandemRelayDown, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: TandemRelayDown
+        exp_alerts:
+          - exp_labels: { severity: warning, job: tandem-relay, instance: "192.0.2.10:9471", host: 192.0.2.10 }
+            exp_annotations:
+              summary: The relay at 192.0.2.10:9471 does not answer.
+              runbook: docs/alerts/TandemRelayDown.md
+      - { eval_time: 11m, alertname: TandemRelayDown, exp_alerts: [] }
+
+  - name: a link is cut; the one to a relay that is gone is not counted
+    interval: 1m
+    input_series:
+      - { series: 'tandem_link_up{relay="lon-1", site="lon", peer="fra-1"}', values: 1 0 1 0x3 1x3 }
+      - { series: 'tandem_link_up{relay="lon-1", site="lon", peer="mil-1"}', values: 0x10 }
+      - { series: 'tandem_relay_accepts_sessions{relay="fra-1", site="fra"}', values: 1x10 }
+      - { series: 'tandem_raft_lease_held{node="lon-1", site="lon"}', values: 1x10 }
+      - { series: 'tandem_raft_lease_held{node="fra-1", site="fra"}', values: 1x10 }
+      - { series: 'tandem_raft_lease_held{node="mil-1", site="mil"}', values: 1x10 }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: TandemLinkDown, exp_alerts: [] }
+      - { eval_time: 2m, alertname: TandemLinkDown, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: TandemLinkDown
+        exp_alerts:
+          - exp_labels: { severity: critical, relay: lon-1, site: lon, peer: fra-1 }
+            exp_annotations:
+              summary: No audio passes between the relays lon-1 and fra-1.
+              runbook: docs/alerts/TandemLinkDown.md
+      - { eval_time: 8m, alertname: TandemLinkDown, exp_alerts: [] }
+
+  - name: a link loses 5 %; 1 %, and lost keep-alives, are let pass
+    interval: 1m
+    input_series:
+      - { series: 'tandem_link_up{relay="lon-1", site="lon", peer="fra-1"}', values: 1x24 }
+      - { series: 'tandem_link_quic_sent_packets_total{relay="lon-1", site="lon", peer="fra-1"}', values: 0+6000x24 }
+      - { series: 'tandem_link_quic_lost_packets_total{relay="lon-1", site="lon", peer="fra-1"}', values: 0+60x8 780+300x8 3180x6 }
+      - { series: 'tandem_link_up{relay="lon-1", site="lon", peer="mil-1"}', values: 1x24 }
+      - { series: 'tandem_link_quic_sent_packets_total{relay="lon-1", site="lon", peer="mil-1"}', values: 0+120x24 }
+      - { series: 'tandem_link_quic_lost_packets_total{relay="lon-1", site="lon", peer="mil-1"}', values: 0+30x24 }
+    alert_rule_test:
+      - { eval_time: 8m, alertname: TandemLinkLossy, exp_alerts: [] }
+      - eval_time: 16m
+        alertname: TandemLinkLossy
+        exp_alerts:
+          - exp_labels: { severity: warning, relay: lon-1, site: lon, peer: fra-1 }
+            exp_annotations:
+              summary: More than 3 % of the packets from relay lon-1 to fra-1 are lost.
+              runbook: docs/alerts/TandemLinkLossy.md
+      - { eval_time: 21m, alertname: TandemLinkLossy, exp_alerts: [] }
+
+  - name: a host is lost
+    interval: 1m
+    input_series:
+      - { series: 'tandem_cluster_member_up{member="lon-1", site="lon"}', values: 1 0x19 1x3 }
+      - { series: 'tandem_cluster_spare_voters', values: 1 0x19 1x3 }
+      - { series: 'tandem_cluster_voters', values: 3x24 }
+      - { series: 'up{job="tandem-node", instance="lon:9470"}', values: 1 0x19 1x3 }
+      - { series: 'up{job="tandem-relay", instance="lon:9471"}', values: 1 0x19 1x3 }
+      - { series: 'tandem_node_current{node="lon-1", site="lon"}', values: 1 stale _x19 1x3 }
+      - { series: 'tandem_node_accepts_calls{node="lon-1", site="lon"}', values: 1 stale _x19 1x3 }
+      - { series: 'tandem_raft_lease_held{node="lon-1", site="lon"}', values: 1 stale _x19 1x3 }
+      - { series: 'tandem_relay_accepts_sessions{relay="lon-1", site="lon"}', values: 1 stale _x19 1x3 }
+      - { series: 'tandem_link_up{relay="lon-1", site="lon", peer="fra-1"}', values: 1 stale _x19 1x3 }
+      - { series: 'tandem_raft_lease_held{node="fra-1", site="fra"}', values: 1x24 }
+      - { series: 'tandem_relay_accepts_sessions{relay="fra-1", site="fra"}', values: 1x24 }
+      - { series: 'tandem_link_up{relay="fra-1", site="fra", peer="lon-1"}', values: 1 0x19 1x3 }
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TandemNodeDown"}', value: 1 }
+          - { labels: '{alertname="TandemNoSpareVoter"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 22m
+        exp_samples: []
+
+  - name: a site is cut off
+    interval: 1m
+    input_series:
+      - { series: 'tandem_cluster_member_up{member="lon-1", site="lon"}', values: 1 0x19 1x3 }
+      - { series: 'tandem_cluster_spare_voters', values: 1 0x19 1x3 }
+      - { series: 'tandem_cluster_voters', values: 3x24 }
+      - { series: 'up{job="tandem-node", instance="lon:9470"}', values: 1x24 }
+      - { series: 'up{job="tandem-relay", instance="lon:9471"}', values: 1x24 }
+      - { series: 'tandem_node_current{node="lon-1", site="lon"}', values: 1 0x19 1x3 }
+      - { series: 'tandem_node_accepts_calls{node="lon-1", site="lon"}', values: 1 0x19 1x3 }
+      - { series: 'tandem_raft_lease_held{node="lon-1", site="lon"}', values: 1 0x19 1x3 }
+      - { series: 'tandem_relay_accepts_sessions{relay="lon-1", site="lon"}', values: 1x24 }
+      - { series: 'tandem_link_up{relay="lon-1", site="lon", peer="fra-1"}', values: 1 0x19 1x3 }
+      - { series: 'tandem_raft_lease_held{node="fra-1", site="fra"}', values: 1x24 }
+      - { series: 'tandem_relay_accepts_sessions{relay="fra-1", site="fra"}', values: 1x24 }
+      - { series: 'tandem_link_up{relay="fra-1", site="fra", peer="lon-1"}', values: 1 0x19 1x3 }
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TandemNodeDown"}', value: 1 }
+          - { labels: '{alertname="TandemNoSpareVoter"}', value: 1 }
+          - { labels: '{alertname="TandemSiteRefusesCallers"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 22m
+        exp_samples: []
+
+  - name: a host is rebooted, which takes four minutes
+    interval: 1m
+    input_series:
+      - { series: 'tandem_cluster_member_up{member="lon-1", site="lon"}', values: 1 0x3 1x15 }
+      - { series: 'tandem_cluster_spare_voters', values: 1 0x3 1x15 }
+      - { series: 'tandem_cluster_voters', values: 3x20 }
+      - { series: 'up{job="tandem-node", instance="lon:9470"}', values: 1 0x3 1x15 }
+      - { series: 'up{job="tandem-relay", instance="lon:9471"}', values: 1 0x3 1x15 }
+      - { series: 'tandem_node_current{node="lon-1", site="lon"}', values: 1 stale _x3 1x15 }
+      - { series: 'tandem_node_accepts_calls{node="lon-1", site="lon"}', values: 1 stale _x3 1x15 }
+      - { series: 'tandem_raft_lease_held{node="lon-1", site="lon"}', values: 1 stale _x3 1x15 }
+      - { series: 'tandem_relay_accepts_sessions{relay="lon-1", site="lon"}', values: 1 stale _x3 1x15 }
+      - { series: 'tandem_link_up{relay="lon-1", site="lon", peer="fra-1"}', values: 1 stale _x3 1x15 }
+      - { series: 'tandem_raft_lease_held{node="fra-1", site="fra"}', values: 1x20 }
+      - { series: 'tandem_relay_accepts_sessions{relay="fra-1", site="fra"}', values: 1x20 }
+      - { series: 'tandem_link_up{relay="fra-1", site="fra", peer="lon-1"}', values: 1 0x3 1x15 }
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 20m
+        exp_samples: []
+
+  - name: two of three nodes are lost
+    interval: 1m
+    input_series:
+      - { series: 'tandem_cluster_member_up{member="lon-1", site="lon"}', values: 1 stale }
+      - { series: 'tandem_cluster_spare_voters', values: 1 stale }
+      - { series: 'tandem_node_current{node="fra-1", site="fra", instance="b"}', values: 1 0x19 }
+      - { series: 'tandem_node_accepts_calls{node="fra-1", site="fra"}', values: 1 0x19 }
+      - { series: 'tandem_raft_lease_held{node="fra-1", site="fra"}', values: 1 0x19 }
+      - { series: 'tandem_decision_overdue_seconds{node="fra-1", site="fra", instance="b"}', values: 0+60x20 }
+      - { series: 'tandem_link_up{relay="fra-1", site="fra", peer="lon-1"}', values: 1 0x19 }
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TandemNoQuorum"}', value: 1 }
+
+  - name: nobody calls and nobody works
+    interval: 1m
+    input_series:
+      - { series: 'tandem_raft_lease_held{node="lon-1", site="lon"}', values: 1x20 }
+      - { series: 'tandem_node_accepts_calls{node="lon-1", site="lon"}', values: 1x20 }
+      - { series: 'tandem_queue_longest_wait_seconds{tenant="default", queue="sales"}', values: 0x20 }
+      - { series: 'tandem_queue_agents_logged_in{tenant="default", queue="sales"}', values: 0x20 }
+      - { series: 'tandem_contacts_ended_total{reason="failed"}', values: 4x20 }
+      - { series: 'tandem_disk_sync_seconds{node="lon-1", site="lon"}', values: 0.2x20 }
+      - { series: 'tandem_disk_syncs_total{node="lon-1", site="lon"}', values: 70x20 }
+      - { series: 'tandem_link_up{relay="lon-1", site="lon", peer="fra-1"}', values: 1x20 }
+      - { series: 'tandem_link_quic_sent_packets_total{relay="lon-1", site="lon", peer="fra-1"}', values: 9x20 }
+      - { series: 'tandem_link_quic_lost_packets_total{relay="lon-1", site="lon", peer="fra-1"}', values: 9x20 }
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 20m
+        exp_samples: []

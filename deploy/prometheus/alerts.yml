@@ -1,0 +1,230 @@
+# Tandem's alerts. `critical`: wake somebody. `warning`: look within the working day. `runbook` is the page in
+# Tandem's documentation. Tests: `promtool test rules alerts.test.yml`.
+#
+# Every node that is current serves the series of the whole cluster, so those are taken with `max by`, after `rate`.
+# Each `for` is longer than a restart of what the rule watches.
+
+groups:
+  - name: tandem-promises
+    rules:
+      - alert: TandemCallerWaitsBesideFreeAgent
+        expr: max by (tenant, queue) (tandem_queue_waiting_beside_free_agent) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: In queue {{ $labels.queue }} callers wait although an agent who may serve them is free.
+          runbook: docs/alerts/TandemCallerWaitsBesideFreeAgent.md
+
+      # What fails during an election has left the window before `for` is over.
+      - alert: TandemDecisionsStopped
+        expr: |
+          count(
+            (tandem_decision_overdue_seconds > 5 or rate(tandem_decisions_failed_total[1m]) > 0)
+            and on (instance) tandem_node_current == 1
+          )
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The cluster has a leader, and its decisions do not happen.
+          runbook: docs/alerts/TandemDecisionsStopped.md
+
+      # Not a site that an operator has closed or not joined yet, and not all sites for want of a majority.
+      - alert: TandemSiteRefusesCallers
+        expr: |
+          max by (site) (tandem_node_accepts_calls) == 0
+          unless on (site) tandem_node_refusing{reason=~"site-closed|no-member"} == 1
+          and on () tandem_raft_lease_held == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: No node of site {{ $labels.site }} takes callers in.
+          runbook: docs/alerts/TandemSiteRefusesCallers.md
+
+      - alert: TandemReplicasDiffer
+        expr: max by (member, site) (tandem_cluster_member_diverged) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: The state of node {{ $labels.member }} differs from the majority's.
+          runbook: docs/alerts/TandemReplicasDiffer.md
+
+  - name: tandem-callers
+    rules:
+      # At least three, and more than one in a hundred: a single caller in a tunnel wakes nobody.
+      - alert: TandemCallersLost
+        expr: |
+          (sum(max by (reason) (increase(tandem_contacts_ended_total{reason=~"caller-leg-lost|failed"}[10m]))) >= 3)
+          > 0.01 * sum(max by (reason) (increase(tandem_contacts_ended_total[10m])))
+        labels:
+          severity: critical
+        annotations:
+          summary: Calls end without anybody hanging up.
+          runbook: docs/alerts/TandemCallersLost.md
+
+      - alert: TandemNobodyAtWork
+        expr: |
+          max by (tenant, queue) (tandem_queue_longest_wait_seconds) > 0
+          and max by (tenant, queue) (tandem_queue_agents_logged_in) == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Callers wait in queue {{ $labels.queue }}, and none of its agents is logged in.
+          runbook: docs/alerts/TandemNobodyAtWork.md
+
+      - alert: TandemLongWaits
+        expr: |
+          max by (tenant, queue) (tandem_queue_longest_wait_seconds) > 60
+          and max by (tenant, queue) (tandem_queue_agents_logged_in) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: In queue {{ $labels.queue }} callers wait for more than a minute, again and again.
+          runbook: docs/alerts/TandemLongWaits.md
+
+      - alert: TandemRateLimited
+        expr: sum by (node, site, method) (rate(tandem_sip_rate_limited_total[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.node }} refuses {{ $labels.method }} requests of an address that sends too many.
+          runbook: docs/alerts/TandemRateLimited.md
+
+  - name: tandem-cluster
+    rules:
+      - alert: TandemNoQuorum
+        expr: absent(tandem_raft_lease_held == 1)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: No node that Prometheus reaches hears a majority.
+          runbook: docs/alerts/TandemNoQuorum.md
+
+      # One or two voters never had one to spare.
+      - alert: TandemNoSpareVoter
+        expr: |
+          max(tandem_cluster_spare_voters) < 1
+          and max(tandem_cluster_voters) >= 3
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: The loss of one more voter stops the cluster.
+          runbook: docs/alerts/TandemNoSpareVoter.md
+
+      - alert: TandemNodeDown
+        expr: |
+          max by (member, site) (tandem_cluster_member_up) == 0
+          unless on (member) tandem_cluster_member_diverged == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.member }} is lost or stopped.
+          runbook: docs/alerts/TandemNodeDown.md
+
+      - alert: TandemNodeNotScraped
+        expr: |
+          max by (member, site) (tandem_cluster_member_up) == 1
+          unless on (member) label_replace(tandem_node_current, "member", "$1", "node", "(.+)")
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.member }} is up, and Prometheus gets no metrics from it.
+          runbook: docs/alerts/TandemNodeNotScraped.md
+
+      - alert: TandemDiskFilling
+        expr: max by (node, site) (tandem_disk_free_bytes / tandem_disk_size_bytes) < 0.1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Less than a tenth of the disk of node {{ $labels.node }} is free.
+          runbook: docs/alerts/TandemDiskFilling.md
+
+      # At rest the time of the last sync stays, and says nothing.
+      - alert: TandemDiskSlow
+        expr: |
+          max by (node, site) (
+            tandem_disk_sync_seconds > 0.1
+            and (rate(tandem_disk_syncs_total[2m]) > 0 or tandem_disk_queued_bytes > 0)
+          )
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A sync on the disk of node {{ $labels.node }} takes more than 100 ms.
+          runbook: docs/alerts/TandemDiskSlow.md
+
+      - alert: TandemBackupOverdue
+        expr: |
+          max by (node, site) (
+            time() - tandem_backup_last_success_timestamp_seconds > 2 * tandem_backup_interval_seconds
+          )
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.node }} has made no backup for two of its intervals.
+          runbook: docs/alerts/TandemBackupOverdue.md
+
+      - alert: TandemCertificateEndsSoon
+        expr: max by (job, instance, site) (tandem_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The certificate of {{ $labels.job }} at {{ $labels.instance }} ends within 14 days.
+          runbook: docs/alerts/TandemCertificateEndsSoon.md
+
+  - name: tandem-media
+    rules:
+      # A host that is gone with node and relay is one alert, TandemNodeDown.
+      - alert: TandemRelayDown
+        expr: |
+          label_replace(up{job="tandem-relay"} == 0, "host", "$1", "instance", "(.+):.+")
+          unless on (host) label_replace(up{job="tandem-node"} == 0, "host", "$1", "instance", "(.+):.+")
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The relay at {{ $labels.instance }} does not answer.
+          runbook: docs/alerts/TandemRelayDown.md
+
+      # Only between relays that run, at sites that belong to the majority. A link without calls is forgotten within
+      # 30 s.
+      - alert: TandemLinkDown
+        expr: |
+          max by (relay, site, peer) (tandem_link_up) == 0
+          and on (site) tandem_raft_lease_held == 1
+          and on (peer) label_replace(
+            tandem_relay_accepts_sessions and on (site) tandem_raft_lease_held == 1,
+            "peer", "$1", "relay", "(.+)"
+          )
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: No audio passes between the relays {{ $labels.relay }} and {{ $labels.peer }}.
+          runbook: docs/alerts/TandemLinkDown.md
+
+      # One call makes 50 packets a second; fewer than 10 are the keep-alives of a link at rest.
+      - alert: TandemLinkLossy
+        expr: |
+          max by (relay, site, peer) (
+            rate(tandem_link_quic_lost_packets_total[2m]) / (rate(tandem_link_quic_sent_packets_total[2m]) > 10) > 0.03
+            and tandem_link_up == 1
+          )
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: More than 3 % of the packets from relay {{ $labels.relay }} to {{ $labels.peer }} are lost.
+          runbook: docs/alerts/TandemLinkLossy.md

@@ -1,0 +1,229 @@
+//! The faults that make each alert fire, and their mending.
+
+use std::{
+    fs,
+    net::{SocketAddr, UdpSocket},
+    time::Duration,
+};
+
+use jiff::{ToSpan, Zoned};
+use rcgen::{CertificateParams, Issuer, KeyPair};
+use tandem_chaos::cluster::Dress;
+use tandem_lab::{
+    disk::{Order, faults::Operation},
+    wan::{Filter, LinkSettings, Loss, Protocol, Share},
+};
+use tandem_phone::Vanish;
+use tokio::task::JoinSet;
+
+use super::{
+    Run, dashboards,
+    rig::{BACKS_UP, DISK_BYTES, Rig},
+};
+use crate::{
+    support::NUMBER,
+    upgrade::{becomes_next, changes},
+};
+
+// Goal: a cluster under calls loses its leader: two alerts say so and no other, and every query of every dashboard has
+// data. Then it loses its majority, which is one alert. All clear when the nodes are back.
+#[tokio::test(flavor = "multi_thread")]
+async fn nodes_are_lost() {
+    let mut rig = Rig::start().await;
+    rig.open().await;
+    let leader = rig.lab.cluster.leader().await.unwrap();
+    let name = rig.lab.cluster.name(leader);
+    rig.prometheus.until(&format!(r#"tandem_node_legs{{node="{name}"}} > 0"#)).await;
+    rig.lab.cluster.kill_node(leader).unwrap();
+    rig.prometheus.until_fired("TandemNodeDown", &format!(r#"member="{name}""#)).await;
+    rig.prometheus.until_fired("TandemNoSpareVoter", "").await;
+    rig.prometheus.until_only(&["TandemNoSpareVoter", "TandemNodeDown"]).await;
+    rig.prometheus.until("increase(tandem_queue_answered_total[3s]) > 0").await;
+    rig.lab.cluster.start_node(leader).unwrap();
+    rig.prometheus.until_quiet().await;
+    dashboards::until_all_have_data(&rig.prometheus).await;
+
+    for site in [0, 1] {
+        rig.lab.cluster.kill_node(site).unwrap();
+    }
+    rig.prometheus.until_fired("TandemNoQuorum", "").await;
+    rig.prometheus.until_only(&["TandemNoQuorum"]).await;
+    for site in [0, 1] {
+        rig.lab.cluster.start_node(site).unwrap();
+    }
+    rig.end(Run::Losses).await;
+}
+
+// Goal: what goes wrong with people, disks, links, relays and certificates raises its alert, with the labels that say
+// where, and the alert clears when it is mended.
+#[tokio::test(flavor = "multi_thread")]
+async fn troubles_come_and_go() {
+    let mut rig = Rig::start().await;
+    // These take up to a minute to show; the others are made meanwhile.
+    for words in [
+        "queue put night",
+        "queue number 8001 --queue night",
+        "queue put lunch",
+        "queue number 8002 --queue lunch",
+        "agent put dan --site lon --queue lunch",
+        "agent login dan --not-ready lunch",
+    ] {
+        rig.tandem(words);
+    }
+    let patient = [rig.waits_at("8001").await, rig.waits_at("8002").await];
+    let mut cut_off = Vec::new();
+    for _ in 0..6 {
+        cut_off.push(rig.waits_at("8001").await);
+    }
+    for caller in cut_off {
+        caller.vanish(Vanish::Silently).await.unwrap();
+    }
+    rig.open().await;
+
+    things_wear(&mut rig).await;
+    a_firewall_drops_audio(&mut rig).await;
+    a_relay_has_no_certificate(&mut rig).await;
+
+    rig.prometheus.until_fired("TandemNobodyAtWork", r#"queue="night""#).await;
+    rig.prometheus.until_fired("TandemCallersLost", "").await;
+    rig.prometheus.until_fired("TandemLongWaits", r#"queue="lunch""#).await;
+    for caller in patient {
+        caller.hang_up().await.unwrap();
+    }
+    rig.prometheus.until_quiet().await;
+
+    all_disks_stall(&mut rig).await;
+    rig.end(Run::Troubles).await;
+}
+
+/// All at once: a disk fills, backups fail, a phone registers in a loop, and a link loses a tenth.
+async fn things_wear(rig: &mut Rig) {
+    rig.disk(1, Order::Fill { leave_bytes: DISK_BYTES / 16 });
+    let backups = rig.lab.cluster.places()[BACKS_UP].dir.join("backups");
+    // A file takes the place of the folder, which the node may write to at this very moment.
+    while fs::write(&backups, "no folder").is_err() {
+        fs::remove_dir_all(&backups).ok();
+    }
+    let mut phone = JoinSet::new();
+    phone.spawn(registers_in_a_loop(rig.lab.cluster.sip(2)));
+    let loss = Loss::Random { share: Share::new(0.1).unwrap() };
+    rig.link(1, 2, &LinkSettings { loss, ..LinkSettings::default() });
+
+    let prometheus = &mut rig.prometheus;
+    prometheus.until_fired("TandemDiskFilling", r#"node="fra-1""#).await;
+    prometheus.until_fired("TandemRateLimited", r#"node="mil-1", method="REGISTER""#).await;
+    prometheus.until_fired("TandemLinkLossy", r#"relay="fra-1", peer="mil-1""#).await;
+    prometheus.until_fired("TandemBackupOverdue", r#"node="lon-1""#).await;
+
+    rig.disk(1, Order::MakeRoom);
+    fs::remove_file(backups).unwrap();
+    phone.shutdown().await;
+    rig.link(1, 2, &LinkSettings::default());
+}
+
+async fn registers_in_a_loop(node: SocketAddr) {
+    const PAUSE: Duration = Duration::from_millis(15);
+    let socket = UdpSocket::bind("0.0.0.0:0").unwrap();
+    socket.connect(node).unwrap();
+    let us = socket.local_addr().unwrap();
+    for number in 1_u32.. {
+        let request = format!(
+            "REGISTER sip:tandem SIP/2.0\r\nVia: SIP/2.0/UDP {us};branch=z9hG4bK{number}\r\nMax-Forwards: 70\r\n\
+             From: <sip:dan@tandem>;tag=1\r\nTo: <sip:dan@tandem>\r\nCall-ID: loop@{us}\r\n\
+             CSeq: {number} REGISTER\r\nContact: <sip:dan@{us}>\r\nContent-Length: 0\r\n\r\n"
+        );
+        socket.send(request.as_bytes()).unwrap();
+        tokio::time::sleep(PAUSE).await;
+    }
+}
+
+/// The nodes' TCP passes between two hosts, and the relays' UDP does not.
+async fn a_firewall_drops_audio(rig: &mut Rig) {
+    let filters = vec![Filter { protocol: Some(Protocol::UDP), ..Filter::default() }];
+    rig.link(0, 1, &LinkSettings { filters, ..LinkSettings::default() });
+    rig.prometheus.until_fired("TandemLinkDown", r#"relay="lon-1", peer="fra-1""#).await;
+    rig.link(0, 1, &LinkSettings::default());
+}
+
+/// A relay dies and cannot start again. It is given a certificate for a week, and then its own back.
+async fn a_relay_has_no_certificate(rig: &mut Rig) {
+    let file = rig.file("certs/mil-1.relay.pem");
+    let own = fs::read(&file).unwrap();
+    let relay = format!(r#"instance="{}""#, rig.lab.cluster.relay_metrics(2));
+    fs::remove_file(&file).unwrap();
+    rig.lab.cluster.kill_relay(2).unwrap();
+    rig.prometheus.until_fired("TandemRelayDown", &relay).await;
+    rig.prometheus.until_fired("TandemSiteRefusesCallers", r#"site="mil""#).await;
+
+    fs::write(&file, for_a_week(rig, "mil-1")).unwrap();
+    rig.prometheus.until_fired("TandemCertificateEndsSoon", &relay).await;
+    fs::write(&file, own).unwrap();
+    rig.lab.cluster.stop_relay(2).await.unwrap();
+}
+
+/// Another certificate for the key of a relay.
+fn for_a_week(rig: &Rig, relay: &str) -> String {
+    let read = |name: &str| fs::read_to_string(rig.file("certs").join(name)).unwrap();
+    let key = |name: &str| KeyPair::from_pem(&read(name)).unwrap();
+    let authority = Issuer::from_ca_cert_pem(&read("ca.pem"), key("ca.key")).unwrap();
+    let role = "relay.tandem.internal";
+    let mut params = CertificateParams::new([format!("{relay}.{role}"), role.to_owned()]).unwrap();
+    let ends = Zoned::now().date() + 7.days();
+    let (month, day) = (ends.month().unsigned_abs(), ends.day().unsigned_abs());
+    params.not_after = rcgen::date_time_ymd(ends.year().into(), month, day);
+    params.signed_by(&key(&format!("{relay}.relay.key")), &authority).unwrap().pem()
+}
+
+/// The storage under all hosts takes seconds for a sync. Heartbeats need none, so the leader stays.
+async fn all_disks_stall(rig: &mut Rig) {
+    for site in 0..3 {
+        rig.disk(site, Order::Delay { operation: Operation::Sync, delay_ms: 6_000 });
+    }
+    rig.prometheus.until_fired("TandemDiskSlow", r#"node="fra-1""#).await;
+    rig.prometheus.until_fired("TandemDecisionsStopped", "").await;
+    for site in 0..3 {
+        rig.disk(site, Order::Heal);
+    }
+}
+
+// Goal: bugs that are planted in the nodes' program are seen from outside: a replica that differs, and a caller who waits
+// beside a free agent. So is a node that serves no metrics. Each alert clears by what its page says.
+#[tokio::test(flavor = "multi_thread")]
+async fn bugs_are_seen() {
+    /// More log entries than lie between two comparisons of the nodes' states.
+    const CHANGES: usize = 600;
+    const PLANTED: &str = "TANDEM_NEXT_PLANTED";
+    const OVERLOOKS: &str = "FreeAgentIsOverlooked";
+    let mut rig = Rig::start().await;
+
+    becomes_next(&mut rig.lab, 2, "TANDEM_NEXT_GATE", "forgotten".into()).await;
+    changes(&rig.lab.cluster, 0, CHANGES).await;
+    rig.prometheus.until_fired("TandemReplicasDiffer", r#"member="mil-1""#).await;
+    rig.prometheus.until_only(&["TandemNoSpareVoter", "TandemReplicasDiffer"]).await;
+    let cluster = &mut rig.lab.cluster;
+    let has_left = async || Ok(cluster.exit_code(2).is_some());
+    cluster.until("the node has left", has_left).await.unwrap();
+    cluster.forget_node(2).unwrap();
+    cluster.remove_node(2).await.unwrap();
+    let environment = vec![(PLANTED.into(), OVERLOOKS.into())];
+    cluster.dress(2, Dress { environment, ..Dress::default() }).unwrap();
+    cluster.add_node(2).await.unwrap();
+    rig.prometheus.until_quiet().await;
+
+    let listen = format!("listen = \"{}\"", rig.lab.cluster.metrics(1));
+    rig.lab.cluster.put_settings(1, "telemetry", "listen = \"off\"").unwrap();
+    becomes_next(&mut rig.lab, 1, PLANTED, OVERLOOKS.into()).await;
+    rig.prometheus.until_fired("TandemNodeNotScraped", r#"member="fra-1""#).await;
+    rig.lab.cluster.put_settings(1, "telemetry", &listen).unwrap();
+    for site in [1, 0] {
+        becomes_next(&mut rig.lab, site, PLANTED, OVERLOOKS.into()).await;
+        rig.lab.cluster.until_up(&[0, 1, 2]).await.unwrap();
+    }
+    rig.prometheus.until_quiet().await;
+
+    rig.waits_at(NUMBER).await;
+    rig.tandem("agent login agent00");
+    rig.prometheus.until_fired("TandemCallerWaitsBesideFreeAgent", r#"queue="sales""#).await;
+    rig.tandem("site open lon");
+    rig.end(Run::Bugs).await;
+}
