@@ -33,6 +33,8 @@ pub struct Counters {
     pub received: Counter,
     /// Packets sent to phones.
     pub sent: Counter,
+    /// Packets from phones that never came, of sessions that have ended.
+    pub lost_of_ended: Counter,
     /// No valid RTP, RTCP or link datagram.
     pub dropped_malformed: Counter,
     /// Not from whom the session talks to (invariant M2).

@@ -138,6 +138,11 @@ impl PeerIdentity {
         Err(IdentityError::WrongName { wanted, found: self.list() })
     }
 
+    /// The end of the certificate, as Unix time.
+    pub fn ends_s(&self) -> i64 {
+        self.not_after.timestamp()
+    }
+
     /// Refuses a certificate whose time is over, and says in the log when its end is near.
     pub fn require_in_force(&self) -> Result<(), IdentityError> {
         let left = self.not_after.timestamp() - ASN1Time::now().timestamp();

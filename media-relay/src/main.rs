@@ -3,9 +3,12 @@
 use std::{io::Write, path::PathBuf, pin::Pin, process::ExitCode};
 
 use anyhow::Context;
-use clap::Parser;
+use clap::{CommandFactory, Parser};
 use tandem_media_relay::{
-    EndReason, LogFormat, Relay, config, journal::Journal, watchdog::Watchdog,
+    EndReason, LogFormat, Relay, config,
+    journal::Journal,
+    manual::{self, Shell},
+    watchdog::Watchdog,
 };
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tracing_subscriber::EnvFilter;
@@ -18,11 +21,17 @@ use tracing_subscriber::EnvFilter;
 #[command(name = "tandem-relay", version)]
 struct Arguments {
     /// Settings file with the tables `[relay]` and `[tls]`; a node's own file will do.
-    #[arg(long, value_name = "FILE")]
-    config: PathBuf,
+    #[arg(long, value_name = "FILE", required_unless_present_any = ["completions", "manual"])]
+    config: Option<PathBuf>,
     /// Check the settings and certificates, then exit.
     #[arg(long)]
     check: bool,
+    /// Print completions for a shell, then exit.
+    #[arg(long, value_name = "SHELL", exclusive = true)]
+    completions: Option<Shell>,
+    /// Write the manual page into this folder, then exit.
+    #[arg(long, value_name = "DIR", exclusive = true)]
+    manual: Option<PathBuf>,
 }
 
 fn main() -> ExitCode {
@@ -43,10 +52,17 @@ fn report(error: &anyhow::Error) -> std::io::Result<()> {
 }
 
 fn run(arguments: &Arguments) -> anyhow::Result<()> {
-    let settings = config::load(&arguments.config)?;
+    if let Some(shell) = arguments.completions {
+        return Ok(manual::print_completions(Arguments::command(), shell)?);
+    }
+    if let Some(folder) = &arguments.manual {
+        return Ok(manual::write_pages(Arguments::command(), folder)?);
+    }
+    let file = arguments.config.as_deref().context("--config is missing")?;
+    let settings = config::load(file)?;
     if arguments.check {
         tandem_media_relay::tls::TlsMaterial::load(&settings.tls, &settings.relay.relay_id()?)?;
-        let file = arguments.config.display();
+        let file = file.display();
         writeln!(std::io::stdout(), "{file}: the settings and certificates can be used")?;
         return Ok(());
     }
@@ -63,6 +79,7 @@ fn run(arguments: &Arguments) -> anyhow::Result<()> {
         )
     };
     let relay = Relay::start(&settings)?;
+    relay.serve_telemetry(&settings)?;
     let reason = waiting.block_on(async {
         let mut watched = std::pin::pin!(Watchdog::of_this_process().keep(&relay));
         let mut leaving = std::pin::pin!(None);

@@ -7,6 +7,7 @@ use std::{
     fs::{self, File},
     io,
     net::SocketAddr,
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
 
@@ -132,6 +133,11 @@ impl PidFile {
     pub fn is_alive(&self) -> bool {
         start_ticks(self.pid).is_ok_and(|ticks| ticks == self.start_ticks)
     }
+}
+
+/// Tells this process's PID namespace from the others of its machine; `None` where the system does not say.
+pub fn pid_namespace() -> Option<u64> {
+    fs::metadata("/proc/self/ns/pid").ok().map(|namespace| namespace.ino())
 }
 
 /// When a process started, in clock ticks since the machine did.

@@ -42,6 +42,7 @@ use crate::{
     ports::PortPool,
     process::{DataDir, DataDirError},
     stubs::relay_server::RelayServer,
+    telemetry::{self, relay::Probe},
     tls::{TlsError, TlsMaterial},
     witness::Witness,
 };
@@ -62,6 +63,8 @@ pub struct Vitals {
     pub media_address: IpAddr,
     /// Most sessions.
     pub sessions_max: u32,
+    /// The end of its certificate, as Unix time.
+    pub certificate_ends_s: i64,
     incarnation: u64,
     /// Microseconds on the clock of the last call of a node.
     last_call_us: AtomicU64,
@@ -210,6 +213,7 @@ impl Relay {
             links,
             media_address: config.media_address,
             sessions_max: config.sessions_max,
+            certificate_ends_s: tls.ends_s(),
             incarnation,
             last_call_us: AtomicU64::new(clock.now().as_micros()),
             woken: Notify::new(),
@@ -247,6 +251,13 @@ impl Relay {
             links: Some(link_thread),
             _data_dir: data_dir,
         })
+    }
+
+    /// Serves metrics and health as `[telemetry]` says, until the process ends: once in a process.
+    pub fn serve_telemetry(&self, settings: &Settings) -> Result<(), telemetry::StartError> {
+        let Some(runtime) = &self.runtime else { return Ok(()) };
+        let (vitals, plane) = (Arc::clone(&self.vitals), Arc::clone(&self.plane));
+        Probe::new(vitals, plane, runtime.handle().clone()).serve(settings)
     }
 
     /// Where nodes call; differs from the setting when that had port 0.

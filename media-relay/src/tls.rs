@@ -119,6 +119,11 @@ impl TlsMaterial {
         Ok(Self { ca_pem, cert_pem, key_pem, roots, chain, key, provider, own, cert_path })
     }
 
+    /// The end of the relay's certificate, as Unix time.
+    pub fn ends_s(&self) -> i64 {
+        self.own.ends_s()
+    }
+
     /// Watches the relay's certificate ([`PeerIdentity::watch_end`]).
     pub fn watch_end(&self) -> impl Future<Output = ()> + Send + use<> {
         self.own.clone().watch_end(self.cert_path.clone())

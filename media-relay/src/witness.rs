@@ -28,6 +28,7 @@ use tonic::transport::{Channel, ClientTlsConfig, Endpoint};
 use crate::{
     control::convert::endpoint_from,
     limits::{ATTEST_BACKOFF_MAX, ATTEST_BACKOFF_MIN, ATTEST_FOR, ATTEST_TIMEOUT, ATTEST_TO_MAX},
+    process::pid_namespace,
     stubs::attestation_client::AttestationClient,
 };
 
@@ -69,6 +70,14 @@ impl Witness {
         let pid = i32::try_from(request.pid).ok().and_then(Pid::from_raw);
         let pid = pid.ok_or_else(|| format!("pid {} is no process id", request.pid))?;
         let attestation = self.attestation(&request)?;
+        // Here that number is a stranger's, whose end would cost a living node its calls.
+        if request.pid_namespace != 0
+            && pid_namespace().is_some_and(|own| own != request.pid_namespace)
+        {
+            let detail = "node and relay do not share a PID namespace, as in two containers: the node's end is \
+                          noticed when its lease runs out";
+            return Ok(WitnessReply { watching: false, detail: detail.to_owned() });
+        }
         let watched = pidfd_open(pid, PidfdFlags::empty())
             .map_err(io::Error::from)
             .and_then(|process| self.start_watch(process, attestation));

@@ -271,6 +271,7 @@ pub async fn keep_witness(core: Arc<Core>, config: Arc<Config>, mut lives: LifeW
             node: core.member.node.0,
             node_epoch: wanted.epoch,
             pid: std::process::id(),
+            pid_namespace: tandem_media_relay::process::pid_namespace().unwrap_or_default(),
             attest_to: wanted.attest_to.clone(),
         };
         let Ok(mut client) = client(&config, &core.peers) else { continue };

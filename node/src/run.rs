@@ -2,13 +2,14 @@
 
 use std::{
     net::SocketAddr,
+    num::NonZeroU32,
     path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
 };
 
 use socket2::SockRef;
-use tandem_callcontrol::settings::{Network, Settings, Trunk};
+use tandem_callcontrol::settings::{Network, Rates, Settings, Trunk};
 use tandem_cluster::{leg::Endpoint, node::RelayRecord, seal::ClusterKey};
 use tandem_media_relay::{identity::Role, sockets, tls::TlsMaterial};
 use tandem_sip::{auth::Algorithm, dialog::session_timer::SessionTimerPolicy, identity::Trust};
@@ -21,6 +22,7 @@ use tonic::{service::interceptor::InterceptedService, transport::Server};
 
 use crate::{
     api::{Api, DOCUMENTS_MESSAGE_BYTES_MAX},
+    backups,
     cluster::{
         life, member::Membership, network::MESSAGE_BYTES_MAX, peer_service::PeerService,
         peers::Peers, server::RaftService, way_out,
@@ -39,7 +41,9 @@ use crate::{
         sites_server::SitesServer, skills_server::SkillsServer,
         statistics_server::StatisticsServer, tenants_server::TenantsServer,
     },
-    supervisor, telemetry, ticks,
+    supervisor,
+    telemetry::{self, Probe, otlp},
+    ticks,
     tls::{Only, Tls},
 };
 
@@ -63,7 +67,7 @@ where
     F: Future<Output = ()> + Send + 'static,
 {
     let config = config::load(file).map_err(|error| Exit::Config(error.to_string()))?;
-    telemetry::start(&config.log)?;
+    telemetry::log::start(&config.log)?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
@@ -88,7 +92,7 @@ pub fn check(file: &Path) -> Result<(), Exit> {
         TlsMaterial::load(&config.tls, &relay)
             .map_err(|error| Exit::Security(error.to_string()))?;
     }
-    telemetry::filter(&config.log)?;
+    telemetry::log::filter(&config.log)?;
     let key = keys::read(&config.security.cluster_key)?;
     settings(&config, &key).map(|_| ())
 }
@@ -111,6 +115,7 @@ where
     let api = listen("[api] listen", config.api.listen)?;
     let sockets = Sockets::bind(&config.sip)?;
     let settings = settings(&config, &key)?;
+    let probe = Probe::start(&config, tls.ends_s(&config.tls.cert).map_err(security)?)?;
 
     let peers = Peers::new(tls.clone());
     relay::start(Arc::clone(&config), file, &peers).await?;
@@ -127,6 +132,13 @@ where
     let calls = serve_calls(Arc::clone(&membership), Arc::clone(&config), settings, sockets);
     membership.run_vital("the part that serves calls", calls);
     tokio::spawn(supervisor::tell(Arc::clone(&membership)));
+    tokio::spawn(backups::keep(Arc::clone(&membership)));
+    if let Some(probe) = probe {
+        tokio::spawn(probe.follow(Arc::clone(&membership)));
+    }
+    if let Some(collector) = config.collector().map_err(|error| Exit::Config(error.to_string()))? {
+        tokio::spawn(otlp::export(Arc::clone(&membership), collector));
+    }
     tokio::spawn(beside(Arc::clone(&membership)));
 
     let mut exits = membership.exits();
@@ -336,6 +348,10 @@ fn settings(config: &Config, key: &ClusterKey) -> Result<Settings, Exit> {
         session_timer: session_timer(sip),
         register_s_min: sip.register_min_s,
         register_s_max: sip.register_max_s,
+        rates: Rates {
+            invites: NonZeroU32::new(sip.invite_rate_max),
+            registers: NonZeroU32::new(sip.register_rate_max),
+        },
     })
 }
 

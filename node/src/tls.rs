@@ -92,6 +92,14 @@ impl Tls {
         }
     }
 
+    /// The end of this certificate, as Unix time.
+    ///
+    /// # Errors
+    /// [`TlsError`].
+    pub fn ends_s(&self, cert: &Path) -> Result<i64, TlsError> {
+        self.identity(cert).map(|identity| identity.ends_s())
+    }
+
     /// Reads three PEM files.
     ///
     /// # Errors

@@ -23,6 +23,7 @@ use crate::{
     core::{Core, TicketUse},
     io::{Input, Load, MediaReply, NoOutcome, Note, Now, Output, Ticket},
     leg::{Kind, Leg, LegLife, TakeoverStep, TimerKind, facts::Fact, record, ring::is_same_phone},
+    rates::Rate,
     registrar::Registrar,
     replies::address_of,
     settings::{Settings, TrunkId},
@@ -36,6 +37,8 @@ pub struct CallControl {
     /// Callers' legs by trunk.
     calls: BTreeMap<TrunkId, usize>,
     pub(crate) registrar: Registrar,
+    pub(crate) invites: Rate,
+    pub(crate) registers: Rate,
 }
 
 impl CallControl {
@@ -50,6 +53,8 @@ impl CallControl {
         let registrar = Registrar::new(&settings);
         let sip = TransactionLayer::new(config, prng.fork());
         Self {
+            invites: Rate::per_second(settings.rates.invites),
+            registers: Rate::per_second(settings.rates.registers),
             core: Core::new(settings, sip, prng),
             legs: BTreeMap::new(),
             calls: BTreeMap::new(),
@@ -83,9 +88,7 @@ impl CallControl {
 
     fn take(&mut self, now: Now, input: Input) {
         match input {
-            Input::Received { source, message } => {
-                self.core.sip.handle_message(now.instant, &source, message);
-            }
+            Input::Received { source, message } => self.received(now, &source, message),
             Input::Malformed { source, failure } => {
                 // Keep-alives, and what port scanners send, are nobody's call.
                 let is_noise = matches!(
@@ -208,6 +211,12 @@ impl CallControl {
         self.legs.len()
     }
 
+    /// The Call-ID of a leg's messages.
+    #[must_use]
+    pub fn call_id(&self, view: &LegView) -> String {
+        view.leg.dialog().map_or_else(|| self.core.call_id_of(view.leg.id), |dialog| dialog.call_id)
+    }
+
     /// How much is open.
     #[must_use]
     pub fn load(&self) -> Load {
@@ -247,7 +256,8 @@ impl CallControl {
     }
 
     /// Callers' legs of this trunk.
-    pub(crate) fn calls_of(&self, trunk: TrunkId) -> usize {
+    #[must_use]
+    pub fn calls_of(&self, trunk: TrunkId) -> usize {
         self.calls.get(&trunk).copied().unwrap_or_default()
     }
 

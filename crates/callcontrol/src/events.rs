@@ -4,7 +4,7 @@ use tandem_cluster::{ids::LegId, node::Duty};
 use tandem_routing::entity::SiteState;
 use tandem_sip::{
     dialog::DialogId,
-    message::{HeaderName, Method, Request, Response, StatusCode},
+    message::{HeaderName, Message, Method, Request, Response, StatusCode},
     text::SipText,
     transaction::{ClientTx, Event, Flow, Output as SipOutput, Owner, ServerTx, TransactionId},
 };
@@ -12,12 +12,35 @@ use tandem_sip::{
 use crate::{
     CallControl,
     core::Core,
-    io::{Now, Output},
+    io::{Note, Now, Output},
     leg::{Ending, Leg, Stage, Way},
     limits::RETRY_AFTER_S,
 };
 
 impl CallControl {
+    /// A request over its source's rate is refused without a transaction, so that a flood takes no room from others. A copy of
+    /// one that was let in is not counted: it gets the answer of the first.
+    pub(crate) fn received(&mut self, now: Now, source: &Flow, message: Message) {
+        let message = match message {
+            Message::Request(request) if self.is_over_rate(now, source, &request) => {
+                let method = request.method.clone();
+                self.core.note(Note::OverRate { method, from: source.remote });
+                return self.core.sip.refuse_as_busy(source, *request);
+            }
+            message => message,
+        };
+        self.core.sip.handle_message(now.instant, source, message);
+    }
+
+    fn is_over_rate(&mut self, now: Now, source: &Flow, request: &Request) -> bool {
+        let rate = match request.method {
+            Method::Invite if request.to_tag().is_none() => &mut self.invites,
+            Method::Register => &mut self.registers,
+            _ => return false,
+        };
+        !self.core.sip.has_transaction_of(request) && !rate.admits(now.instant, source.remote.ip())
+    }
+
     pub(crate) fn drain_sip(&mut self, now: Now) {
         while let Some(output) = self.core.sip.poll_output() {
             match output {

@@ -29,7 +29,7 @@ use tandem_routing::{entity::SiteState, name::Name, time::ClusterTime};
 use tandem_rtp::network::Network;
 use tandem_sip::{
     auth::WallSeconds,
-    message::{Message, ParseFailure},
+    message::{Message, Method, ParseFailure},
     transaction::{ConnectionId, Flow, TransactionId, Transmit},
 };
 
@@ -458,6 +458,8 @@ pub enum Note {
     UnownedEnded { leg: LegId },
     /// A registration was refused: whose (no name that could be an agent's: `None`), from where, and why.
     RegisterRefused { status: u16, agent: Option<Name>, from: SocketAddr, why: &'static str },
+    /// A new INVITE or REGISTER was refused, because its address sends too many.
+    OverRate { method: Method, from: SocketAddr },
     /// Bytes came that are no SIP message.
     Malformed { from: SocketAddr, why: String },
     /// The node may not originate requests until its lease is renewed.

@@ -25,6 +25,7 @@ pub mod io;
 mod leg;
 mod life;
 pub mod limits;
+mod rates;
 mod registrar;
 mod removals;
 mod replies;

@@ -4,6 +4,10 @@ use std::time::Duration;
 
 /// Legs that one node acts for at a time; further callers get 503.
 pub const LEGS_MAX: usize = 20_000;
+/// An address that was quiet may send at once what its rate allows in this time.
+pub const RATE_BURST: Duration = Duration::from_secs(10);
+/// Addresses whose rate is followed, for INVITE and for REGISTER each.
+pub const RATE_SOURCES_MAX: usize = 65_536;
 /// Phones whose registrations one node watches at a time; further ones get 503.
 pub const REGISTRATIONS_MAX: usize = 100_000;
 /// REGISTERs that wait for the log or for the agent's row at a time; further ones get 503.

@@ -2,6 +2,7 @@
 
 use std::{
     net::{IpAddr, SocketAddr},
+    num::NonZeroU32,
     sync::Arc,
 };
 
@@ -42,6 +43,17 @@ pub struct Settings {
     pub register_s_min: u32,
     /// Longest lifetime of a registration that is granted, in seconds.
     pub register_s_max: u32,
+    /// What one address may ask for.
+    pub rates: Rates,
+}
+
+/// New requests a second from one address; `None`: any number.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Rates {
+    /// INVITEs outside of dialogs.
+    pub invites: Option<NonZeroU32>,
+    /// REGISTERs.
+    pub registers: Option<NonZeroU32>,
 }
 
 /// A carrier's trunk.

@@ -78,6 +78,9 @@ impl State {
         if !self.is_available(agent) || self.rematch_is_due() {
             return;
         }
+        if planted!(self, FreeAgentIsOverlooked) {
+            return;
+        }
         if let Some((key, queue)) = self.first_contact(agent) {
             // Nobody else who is ready may serve it, or it would not wait.
             let contact = key.contact();

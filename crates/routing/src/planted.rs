@@ -66,6 +66,7 @@ planted_faults! {
     DrainIsIgnored: Routing, "a site that drains is offered contacts";
     RequeueLosesPlace: Routing, "a caller who lost their agent goes to the end of the line";
     WrapUpTimerIsLost: Routing, "the end of wrap-up never comes";
+    FreeAgentIsOverlooked: Rules, "an agent who becomes ready is offered nobody who waits";
     TurnIsForgotten: Rules, "a queue that goes in turns does not remember whom it asked";
     TallyGoesOn: Rules, "what an agent did before they logged in counts still";
     ContactsAreNotCounted: Rules, "contacts of an agent are not counted";

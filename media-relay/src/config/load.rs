@@ -9,7 +9,7 @@ use std::{
 use thiserror::Error;
 use toml::de::{DeTable, DeValue};
 
-use super::{InvalidSetting, RelayConfig, Settings, TlsConfig};
+use super::{InvalidSetting, RelayConfig, Settings, TelemetryConfig, TlsConfig};
 
 /// Why settings cannot be used.
 #[derive(Debug, Error)]
@@ -24,7 +24,7 @@ pub enum ConfigError {
     },
     /// Not TOML, a key is missing, or a value has the wrong form.
     #[error("the settings do not fit:\n{0}")]
-    Form(#[from] toml::de::Error),
+    Form(String),
     /// A key that does not exist.
     #[error(transparent)]
     UnknownKey(#[from] UnknownKey),
@@ -34,6 +34,26 @@ pub enum ConfigError {
     /// One of a pair of keys.
     #[error("[tls] relay_cert and relay_key belong together; give both or neither")]
     HalfRelayIdentity,
+}
+
+impl From<toml::de::Error> for ConfigError {
+    fn from(error: toml::de::Error) -> Self {
+        Self::Form(without_passwords(&error))
+    }
+}
+
+/// The parser's words, which quote a line of the file: the user and password of a URL in it become stars.
+pub fn without_passwords(error: &toml::de::Error) -> String {
+    let hide = |line: &str| match line
+        .split_once("//")
+        .and_then(|(before, rest)| Some((before, rest.rsplit_once('@')?)))
+    {
+        Some((before, (secret, after))) => {
+            format!("{before}//{}@{after}", "*".repeat(secret.chars().count()))
+        }
+        None => line.to_owned(),
+    };
+    error.to_string().split_inclusive('\n').map(hide).collect()
 }
 
 /// A key, or a table, that does not exist.
@@ -68,7 +88,11 @@ pub fn load(path: &Path) -> Result<Settings, ConfigError> {
 /// Reads and checks settings from text; paths stay as they are.
 pub fn parse(text: &str) -> Result<Settings, ConfigError> {
     let document = DeTable::parse(text)?;
-    for (table, keys) in [("relay", RelayConfig::KEYS), ("tls", TlsConfig::KEYS)] {
+    for (table, keys) in [
+        ("relay", RelayConfig::KEYS),
+        ("tls", TlsConfig::KEYS),
+        ("telemetry", TelemetryConfig::KEYS),
+    ] {
         // A missing table is told by the types.
         if let Some(DeValue::Table(entries)) = document.get_ref().get(table).map(|v| v.get_ref()) {
             check_keys(text, entries, table, keys)?;

@@ -1,10 +1,11 @@
-//! Settings of a relay: the tables `[relay]` and `[tls]` of a TOML file.
+//! Settings of a relay: the tables `[relay]`, `[tls]` and `[telemetry]` of a TOML file.
 //!
-//! The file may be the node's own: other tables are none of the relay's business. Inside its two
+//! The file may be the node's own: other tables are none of the relay's business. Inside its own
 //! tables an unknown key is refused with its line and the nearest key that exists
 //! ([`load`](self::load::load)). The node embeds the two structs in its own configuration.
 
 mod load;
+mod telemetry;
 
 use std::{net::IpAddr, net::SocketAddr, path::PathBuf};
 
@@ -14,7 +15,8 @@ use thiserror::Error;
 
 use crate::limits::{LINK_FLOWS_CONFIGURABLE_MAX, SESSIONS_CONFIGURABLE_MAX, WORKERS_MAX};
 
-pub use load::{ConfigError, UnknownKey, check_keys, load, nearest, parse};
+pub use load::{ConfigError, UnknownKey, check_keys, load, nearest, parse, without_passwords};
+pub use telemetry::{Listen, NodeSite, TelemetryConfig};
 
 /// The table `[relay]`.
 ///
@@ -107,13 +109,19 @@ pub enum LogFormat {
     Json,
 }
 
-/// Both tables of a relay.
+/// What a relay reads of the file.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
 pub struct Settings {
     /// `[relay]`
     pub relay: RelayConfig,
     /// `[tls]`
     pub tls: TlsConfig,
+    /// `[telemetry]`
+    #[serde(default)]
+    pub telemetry: TelemetryConfig,
+    /// `[node]`, where the file is a node's.
+    #[serde(default)]
+    pub node: Option<NodeSite>,
 }
 
 /// An inclusive range of ports that begins even and holds whole pairs.

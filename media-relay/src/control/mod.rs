@@ -15,7 +15,8 @@ use std::{
 use tandem_proto::relay::v1::{
     DescribeReply, DescribeRequest, EventsRequest, PutOutcome, PutResult, PutSessionsReply,
     PutSessionsRequest, RelayEvent, RemoveResult, RemoveSessionsReply, RemoveSessionsRequest,
-    RetireReply, RetireRequest, Session, WitnessReply, WitnessRequest,
+    RetireReply, RetireRequest, Session, SessionStatisticsReply, SessionStatisticsRequest,
+    WitnessReply, WitnessRequest,
 };
 use tandem_rtp::{ids::NodeId, session::Owner};
 use tokio_stream::Stream;
@@ -129,6 +130,18 @@ impl Relay for Control {
             legs.into_iter().map(remove).collect()
         });
         Ok(Response::new(RemoveSessionsReply { results: results.await? }))
+    }
+
+    async fn session_statistics(
+        &self,
+        request: Request<SessionStatisticsRequest>,
+    ) -> Result<Response<SessionStatisticsReply>, Status> {
+        let leg = leg_from(request.into_inner().leg).map_err(Status::invalid_argument)?;
+        let plane = Arc::clone(&self.plane);
+        let statistics = on_thread(move || plane.statistics(leg)).await?;
+        Ok(Response::new(SessionStatisticsReply {
+            statistics: statistics.map(convert::statistics),
+        }))
     }
 
     type EventsStream = Events;

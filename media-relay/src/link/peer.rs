@@ -40,7 +40,16 @@ struct Current {
     connection: Option<quinn::Connection>,
     incarnation: u64,
     lost_before: u64,
+    sent_before: u64,
     last_down: String,
+}
+
+impl Current {
+    fn keep_counts_of(&mut self, ended: &quinn::Connection) {
+        let path = ended.stats().path;
+        self.lost_before += path.lost_packets;
+        self.sent_before += path.sent_packets;
+    }
 }
 
 /// A session's share of a link; given back when dropped.
@@ -80,7 +89,7 @@ impl LinkPeer {
     pub(super) fn adopt(&self, established: &Established) {
         let mut current = self.current.lock();
         if let Some(old) = current.connection.replace(established.connection.clone()) {
-            current.lost_before += old.stats().path.lost_packets;
+            current.keep_counts_of(&old);
             old.close(connection::CLOSE_REPLACED, b"replaced by a newer link");
         }
         current.incarnation = established.who.incarnation;
@@ -91,7 +100,7 @@ impl LinkPeer {
         let mut current = self.current.lock();
         let in_use = current.connection.as_ref();
         if in_use.is_some_and(|known| known.stable_id() == connection.stable_id()) {
-            current.lost_before += connection.stats().path.lost_packets;
+            current.keep_counts_of(connection);
             current.connection = None;
             current.last_down = reason.to_string();
         }
@@ -118,6 +127,7 @@ impl LinkPeer {
             sent: counts.sent.get(),
             received: counts.received.get(),
             lost: current.lost_before + path.map_or(0, |path| path.lost_packets),
+            path_sent: current.sent_before + path.map_or(0, |path| path.sent_packets),
             dropped: counts.dropped.get(),
             flows: self.flows(),
             last_down: current.last_down.clone(),

@@ -127,6 +127,20 @@ impl MediaPlane {
         Removed::Done(Some(statistics))
     }
 
+    /// The figures of a session so far.
+    pub fn statistics(&self, leg: LegId) -> Option<LegStatistics> {
+        let slot = self.table.read().get(&leg).cloned()?;
+        let statistics = slot.state.lock().session.statistics(self.clock.now());
+        Some(statistics)
+    }
+
+    /// Packets from phones that never came, of all sessions since the start. One that ends meanwhile may be left out.
+    pub fn lost_packets(&self) -> u64 {
+        let (ended, now) = (self.counters.lost_of_ended.get(), self.clock.now());
+        let slots: Vec<_> = self.table.read().values().cloned().collect();
+        ended + slots.iter().map(|slot| slot.state.lock().session.statistics(now).lost).sum::<u64>()
+    }
+
     /// Takes no new session from now on.
     pub fn retire(&self) {
         self.lifecycle.lock().intake = Intake::Retiring;
@@ -151,14 +165,20 @@ impl MediaPlane {
     /// of it.
     pub(super) fn forget(&self, slot: &Arc<Slot>, wait: Wait) {
         let mut table = self.table.write();
-        if table.get(&slot.leg).is_some_and(|known| Arc::ptr_eq(known, slot)) {
+        let was_there = table.get(&slot.leg).is_some_and(|known| Arc::ptr_eq(known, slot));
+        if was_there {
             table.remove(&slot.leg);
         }
         drop(table);
         let mut state = slot.state.lock();
         state.life = Life::Ended;
         state.link = None;
+        let statistics = state.session.statistics(self.clock.now());
         drop(state);
+        if was_there {
+            self.counters.lost_of_ended.add(statistics.lost);
+            crate::telemetry::relay::leg_ended(&statistics);
+        }
         if let Some(worker) = self.workers.get(slot.worker) {
             worker.remove(slot, wait);
         }

@@ -78,7 +78,13 @@ fn end(mut process: Child) {
 }
 
 async fn watch(node: &mut Node, pid: u32, epoch: u64, attest_to: Vec<Endpoint>) -> bool {
-    let request = WitnessRequest { node: 7, node_epoch: epoch, pid, attest_to };
+    let request = WitnessRequest {
+        node: 7,
+        node_epoch: epoch,
+        pid,
+        attest_to,
+        pid_namespace: tandem_media_relay::process::pid_namespace().expect("Linux says it"),
+    };
     node.client.witness(request).await.expect("an answer").into_inner().watching
 }
 
@@ -139,7 +145,7 @@ async fn newest_watch_replaces() {
     .await;
 }
 
-// Goal: a process that is not there is told as not watched, and nonsense is refused.
+// Goal: a process that is not there, or counts in another PID namespace, is told as not watched, and nonsense is refused.
 #[tokio::test(flavor = "multi_thread")]
 async fn absent_processes_are_told() {
     let lab = Lab::new();
@@ -149,8 +155,17 @@ async fn absent_processes_are_told() {
     let pid = process.id();
     end(process);
     assert!(!watch(&mut node, pid, 1, vec![nobody()]).await);
+    let elsewhere = WitnessRequest {
+        node: 7,
+        node_epoch: 1,
+        pid: 1,
+        attest_to: vec![nobody()],
+        pid_namespace: 1,
+    };
+    let reply = node.client.witness(elsewhere).await.expect("an answer").into_inner();
+    assert!(!reply.watching && reply.detail.contains("PID namespace"), "{reply:?}");
     for (pid, attest_to) in [(0, vec![nobody()]), (u32::MAX, vec![nobody()]), (1, vec![])] {
-        let request = WitnessRequest { node: 7, node_epoch: 1, pid, attest_to };
+        let request = WitnessRequest { node: 7, node_epoch: 1, pid, attest_to, pid_namespace: 0 };
         let status = node.client.witness(request).await.expect_err("refused");
         assert_eq!(status.code(), tonic::Code::InvalidArgument, "{status}");
     }

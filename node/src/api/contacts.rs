@@ -9,10 +9,10 @@ use tandem_cluster::{
     machine::{Machine, history_key},
 };
 use tandem_proto::api::v1::{
-    AddContactReply, AddContactRequest, AnswerContactReply, AnswerContactRequest, CallBackReply,
-    CallBackRequest, Contact, ContactPlacedReply, EndContactReply, EndContactRequest,
-    ExplainRequest, Explanation, ListContactsReply, ListContactsRequest, PlaceContactRequest,
-    SetPriorityRequest, ShowContactRequest,
+    AddContactReply, AddContactRequest, AnswerContactReply, AnswerContactRequest, AsOf,
+    CallBackReply, CallBackRequest, Callback, Contact, ContactPlacedReply, EndContactReply,
+    EndContactRequest, ExplainRequest, Explanation, ListContactsReply, ListContactsRequest,
+    PlaceContactRequest, SetPriorityRequest, ShowContactRequest, TraceReply, TraceRequest,
 };
 use tandem_routing::{
     command::{Answer, Command, Enqueue, Rejection as QueueRejection, Reply},
@@ -35,10 +35,32 @@ use super::{
     survey::{Cursor, Found, Look, PAGE_BYTES_MAX, PAGE_ROWS_MAX, Page, Seen},
     tenancy::{no_contact, refused},
 };
-use crate::{cluster::core::Core, rpc::contacts_server::Contacts};
+use crate::{cluster::core::Core, rpc::contacts_server::Contacts, trace};
 
 /// Contacts in one answer, when nothing else is asked for.
 const LIMIT: usize = 1_000;
+
+impl Api {
+    /// A contact, live or ended, with the time from its admission to its end or to now.
+    async fn subject(
+        &self,
+        tenant: &str,
+        consistency: i32,
+        id: ContactId,
+    ) -> Result<(AsOf, Subject, (ClusterTime, ClusterTime)), Status> {
+        let row = |view: View<'_>| Ok((live(view, id)?.cloned(), view.now));
+        let (as_of, (row, now)) = self.look(tenant, consistency, row).await?;
+        let (until, subject) = match row {
+            Some(row) => (now, Subject::Live(Box::new(row))),
+            None => {
+                let ended = find_ended(&*self.core()?, id).await?.ok_or_else(|| no_contact(id))?;
+                (ended.ended, Subject::Ended(Box::new(ended)))
+            }
+        };
+        let time = (subject.contact().admitted, until);
+        Ok((as_of, subject, time))
+    }
+}
 
 #[tonic::async_trait]
 impl Contacts for Api {
@@ -99,16 +121,7 @@ impl Contacts for Api {
             0 => explain::LIMIT,
             limit => limit.min(explain::LIMIT_MAX),
         };
-        let row = |view: View<'_>| Ok((live(view, id)?.cloned(), view.now));
-        let (as_of, (row, now)) = self.look(&asked.tenant, asked.consistency, row).await?;
-        let (until, subject) = match row {
-            Some(row) => (now, Subject::Live(Box::new(row))),
-            None => {
-                let ended = find_ended(&*self.core()?, id).await?.ok_or_else(|| no_contact(id))?;
-                (ended.ended, Subject::Ended(Box::new(ended)))
-            }
-        };
-        let time = (subject.contact().admitted, until);
+        let (as_of, subject, time) = self.subject(&asked.tenant, asked.consistency, id).await?;
         let explanation = explain::explanation(subject, only, limit);
         let (_, explanation) = self.survey(&asked.tenant, 0, explanation).await?;
         let story = story::of(&*self.core()?, id, time).await?;
@@ -118,6 +131,33 @@ impl Contacts for Api {
             story_is_cut: story.is_cut,
             ..explanation
         }))
+    }
+
+    async fn trace(&self, request: Request<TraceRequest>) -> Result<Response<TraceReply>, Status> {
+        let asked = Self::admit(request)?;
+        let id = contact_id(&asked.id)?;
+        let (as_of, subject, time) = self.subject(&asked.tenant, asked.consistency, id).await?;
+        let shown = |view: View<'_>| {
+            view.own_contact(subject.contact())?;
+            let contact = subject.shown(view);
+            let callback =
+                contact.callback.map(|callback| Callback { to: String::new(), ..callback });
+            // People pass traces on: not even the last digits.
+            Ok(Contact { caller: String::new(), callback, ..contact })
+        };
+        let (_, contact) = self.look(&asked.tenant, 0, shown).await?;
+        let core = self.core()?;
+        let legs = trace::collect::everywhere(&core, id, core.clock.now().since(time.0).0);
+        let (mut reply, story) = tokio::join!(legs, story::of(&core, id, time));
+        let mut story = story?;
+        story.events.iter_mut().for_each(|event| event.caller.clear());
+        if story.is_cut {
+            reply.missing.push(
+                "the later entries of the log are missing: tandem events has them".to_owned(),
+            );
+        }
+        let (as_of, contact) = (Some(as_of), Some(contact));
+        Ok(Response::new(TraceReply { as_of, contact, events: story.events, ..reply }))
     }
 
     async fn end(

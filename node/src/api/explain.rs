@@ -40,6 +40,13 @@ impl Subject {
             Self::Ended(ended) => &ended.contact,
         }
     }
+
+    pub(super) fn shown(&self, view: View<'_>) -> api::Contact {
+        match self {
+            Self::Live(contact) => view.contact(contact),
+            Self::Ended(ended) => view.ended(ended),
+        }
+    }
 }
 
 /// Explains a contact: what its row tells, who is ahead of it, and why each agent of its queues has it or not.
@@ -83,12 +90,8 @@ pub(super) fn explanation(
             reasons
                 .push(row(agent.ok_or_else(|| refused(Rejection::AgentMustExist(name.clone())))?));
         }
-        let shown = match &subject {
-            Subject::Live(contact) => view.contact(contact),
-            Subject::Ended(ended) => view.ended(ended),
-        };
         Ok(Some(api::Explanation {
-            contact: Some(shown),
+            contact: Some(subject.shown(view)),
             ahead,
             agents: std::mem::take(&mut reasons),
             more_agents,

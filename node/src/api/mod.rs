@@ -20,7 +20,7 @@ mod foresight;
 mod long_lists;
 mod queues;
 pub(crate) mod quorum;
-mod read;
+pub(crate) mod read;
 mod rebalance;
 mod records;
 mod retire;
@@ -29,7 +29,7 @@ mod sites;
 mod skills;
 mod statistics;
 mod story;
-mod survey;
+pub(crate) mod survey;
 mod tenancy;
 mod tenants;
 #[cfg(test)]

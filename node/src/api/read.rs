@@ -31,18 +31,18 @@ pub(super) struct View<'a> {
 
 /// Contacts by what they are doing.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Counts {
-    pub(super) queued: u64,
-    pub(super) unconfirmed: u64,
-    pub(super) offered: u64,
-    pub(super) connected: u64,
+pub(crate) struct Counts {
+    pub(crate) queued: u64,
+    pub(crate) unconfirmed: u64,
+    pub(crate) offered: u64,
+    pub(crate) connected: u64,
     /// Of those who wait: who is to be called back.
-    pub(super) callbacks: u64,
-    pub(super) longest_wait_ms: u64,
+    pub(crate) callbacks: u64,
+    pub(crate) longest_wait_ms: u64,
 }
 
 impl Counts {
-    pub(super) fn add(&mut self, contact: &Contact, now: ClusterTime) {
+    pub(crate) fn add(&mut self, contact: &Contact, now: ClusterTime) {
         match contact.state {
             ContactState::Queued | ContactState::Resting { .. } => self.queued += 1,
             ContactState::Unconfirmed => self.unconfirmed += 1,
@@ -61,7 +61,7 @@ impl Counts {
         }
     }
 
-    pub(super) fn waiting(&self) -> u64 {
+    pub(crate) fn waiting(&self) -> u64 {
         self.queued + self.unconfirmed
     }
 }
@@ -389,7 +389,7 @@ pub(super) fn reason_name(reason: &NotReadyReason) -> String {
     }
 }
 
-pub(super) fn end_reason(reason: EndReason) -> &'static str {
+pub(crate) fn end_reason(reason: EndReason) -> &'static str {
     match reason {
         EndReason::Abandoned => "abandoned",
         EndReason::CallerHungUp => "caller-hung-up",

@@ -21,12 +21,12 @@ pub(super) const PAGE_ROWS_MAX: usize = 10_000;
 pub(super) const PAGE_BYTES_MAX: usize = 4_032 * 1_024;
 
 /// One look at the state.
-pub(super) struct Look {
+pub(crate) struct Look {
     until: Instant,
 }
 
 impl Look {
-    fn begin() -> Self {
+    pub(crate) fn begin() -> Self {
         Self { until: Instant::now() + Duration::from_micros(LOOK_MAX_US) }
     }
 
@@ -37,7 +37,7 @@ impl Look {
 
 /// Where a reading of a table has come to.
 #[derive(Debug)]
-pub(super) enum Cursor<K> {
+pub(crate) enum Cursor<K> {
     Begin,
     At(K),
     End,
@@ -79,7 +79,7 @@ impl<K: Clone + std::fmt::Debug + Ord> Cursor<K> {
     }
 
     /// The same for who wants all rows.
-    pub(super) fn each<R: Row<Key = K>>(
+    pub(crate) fn each<R: Row<Key = K>>(
         &mut self,
         look: &Look,
         rows: &Table<R>,

@@ -340,7 +340,14 @@ pub(super) fn line(event: &Event) -> String {
         0 => format!("+{}", duration(event.cluster_time_ms)),
         utc => clock(utc),
     };
-    let mut words = vec![format!("{time:<20} {:>9}  {:<19}", event.index, event.kind)];
+    format!("{time:<20} {:>9}  {:<19} {}", event.index, event.kind, details(event))
+        .trim_end()
+        .to_owned()
+}
+
+/// What an event says besides its time and kind.
+pub(super) fn details(event: &Event) -> String {
+    let mut words = Vec::new();
     for text in [&event.contact, &event.queue, &event.agent, &event.site] {
         words.extend((!text.is_empty()).then(|| text.clone()));
     }

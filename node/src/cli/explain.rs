@@ -50,7 +50,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
 
 fn text(reply: &Explanation) -> String {
     let contact = reply.contact.clone().unwrap_or_default();
-    let mut lines = vec![standing(&contact, reply.ahead)];
+    let mut lines = vec![standing(&contact, Some(reply.ahead))];
     lines.push(asks(&contact));
     if let Some(decision) = &reply.decision {
         lines.extend(chosen(decision));
@@ -87,14 +87,16 @@ fn text(reply: &Explanation) -> String {
     text
 }
 
-fn standing(contact: &Contact, ahead: u64) -> String {
+/// Where a contact stands, in one sentence.
+pub(super) fn standing(contact: &Contact, ahead: Option<u64>) -> String {
     let waited = duration(contact.waited_ms);
     match contact.state.as_str() {
         "queued" | "unconfirmed" => format!(
-            "{} is {} in {} and has waited for {waited}; {ahead} go before it{}",
+            "{} is {} in {} and has waited for {waited}{}{}",
             contact.id,
             contact.state,
             contact.queue,
+            ahead.map(|ahead| format!("; {ahead} go before it")).unwrap_or_default(),
             match contact.also.join(", ") {
                 also if also.is_empty() => also,
                 also => format!(". It waits in {also} as well, by the rules there"),

@@ -21,6 +21,7 @@ mod foresight;
 mod joining;
 mod members;
 mod output;
+mod probe;
 mod queue;
 mod queue_log;
 mod rebalance;
@@ -30,12 +31,17 @@ mod skill;
 mod stats;
 mod stopped;
 mod tenant;
+mod top;
+mod trace;
 
 use std::path::PathBuf;
 
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
 
-use tandem_media_relay::journal::Journal;
+use tandem_media_relay::{
+    journal::Journal,
+    manual::{self, Shell},
+};
 
 use crate::exit::Exit;
 
@@ -86,6 +92,16 @@ enum Command {
         after_help = "Examples:\n  tandem explain contact_0_123\n  tandem explain contact_0_123 --agent amy --output json"
     )]
     Explain(explain::Arguments),
+    /// One contact across all nodes and relays: its SIP messages, its entries of the log, its audio.
+    #[command(
+        after_help = "Examples:\n  tandem trace contact_0_123\n  tandem trace contact_0_123 --output json"
+    )]
+    Trace(trace::Arguments),
+    /// A live view of the center: nodes, sites and queues.
+    #[command(
+        after_help = "Keys: q ends; the arrows, Page Up, Page Down and Home scroll through the queues.\n\nExamples:\n  tandem top\n  tandem top --every 5\n  tandem top --once"
+    )]
+    Top(top::Arguments),
     /// Move load between sites: preview a plan, carry it out in steps, take it back.
     Rebalance(rebalance::Arguments),
     /// The whole configuration as files: see what they would change, apply them, go back.
@@ -100,6 +116,26 @@ enum Command {
         after_help = "Examples:\n  tandem events\n  tandem events --queue sales --output json\n  tandem events --from 48211 --format queue_log >> queue_log\n  tandem events --until-now --format json > events.jsonl"
     )]
     Events(events::Arguments),
+    /// Ask a node or a relay for its health or its metrics; ends with 0 when it says 200.
+    #[command(
+        after_help = "Examples:\n  tandem probe\n  tandem probe http://127.0.0.1:9471/livez\n  tandem probe http://192.0.2.10:9470/metrics"
+    )]
+    Probe(probe::Arguments),
+    /// Print completions for a shell.
+    #[command(
+        after_help = "Example:\n  tandem completions bash > ~/.local/share/bash-completion/completions/tandem"
+    )]
+    Completions {
+        /// Which shell.
+        shell: Shell,
+    },
+    /// Write the manual pages of all commands.
+    #[command(after_help = "Example:\n  tandem manual --to ~/.local/share/man/man1")]
+    Manual {
+        /// The folder; made when it does not exist.
+        #[arg(long, value_name = "DIR")]
+        to: PathBuf,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -185,6 +221,7 @@ pub(crate) struct Reading {
 /// Runs what the arguments say; returns the exit code.
 #[must_use]
 pub fn run(arguments: Arguments) -> u8 {
+    let local = |error: std::io::Error| CliError::Local(error.to_string());
     let result = match arguments.command {
         Command::Node(node) => {
             return report(node_command(&node).map_err(|exit| (exit.code(), exit)));
@@ -203,6 +240,13 @@ pub fn run(arguments: Arguments) -> u8 {
         Command::Config(arguments) => config::run(arguments),
         Command::Stats(arguments) => stats::run(arguments),
         Command::Events(arguments) => events::run(arguments),
+        Command::Trace(arguments) => trace::run(arguments),
+        Command::Top(arguments) => top::run(&arguments),
+        Command::Probe(arguments) => probe::run(&arguments),
+        Command::Completions { shell } => {
+            manual::print_completions(Arguments::command(), shell).map_err(local)
+        }
+        Command::Manual { to } => manual::write_pages(Arguments::command(), &to).map_err(local),
     };
     report(result.map_err(|error| (error.code(), error)))
 }
@@ -233,8 +277,6 @@ fn report<E: std::fmt::Display>(result: Result<(), (u8, E)>) -> u8 {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory;
-
     use super::*;
 
     // Goal: clap's own checks of all arguments hold, and every command that a person types has an

@@ -4,7 +4,7 @@
 //! As every change of behaviour it waits until its version is in force. A program whose author forgot that
 //! is what `TANDEM_NEXT_GATE=forgotten` makes of it: the nodes' digests must find it.
 //!
-//! It can be told to serve no calls any more, too, while everything else goes on.
+//! It can be told to serve no calls any more, too, while everything else goes on, and to have a planted fault.
 
 use std::{path::Path, time::Duration};
 
@@ -12,12 +12,14 @@ use tandem_cluster::{
     machine::{Hooks, MACHINE_VERSION},
     node::Header,
 };
-use tandem_routing::state::State;
+use tandem_routing::{planted::Planted, state::State};
 
 /// Says whether the change waits.
 const GATE: &str = "TANDEM_NEXT_GATE";
 /// Names a file: as long as it is there, call control stands still.
 const STILL: &str = "TANDEM_NEXT_STILL";
+/// Names a fault of `crates/routing/src/planted.rs`.
+const PLANTED: &str = "TANDEM_NEXT_PLANTED";
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 /// Waits while call control is told to stand still.
@@ -37,4 +39,10 @@ pub(super) fn behaviour() -> Hooks {
         }
     };
     Hooks { before_command: None, tamper: Some(Box::new(tamper)) }
+}
+
+/// The fault that this process was told to have.
+pub(super) fn planted() -> Option<Planted> {
+    let name = std::env::var(PLANTED).ok()?;
+    Planted::ALL.iter().copied().find(|fault| format!("{fault:?}") == name)
 }

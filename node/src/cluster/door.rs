@@ -36,6 +36,8 @@ pub struct Door {
     acts: AtomicBool,
     /// Whether other relays take this node's callers in, because its own has been stopped.
     helped: AtomicBool,
+    /// Whether call control has as many legs as it may.
+    full: AtomicBool,
     open: Mutex<BTreeMap<NodeId, Arc<Semaphore>>>,
 }
 
@@ -53,6 +55,11 @@ impl Door {
     /// Other relays take this node's callers in from now on, or no longer.
     pub fn is_helped(&self, helped: bool) {
         self.helped.store(helped, Relaxed);
+    }
+
+    /// Call control has as many legs as it may, or no longer.
+    pub fn is_full(&self, full: bool) {
+        self.full.store(full, Relaxed);
     }
 
     fn questions_to(&self, node: NodeId) -> Arc<Semaphore> {
@@ -109,18 +116,24 @@ pub(crate) async fn own(core: &Core, config: &Config) -> Answer {
     if site == Some(SiteState::Closed) {
         return Answer::new(Takes::No, "site-closed");
     }
+    if core.door.full.load(Relaxed) {
+        return Answer::new(Takes::No, "full");
+    }
     if drains {
         return Answer::new(Takes::Yes, "draining");
     }
+    let takes = Answer::new(
+        Takes::Yes,
+        if site == Some(SiteState::Draining) { "site-drained" } else { "" },
+    );
     if core.door.helped.load(Relaxed) {
-        return Answer::new(Takes::Yes, "");
+        return takes;
     }
     match tokio::time::timeout(RELAY_WITHIN, relay::describe(config, &core.peers)).await {
-        Ok(Ok(relay)) if relay.sessions < relay.sessions_max => {}
-        Ok(Ok(_)) => return Answer::new(Takes::No, "full"),
-        _ => return Answer::new(Takes::No, "no-relay"),
+        Ok(Ok(relay)) if relay.sessions < relay.sessions_max => takes,
+        Ok(Ok(_)) => Answer::new(Takes::No, "full"),
+        _ => Answer::new(Takes::No, "no-relay"),
     }
-    Answer::new(Takes::Yes, if site == Some(SiteState::Draining) { "site-drained" } else { "" })
 }
 
 /// Asks these nodes, all at once.

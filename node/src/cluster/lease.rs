@@ -30,6 +30,12 @@ impl Lease {
         self.until(now).is_some()
     }
 
+    /// True while it lasts, and for `grace` after that.
+    #[must_use]
+    pub fn is_recent(&self, now: Moment, grace: Duration) -> bool {
+        now.since(self.sent) < self.length + grace
+    }
+
     /// Until when the node may act if the machine does not sleep; `None` when that is over.
     #[must_use]
     pub fn until(&self, now: Moment) -> Option<Instant> {

@@ -268,7 +268,8 @@ impl Membership {
         let options = Options::new(&config.node.data_dir, start, move |fatal| {
             end(&exit, Exit::Storage(fatal.to_string()));
         });
-        let observed = Arc::new(Observed::new(NodeId(config.node.id)));
+        let traces = crate::trace::Traces::new(config.telemetry.trace_legs as usize);
+        let observed = Arc::new(Observed::new(NodeId(config.node.id), traces));
         let observer = Observer(Arc::clone(&observed));
         let opened: Opened<Replica> =
             tokio::task::spawn_blocking(move || Store::open::<Replica>(&options, observer))

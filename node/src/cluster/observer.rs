@@ -1,7 +1,11 @@
 //! What applied entries leave to do on this node: kept in sets that cannot grow beyond the state
 //! they name, so that applying never waits for whoever acts.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Instant,
+};
 
 use parking_lot::Mutex;
 use tandem_cluster::{
@@ -9,10 +13,11 @@ use tandem_cluster::{
     machine::Effect,
 };
 use tandem_raft_store::{ApplyObserver, LogId};
-use tandem_routing::digest::Digest;
+use tandem_routing::{command::Event, digest::Digest, entity::EndReason};
 use tokio::sync::{Notify, watch};
 
 use super::machine::Heard;
+use crate::{telemetry::metrics::BUGS, trace::Traces};
 
 /// Legs that changed since they were last taken.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
@@ -21,6 +26,15 @@ pub struct ChangedLegs {
     pub all: bool,
     /// These changed.
     pub legs: BTreeSet<LegId>,
+}
+
+/// Decisions that this process has applied, for metrics.
+#[derive(Debug, Clone)]
+pub(crate) struct Tally {
+    pub(crate) offers: u64,
+    /// Before the first: the start.
+    pub(crate) last_offer: Instant,
+    pub(crate) ended: BTreeMap<EndReason, u64>,
 }
 
 /// What was observed, for the tasks that act on it.
@@ -38,12 +52,14 @@ pub struct Observed {
     pub diverged: watch::Sender<Option<u64>>,
     /// Entries applied so far; wakes the leader's duties.
     pub applied: watch::Sender<u64>,
+    pub(crate) tally: Mutex<Tally>,
+    pub(crate) traces: Traces,
 }
 
 impl Observed {
     /// Observes for this node.
     #[must_use]
-    pub fn new(node: NodeId) -> Self {
+    pub fn new(node: NodeId, traces: Traces) -> Self {
         Self {
             node,
             changed: Mutex::new(ChangedLegs { all: true, legs: BTreeSet::new() }),
@@ -52,6 +68,12 @@ impl Observed {
             digest: watch::Sender::new(None),
             diverged: watch::Sender::new(None),
             applied: watch::Sender::new(0),
+            tally: Mutex::new(Tally {
+                offers: 0,
+                last_offer: Instant::now(),
+                ended: BTreeMap::new(),
+            }),
+            traces,
         }
     }
 
@@ -59,6 +81,22 @@ impl Observed {
     #[must_use]
     pub fn take_legs(&self) -> ChangedLegs {
         std::mem::take(&mut self.changed.lock())
+    }
+
+    fn count(&self, event: &Event) {
+        tracing::trace!(?event, "queue");
+        match event {
+            Event::OfferMade { .. } => {
+                let mut tally = self.tally.lock();
+                tally.offers += 1;
+                tally.last_offer = Instant::now();
+            }
+            Event::ContactEnded { contact, reason } => {
+                *self.tally.lock().ended.entry(*reason).or_default() += 1;
+                self.traces.contact_ended(contact, *reason);
+            }
+            _ => {}
+        }
     }
 
     fn see(&self, effect: &Effect) {
@@ -81,11 +119,14 @@ impl Observed {
                     self.diverged.send_replace(Some(*index));
                 }
             }
-            Effect::Bug { incident, message } => tracing::error!(
-                incident,
-                message,
-                "a command met a bug and was undone on every node; please report this"
-            ),
+            Effect::Bug { incident, message } => {
+                BUGS.count(&[]);
+                tracing::error!(
+                    incident,
+                    message,
+                    "a command met a bug and was undone on every node; please report this"
+                );
+            }
         }
     }
 }
@@ -103,7 +144,7 @@ impl ApplyObserver<Heard> for Observer {
                     legs |= matches!(effect, Effect::LegChanged(_));
                     self.0.see(effect);
                 }
-                Heard::Event(event) => tracing::trace!(?event, "queue"),
+                Heard::Event(event) => self.0.count(event),
             }
         }
         if legs {

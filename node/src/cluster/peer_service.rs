@@ -29,6 +29,7 @@ use super::{
 use crate::{
     rpc::{attestation_server::Attestation, peer_server::Peer},
     tls::{require_name, require_role},
+    trace,
 };
 
 /// How long a witness's report may take to enter the log.
@@ -211,6 +212,16 @@ impl Peer for PeerService {
         let door::Answer { takes, why } = door::own(&core, self.membership.config()).await;
         let takes = takes == door::Takes::Yes;
         Ok(Response::new(wire::TakesCallsReply { takes, why: why.into_owned() }))
+    }
+
+    async fn trace(
+        &self,
+        request: Request<wire::TraceRequest>,
+    ) -> Result<Response<wire::TraceReply>, Status> {
+        let core = self.core(&request)?;
+        let contact = request.get_ref().contact.parse();
+        let contact = contact.map_err(|_| Status::invalid_argument("that is no contact's id"))?;
+        Ok(Response::new(trace::collect::here(&core, contact).await))
     }
 }
 

@@ -36,7 +36,7 @@ use super::{
     network::MESSAGE_BYTES_MAX,
     peers::{Peers, Purpose},
 };
-use crate::rpc::peer_client::PeerClient;
+use crate::{rpc::peer_client::PeerClient, telemetry::Timing};
 
 type Raft = openraft::Raft<TypeConfig, StateMachine<Replica>>;
 
@@ -232,14 +232,18 @@ impl Proposer {
         if let Err(rejection) = self.check_version(&command)? {
             return Ok(Err(rejection));
         }
+        let timing = Timing::begin(&command);
         let (reply, outcome) = oneshot::channel();
-        let sequence = self.enqueue(command, idempotency, within, then, reply)?;
+        let sequence = self.enqueue(command, idempotency, within, then, reply);
+        let sequence = sequence.inspect_err(|error| timing.end(Some(error)))?;
         let asked = Asked { proposer: self, sequence };
         self.inner.work.notify_one();
-        match tokio::time::timeout(within, outcome).await {
+        let result = match tokio::time::timeout(within, outcome).await {
             Ok(result) => result.unwrap_or(Err(ProposeError::Unknown)),
             Err(_) => Err(asked.give_up()),
-        }
+        };
+        timing.end(result.as_ref().err());
+        result
     }
 
     /// Refuses what a member may not know yet: it could not even read the entry.

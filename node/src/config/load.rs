@@ -5,7 +5,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use tandem_media_relay::config::{RelayConfig, TlsConfig, UnknownKey, check_keys};
+use tandem_media_relay::config::{
+    RelayConfig, TelemetryConfig, TlsConfig, UnknownKey, check_keys, without_passwords,
+};
 use toml::de::{DeTable, DeValue};
 
 use super::{Config, InvalidSetting};
@@ -40,6 +42,8 @@ pub const TABLES: &[(&str, &[&str])] = &[
             "digest",
             "register_min_s",
             "register_max_s",
+            "invite_rate_max",
+            "register_rate_max",
             "session_expires_s",
             "country",
             "national_prefix",
@@ -52,6 +56,8 @@ pub const TABLES: &[(&str, &[&str])] = &[
     ("relay", RelayConfig::KEYS),
     ("tls", TlsConfig::KEYS),
     ("log", &["format", "level"]),
+    ("telemetry", TelemetryConfig::KEYS),
+    ("backup", &["every_hours", "keep"]),
 ];
 
 /// Why settings cannot be used.
@@ -67,7 +73,7 @@ pub enum ConfigError {
     },
     /// Not TOML, a key is missing, or a value has the wrong form.
     #[error("the settings do not fit:\n{0}")]
-    Form(#[from] toml::de::Error),
+    Form(String),
     /// A key or table that does not exist.
     #[error(transparent)]
     UnknownKey(#[from] UnknownKey),
@@ -77,6 +83,12 @@ pub enum ConfigError {
     /// A value of the relay out of range.
     #[error(transparent)]
     InvalidRelay(#[from] tandem_media_relay::config::InvalidSetting),
+}
+
+impl From<toml::de::Error> for ConfigError {
+    fn from(error: toml::de::Error) -> Self {
+        Self::Form(without_passwords(&error))
+    }
 }
 
 /// Reads and checks a node's settings; relative paths are looked up beside the file.
@@ -228,6 +240,17 @@ relay_key = "relay.key"
 [log]
 format = "text"
 level = "info"
+
+[telemetry]
+listen = "127.0.1.1:9470"
+relay_listen = "off"
+agent_metrics = true
+trace_legs = 100
+otlp_endpoint = "http://127.0.0.1:4317"
+
+[backup]
+every_hours = 24
+keep = 7
 "#;
 
     fn error(text: &str) -> String {
@@ -308,5 +331,27 @@ level = "info"
             assert!(message.contains(part), "{to}: {message}");
         }
         assert!(parse(FULL).is_ok());
+    }
+
+    // Goal: wrong settings of telemetry and backups are refused with their key and a remedy, and a password in a URL is not
+    // repeated, however it is written.
+    #[test]
+    fn telemetry_and_backups_are_checked() {
+        let url = "\"http://127.0.0.1:4317\"";
+        for (from, to, words) in [
+            ("\"127.0.1.1:9470\"", "\":9470\"", "write an IP address and a port"),
+            (url, "\"collector:4317\"", "does not begin with http://"),
+            (url, "\"http://collector:4318/v1/traces\"", "this is OTLP over gRPC"),
+            (url, "\"https://collector:4317\"", "TLS is not spoken here"),
+            (url, "\"http://bob:s3cret@collector\"", "otlp_endpoint: it has a user's name"),
+            (url, "http://bob:s3cret@collector", "http://**********@collector"),
+            ("every_hours = 24", "every_hours = -1", "write 24 for one a day"),
+            ("every_hours = 24", "every_hours = nan", "write 24 for one a day"),
+            ("keep = 7", "keep = 0", "[backup] keep"),
+            ("trace_legs", "trace_leg", "the nearest is \"trace_legs\""),
+        ] {
+            let said = error(&FULL.replace(from, to));
+            assert!(said.contains(words) && !said.contains("s3cret"), "{said}");
+        }
     }
 }

@@ -5,16 +5,17 @@
 //! cluster as a whole (sites, queues, agents) is not here: that is replicated.
 
 mod load;
+mod sip;
 
 use std::{net::SocketAddr, path::PathBuf, time::Duration};
 
 use serde::{Deserialize, Serialize};
-use tandem_callcontrol::settings::Network;
-use tandem_media_relay::config::{RelayConfig, TlsConfig};
+use tandem_media_relay::config::{RelayConfig, TelemetryConfig, TlsConfig};
 use tandem_routing::name::Name;
-use tandem_sip::numbering::NumberPlan;
+use tonic::transport::Endpoint;
 
 pub use load::{ConfigError, TABLES, load, parse};
+pub use sip::{DigestAlgorithm, SipConfig, TrunkConfig, TrunkIdentity};
 
 /// The whole file.
 #[derive(Debug, Clone, Deserialize, Serialize)]
@@ -36,6 +37,12 @@ pub struct Config {
     /// The log on standard error.
     #[serde(default)]
     pub log: LogConfig,
+    /// Metrics, health and traces.
+    #[serde(default)]
+    pub telemetry: TelemetryConfig,
+    /// Scheduled backups.
+    #[serde(default)]
+    pub backup: BackupConfig,
 }
 
 /// `[node]`
@@ -130,103 +137,45 @@ pub struct ApiConfig {
     pub listen: SocketAddr,
 }
 
-/// `[sip]`
-#[derive(Debug, Clone, Deserialize, Serialize)]
-pub struct SipConfig {
-    /// UDP sockets, as phones and trunks reach them; the first one is used to call.
-    pub udp: Vec<SocketAddr>,
-    /// TCP sockets.
-    #[serde(default)]
-    pub tcp: Vec<SocketAddr>,
-    /// Realm of digest authentication; the same on every node.
-    #[serde(default = "defaults::realm")]
-    pub realm: String,
-    /// Digest algorithms that phones are offered. Some phones register with none at all when SHA-256 is among them, whatever
-    /// its place.
-    #[serde(default = "defaults::digest")]
-    pub digest: Vec<DigestAlgorithm>,
-    /// Lifetime of registrations that phones are granted, in seconds, at least, 10-3600.
-    #[serde(default = "defaults::register_min_s")]
-    pub register_min_s: u32,
-    /// The same, at most, up to 86400.
-    #[serde(default = "defaults::register_max_s")]
-    pub register_max_s: u32,
-    /// Session timer (RFC 4028) that is asked for, in seconds, 90-86400; 0: none.
-    #[serde(default = "defaults::session_expires_s")]
-    pub session_expires_s: u32,
-    /// Code of the country whose numbers callers show without one, `44`; the same on every node.
-    #[serde(default)]
-    pub country: String,
-    /// What callers dial before a number of the same country.
-    #[serde(default = "defaults::national_prefix")]
-    pub national_prefix: String,
-    /// What callers dial before a number of another country.
-    #[serde(default = "defaults::international_prefix")]
-    pub international_prefix: String,
-    /// Carriers' trunks that may send calls here.
-    #[serde(default)]
-    pub trunk: Vec<TrunkConfig>,
-}
-
-impl SipConfig {
-    /// How numbers are read.
-    #[must_use]
-    pub fn numbers(&self) -> NumberPlan {
-        NumberPlan {
-            country: Some(self.country.clone()).filter(|country| !country.is_empty()),
-            national_prefix: self.national_prefix.clone(),
-            international_prefix: self.international_prefix.clone(),
-        }
-    }
-}
-
-/// A digest algorithm (RFC 8760).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum DigestAlgorithm {
-    /// SHA-256.
-    #[serde(rename = "sha-256")]
-    Sha256,
-    /// MD5, for old phones.
-    Md5,
-}
-
-/// `[[sip.trunk]]`
-#[derive(Debug, Clone, Deserialize, Serialize)]
-pub struct TrunkConfig {
-    /// Name of the trunk.
-    pub name: String,
-    /// Addresses or networks (`192.0.2.0/24`) that its calls and their audio come from.
-    pub addresses: Vec<String>,
-    /// Calls at once that are admitted from it; more get 503.
-    #[serde(default = "defaults::trunk_calls_max")]
-    pub calls_max: u32,
-    /// Whether P-Asserted-Identity from it is believed.
-    #[serde(default)]
-    pub identity: TrunkIdentity,
-    /// Where it takes calls (UDP): callers who asked to be called back. Without one on some node nobody is
-    /// promised that.
-    #[serde(default)]
-    pub calls_to: Option<SocketAddr>,
-}
-
-/// Whether a trunk's statement about the caller is believed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum TrunkIdentity {
-    /// P-Asserted-Identity goes before From.
-    #[default]
-    Trusted,
-    /// Only From is looked at.
-    Untrusted,
-}
-
 /// `[security]`
 #[derive(Debug, Clone, Deserialize, Serialize)]
 pub struct SecurityConfig {
     /// File with the cluster key, 64 hexadecimal digits; the same on every node, readable only by
     /// Tandem. `tandem cluster certs` makes one.
     pub cluster_key: PathBuf,
+}
+
+/// `[backup]`
+#[derive(Debug, Clone, Deserialize, Serialize)]
+#[serde(default)]
+pub struct BackupConfig {
+    /// Hours between two scheduled backups, up to 8760, also with a fraction; 0: none are made.
+    pub every_hours: f64,
+    /// Scheduled backups that are kept, 1-1000.
+    pub keep: u64,
+}
+
+impl Default for BackupConfig {
+    fn default() -> Self {
+        Self { every_hours: 0.0, keep: 7 }
+    }
+}
+
+impl BackupConfig {
+    /// The time between two backups; `None`: none are made.
+    #[must_use]
+    pub fn interval(&self) -> Option<Duration> {
+        Duration::try_from_secs_f64(self.every_hours * 3_600.0).ok().filter(|it| !it.is_zero())
+    }
+
+    fn check(&self) -> Result<(), InvalidSetting> {
+        if self.every_hours != 0.0 && !(0.001..=8_760.0).contains(&self.every_hours) {
+            let problem = format!("{} is not within 0.001 and 8760", self.every_hours);
+            let remedy = "write 24 for one a day, or 0 for none";
+            return Err(InvalidSetting { table: "backup", key: "every_hours", problem, remedy });
+        }
+        range("backup", "keep", self.keep, 1, 1_000)
+    }
 }
 
 /// `[log]`
@@ -280,12 +229,29 @@ impl Config {
         self.node.check()?;
         self.cluster.check()?;
         self.sip.check()?;
+        self.backup.check()?;
+        range("telemetry", "trace_legs", self.telemetry.trace_legs.into(), 0, 1_000_000)?;
+        self.collector()?;
         // What is told to the others must be an address that they can reach.
         reachable("cluster", "listen", self.cluster.listen)?;
         reachable("api", "listen", self.api.listen)?;
         reachable("relay", "control", self.relay.control)?;
         reachable("relay", "link", self.relay.link)?;
         self.relay_name().map(|_| ())
+    }
+
+    /// The OpenTelemetry collector, if there is to be one.
+    ///
+    /// # Errors
+    /// When its address cannot be used.
+    pub fn collector(&self) -> Result<Option<Endpoint>, InvalidSetting> {
+        let text = self.telemetry.otlp_endpoint.as_deref().filter(|text| !text.is_empty());
+        text.map(crate::telemetry::otlp::endpoint).transpose().map_err(|problem| InvalidSetting {
+            table: "telemetry",
+            key: "otlp_endpoint",
+            problem: problem.to_owned(),
+            remedy: "write it as \"http://127.0.0.1:4317\"",
+        })
     }
 
     /// The checked name of the relay beside this node.
@@ -368,62 +334,6 @@ impl ClusterConfig {
     }
 }
 
-impl SipConfig {
-    fn check(&self) -> Result<(), InvalidSetting> {
-        let invalid = |key, problem: String, remedy| {
-            Err(InvalidSetting { table: "sip", key, problem, remedy })
-        };
-        if self.udp.is_empty() {
-            return invalid("udp", "no socket".into(), "give at least one, \"192.0.2.10:5060\"");
-        }
-        if self.digest.is_empty() {
-            return invalid("digest", "no algorithm".into(), "write [\"md5\"]");
-        }
-        for at in &self.udp {
-            reachable("sip", "udp", *at)?;
-        }
-        for at in &self.tcp {
-            reachable("sip", "tcp", *at)?;
-        }
-        let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-        if !digits(&self.country) || self.country.len() > 3 || self.country.starts_with('0') {
-            let problem = format!("{:?} is no code of a country", self.country);
-            return invalid("country", problem, "write \"44\", without + and zeros");
-        }
-        for (key, prefix) in [
-            ("national_prefix", &self.national_prefix),
-            ("international_prefix", &self.international_prefix),
-        ] {
-            if !digits(prefix) || prefix.len() > 5 {
-                let problem = format!("{prefix:?} is nothing that is dialled before a number");
-                return invalid(key, problem, "write its digits, such as \"0\" or \"00\"");
-            }
-        }
-        if self.international_prefix.is_empty() {
-            let problem = "it is empty".to_owned();
-            return invalid("international_prefix", problem, "write its digits, such as \"00\"");
-        }
-        range("sip", "register_min_s", u64::from(self.register_min_s), 10, 3_600)?;
-        let least = u64::from(self.register_min_s);
-        range("sip", "register_max_s", u64::from(self.register_max_s), least, 86_400)?;
-        if self.session_expires_s != 0 {
-            range("sip", "session_expires_s", u64::from(self.session_expires_s), 90, 86_400)?;
-        }
-        for trunk in &self.trunk {
-            if let Some(at) = trunk.calls_to {
-                reachable("sip", "trunk", at)?;
-            }
-            for network in &trunk.addresses {
-                if let Err(problem) = network.parse::<Network>() {
-                    let remedy = "correct `addresses` of that trunk";
-                    return invalid("trunk", format!("{}: {problem}", trunk.name), remedy);
-                }
-            }
-        }
-        Ok(())
-    }
-}
-
 fn name(table: &'static str, key: &'static str, text: &str) -> Result<Name, InvalidSetting> {
     text.parse().map_err(|error: tandem_routing::name::NameError| InvalidSetting {
         table,
@@ -448,8 +358,6 @@ fn range(
 }
 
 mod defaults {
-    use super::DigestAlgorithm;
-
     pub(super) fn history_days() -> u64 {
         30
     }
@@ -470,30 +378,6 @@ mod defaults {
     }
     pub(super) fn leader_priority() -> u8 {
         50
-    }
-    pub(super) fn realm() -> String {
-        "tandem".into()
-    }
-    pub(super) fn register_min_s() -> u32 {
-        30
-    }
-    pub(super) fn national_prefix() -> String {
-        "0".to_owned()
-    }
-    pub(super) fn international_prefix() -> String {
-        "00".to_owned()
-    }
-    pub(super) fn digest() -> Vec<DigestAlgorithm> {
-        vec![DigestAlgorithm::Md5]
-    }
-    pub(super) fn register_max_s() -> u32 {
-        3_600
-    }
-    pub(super) fn session_expires_s() -> u32 {
-        1_800
-    }
-    pub(super) fn trunk_calls_max() -> u32 {
-        1_000
     }
     pub(super) fn level() -> String {
         // An election has a dozen lines of openraft's own; ours say who leads.

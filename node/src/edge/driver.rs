@@ -11,6 +11,7 @@ use tandem_callcontrol::{
     CallControl,
     duties::Duties,
     io::{AgentEntry, Grant, Input, LegState, MediaReply, NoOutcome, Now, Output, Ticket},
+    limits::LEGS_MAX,
     settings::Settings,
 };
 use tandem_cluster::{ids::LegId, leg::Owner, machine::Machine};
@@ -22,7 +23,7 @@ use tandem_sip::{
 };
 use tokio::sync::mpsc;
 
-use super::{INBOX_MAX, Inbox, Sockets, lease, notes::Notes, relays::Relays};
+use super::{INBOX_MAX, Inbox, Sockets, lease, meter::Meter, notes::Notes, relays::Relays};
 use crate::{
     cluster::{
         awake::{Moment, Sleeps},
@@ -59,6 +60,7 @@ pub struct Driver {
     /// The relay beside this node.
     relay: Name,
     notes: Notes,
+    meter: Meter,
     sleeps: Sleeps,
 }
 
@@ -72,6 +74,7 @@ impl Driver {
         Self {
             site: settings.site.clone(),
             relay: settings.relay.id.clone(),
+            meter: Meter::new(Arc::clone(&core.observed), &settings),
             control: CallControl::new(settings, prng),
             notes: Notes::new(Arc::clone(&core)),
             core,
@@ -103,7 +106,10 @@ impl Driver {
             self.core.pulse.beat();
             let wake = self.control.poll_timeout().map(tokio::time::Instant::from_std);
             tokio::select! {
-                _ = beats.tick() => {}
+                _ = beats.tick() => {
+                    self.meter.load(&self.control);
+                    self.core.door.is_full(self.control.leg_count() >= LEGS_MAX);
+                }
                 Ok(()) = lives.changed() => {
                     let grant = *lives.borrow_and_update();
                     self.life_changed(grant);
@@ -167,8 +173,10 @@ impl Driver {
         self.notice_sleep();
         let mut inputs = VecDeque::from([input]);
         while let Some(input) = inputs.pop_front() {
+            self.meter.input(&input);
             self.control.handle(self.now(), input);
             while let Some(output) = self.control.poll_output() {
+                self.meter.output(&output);
                 inputs.extend(self.carry_out(output));
             }
         }
@@ -211,10 +219,17 @@ impl Driver {
         });
         for (leg, view) in views {
             // Also when it is another node's by now: the last word is that it is gone.
-            if view.is_some() {
-                self.told.insert(leg);
-            } else {
-                self.told.remove(&leg);
+            let traces = &self.core.observed.traces;
+            match &view {
+                Some(view) => {
+                    if self.told.insert(leg) && traces.is_on() {
+                        traces.open(&view.leg, self.control.call_id(view).as_bytes());
+                    }
+                }
+                None => {
+                    self.told.remove(&leg);
+                    traces.close(leg);
+                }
             }
             self.feed(Input::LegChanged { leg, view: view.map(Box::new) });
         }

@@ -225,6 +225,7 @@ mod tests {
             trunks: Vec::new(),
             session_timer: None,
             register_s_min: 60,
+            rates: Default::default(),
             register_s_max: 3_600,
         }
     }

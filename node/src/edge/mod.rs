@@ -12,6 +12,7 @@
 mod convert;
 mod driver;
 mod lease;
+mod meter;
 mod notes;
 mod relays;
 mod repeated;

@@ -115,6 +115,17 @@ impl Notes {
                 };
                 tracing::warn!(status, agent, %from, why, repeated, "a phone's registration was refused");
             }
+            Note::OverRate { method, from } => {
+                let from = from.ip();
+                let Some(repeated) = self.repeated.is_due(now, format!("rate {method} {from}"))
+                else {
+                    return;
+                };
+                tracing::warn!(
+                    %method, %from, repeated,
+                    "an address sends too many requests and gets 503: if it is yours, raise [sip] invite_rate_max or register_rate_max"
+                );
+            }
             Note::Malformed { from, why } => {
                 let line = format!("malformed {} {why}", from.ip());
                 let Some(repeated) = self.repeated.is_due(now, line) else {
@@ -165,6 +176,7 @@ fn log(note: &Note) {
         Note::LegOver { leg } => tracing::debug!(%leg, "a leg is over"),
         Note::CallRefused { .. }
         | Note::RegisterRefused { .. }
+        | Note::OverRate { .. }
         | Note::Malformed { .. }
         | Note::PhoneFailed { .. }
         | Note::PeerSilent { .. }

@@ -28,9 +28,11 @@ use crate::{
         clock::Clock,
         core::Core,
         machine::Replica,
+        observer::Observed,
         peers::{Peers, Purpose},
     },
     rpc::relay_client::RelayClient,
+    trace::What,
 };
 
 /// Requests that may wait for one relay; beyond that it counts as not answering.
@@ -57,6 +59,7 @@ pub(super) struct Relays {
     process: u64,
     peers: Peers,
     clock: Arc<Clock>,
+    observed: Arc<Observed>,
     inbox: Inbox,
     clients: BTreeMap<Name, Client>,
 }
@@ -84,6 +87,7 @@ impl Relays {
             process,
             peers: core.peers.clone(),
             clock: Arc::clone(&core.clock),
+            observed: Arc::clone(&core.observed),
             inbox,
             clients: BTreeMap::new(),
         }
@@ -117,6 +121,7 @@ impl Relays {
             relay: id.clone(),
             channel,
             clock: Arc::clone(&self.clock),
+            observed: Arc::clone(&self.observed),
             inbox: self.inbox.clone(),
             incarnation: Arc::default(),
         };
@@ -133,6 +138,7 @@ struct Shared {
     relay: Name,
     channel: Channel,
     clock: Arc<Clock>,
+    observed: Arc<Observed>,
     inbox: Inbox,
     incarnation: Arc<Mutex<Option<String>>>,
 }
@@ -284,7 +290,14 @@ async fn remove(shared: &Shared, removals: Vec<(Ticket, LegId, LegEpoch)>) {
         shared.within(client.remove_sessions(wire::RemoveSessionsRequest { sessions })).await;
     // A session that could not be removed ends by itself when nobody is heard any more.
     let reply = if result.is_ok() { MediaReply::Removed } else { MediaReply::Unreachable };
-    for (ticket, ..) in removals {
+    let mut results = result.unwrap_or_default().results.into_iter();
+    for (ticket, leg, _) in removals {
+        if let Some(figures) = results.next().and_then(|result| result.statistics) {
+            shared
+                .observed
+                .traces
+                .step(leg, || What::Figures(shared.relay.clone(), Box::new(figures)));
+        }
         shared.reply(ticket, reply.clone()).await;
     }
 }

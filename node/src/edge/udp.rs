@@ -13,7 +13,10 @@ use tandem_sip::{message::parse_datagram, transaction::Flow};
 use tokio::{net::UdpSocket, sync::mpsc::error::TrySendError};
 
 use super::Inbox;
-use crate::exit::{Exit, port_error};
+use crate::{
+    exit::{Exit, port_error},
+    telemetry::metrics::SIP_DROPPED,
+};
 
 /// Bytes that the kernel keeps for us while we are busy; it may grant less.
 const BUFFER_BYTES: usize = 4 * 1024 * 1024;
@@ -110,6 +113,7 @@ async fn receive(socket: Arc<Pair>, inbox: Inbox) {
         match inbox.try_send(input) {
             Ok(()) => dropped = 0,
             Err(TrySendError::Full(_)) => {
+                SIP_DROPPED.count(&[]);
                 dropped += 1;
                 if dropped.is_power_of_two() {
                     tracing::warn!(dropped, "call control is busy: datagrams are dropped");

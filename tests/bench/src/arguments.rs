@@ -24,6 +24,18 @@ pub const STORE: Parts = &[
     ("distance", "a commit between cities whose round trip is 40 ms; needs root"),
 ];
 
+/// What metrics and traces cost.
+pub const TELEMETRY: Parts = &[
+    (
+        "instructions",
+        "instructions of the nodes for a call, with metrics and traces and without (callgrind)",
+    ),
+    (
+        "latency",
+        "the time to a caller's place in the line, beside a hasty scraper and a collector that hangs",
+    ),
+];
+
 /// What was asked.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Arguments {

@@ -47,6 +47,7 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
         // The node: its program with clients inside is one that a benchmark runs.
         &[
             "tandem-chaos",
+            "tandem-phone",
             "tandem-cluster",
             "tandem-lab",
             "tandem-node",

@@ -142,6 +142,7 @@ impl Node {
             }],
             session_timer: None,
             register_s_min: 60,
+            rates: Default::default(),
             register_s_max: 3_600,
         };
         let (clock, disk) = (Clock::default(), Disk::default());

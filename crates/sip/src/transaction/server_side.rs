@@ -182,6 +182,19 @@ impl TransactionLayer {
         own.len()
     }
 
+    /// Whether a request is a copy of one whose transaction is open.
+    pub fn has_transaction_of(&self, request: &Request) -> bool {
+        let key = request.top_via().and_then(|via| ServerKey::of(via, &request.method));
+        key.is_some_and(|key| self.servers.by_key.contains_key(&key))
+    }
+
+    /// Answers a new request with 503 and keeps nothing of it (RFC 3261 section 8.2.7).
+    pub fn refuse_as_busy(&mut self, source: &Flow, mut request: Request) {
+        let Some(via) = request.vias.first_mut() else { return };
+        let route = mark_source(via, source, self.config.symmetric_responses);
+        self.answer_stateless(&request, &route, StatusCode::SERVICE_UNAVAILABLE);
+    }
+
     pub(super) fn handle_request(&mut self, now: Instant, source: &Flow, mut request: Request) {
         let symmetric = self.config.symmetric_responses;
         let Some(via) = request.vias.first_mut() else { return };

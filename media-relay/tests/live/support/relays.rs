@@ -40,6 +40,8 @@ impl Lab {
         let address = own_address();
         let folder = self.folder.path();
         Settings {
+            telemetry: Default::default(),
+            node: None,
             relay: RelayConfig {
                 id: id.to_owned(),
                 cluster: "test".to_owned(),

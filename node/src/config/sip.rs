@@ -1,0 +1,196 @@
+//! The table `[sip]` and its trunks.
+
+use std::net::SocketAddr;
+
+use serde::{Deserialize, Serialize};
+use tandem_callcontrol::settings::Network;
+use tandem_sip::numbering::NumberPlan;
+
+use super::{InvalidSetting, range, reachable};
+
+/// `[sip]`
+#[derive(Debug, Clone, Deserialize, Serialize)]
+pub struct SipConfig {
+    /// UDP sockets, as phones and trunks reach them; the first one is used to call.
+    pub udp: Vec<SocketAddr>,
+    /// TCP sockets.
+    #[serde(default)]
+    pub tcp: Vec<SocketAddr>,
+    /// Realm of digest authentication; the same on every node.
+    #[serde(default = "defaults::realm")]
+    pub realm: String,
+    /// Digest algorithms that phones are offered. Some phones register with none at all when SHA-256 is among them, whatever
+    /// its place.
+    #[serde(default = "defaults::digest")]
+    pub digest: Vec<DigestAlgorithm>,
+    /// Lifetime of registrations that phones are granted, in seconds, at least, 10-3600.
+    #[serde(default = "defaults::register_min_s")]
+    pub register_min_s: u32,
+    /// The same, at most, up to 86400.
+    #[serde(default = "defaults::register_max_s")]
+    pub register_max_s: u32,
+    /// New INVITEs a second from one address; more get 503. 0: no limit.
+    #[serde(default = "defaults::rate_max")]
+    pub invite_rate_max: u32,
+    /// The same for REGISTERs.
+    #[serde(default = "defaults::rate_max")]
+    pub register_rate_max: u32,
+    /// Session timer (RFC 4028) that is asked for, in seconds, 90-86400; 0: none.
+    #[serde(default = "defaults::session_expires_s")]
+    pub session_expires_s: u32,
+    /// Code of the country whose numbers callers show without one, `44`; the same on every node.
+    #[serde(default)]
+    pub country: String,
+    /// What callers dial before a number of the same country.
+    #[serde(default = "defaults::national_prefix")]
+    pub national_prefix: String,
+    /// What callers dial before a number of another country.
+    #[serde(default = "defaults::international_prefix")]
+    pub international_prefix: String,
+    /// Carriers' trunks that may send calls here.
+    #[serde(default)]
+    pub trunk: Vec<TrunkConfig>,
+}
+
+impl SipConfig {
+    /// How numbers are read.
+    #[must_use]
+    pub fn numbers(&self) -> NumberPlan {
+        NumberPlan {
+            country: Some(self.country.clone()).filter(|country| !country.is_empty()),
+            national_prefix: self.national_prefix.clone(),
+            international_prefix: self.international_prefix.clone(),
+        }
+    }
+}
+
+/// A digest algorithm (RFC 8760).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum DigestAlgorithm {
+    /// SHA-256.
+    #[serde(rename = "sha-256")]
+    Sha256,
+    /// MD5, for old phones.
+    Md5,
+}
+
+/// `[[sip.trunk]]`
+#[derive(Debug, Clone, Deserialize, Serialize)]
+pub struct TrunkConfig {
+    /// Name of the trunk.
+    pub name: String,
+    /// Addresses or networks (`192.0.2.0/24`) that its calls and their audio come from.
+    pub addresses: Vec<String>,
+    /// Calls at once that are admitted from it; more get 503.
+    #[serde(default = "defaults::trunk_calls_max")]
+    pub calls_max: u32,
+    /// Whether P-Asserted-Identity from it is believed.
+    #[serde(default)]
+    pub identity: TrunkIdentity,
+    /// Where it takes calls (UDP): callers who asked to be called back. Without one on some node nobody is
+    /// promised that.
+    #[serde(default)]
+    pub calls_to: Option<SocketAddr>,
+}
+
+/// Whether a trunk's statement about the caller is believed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum TrunkIdentity {
+    /// P-Asserted-Identity goes before From.
+    #[default]
+    Trusted,
+    /// Only From is looked at.
+    Untrusted,
+}
+
+impl SipConfig {
+    pub(super) fn check(&self) -> Result<(), InvalidSetting> {
+        let invalid = |key, problem: String, remedy| {
+            Err(InvalidSetting { table: "sip", key, problem, remedy })
+        };
+        if self.udp.is_empty() {
+            return invalid("udp", "no socket".into(), "give at least one, \"192.0.2.10:5060\"");
+        }
+        if self.digest.is_empty() {
+            return invalid("digest", "no algorithm".into(), "write [\"md5\"]");
+        }
+        for at in &self.udp {
+            reachable("sip", "udp", *at)?;
+        }
+        for at in &self.tcp {
+            reachable("sip", "tcp", *at)?;
+        }
+        let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
+        if !digits(&self.country) || self.country.len() > 3 || self.country.starts_with('0') {
+            let problem = format!("{:?} is no code of a country", self.country);
+            return invalid("country", problem, "write \"44\", without + and zeros");
+        }
+        for (key, prefix) in [
+            ("national_prefix", &self.national_prefix),
+            ("international_prefix", &self.international_prefix),
+        ] {
+            if !digits(prefix) || prefix.len() > 5 {
+                let problem = format!("{prefix:?} is nothing that is dialled before a number");
+                return invalid(key, problem, "write its digits, such as \"0\" or \"00\"");
+            }
+        }
+        if self.international_prefix.is_empty() {
+            let problem = "it is empty".to_owned();
+            return invalid("international_prefix", problem, "write its digits, such as \"00\"");
+        }
+        range("sip", "register_min_s", u64::from(self.register_min_s), 10, 3_600)?;
+        let least = u64::from(self.register_min_s);
+        range("sip", "register_max_s", u64::from(self.register_max_s), least, 86_400)?;
+        range("sip", "invite_rate_max", self.invite_rate_max.into(), 0, 1_000_000)?;
+        range("sip", "register_rate_max", self.register_rate_max.into(), 0, 1_000_000)?;
+        if self.session_expires_s != 0 {
+            range("sip", "session_expires_s", u64::from(self.session_expires_s), 90, 86_400)?;
+        }
+        for trunk in &self.trunk {
+            if let Some(at) = trunk.calls_to {
+                reachable("sip", "trunk", at)?;
+            }
+            for network in &trunk.addresses {
+                if let Err(problem) = network.parse::<Network>() {
+                    let remedy = "correct `addresses` of that trunk";
+                    return invalid("trunk", format!("{}: {problem}", trunk.name), remedy);
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+mod defaults {
+    use super::DigestAlgorithm;
+
+    pub(super) fn realm() -> String {
+        "tandem".into()
+    }
+    pub(super) fn register_min_s() -> u32 {
+        30
+    }
+    pub(super) fn national_prefix() -> String {
+        "0".to_owned()
+    }
+    pub(super) fn international_prefix() -> String {
+        "00".to_owned()
+    }
+    pub(super) fn digest() -> Vec<DigestAlgorithm> {
+        vec![DigestAlgorithm::Md5]
+    }
+    pub(super) fn register_max_s() -> u32 {
+        3_600
+    }
+    pub(super) fn session_expires_s() -> u32 {
+        1_800
+    }
+    pub(super) fn trunk_calls_max() -> u32 {
+        1_000
+    }
+    pub(super) fn rate_max() -> u32 {
+        500
+    }
+}

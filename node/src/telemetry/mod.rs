@@ -1,0 +1,17 @@
+//! What a node tells of itself: its log, its metrics and health over HTTP, and traces for a collector.
+//!
+//! The server and the way to declare a metric are shared with the relay (`media-relay/src/telemetry`).
+
+mod center;
+pub mod log;
+pub mod metrics;
+pub(crate) mod otlp;
+mod own;
+mod probe;
+mod reference;
+mod timing;
+mod totals;
+
+pub(crate) use probe::Probe;
+pub use reference::reference;
+pub(crate) use timing::Timing;

@@ -1,0 +1,146 @@
+//! What a node answers at `/metrics`, `/livez` and `/readyz`.
+
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
+
+use ::metrics::Label;
+use parking_lot::Mutex;
+use tandem_media_relay::{
+    config::TelemetryConfig,
+    telemetry::{CERTIFICATE_EXPIRY, Health, Page, Port, Source, StartError},
+};
+use tokio::runtime::Handle;
+
+use super::{center::Center, metrics, own};
+use crate::{
+    cluster::{
+        door::{self, Answer, Takes},
+        member::Membership,
+    },
+    config::Config,
+    exit::Exit,
+};
+
+/// How long the node's threads may take to answer.
+const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+/// Pause between two looks at whether the node has caught up.
+const BEGIN_PAUSE: Duration = Duration::from_millis(50);
+
+/// Why a node takes nobody in: the label, and the words for a person.
+const REFUSALS: [(&str, &str); 7] = [
+    ("starting", "the node reads its data directory"),
+    ("no-member", "the data directory is new; run tandem cluster init or tandem cluster join"),
+    ("no-lease", "the node hears no majority of the cluster; see tandem cluster status"),
+    ("site-closed", "its site is closed; tandem site open opens it"),
+    ("no-relay", "its relay does not answer; start tandem-relay, or read its log"),
+    ("full", "it has as many legs as it may, or its relay as many sessions"),
+    ("stalled", "the node's threads do not answer; restart it"),
+];
+/// Why a node that still takes callers in wants none, as it tells carriers who ask by OPTIONS.
+const DRAINS: [(&str, &str); 2] = [
+    ("draining", "the node is being emptied for maintenance"),
+    ("site-drained", "its site is drained; tandem site open opens it"),
+];
+
+/// Looks at the node from the thread that serves metrics.
+#[derive(Debug, Clone)]
+pub(crate) struct Probe(Arc<Shared>);
+
+#[derive(Debug)]
+struct Shared {
+    runtime: Handle,
+    certificate_ends_s: i64,
+    /// Empty while the store is being opened, which may take a minute.
+    membership: OnceLock<Arc<Membership>>,
+    center: Mutex<Center>,
+}
+
+impl Probe {
+    /// Begins to answer as `[telemetry]` says; `None` when that is nowhere.
+    pub(crate) fn start(config: &Config, certificate_ends_s: i64) -> Result<Option<Self>, Exit> {
+        let exit = |error: StartError| Exit::Port(error.to_string());
+        let port = Port::open("listen", config.telemetry.listen, TelemetryConfig::NODE_DEFAULT);
+        let Some(port) = port.map_err(exit)? else { return Ok(None) };
+        let probe = Self(Arc::new(Shared {
+            runtime: Handle::current(),
+            certificate_ends_s,
+            membership: OnceLock::new(),
+            center: Mutex::new(Center::new(&config.telemetry)),
+        }));
+        let (node, site) = (config.node.name.clone(), config.node.site.clone());
+        let own = vec![Label::new("node", node), Label::new("site", site)];
+        port.serve(metrics::GROUPS, own, probe.clone()).map_err(exit)?;
+        own::announce(config);
+        Ok(Some(probe))
+    }
+
+    /// Looks at this node from now on. The cluster's counters begin when it has caught up, whenever the first scraper comes.
+    pub(crate) async fn follow(self, membership: Arc<Membership>) {
+        let core = self.0.membership.get_or_init(|| membership).until_member().await;
+        while !core.lease.is_held() {
+            tokio::time::sleep(BEGIN_PAUSE).await;
+        }
+        let begin = move || self.0.center.lock().read(&core, &mut Page::new(Vec::new()));
+        if let Err(error) = tokio::task::spawn_blocking(begin).await {
+            tracing::error!(%error, "the cluster's metrics could not be read; please report this");
+        }
+    }
+
+    /// Runs something on the node's own threads; `None` when they do not answer.
+    fn ask<T: Send + 'static>(&self, work: impl Future<Output = T> + Send + 'static) -> Option<T> {
+        let task = self.0.runtime.spawn(work);
+        let waiting = task.abort_handle();
+        let answer =
+            Handle::current().block_on(async { tokio::time::timeout(ANSWER_WITHIN, task).await });
+        waiting.abort();
+        answer.ok()?.ok()
+    }
+
+    fn door(&self) -> Answer {
+        let refuses = |why| Answer::new(Takes::No, why);
+        let Some(membership) = self.0.membership.get() else { return refuses("starting") };
+        let Some(core) = membership.core() else { return refuses("no-member") };
+        let config = Arc::clone(membership.config());
+        self.ask(async move { door::own(&core, &config).await }).unwrap_or(refuses("stalled"))
+    }
+}
+
+impl Source for Probe {
+    fn read(&self, page: &mut Page) {
+        page.set(&CERTIFICATE_EXPIRY, &[], self.0.certificate_ends_s as f64);
+        let door = self.door();
+        page.flag(&metrics::ACCEPTS_CALLS, &[], door.takes == Takes::Yes);
+        for (reason, _) in REFUSALS {
+            page.flag(&metrics::REFUSING, &[reason], door.why == reason);
+        }
+        let core = self.0.membership.get().and_then(|membership| membership.core());
+        let is_current = core.is_some_and(|core| {
+            own::read(&core, page);
+            self.0.center.lock().read(&core, page)
+        });
+        page.flag(&metrics::IS_CURRENT, &[], is_current);
+    }
+
+    fn live(&self) -> Health {
+        match self.ask(async {}) {
+            Some(()) => Ok("the node runs".to_owned()),
+            None => Err(explained("stalled")),
+        }
+    }
+
+    fn ready(&self) -> Health {
+        match self.door() {
+            Answer { takes: Takes::Yes, why } if why.is_empty() => {
+                Ok("the node accepts calls".to_owned())
+            }
+            Answer { why, .. } => Err(explained(&why)),
+        }
+    }
+}
+
+fn explained(reason: &str) -> String {
+    let known = REFUSALS.iter().chain(&DRAINS).find(|(label, _)| *label == reason);
+    known.map_or_else(|| reason.to_owned(), |(_, words)| format!("{reason}: {words}"))
+}

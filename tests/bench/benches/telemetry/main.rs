@@ -1,0 +1,56 @@
+//! What metrics and traces cost, each beside the same cluster without them. `cargo xtask bench telemetry` runs it;
+//! `docs/performance.md` says what came out.
+//!
+//! This program only makes calls and asks: what is measured are the programs in the folder that `TANDEM_PROGRAMS` names.
+#![allow(missing_docs, reason = "a benchmark")]
+
+mod center;
+mod instructions;
+mod latency;
+
+use std::{path::PathBuf, process::ExitCode};
+
+use anyhow::{Context, Result};
+use tandem_bench::{
+    arguments::{Arguments, TELEMETRY},
+    report::{Report, machine},
+};
+
+fn main() -> ExitCode {
+    let arguments = match Arguments::read(TELEMETRY, std::env::args().skip(1)) {
+        Ok(arguments) => arguments,
+        Err(said) => {
+            eprintln!("{said}");
+            return ExitCode::from(2);
+        }
+    };
+    match measure(&arguments) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("\nnot measured: {error:#}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn measure(arguments: &Arguments) -> Result<()> {
+    if rustix::process::geteuid().is_root() {
+        // Before any thread exists. Whatever is started ends with this program, and no port is taken.
+        tandem_lab::host::isolate_self()?;
+    }
+    let programs = std::env::var_os("TANDEM_PROGRAMS").map(PathBuf::from);
+    let programs =
+        programs.context("TANDEM_PROGRAMS is not set: run `cargo xtask bench telemetry`")?;
+    // Another thread may be first, with the same provider.
+    drop(rustls::crypto::ring::default_provider().install_default());
+    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
+    let mut report = Report::default();
+    report.say(&machine());
+    if arguments.wants("instructions") {
+        runtime.block_on(instructions::run(&mut report, &programs)).context("instructions")?;
+    }
+    if arguments.wants("latency") {
+        runtime.block_on(latency::run(&mut report, &programs)).context("latency")?;
+    }
+    Ok(report.end(arguments.out.as_deref(), "telemetry.md")?)
+}
