@@ -4,6 +4,7 @@
 
 mod ahead;
 mod clone;
+mod package;
 mod released;
 mod rocksdb;
 mod run;
@@ -21,6 +22,10 @@ cargo xtask COMMAND
                           losses; --stay keeps it up afterwards
   test                    everything that CI checks: format, lints, all tests, documentation, live
                           clusters; --only NAME runs one step, --list shows them
+  package ...             Debian packages of node and relay, in target/packages or --out FOLDER;
+                          --version V, else Tandem's version and the commit's time
+  image ...               the container image tandem:latest, or --tag NAME, by Docker and without
+                          pulling anything; --out FOLDER only writes its files, for another builder
   chaos list              scenarios of the laboratory: what each breaks and promises
   chaos run NAME ...      runs them on a real cluster and ends with a verdict and a report
   chaos sim ...           runs of the deterministic simulation; chaos sim --help
@@ -39,6 +44,7 @@ cargo xtask COMMAND
 
 Options
   --yes                   install missing packages without asking
+  --programs FOLDER       package and image take tandem and tandem-relay from there, and build nothing
 
 Environment
   CARGO_TARGET_DIR        where builds go; ~/.cache/tandem/target when it is not set
@@ -72,6 +78,8 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
     match words.first() {
         Some(&"demo") => demo(consent, &rest),
         Some(&"test") => test::run(consent, &rest),
+        Some(&"package") => package::debian(consent, &rest),
+        Some(&"image") => package::image(consent, &rest),
         Some(&"chaos") if !rest.is_empty() => chaos(consent, &rest),
         Some(&"bench") if rest.first() == Some(&"routing") => {
             setup::run(consent, setup::For::Programs)?;

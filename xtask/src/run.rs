@@ -130,6 +130,19 @@ pub(crate) fn check(command: &mut Command) -> Result<(), Failure> {
     Err(Failure::new(format!("{} ended with {status}", shown(command))))
 }
 
+/// The same, for what it prints; what it complains about is told only when it fails.
+pub(crate) fn output(command: &mut Command) -> Result<String, Failure> {
+    let output = command
+        .stdin(Stdio::null())
+        .output()
+        .map_err(|error| Failure::new(format!("{} cannot be started: {error}", shown(command))))?;
+    if output.status.success() {
+        return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
+    }
+    let said = String::from_utf8_lossy(&output.stderr);
+    Err(Failure::new(format!("{} ended with {}: {}", shown(command), output.status, said.trim())))
+}
+
 fn status(command: &mut Command) -> Result<ExitStatus, Failure> {
     command
         .status()

@@ -21,6 +21,8 @@ pub(crate) enum For {
     Tests,
     /// Also the comparison of the store with its peer.
     Peer,
+    /// Also Debian packages of the programs.
+    Packages,
 }
 
 /// A Debian package, how its presence is seen, and why it is needed.
@@ -91,6 +93,12 @@ const PACKAGES: &[Package] = &[
         wanted: &[For::Tests],
     },
     Package {
+        name: "dpkg-dev",
+        present: || program("dpkg-shlibdeps"),
+        why: "finds the libraries that the programs' packages depend on",
+        wanted: &[For::Tests, For::Packages],
+    },
+    Package {
         name: ETCD,
         present: || program("etcd"),
         why: "is measured beside the store; its own service is not needed and stays off",
@@ -106,7 +114,8 @@ pub(crate) fn run(consent: Consent, wanted: For) -> Result<(), Failure> {
     rocksdb::build()
 }
 
-fn install(consent: Consent, wanted: For) -> Result<(), Failure> {
+/// Installs what is missing.
+pub(crate) fn install(consent: Consent, wanted: For) -> Result<(), Failure> {
     let missing: Vec<&Package> = PACKAGES
         .iter()
         .filter(|package| [For::Programs, wanted].iter().any(|it| package.wanted.contains(it)))
