@@ -171,7 +171,7 @@ fn units_fit_the_settings() {
         (RELAY, "tandem-relay", vec![settings.relay.data_dir]),
     ] {
         let command = value(unit, "ExecStart");
-        assert_eq!(command, format!("/usr/local/bin/{program} --config /etc/tandem/node.toml"));
+        assert_eq!(command, format!("/usr/bin/{program} --config /etc/tandem/node.toml"));
         let state = value(unit, "StateDirectory");
         let state = state.split_whitespace().map(|folder| Path::new("/var/lib").join(folder));
         assert_eq!(state.collect::<Vec<_>>(), folders);
@@ -195,8 +195,8 @@ fn units_fit_the_settings() {
 /// Every settings file in `deploy/`.
 fn settings_files() -> Vec<PathBuf> {
     let deploy = root().join("deploy");
-    let found: Vec<PathBuf> =
-        files("toml").into_iter().filter(|path| path.starts_with(&deploy)).collect();
+    let is_settings = |path: &PathBuf| path.starts_with(&deploy) && path.ends_with("node.toml");
+    let found: Vec<PathBuf> = files("toml").into_iter().filter(is_settings).collect();
     assert!(found.len() >= 4, "{found:?}");
     found
 }

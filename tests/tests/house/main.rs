@@ -4,6 +4,7 @@
 
 mod arrows;
 mod commands;
+mod containers;
 mod dependencies;
 mod deploy;
 mod documents;

@@ -1,11 +1,10 @@
 //! The desk and the hosts of the pages: machines on this machine, each with a network, processes and folders of its
-//! own, under the addresses and paths that the pages name. Only systemd and ssh are played; see the scripts beside.
+//! own, under the addresses and paths that the pages name. Only systemd, ssh and apt are played; see the scripts beside.
 
 use std::{
     collections::BTreeMap,
     fs,
     net::SocketAddr,
-    os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
     process::Command,
     thread,
@@ -14,6 +13,7 @@ use std::{
 use tandem_lab::host::{HostSpec, Lab};
 
 use super::{
+    packages::{self, BUILT, INSTALLED, program},
     page::{LOOK_EVERY, LOOKS_MAX},
     terminal::{Shown, Terminal},
 };
@@ -36,16 +36,14 @@ pub(super) const PHONE: &str = "192.0.2.101:5060";
 pub(super) const CARRIER: &str = "198.51.100.7:5060";
 
 /// Folders that each machine has for itself. `/root` is the last one: the programs may have been built below it.
-const OWN: [&str; 8] = [
-    "/etc",
-    "/var/lib",
-    "/var/log",
-    "/usr/lib/sysusers.d",
-    "/usr/lib/tmpfiles.d",
-    "/usr/local",
-    "/mnt",
-    "/root",
-];
+const OWN: [&str; 7] =
+    ["/etc", "/var/backups", "/var/lib", "/var/log", "/usr/local", "/mnt", "/root"];
+/// Gives a machine a `/usr` of its own, in memory above this machine's, with the packages that it has installed. The
+/// disk of the tests may be of a kind that bears no overlay.
+const OWN_USR: &str = "mkdir -m 0755 /run/own /run/own/usr /run/work; \
+    find /var/lib/installed -name '*.deb' -exec dpkg-deb --extract {} /run/own ';'; \
+    mount -t overlay usr -o lowerdir=/usr,upperdir=/run/own/usr,workdir=/run/work /usr; \
+    rm -f /usr/sbin/policy-rc.d; ";
 /// What users and programs need there; a copy of it all would be thousands of files.
 const ETC: [&str; 9] = [
     "passwd",
@@ -58,9 +56,8 @@ const ETC: [&str; 9] = [
     "security",
     "ld.so.cache",
 ];
-/// Where the built programs are on each machine.
-const BUILT: &str = "/usr/local/lib/tandem";
 
+const EVERYWHERE: [(&str, &str); 1] = [("apt-get", include_str!("apt-get"))];
 const ON_HOSTS: [(&str, &str); 2] =
     [("systemctl", include_str!("systemctl")), ("journalctl", include_str!("journalctl"))];
 const AT_THE_DESK: [(&str, &str); 1] = [("scp", include_str!("scp"))];
@@ -74,7 +71,7 @@ pub(super) struct Center {
 }
 
 impl Center {
-    /// Machines that are switched off, with Linux and nothing of ours; the desk has the programs.
+    /// Machines that are switched off, with Linux and nothing of ours; the desk has the packages.
     pub(super) fn new() -> Self {
         let spec = |(name, address): &(&str, &str)| HostSpec::new(name, address.parse().unwrap());
         let endpoint = |spec: HostSpec, name, address: &str| {
@@ -88,27 +85,21 @@ impl Center {
         for (name, _) in MACHINES {
             let disk = dir.path().join(name);
             let at = |folder: &str| disk.join(folder.trim_start_matches('/'));
-            for folder in OWN.iter().chain(&[BUILT, "/usr/local/bin"]) {
+            let below = ["/etc/systemd/system", "/var/lib/dpkg/info", "/var/lib/installed"];
+            for folder in OWN.iter().chain(&below).chain(&[BUILT, "/usr/local/bin"]) {
                 fs::create_dir_all(at(folder)).unwrap();
             }
-            fs::create_dir_all(at("/etc/systemd/system")).unwrap();
+            fs::write(at("/var/lib/dpkg/status"), INSTALLED).unwrap();
+            fs::write(at("/var/lib/dpkg/info/systemd.list"), "").unwrap();
             for file in ETC {
                 copy(&Path::new("/etc").join(file), &at("/etc"));
             }
             let scripts = if name == DESK { &AT_THE_DESK[..] } else { &ON_HOSTS };
-            for (script, text) in scripts {
+            for (script, text) in scripts.iter().chain(&EVERYWHERE) {
                 program(&at("/usr/local/bin").join(script), text);
             }
         }
-        let desk = dir.path().join(DESK);
-        for name in ["tandem", "tandem-relay"] {
-            // What is built for tests is too large to be copied about.
-            let text = format!("#!/bin/sh\nexec {BUILT}/{name} \"$@\"\n");
-            program(&desk.join("root").join(name), &text);
-            program(&desk.join("usr/local/bin").join(name), &text);
-        }
-        let units = Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy/systemd");
-        copy(&units, &desk.join("root"));
+        packages::make("0.1.0-1", &dir.path().join(DESK).join("root"));
         Self { terminals: BTreeMap::new(), lab, dir: Some(dir) }
     }
 
@@ -168,7 +159,14 @@ impl Center {
     fn furnish(&self, machine: &str) -> String {
         let bind = |from: &Path, to: &str| format!("mount --bind '{}' {to}; ", from.display());
         let mut script = "mount -t tmpfs run /run; ".to_owned();
+        if machine != DESK {
+            // By this, packages see that systemd runs.
+            script.push_str("mkdir -p /run/systemd/system; ");
+        }
         for folder in OWN {
+            if folder == "/usr/local" {
+                script.push_str(OWN_USR);
+            }
             let own = match (machine, folder) {
                 // It reaches the others' disks: for `scp`.
                 (DESK, "/mnt") => self.dir.as_ref().unwrap().path().to_owned(),
@@ -196,9 +194,4 @@ impl Drop for Center {
 fn copy(from: &Path, to: &Path) {
     let copied = Command::new("cp").arg("-a").args([from, to]).status().unwrap();
     assert!(copied.success(), "{} cannot be copied", from.display());
-}
-
-fn program(path: &Path, text: &str) {
-    fs::write(path, text).unwrap();
-    fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
 }

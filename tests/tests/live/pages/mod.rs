@@ -1,6 +1,7 @@
 //! The pages about operating, followed as they stand: every command that they name, on hosts as they describe them.
 
 mod center;
+mod packages;
 mod page;
 mod terminal;
 
@@ -16,11 +17,8 @@ use tandem_phone::{
 use crate::support::PATIENCE_MS;
 
 const STARTING: &str = "starting-a-cluster.md";
-const NOT_BUILT_HERE: &[NotHere] = &[
-    ("cargo ", "`cargo xtask` has built the programs before it starts the tests"),
-    ("install -D ", "the desk has them from the start"),
-    ("cp -r deploy/", "and these too"),
-];
+const NOT_BUILT_HERE: &[NotHere] =
+    &[("cargo xtask package", "the desk has them from the start, made by that command")];
 /// The title in [`STARTING`] up to which it needs no phone.
 const PHONE: &str = "7. The agent's phone";
 const CALL: &str = "8. The first call";
@@ -126,15 +124,56 @@ fn add_a_site() {
     let mut page = Page::open("add-a-site.md", &[]);
     page.follow_until("4. Join", &mut center);
     let mut starting = Page::open(STARTING, NOT_BUILT_HERE);
-    for section in ["3. Each host: programs, keys and settings", "4. Start"] {
+    for section in ["3. Each host: packages, keys and settings", "4. Start"] {
         starting.follow_only(section, "mad-1", &mut center);
     }
     page.follow_to_the_end(&mut center);
 }
 
-// Goal: a host gets new programs and is restarted, and so is its relay; the cluster is whole again afterwards.
+/// The same with newer packages at the desk, where the page about upgrades looks for them.
+fn before_an_upgrade() -> Center {
+    let center = founded();
+    packages::make("0.1.0-2", &center.path(DESK, "/root/new"));
+    center
+}
+
+// Goal: a host gets new packages, and node and relay are restarted in each way; the cluster is whole again afterwards.
 #[test]
 fn upgrade() {
-    let mut center = founded();
-    Page::open("upgrade.md", &[]).follow_to_the_end(&mut center);
+    Page::open("upgrade.md", &[]).follow_to_the_end(&mut before_an_upgrade());
+}
+
+// Goal: what a host has of an installation by hand does not hide the packages, and what its administrator wrote stays;
+// an upgrade starts nothing that was stopped, and stops nothing for a program that refuses the settings.
+#[test]
+fn packages_mind_what_is_there() {
+    let mut center = before_an_upgrade();
+    center.enter_well(DESK, "scp new/*.deb root@lon-1:");
+    let mut on_host = |line: &str| center.enter_well("lon-1", line);
+    on_host("printf '#!/bin/sh\\nexit 1\\n' > old; chmod +x old; cd /etc/systemd/system");
+    on_host("for name in tandem tandem-relay; do cp ~/old /usr/local/bin/$name; done");
+    for unit in ["tandem-node.service", "tandem-relay.service"] {
+        on_host(&format!(
+            "sed s,/usr/bin/,/usr/local/bin/, /usr/lib/systemd/system/{unit} > {unit}"
+        ));
+    }
+    on_host("echo '# mine' >> tandem-relay.service; mkdir a.wants");
+    on_host("ln -s $PWD/tandem-node.service a.wants/; cp /run/tandem-node.pid ~/before");
+    on_host("cp /etc/tandem/node.toml ~/good; echo 'wrong = 1' >> /etc/tandem/node.toml");
+    on_host("systemctl stop tandem-relay");
+
+    let refused = on_host("! apt-get install -y ~/*.deb");
+    assert!(refused.contains("tandem-relay.service was not running"), "{refused}");
+    assert!(refused.contains("tandem-node: the new program refuses the settings"), "{refused}");
+    on_host("cmp /run/tandem-node.pid ~/before && kill -0 $(cat ~/before)");
+    on_host("cat ~/good > /etc/tandem/node.toml; dpkg --configure --pending");
+    on_host("! cmp /run/tandem-node.pid ~/before");
+    let relay = on_host("systemctl show --property ActiveState --value tandem-relay");
+    assert_eq!(relay.trim(), "inactive");
+
+    on_host("/usr/local/bin/tandem --version && /usr/local/bin/tandem-relay --version");
+    on_host("cmp ~/old /var/backups/tandem/tandem && grep mine tandem-relay.service");
+    on_host("test ! -e tandem-node.service && test -e a.wants/tandem-node.service");
+    on_host("systemctl start tandem-relay");
+    center.enter_until(DESK, "tandem cluster status", "voters up: 3 of 3");
 }
