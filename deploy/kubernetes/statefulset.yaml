@@ -78,7 +78,7 @@ spec:
             periodSeconds: 2
           # No limit for the processor: a throttled relay is heard.
           resources:
-            requests: { cpu: "1", memory: 512Mi }
+            requests: { cpu: 500m, memory: 512Mi }
             limits: { memory: 1Gi }
           securityContext:
             runAsUser: 10002
@@ -113,7 +113,7 @@ spec:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 2
           resources:
-            requests: { cpu: "1", memory: 3Gi }
+            requests: { cpu: 500m, memory: 3Gi }
             limits: { memory: 3Gi }
           securityContext:
             allowPrivilegeEscalation: false
