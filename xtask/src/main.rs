@@ -36,6 +36,7 @@ cargo xtask COMMAND
   bench store ...         what the replicated log costs, beside etcd; --only PART, --out FOLDER
   bench million ...       what 1,000,000 queued callers cost a node's store; --callers N, --out FOLDER
   bench raise ...         what a raise of the machine version costs beside them; the same options
+  bench telemetry ...     what metrics and traces cost, on and off; --only PART, --out FOLDER
   released [N]            builds the released programs that live tests run beside today's, once per machine;
                           with N, format N's write the samples in tests/released/N anew
   setup [--yes]           install what building and testing need; also done by demo and test
@@ -48,6 +49,7 @@ Options
 
 Environment
   CARGO_TARGET_DIR        where builds go; ~/.cache/tandem/target when it is not set
+  TANDEM_PROGRAMS         bench telemetry measures the programs in this folder (an absolute path)
   TANDEM_SEED             replays random tests with this seed
 ";
 
@@ -94,6 +96,9 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
             let next = ["--features", "tandem-node/next", "--bench", "million"];
             let options = rest.get(1..).unwrap_or(&[]);
             bench(&next, &[&["--raise", "yes"], options].concat())
+        }
+        Some(&"bench") if rest.first() == Some(&"telemetry") => {
+            bench_telemetry(consent, rest.get(1..).unwrap_or(&[]))
         }
         Some(&"bench") if rest.first() == Some(&"store") => {
             bench_store(consent, rest.get(1..).unwrap_or(&[]))
@@ -162,10 +167,24 @@ fn bench_store(consent: Consent, rest: &[&str]) -> Result<(), Failure> {
 /// What something costs, by benchmarks of `tests/bench`. All need what the programs need: cargo builds the store for
 /// each of them.
 fn bench(which: &[&str], rest: &[&str]) -> Result<(), Failure> {
+    measure(&[&["bench", "--quiet", "--package", "tandem-bench"], which].concat(), rest, &[])
+}
+
+/// The programs are built as for production; the one that calls them need not be.
+fn bench_telemetry(consent: Consent, rest: &[&str]) -> Result<(), Failure> {
+    setup::run(consent, setup::For::Counting)?;
+    let programs = match env::var("TANDEM_PROGRAMS") {
+        Ok(built) => built,
+        Err(_) => package::programs(consent, None)?.display().to_string(),
+    };
+    let words = ["test", "--quiet", "--workspace", "--bench", "telemetry"];
+    measure(&words, rest, &[("TANDEM_PROGRAMS", &programs)])
+}
+
+/// Runs a benchmark by these words of cargo's, with the options of `rest`.
+fn measure(cargo: &[&str], rest: &[&str], environment: &[(&str, &str)]) -> Result<(), Failure> {
     run::step("build and measure; nothing else should run on this machine");
-    let mut words: Vec<String> =
-        ["bench", "--quiet", "--package", "tandem-bench"].map(str::to_owned).into();
-    words.extend(which.iter().map(|word| (*word).to_owned()));
+    let mut words: Vec<String> = cargo.iter().map(|word| (*word).to_owned()).collect();
     words.push("--".to_owned());
     let mut before = "";
     for word in rest {
@@ -176,7 +195,7 @@ fn bench(which: &[&str], rest: &[&str]) -> Result<(), Failure> {
         words.push(folder.map_or((*word).to_owned(), |folder| folder.display().to_string()));
         before = word;
     }
-    run::cargo(&words.iter().map(String::as_str).collect::<Vec<_>>())
+    run::cargo_with(&words.iter().map(String::as_str).collect::<Vec<_>>(), environment)
 }
 
 fn fix(consent: Consent) -> Result<(), Failure> {

@@ -21,6 +21,8 @@ pub(crate) enum For {
     Tests,
     /// Also the comparison of the store with its peer.
     Peer,
+    /// Also counting the instructions of a node.
+    Counting,
     /// Also Debian packages of the programs.
     Packages,
 }
@@ -103,6 +105,12 @@ const PACKAGES: &[Package] = &[
         present: || program("prometheus") && program("promtool"),
         why: "tries the alerts and dashboards in deploy/; its own service is not needed and stays off",
         wanted: &[For::Tests],
+    },
+    Package {
+        name: "valgrind",
+        present: || program("vgdb"),
+        why: "counts the instructions of a node",
+        wanted: &[For::Counting],
     },
     Package {
         name: ETCD,

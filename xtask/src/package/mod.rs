@@ -64,7 +64,7 @@ fn options<'a, const N: usize>(
 }
 
 /// The folder with the programs: the one that is named, or that of a build for production.
-fn programs(consent: Consent, built: Option<&str>) -> Result<PathBuf, Failure> {
+pub(crate) fn programs(consent: Consent, built: Option<&str>) -> Result<PathBuf, Failure> {
     let Some(folder) = built else {
         setup::run(consent, setup::For::Programs)?;
         run::step("build the programs as for production");
