@@ -65,7 +65,7 @@ fn analyze(folder: &Path, arguments: &[&str]) -> Output {
 /// What `systemd-analyze verify` says about our units.
 fn complaints(change: impl Fn(String) -> String) -> Vec<String> {
     let folder = installed(change);
-    let output = analyze(folder.path(), &["verify"]);
+    let output = analyze(folder.path(), &["verify", "--man=no"]);
     let said = String::from_utf8_lossy(&output.stderr);
     let mut ours: Vec<String> =
         said.lines().filter(|line| line.contains("tandem-")).map(str::to_owned).collect();

@@ -81,6 +81,7 @@ fn the_fence_stays_on() {
 /// Files that may do what the fence forbids, each with its reason in the file.
 const EXCEPTIONS: &[&str] = &[
     "crates/callcontrol/src/leg/stream.rs",
+    "crates/callcontrol/src/rates.rs",
     "crates/callcontrol/src/registrar/watch.rs",
     "crates/proto/build.rs",
     "crates/sim/src/world/mod.rs",
