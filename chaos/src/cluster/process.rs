@@ -165,6 +165,10 @@ impl Process {
     #[must_use]
     pub fn exit_code(&self) -> Option<i32> {
         let child = self.child.as_ref()?;
+        // Its first thread counts as ended before the last one has, and only then is there a code.
+        if !self.is_running() {
+            self.bury();
+        }
         let mut child = child.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         child.try_wait().ok().flatten().and_then(|status| status.code())
     }

@@ -134,6 +134,23 @@ pub(super) fn differences(place: &str, recorded: &Value, found: &Value) -> Vec<S
                 differences(&format!("{place}/{key}"), value, found)
             })
             .collect(),
+        // Once the machine version is raised, who has only been at work so far has a row too.
+        (Value::Array(rows), Value::Array(more))
+            if is_of_agents(&format!("{place}/")) && more.len() > rows.len() =>
+        {
+            let is_old = |row: &&Value| {
+                let is_same =
+                    |old: &Value| ["site", "agent"].iter().all(|key| old[key] == row[key]);
+                let has_counts =
+                    ["answered", "offers"].iter().any(|key| row[key].as_u64() > Some(0));
+                has_counts || rows.iter().any(is_same)
+            };
+            let old: Vec<Value> = more.iter().filter(is_old).cloned().collect();
+            match old.len() == rows.len() {
+                true => differences(place, recorded, &Value::Array(old)),
+                false => vec![format!("{place}: {recorded} was written, {found} is read")],
+            }
+        }
         (Value::Array(recorded), Value::Array(found)) if recorded.len() == found.len() => {
             let pairs = recorded.iter().zip(found).enumerate();
             pairs
