@@ -211,12 +211,6 @@ impl CallControl {
         self.legs.len()
     }
 
-    /// The Call-ID of a leg's messages.
-    #[must_use]
-    pub fn call_id(&self, view: &LegView) -> String {
-        view.leg.dialog().map_or_else(|| self.core.call_id_of(view.leg.id), |dialog| dialog.call_id)
-    }
-
     /// How much is open.
     #[must_use]
     pub fn load(&self) -> Load {

@@ -36,3 +36,4 @@ mod unowned;
 
 pub use control::CallControl;
 pub use registrar::{credential_context, credential_secret};
+pub use unowned::leg_named_in;

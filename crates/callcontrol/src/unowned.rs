@@ -158,7 +158,7 @@ impl Core {
             return None;
         }
         let call_id = response.call_id.text().to_str()?;
-        let leg = leg_in(call_id)?;
+        let leg = leg_named_in(call_id.as_bytes())?;
         let tag = response.from.tag()?.to_str()?;
         let is_ours = call_id == self.call_id_of(leg)
             && tag == token(&self.settings.cluster_key, leg, Purpose::Tag);
@@ -173,8 +173,10 @@ impl Core {
     }
 }
 
-fn leg_in(call_id: &str) -> Option<LegId> {
-    let mut parts = call_id.splitn(3, '.');
+/// The leg that a Call-ID of our form names. Anybody can write one.
+#[must_use]
+pub fn leg_named_in(call_id: &[u8]) -> Option<LegId> {
+    let mut parts = str::from_utf8(call_id).ok()?.splitn(3, '.');
     let group = u16::from_str_radix(parts.next()?, 16).ok()?;
     let ordinal = u64::from_str_radix(parts.next()?, 16).ok()?;
     Some(LegId { group: GroupId(group), ordinal: Ordinal(ordinal) })

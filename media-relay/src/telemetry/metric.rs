@@ -2,7 +2,7 @@
 
 use std::sync::OnceLock;
 
-use metrics::{Gauge, Key, Label, Level, Metadata, Recorder};
+use metrics::{Counter, Gauge, Key, Label, Level, Metadata, Recorder};
 use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusRecorder};
 
 /// What is counted in this process. Empty while metrics are off: counting then costs one look at it.
@@ -86,9 +86,15 @@ impl Metric {
 
     /// Counts `more`. Adding 0 makes the series exist, so that a rate sees its first step.
     pub fn add(&self, values: &[&str], more: u64) {
-        if let Some(recorder) = COUNTED.get() {
-            recorder.register_counter(&self.key(&[], values), &METADATA).increment(more);
-        }
+        self.counter(values).increment(more);
+    }
+
+    /// One series, for who counts it often: finding it costs more than counting.
+    pub fn counter(&self, values: &[&str]) -> Counter {
+        let register = |recorder: &PrometheusRecorder| {
+            recorder.register_counter(&self.key(&[], values), &METADATA)
+        };
+        COUNTED.get().map_or_else(Counter::noop, register)
     }
 
     /// Adds one observation to a histogram.

@@ -223,7 +223,7 @@ impl Driver {
             match &view {
                 Some(view) => {
                     if self.told.insert(leg) && traces.is_on() {
-                        traces.open(&view.leg, self.control.call_id(view).as_bytes());
+                        traces.open(&view.leg);
                     }
                 }
                 None => {

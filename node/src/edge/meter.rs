@@ -1,8 +1,8 @@
 //! Counts and traces what goes into call control and what comes out of it.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
-use metrics::Gauge;
+use metrics::{Counter, Gauge};
 use tandem_callcontrol::{
     CallControl,
     io::{Input, MediaOperation, Note, Output},
@@ -65,6 +65,8 @@ const STATUSES: [(u16, &str); 20] = [
 pub(super) struct Meter {
     observed: Arc<Observed>,
     settings: Settings,
+    /// By direction, method and status; no status: a request.
+    messages: BTreeMap<(Direction, &'static str, Option<&'static str>), Counter>,
     legs: Gauge,
     phones: Gauge,
     transactions_in: Gauge,
@@ -82,6 +84,7 @@ impl Meter {
         Self {
             observed,
             settings: settings.clone(),
+            messages: BTreeMap::new(),
             legs: m::LEGS.gauge(&[]),
             phones: m::PHONES.gauge(&[]),
             transactions_in: m::SIP_TRANSACTIONS.gauge(&["in"]),
@@ -106,7 +109,7 @@ impl Meter {
         tandem_media_relay::telemetry::is_counting() || self.observed.traces.is_on()
     }
 
-    pub(super) fn input(&self, input: &Input) {
+    pub(super) fn input(&mut self, input: &Input) {
         match input {
             Input::Received { source, message } if self.sees_messages() => {
                 let (call_id, sip) = received(source, message);
@@ -119,7 +122,7 @@ impl Meter {
         }
     }
 
-    pub(super) fn output(&self, output: &Output) {
+    pub(super) fn output(&mut self, output: &Output) {
         match output {
             Output::Transmit(transmit) if self.sees_messages() => {
                 if let Some((call_id, sip)) = sent(transmit) {
@@ -141,12 +144,15 @@ impl Meter {
         }
     }
 
-    fn message(&self, call_id: &[u8], sip: Sip) {
-        let direction = sip.direction.word();
-        match sip.status {
-            None => m::SIP_REQUESTS.count(&[direction, sip.method]),
-            Some(code) => m::SIP_RESPONSES.count(&[direction, sip.method, status(code)]),
-        }
+    fn message(&mut self, call_id: &[u8], sip: Sip) {
+        let (direction, status) = (sip.direction.word(), sip.status.map(status));
+        let series = self.messages.entry((sip.direction, sip.method, status)).or_insert_with(
+            || match status {
+                None => m::SIP_REQUESTS.counter(&[direction, sip.method]),
+                Some(status) => m::SIP_RESPONSES.counter(&[direction, sip.method, status]),
+            },
+        );
+        series.increment(1);
         self.observed.traces.message(call_id, sip);
     }
 

@@ -7,13 +7,14 @@ pub(crate) mod collect;
 mod step;
 
 use std::{
-    collections::{BTreeSet, HashMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     hash::{BuildHasher, RandomState},
     sync::OnceLock,
     time::{Instant, SystemTime, UNIX_EPOCH},
 };
 
 use parking_lot::Mutex;
+use tandem_callcontrol::leg_named_in;
 use tandem_cluster::{
     ids::{ContactId, LegId},
     leg::{Leg, LegRole},
@@ -54,7 +55,8 @@ pub(crate) struct LegTrace {
     pub(crate) contact: ContactId,
     leg: LegId,
     role: LegRole,
-    call: CallKey,
+    /// `None` until we invite its phone.
+    call: Option<CallKey>,
     ended: Option<Instant>,
     steps: Vec<Step>,
     /// Steps that were taken out of the middle.
@@ -96,7 +98,7 @@ pub(crate) struct EndedContact {
 }
 
 /// Stands for a Call-ID, which may hold a caller's number.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct CallKey(u64);
 
 /// See the module.
@@ -110,12 +112,12 @@ pub struct Traces {
 
 #[derive(Debug)]
 struct Tables {
-    legs: HashMap<LegId, LegTrace>,
-    by_call: HashMap<CallKey, LegId>,
+    legs: BTreeMap<LegId, LegTrace>,
+    by_call: BTreeMap<CallKey, LegId>,
     by_contact: BTreeSet<(ContactId, LegId)>,
     /// The oldest first.
     ended: VecDeque<LegId>,
-    early: HashMap<CallKey, Vec<Step>>,
+    early: BTreeMap<CallKey, Vec<Step>>,
     early_order: VecDeque<CallKey>,
     /// No leg that ended later has been forgotten.
     whole_since: Instant,
@@ -125,11 +127,11 @@ impl Traces {
     /// Keeps so many legs that ended; with 0 nothing is traced.
     pub(crate) fn new(ended_max: usize) -> Self {
         let tables = Tables {
-            legs: HashMap::new(),
-            by_call: HashMap::new(),
+            legs: BTreeMap::new(),
+            by_call: BTreeMap::new(),
             by_contact: BTreeSet::new(),
             ended: VecDeque::new(),
-            early: HashMap::new(),
+            early: BTreeMap::new(),
             early_order: VecDeque::new(),
             whole_since: Instant::now(),
         };
@@ -158,18 +160,20 @@ impl Traces {
         self.export(|| Finished::Contact(EndedContact { id, queue, admitted, reason }));
     }
 
-    /// This node acts for a leg from now on, whose messages have this Call-ID.
-    pub(crate) fn open(&self, leg: &Leg, call_id: &[u8]) {
-        self.open_as(leg.id, leg.contact, leg.role, call_id);
+    /// This node acts for a leg from now on.
+    pub(crate) fn open(&self, leg: &Leg) {
+        let call_id = leg.dialog().map(|dialog| dialog.call_id);
+        self.open_as(leg.id, leg.contact, leg.role, call_id.as_deref().map(str::as_bytes));
     }
 
-    fn open_as(&self, leg: LegId, contact: ContactId, role: LegRole, call_id: &[u8]) {
-        let (call, mut tables) = (CallKey(self.keys.hash_one(call_id)), self.tables.lock());
+    fn open_as(&self, leg: LegId, contact: ContactId, role: LegRole, call_id: Option<&[u8]>) {
+        let call = call_id.map(|call_id| CallKey(self.keys.hash_one(call_id)));
+        let mut tables = self.tables.lock();
         if tables.legs.contains_key(&leg) {
             return;
         }
-        let steps = tables.early.remove(&call).unwrap_or_default();
-        tables.by_call.insert(call, leg);
+        let steps = call.and_then(|call| tables.early.remove(&call)).unwrap_or_default();
+        tables.by_call.extend(call.map(|call| (call, leg)));
         tables.by_contact.insert((contact, leg));
         let trace = LegTrace { contact, leg, role, call, ended: None, steps, left_out: 0 };
         tables.legs.insert(leg, trace);
@@ -195,6 +199,9 @@ impl Traces {
         }
         let call = CallKey(self.keys.hash_one(call_id));
         let tables = &mut *self.tables.lock();
+        if sip.direction == Direction::Out && sip.status.is_none() {
+            tables.learn_call(call, call_id);
+        }
         let is_invite =
             sip.direction == Direction::In && sip.method == "INVITE" && sip.status.is_none();
         let trace = tables.by_call.get(&call).and_then(|leg| tables.legs.get_mut(leg));
@@ -243,13 +250,22 @@ impl Traces {
 }
 
 impl Tables {
+    /// The Call-ID of our own INVITE names its leg.
+    fn learn_call(&mut self, call: CallKey, call_id: &[u8]) {
+        let trace = leg_named_in(call_id).and_then(|leg| self.legs.get_mut(&leg));
+        if let Some(trace) = trace.filter(|trace| trace.call.is_none()) {
+            trace.call = Some(call);
+            self.by_call.insert(call, trace.leg);
+        }
+    }
+
     fn forget_oldest(&mut self) {
         let Some(trace) = self.ended.pop_front().and_then(|leg| self.legs.remove(&leg)) else {
             return;
         };
         self.by_contact.remove(&(trace.contact, trace.leg));
-        if self.by_call.get(&trace.call) == Some(&trace.leg) {
-            self.by_call.remove(&trace.call);
+        if let Some(call) = trace.call.filter(|call| self.by_call.get(call) == Some(&trace.leg)) {
+            self.by_call.remove(&call);
         }
         self.whole_since = trace.ended.unwrap_or(self.whole_since);
     }
@@ -278,7 +294,7 @@ mod tests {
         let (group, ordinal) = (GroupId(0), Ordinal(n));
         let (leg, contact) = (LegId { group, ordinal }, ContactId { group, ordinal });
         traces.message(call_id.as_bytes(), request("INVITE", 1));
-        traces.open_as(leg, contact, LegRole::Caller, call_id.as_bytes());
+        traces.open_as(leg, contact, LegRole::Caller, Some(call_id.as_bytes()));
         (leg, contact)
     }
 

@@ -11,7 +11,7 @@ use tandem_proto::{api::v1::TraceStep, relay::v1::LegStatistics};
 use tandem_routing::name::Name;
 use tandem_sip::{message::StatusCode, transaction::Transport};
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Direction {
     In,
     Out,

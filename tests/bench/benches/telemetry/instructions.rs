@@ -1,8 +1,8 @@
 //! Instructions of three nodes for a call, counted by callgrind.
 //!
-//! Calls are made one after the other and heartbeats are rare, so that neither batching nor waiting decides the figure.
+//! Calls are made one after the other, at a fixed pace, and heartbeats are rare: neither batching nor waiting decides the figure.
 
-use std::{ffi::OsString, fs, path::Path, process::Command};
+use std::{ffi::OsString, fs, path::Path, process::Command, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use tandem_bench::report::{Bound, Report, number};
@@ -13,6 +13,8 @@ use crate::center::{self, Center, NUMBER, PATIENCE_MS, scrape};
 
 /// Calls between two scrapes: 15 seconds at 10 calls a second.
 const CALLS: usize = 150;
+/// What goes by the clock is then the same in every run.
+const CALL_EVERY: Duration = Duration::from_millis(250);
 /// Calls before the counting begins.
 const WARM_UP: usize = 6;
 const QUEUES: usize = 10;
@@ -37,8 +39,10 @@ pub(crate) async fn run(report: &mut Report, programs: &Path) -> Result<()> {
     report.heading("Instructions of three nodes for a call");
     let (mut rows, mut off, mut on) = (Vec::new(), 0.0, 0.0);
     for _ in 0..PAIRS {
-        let (without, _) = measure(programs, Telemetry::Off).await?;
+        let (without, pause) = measure(programs, Telemetry::Off).await?;
         let (with, scraping) = measure(programs, Telemetry::On).await?;
+        // Nodes work on while callgrind is asked.
+        let scraping = scraping - pause;
         rows.push([without, with, scraping].map(number).to_vec());
         (off, on) = (off + without, on + with + scraping);
     }
@@ -81,7 +85,9 @@ async fn measure(programs: &Path, telemetry: Telemetry) -> Result<(f64, f64)> {
 
 async fn calls(center: &Center, count: usize) -> Result<()> {
     let phone = center.phones.first().context("an agent")?;
+    let mut pace = tokio::time::interval(CALL_EVERY);
     for (number, trunk) in center.trunks.iter().cycle().take(count).enumerate() {
+        pace.tick().await;
         let call = trunk.call(CallPlan::to(NUMBER).from(&format!("+44163296{number:04}"))).await?;
         let agent = phone.wait_call(PATIENCE_MS).await?;
         call.wait_hears(agent.sender_tag(), PATIENCE_MS).await?;
