@@ -1,7 +1,7 @@
 //! What this node did for each leg, in memory, for `tandem trace` and for a collector.
 //!
 //! A step has no field that could hold a header, a body or a pressed key, so no number or password can get into a trace.
-//! Memory is bounded: [`STEPS_MAX`] for each leg that is open here, and for the last `trace_legs` that ended.
+//! Memory is bounded: `STEPS_MAX` for each leg that is open here, and for the last `trace_legs` that ended.
 
 pub(crate) mod collect;
 mod step;
