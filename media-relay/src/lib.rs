@@ -35,7 +35,6 @@ pub use relay::{EndReason, Relay, StartError};
 
 /// gRPC stubs, generated: the relay's own service and the attestations that it gives.
 #[allow(
-    missing_docs,
     clippy::all,
     clippy::pedantic,
     unreachable_pub,

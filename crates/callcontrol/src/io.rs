@@ -415,7 +415,6 @@ pub struct Load {
 
 /// Something to log and count. No caller data.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[expect(missing_docs, reason = "each field is what its name says")]
 pub enum Note {
     /// A caller is in the queue and was answered.
     CallAnswered { leg: LegId },

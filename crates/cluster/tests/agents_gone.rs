@@ -1,5 +1,5 @@
 //! Conversations whose agent is gone: the caller goes back into the line, or has left as well.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;
 

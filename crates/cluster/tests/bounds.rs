@@ -1,5 +1,5 @@
 //! What fits into a command, a group and an entry; what an idempotency key stands for.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;
 

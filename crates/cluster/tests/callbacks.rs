@@ -1,5 +1,5 @@
 //! Callbacks in the replicated machine: legs follow what the queue has promised.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;
 

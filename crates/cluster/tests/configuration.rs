@@ -1,5 +1,5 @@
 //! The configuration as a whole: applied as one or not at all, for the version that it was made for.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;
 

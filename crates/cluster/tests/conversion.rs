@@ -1,5 +1,5 @@
 //! Stored rows when the machine version rises: bounded steps, the same on every node, and nothing that anybody notices.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;
 

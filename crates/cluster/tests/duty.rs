@@ -1,5 +1,5 @@
 //! Nodes that an operator empties before maintenance: who may be, since when, and when it is over.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;
 

@@ -1,5 +1,5 @@
 //! The feed: what its records say, and what a consumer is told when something of it is missing.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;
 

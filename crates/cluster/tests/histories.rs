@@ -1,5 +1,5 @@
 //! Random histories of calls, answers, losses and registrations: what must hold after each entry.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;
 

@@ -1,5 +1,5 @@
 //! Legs and phones at the edges: facts that must not be taken, phones that nobody can reach.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;
 

@@ -1,5 +1,5 @@
 //! Nodes: who may come back, who never, and with which program.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;
 

@@ -1,5 +1,5 @@
 //! The replicated machine from outside: exactly once, lives, takeover, containment, digests.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;
 

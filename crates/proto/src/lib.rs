@@ -5,7 +5,6 @@
 //! code that needs them; the gRPC service stubs live in the shells that speak them (`node`,
 //! `media-relay`), so that this crate stays free of I/O.
 
-#[expect(missing_docs, reason = "the documentation is in the .proto files")]
 #[allow(clippy::all, clippy::pedantic, unreachable_pub, reason = "generated code")]
 pub mod relay {
     /// Control of one media relay (`tandem/relay/v1/relay.proto`).
@@ -14,7 +13,6 @@ pub mod relay {
     }
 }
 
-#[expect(missing_docs, reason = "the documentation is in the .proto files")]
 #[allow(clippy::all, clippy::pedantic, unreachable_pub, reason = "generated code")]
 pub mod cluster {
     /// What nodes and witnesses say to each other (`tandem/cluster/v1/*.proto`).
@@ -23,7 +21,6 @@ pub mod cluster {
     }
 }
 
-#[expect(missing_docs, reason = "the documentation is in the .proto files")]
 #[allow(clippy::all, clippy::pedantic, unreachable_pub, reason = "generated code")]
 pub mod api {
     /// The API for operators and applications (`tandem/api/v1/api.proto`).

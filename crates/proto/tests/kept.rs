@@ -1,10 +1,5 @@
 //! What programs were written against stays: numbers, names and types of fields, and the calls.
-#![allow(
-    clippy::unwrap_used,
-    clippy::disallowed_methods,
-    missing_docs,
-    reason = "tests read and write files"
-)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, reason = "tests read and write files")]
 
 use std::collections::BTreeSet;
 

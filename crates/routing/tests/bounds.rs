@@ -1,5 +1,5 @@
 //! The bounds of the queue's work: steps of one entry, classes of one agent.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 use std::collections::BTreeMap;
 

@@ -22,7 +22,6 @@ const BEEP_LEVEL: i32 = 9_000;
 
 /// Notes of the equal-tempered scale at A4 = 440 Hz.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[expect(missing_docs, reason = "a note's name is its documentation")]
 pub enum Pitch {
     E4,
     F4,

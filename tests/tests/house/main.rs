@@ -1,6 +1,6 @@
 //! The rules of the house: arrows between rooms, purity of `crates/`, what may be depended on, and
 //! that documents and deployment files fit the code.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod arrows;
 mod commands;

@@ -1,5 +1,5 @@
 //! Real clusters on this machine: processes that are killed, phones and callers that judge.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod callbacks;
 mod calls;

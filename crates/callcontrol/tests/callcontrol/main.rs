@@ -1,7 +1,7 @@
 //! Call control in a deterministic world: real replicated machine, real SIP bytes, scripted user
 //! agents and relays, virtual time. Each file is one part of a leg's life; `simulation` draws
 //! everything by chance.
-#![allow(missing_docs, unreachable_pub, reason = "tests")]
+#![allow(unreachable_pub, reason = "tests")]
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod audio;

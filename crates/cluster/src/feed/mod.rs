@@ -53,7 +53,6 @@ pub struct Record {
 /// counted up to [`crate::limits::POSITION_COUNTED_MAX`]. `came_as` is how many stood in the line when it
 /// came into the queue, itself included.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "fields are named as elsewhere; see above for the others")]
 pub enum What {
     /// A contact came into its first queue.
     ContactEntered {
@@ -223,7 +222,6 @@ pub enum OverflowCause {
 
 /// What can be configured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what its name says")]
 pub enum Thing {
     Site,
     Queue,

@@ -1,5 +1,5 @@
 //! A cluster of lives around one machine: proposes commands with proper envelopes.
-#![allow(dead_code, missing_docs, unreachable_pub, reason = "shared by several test files")]
+#![allow(dead_code, unreachable_pub, reason = "shared by several test files")]
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 use std::collections::BTreeMap;

@@ -3,7 +3,7 @@
 //! A change that breaks one of these tests would make nodes unable to read their own logs. Append
 //! variants and fields in a new version instead; `TANDEM_WRITE_SAMPLES=1` writes samples for what
 //! is new, and never changes what is there.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 #![expect(clippy::disallowed_methods, reason = "the samples are files; only this test reads them")]
 
 #[path = "../common/mod.rs"]

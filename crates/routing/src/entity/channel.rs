@@ -48,7 +48,6 @@ impl fmt::Display for Channel {
 
 /// The channels without a phone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "see `Channel`")]
 pub enum Written {
     Chat,
     Email,

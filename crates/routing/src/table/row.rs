@@ -71,7 +71,6 @@ pub trait Row: Clone + Debug + PartialEq + Serialize + DeserializeOwned {
 /// retired.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
-#[expect(missing_docs, reason = "each is the table of the row type of that name")]
 pub enum TableTag {
     // crates/routing
     Counters = 1,

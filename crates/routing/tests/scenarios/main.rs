@@ -4,7 +4,7 @@
 //! `script` reads the lines, `center` does them (and the judge beside it), `histories` draws lines by chance,
 //! this file compares. The files
 //! are in `crates/routing/scenarios`; `docs/routing-scenarios.md` lists them.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "tests")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 #![expect(clippy::disallowed_methods, reason = "scenarios are files; only this test reads them")]
 
 mod center;

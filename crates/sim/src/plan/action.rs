@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 /// One thing that happens.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "kebab-case")]
-#[expect(missing_docs, reason = "each field is what its name says; times in ms")]
 pub enum Action {
     /// Somebody calls a number at a node.
     Call { who: String, number: String, node: u64 },
@@ -74,7 +73,6 @@ pub enum Action {
 /// What an agent's phone does with an INVITE.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[expect(missing_docs, reason = "each field is what its name says; times in ms")]
 pub enum Manner {
     /// Rings and is answered; may answer a CANCEL that crosses; a second device may answer too.
     Answers { rings_after: u64, answers_after: u64, on_cancel: bool, fork_after: Option<u64> },

@@ -1,6 +1,6 @@
 //! What a waiting contact and an agent take of memory. A program of its own: it counts every allocation,
 //! which would slow the others. `cargo xtask bench routing` runs it.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "a benchmark")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "a benchmark")]
 #![expect(unsafe_code, reason = "an allocator is")]
 
 use std::{

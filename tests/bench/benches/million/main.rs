@@ -3,7 +3,7 @@
 //!
 //! The machine is the product's, and the store is driven as openraft drives it, without its core: one node, no
 //! network. Times are by the wall clock, so nothing else should run.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "a benchmark")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "a benchmark")]
 
 mod callers;
 mod cold;

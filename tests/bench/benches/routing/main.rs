@@ -3,7 +3,7 @@
 //!
 //! Times are those of the thread on its core; the least of several blocks counts, because whatever else a
 //! machine does only adds. They decide nothing: the last table says how each figure stands to its limit.
-#![allow(clippy::unwrap_used, clippy::panic, missing_docs, reason = "a benchmark")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "a benchmark")]
 
 mod choice;
 mod decisions;

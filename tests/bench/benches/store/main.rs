@@ -5,7 +5,6 @@
 //! Both stores are three real processes each, with mutual TLS between them and towards clients, and get the same
 //! writes from the same clients. Nothing here decides a test: the last table says how each figure stands to its
 //! limit. Started as `node --config FILE` this program is a node itself, with clients inside.
-#![allow(missing_docs, reason = "a benchmark")]
 
 mod call;
 mod cost;

@@ -2,7 +2,6 @@
 //! `docs/performance.md` says what came out.
 //!
 //! This program only makes calls and asks: what is measured are the programs in the folder that `TANDEM_PROGRAMS` names.
-#![allow(missing_docs, reason = "a benchmark")]
 
 mod center;
 mod instructions;
