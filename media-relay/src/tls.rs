@@ -113,6 +113,7 @@ impl TlsMaterial {
         for root in certificates(&config.ca, &ca_pem)? {
             roots.add(root).map_err(|error| unusable(&config.ca, "authority", error))?;
         }
+        #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let (roots, cert_path) = (Arc::new(roots), cert_path.clone());
         require_signed(&roots, &provider, &chain, (&cert_path, &config.ca))?;
@@ -200,6 +201,7 @@ pub fn check_signature(ca: &Path, cert: &Path) -> Result<(), TlsError> {
     for root in certificates(ca, &read(ca)?)? {
         roots.add(root).map_err(|error| unusable(ca, "authority", error))?;
     }
+    #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let chain = certificates(cert, &read(cert)?)?;
     require_signed(&Arc::new(roots), &provider, &chain, (cert, ca))

@@ -142,6 +142,7 @@ impl Tls {
 pub fn install_provider() {
     if rustls::crypto::CryptoProvider::get_default().is_none() {
         // Another thread may be first; then its ring is as good as ours.
+        #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
         drop(rustls::crypto::ring::default_provider().install_default());
     }
 }

@@ -37,6 +37,7 @@ impl Api {
     pub fn new(address: SocketAddr, certs: &Path) -> Result<Self> {
         if rustls::crypto::CryptoProvider::get_default().is_none() {
             // Another thread may be first, with the same provider.
+            #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
             drop(rustls::crypto::ring::default_provider().install_default());
         }
         let read = |file: &str| fs::read(certs.join(file)).with_context(|| file.to_owned());

@@ -78,6 +78,7 @@ async fn dial_raw(lab: &Lab, link: SocketAddr, role: Role, words: &[u8]) -> (u64
     let mut roots = rustls::RootCertStore::empty();
     let ca = CertificateDer::from_pem_slice(lab.authority.pem().as_bytes()).expect("PEM");
     roots.add(ca).expect("an authority");
+    #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
     let provider = std::sync::Arc::new(rustls::crypto::ring::default_provider());
     let mut tls = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])

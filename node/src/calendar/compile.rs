@@ -59,7 +59,7 @@ impl Source {
     #[must_use]
     pub fn read_out(&self, at: UtcMillis) -> String {
         let at = i64::try_from(at.0).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-        let at = at.unwrap_or(Timestamp::MAX).to_zoned(self.zone.clone());
+        let at = at.unwrap_or(Timestamp::MAX).to_zoned_datetime(self.zone.clone());
         at.strftime("%Y-%m-%dT%H:%M:%S%:z").to_string()
     }
 

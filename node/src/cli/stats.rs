@@ -1,7 +1,7 @@
 //! `tandem stats`.
 
 use clap::Args;
-use jiff::{Timestamp, Zoned, civil};
+use jiff::{Timestamp, ZonedDateTime, civil};
 use tandem_proto::api::v1::{
     AgentInterval, IntervalsReply, IntervalsRequest, QueueInterval, SiteInterval,
 };
@@ -58,14 +58,14 @@ pub(super) struct Arguments {
 
 /// The beginning of what people name, and its end.
 fn moment(text: &str) -> Result<(Timestamp, Timestamp), String> {
-    let now = Zoned::now();
+    let now = ZonedDateTime::now();
     let date = match text.trim() {
         "today" => Some(now.date()),
         "yesterday" => now.date().yesterday().ok(),
         text if text.contains(':') => None,
         text => text.parse::<civil::Date>().ok(),
     };
-    let zoned = |at: civil::DateTime| at.to_zoned(now.time_zone().clone()).ok();
+    let zoned = |at: civil::DateTime| at.to_zoned_datetime(now.time_zone().clone()).ok();
     let found = match date {
         Some(date) => {
             let next = date.tomorrow().ok();
@@ -166,7 +166,7 @@ struct Began {
 impl Began {
     fn of(reply: &IntervalsReply) -> Self {
         let now_ms = reply.as_of.map_or(0, |as_of| as_of.cluster_time_ms);
-        Self { now_ms, today: Zoned::now().date() }
+        Self { now_ms, today: ZonedDateTime::now().date() }
     }
 
     fn tell(&self, utc_ms: u64, start_ms: u64) -> String {
@@ -178,9 +178,9 @@ impl Began {
     }
 }
 
-fn local(utc_ms: u64) -> Option<Zoned> {
+fn local(utc_ms: u64) -> Option<ZonedDateTime> {
     let at = Timestamp::from_millisecond(i64::try_from(utc_ms).ok()?).ok()?;
-    (utc_ms > 0).then(|| at.to_zoned(jiff::tz::TimeZone::system()))
+    (utc_ms > 0).then(|| at.to_zoned_datetime(jiff::tz::TimeZone::system()))
 }
 
 fn text(reply: &IntervalsReply) -> String {
@@ -456,11 +456,14 @@ mod tests {
     // Goal: people name a time as they would say it; a day that ends a span is in it.
     #[test]
     fn times_are_read() {
-        let today = Zoned::now().date();
+        let today = ZonedDateTime::now().date();
         let of = |text: &str| {
             let (begin, end) = moment(text).expect(text);
             let zone = jiff::tz::TimeZone::system();
-            (begin.to_zoned(zone.clone()).datetime(), end.to_zoned(zone).datetime())
+            (
+                begin.to_zoned_datetime(zone.clone()).datetime(),
+                end.to_zoned_datetime(zone).datetime(),
+            )
         };
         let nine = today.at(9, 0, 0, 0);
         assert_eq!(of("09:00"), (nine, nine));

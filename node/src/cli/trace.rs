@@ -47,7 +47,7 @@ fn text(reply: &TraceReply) -> String {
     rows.sort_by_key(|(utc_us, _)| *utc_us);
     if let Some(&(first_us, _)) = rows.first() {
         let first = Timestamp::from_microsecond(first_us.cast_signed()).unwrap_or_default();
-        let first = first.to_zoned(TimeZone::system());
+        let first = first.to_zoned_datetime(TimeZone::system());
         parts[0] +=
             &format!("\nseconds count from {}", first.strftime("%Y-%m-%d %H:%M:%S%.3f %:z"));
         let timed = rows.into_iter().map(|(utc_us, [node, party, what, peer])| {

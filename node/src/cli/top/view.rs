@@ -61,7 +61,7 @@ impl Center {
         let mut lines = vec![Line {
             text: format!(
                 "{}  {} waiting (longest {}), {} ringing, {} talking; {} of {} agents ready",
-                jiff::Zoned::now().strftime("%H:%M:%S"),
+                jiff::ZonedDateTime::now().strftime("%H:%M:%S"),
                 totals.waiting,
                 duration(totals.longest_wait_ms),
                 totals.offered,

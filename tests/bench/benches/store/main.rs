@@ -66,6 +66,7 @@ fn measure(arguments: &Arguments) -> Result<()> {
     );
     let programs = programs()?;
     // Another thread may be first, with the same provider.
+    #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
     drop(rustls::crypto::ring::default_provider().install_default());
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let mut report = Report::default();

@@ -41,6 +41,7 @@ fn measure(arguments: &Arguments) -> Result<()> {
     let programs =
         programs.context("TANDEM_PROGRAMS is not set: run `cargo xtask bench telemetry`")?;
     // Another thread may be first, with the same provider.
+    #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
     drop(rustls::crypto::ring::default_provider().install_default());
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let mut report = Report::default();

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use jiff::{ToSpan, Zoned};
+use jiff::{ToSpan, ZonedDateTime};
 use rcgen::{CertificateParams, Issuer, KeyPair};
 use tandem_chaos::cluster::Dress;
 use tandem_lab::{
@@ -168,7 +168,7 @@ fn for_a_week(rig: &Rig, relay: &str) -> String {
     let authority = Issuer::from_ca_cert_pem(&read("ca.pem"), key("ca.key")).unwrap();
     let role = "relay.tandem.internal";
     let mut params = CertificateParams::new([format!("{relay}.{role}"), role.to_owned()]).unwrap();
-    let ends = Zoned::now().date() + 7.days();
+    let ends = ZonedDateTime::now().date() + 7.days();
     let (month, day) = (ends.month().unsigned_abs(), ends.day().unsigned_abs());
     params.not_after = rcgen::date_time_ymd(ends.year().into(), month, day);
     params.signed_by(&key(&format!("{relay}.relay.key")), &authority).unwrap().pem()
