@@ -17,8 +17,9 @@ use crate::{
 };
 
 const PROGRAMS: [&str; 2] = ["tandem", "tandem-relay"];
-/// What a folder of `tests/released` has that nobody writes anew.
 const COMMIT: &str = "commit";
+/// What a folder of `tests/released` has that no program writes anew.
+const KEPT: [&str; 2] = [COMMIT, "accepted"];
 
 /// A released format.
 struct Release {
@@ -64,12 +65,14 @@ pub(crate) fn write(number: &str) -> Result<(), Failure> {
     run::step(&format!("write {}", release.folder.display()));
     for entry in fs::read_dir(&release.folder).map_err(Failure::new)? {
         let path = entry.map_err(Failure::new)?.path();
-        if path.file_name().is_some_and(|name| name != COMMIT) {
+        if path.file_name().is_some_and(|name| KEPT.iter().all(|kept| name != *kept)) {
             fs::remove_file(path).map_err(Failure::new)?;
         }
     }
     let mut command = Command::new(tests);
-    command.args(["released::opening", "--test-threads=1"]).env("UPDATE", "1");
+    command
+        .args(["released::opening", "released::commands", "--test-threads=1"])
+        .env("UPDATE", "1");
     run::check(command.current_dir(root().join("tests")))
 }
 

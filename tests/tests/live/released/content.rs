@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, fs, net::SocketAddr, path::Path, sync::Arc};
 use serde_json::{Value, json as value};
 use tandem_chaos::{
     center::{self, AgentSetup, PASSWORD},
-    cluster::{CITIES, Loopback, Plan},
+    cluster::{CITIES, Loopback, Plan, Timing},
 };
 use tandem_node::{
     cluster::machine::Replica,
@@ -44,6 +44,24 @@ pub(super) fn carrier() -> SocketAddr {
 /// Lets nodes call back who was promised that.
 pub(super) fn call_out(lab: &Lab) {
     lab.set("calls_max", &format!("calls_to = \"{}\"\ncalls_max", carrier()));
+}
+
+/// Two nodes of these programs that answer and belong to no cluster yet. Their trunk can call callers back.
+pub(super) async fn two_new_nodes(programs: &Path) -> Lab {
+    let block = Block::take();
+    let carrier = SocketAddr::from(([127, block.number, 9, 200], 5060));
+    // A node that is lost on a busy machine would change the answers.
+    let timing = Timing { lease_ms: 10_000, lease_margin_ms: 1_000, ..Timing::BETWEEN_CITIES };
+    let plan = |dir: &Path, block| Plan { timing, ..sites(dir, programs, block, 2) };
+    let mut lab = Lab::prepare_at(block, plan);
+    lab.set("calls_max", &format!("calls_to = \"{carrier}\"\ncalls_max"));
+    for node in 0..2 {
+        lab.cluster.start_node(node).unwrap();
+    }
+    for node in 0..2 {
+        lab.cluster.until_answers(node).await.unwrap();
+    }
+    lab
 }
 
 pub(super) fn agents(names: &[&str]) -> Vec<AgentSetup> {

@@ -1,10 +1,14 @@
 //! What released programs stored is opened by today's, and those programs run beside today's in one cluster. The samples
 //! are in `tests/released`; docs/changing-later.md says how they are made.
 
+mod client;
+mod commands;
 mod content;
 mod neighbours;
 mod opening;
+mod parsing;
 mod reading;
+mod script;
 
 use std::{
     fs,
@@ -52,6 +56,11 @@ impl Release {
 
     fn file(&self, name: &str) -> PathBuf {
         self.folder.join(name)
+    }
+
+    /// Something that it took from its users: commands, options, files, its `.proto`.
+    fn accepted(&self, name: &str) -> PathBuf {
+        self.folder.join("accepted").join(name)
     }
 }
 
