@@ -1,7 +1,7 @@
 //! Call control as one value: inputs in, outputs out.
 //!
 //! [`CallControl`] holds the legs and finds the one that an input is about; [`Core`] holds everything
-//! that they share. Life and lease are in `life`, SIP messages in `events`, what happens in a leg's
+//! that they share. Life and lease are in `incarnation`, SIP messages in `events`, what happens in a leg's
 //! life in `leg/`, registrations in `registrar`.
 
 use std::{collections::BTreeMap, time::Instant};
@@ -22,7 +22,9 @@ use tandem_sip::{
 use crate::{
     core::{Core, TicketUse},
     io::{Input, Load, MediaReply, NoOutcome, Note, Now, Output, Ticket},
-    leg::{Kind, Leg, LegLife, TakeoverStep, TimerKind, facts::Fact, record, ring::is_same_phone},
+    leg::{
+        Kind, Leg, Ownership, TakeoverStep, TimerKind, facts::Fact, record, ring::is_same_phone,
+    },
     rates::Rate,
     registrar::Registrar,
     replies::address_of,
@@ -147,7 +149,7 @@ impl CallControl {
                     self.core.unowned_found(now, leg, state);
                 }
             }
-            Input::Life(grant) => self.new_life(now, grant),
+            Input::Incarnation(grant) => self.new_incarnation(now, grant),
             Input::Lease { epoch, until } => self.core.renewed(now, epoch, until),
             Input::Slept => self.core.slept(now),
             Input::Site(state) => self.core.site = state,
@@ -259,10 +261,10 @@ impl CallControl {
     pub(crate) fn with_leg(&mut self, id: LegId, work: impl FnOnce(&mut Core, &mut Leg)) {
         let Some(leg) = self.legs.get_mut(&id) else { return };
         work(&mut self.core, leg);
-        match leg.life {
-            LegLife::Ours => {}
-            LegLife::Over => self.close_told(id),
-            LegLife::Lost => {
+        match leg.ownership {
+            Ownership::Ours => {}
+            Ownership::Over => self.close_told(id),
+            Ownership::Lost => {
                 // The log said so before our copy of it did: views from before are on their way.
                 self.core.former.is_over(id, leg.epoch);
                 self.abandon(id);
@@ -318,9 +320,9 @@ impl CallControl {
     fn leg_changed(&mut self, now: Now, id: LegId, view: Option<LegView>) {
         let outdated = view.as_ref().is_some_and(|view| self.core.former.is_outdated(view));
         self.core.former_changed(id, view.as_ref());
-        let Some(life) = self.core.life.filter(|_| !outdated) else { return };
+        let Some(incarnation) = self.core.incarnation.filter(|_| !outdated) else { return };
         match view {
-            Some(view) if view.leg.owner == life.owner => self.own_leg_changed(now, view),
+            Some(view) if view.leg.owner == incarnation.owner => self.own_leg_changed(now, view),
             Some(view) => {
                 self.abandon(id);
                 self.core.former_changed(id, Some(&view));

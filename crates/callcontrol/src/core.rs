@@ -20,9 +20,9 @@ use tandem_sip::{
 
 use crate::{
     former::Former,
+    incarnation::Incarnation,
     io::{Note, Output, Ticket},
     leg::{Leg, TimerKind, successor::Leaving},
-    life::Life,
     limits::DEPARTED_MAX,
     registrar::Phone,
     removals::Removals,
@@ -41,7 +41,7 @@ pub(crate) struct Core {
     pub(crate) capabilities: Capabilities,
     pub(crate) sip: TransactionLayer,
     pub(crate) prng: Prng,
-    pub(crate) life: Option<Life>,
+    pub(crate) incarnation: Option<Incarnation>,
     pub(crate) lease: Option<Instant>,
     /// Since when this node may originate without a break.
     pub(crate) acting_since: Option<Instant>,
@@ -122,7 +122,7 @@ impl Core {
             settings,
             sip,
             prng,
-            life: None,
+            incarnation: None,
             lease: None,
             acting_since: None,
             site: SiteState::Open,

@@ -7,7 +7,7 @@
 //!   with [`Input::Timeout`] when [`crate::CallControl::poll_timeout`] has passed.
 //! - Every [`Ticket`] gets exactly one answer, sooner or later.
 //! - Requests to one relay are carried out in their order.
-//! - After [`Input::Life`] with a grant, give an [`Input::LegChanged`] for every leg that this life
+//! - After [`Input::Incarnation`] with a grant, give an [`Input::LegChanged`] for every leg that this life
 //!   owns already: the log may have given it some before the grant was known here.
 
 use std::{
@@ -131,7 +131,7 @@ pub enum Input {
         state: LegState,
     },
     /// This node's life in the log began or ended. The views of the legs that it owns follow.
-    Life(Option<Grant>),
+    Incarnation(Option<Grant>),
     /// The lease was renewed up to then.
     Lease {
         /// Of which life.

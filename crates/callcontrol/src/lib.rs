@@ -6,8 +6,8 @@
 //! no socket, clock or task is here.
 //!
 //! Where to look: `control` takes the inputs and finds the leg, `events` does so for SIP messages;
-//! `life` has the lease and what it allows; `leg/` has one file per part of a leg's life (admission,
-//! ring, within, reinvite, session_timer, ending, takeover) and of what belongs to one (media, stream,
+//! `incarnation` has the lease and what it allows; `leg/` has one file per part of a leg's life (admission,
+//! ring, in_dialog, reinvite, session_timer, ending, takeover) and of what belongs to one (media, stream,
 //! facts, record); `turns` paces takeovers, `removals` ends relay sessions, `former` has
 //! what is left of legs that went, `unowned` ends calls that nobody has; `registrar` has the phones.
 
@@ -21,9 +21,9 @@ mod derive;
 pub mod duties;
 mod events;
 mod former;
+mod incarnation;
 pub mod io;
 mod leg;
-mod life;
 pub mod limits;
 mod rates;
 mod registrar;

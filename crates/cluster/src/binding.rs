@@ -5,7 +5,7 @@ use std::fmt::Debug;
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
-    shelf::Ordered,
+    row_map::Ordered,
     table::{Row, TableTag},
     time::ClusterTime,
 };
@@ -57,7 +57,7 @@ pub struct Binding {
 
 impl Row for Binding {
     type Key = (AgentId, String);
-    type Shelf<V: Clone + Debug> = Ordered<(AgentId, String), V>;
+    type RowMap<V: Clone + Debug> = Ordered<(AgentId, String), V>;
     const TABLE: TableTag = TableTag::Binding;
     const VERSION: u8 = 1;
 
@@ -89,7 +89,7 @@ pub struct Credential {
 
 impl Row for Credential {
     type Key = AgentId;
-    type Shelf<V: Clone + Debug> = Ordered<AgentId, V>;
+    type RowMap<V: Clone + Debug> = Ordered<AgentId, V>;
     const TABLE: TableTag = TableTag::Credential;
     const VERSION: u8 = 1;
 

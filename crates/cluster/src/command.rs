@@ -127,7 +127,7 @@ pub enum Command {
     /// Changes the configuration as a whole: everything that is asked for, or nothing.
     ApplyConfiguration(Box<ApplyConfiguration>),
     /// Says by which trunk the proposer's life can call out.
-    SetWayOut {
+    SetOutboundTrunk {
         /// Where its calls are taken; `None`: it has none.
         trunk: Option<Endpoint>,
     },
@@ -150,7 +150,7 @@ impl Command {
     pub fn since(&self) -> u16 {
         match self {
             Self::Queue(command) => command.since(),
-            Self::ApplyConfiguration(_) | Self::SetWayOut { .. } | Self::LegPressed(_) => 2,
+            Self::ApplyConfiguration(_) | Self::SetOutboundTrunk { .. } | Self::LegPressed(_) => 2,
             Self::SetDuty { .. } | Self::HandOverLeg(_) => DUTY_SINCE,
             _ => 1,
         }

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
-    shelf::Ordered,
+    row_map::Ordered,
     table::{Pass, Place, Row, RowChange, TableTag},
 };
 
@@ -26,7 +26,7 @@ pub(crate) struct Conversion {
 
 impl Row for Conversion {
     type Key = ();
-    type Shelf<V: Clone + Debug> = Ordered<(), V>;
+    type RowMap<V: Clone + Debug> = Ordered<(), V>;
     const TABLE: TableTag = TableTag::Conversion;
     const VERSION: u8 = 1;
 

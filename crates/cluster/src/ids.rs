@@ -7,7 +7,7 @@ pub use tandem_routing::ids::{
     AgentId, ContactId, Epoch, GroupId, NodeId, OfferNumber, Ordinal, QueueId, SiteId, SkillId,
     TenantId,
 };
-use tandem_routing::shelf::Serial;
+use tandem_routing::row_map::Serial;
 
 macro_rules! random_id {
     ($(#[$doc:meta])* $name:ident, $prefix:literal) => {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use tandem_routing::{
     entity::contact_bytes,
     name::{CallerNumber, Name},
-    shelf::Numbered,
+    row_map::Numbered,
     table::{Row, TableTag},
     time::ClusterTime,
 };
@@ -371,7 +371,7 @@ impl Leg {
 
 impl Row for Leg {
     type Key = LegId;
-    type Shelf<V: Clone + Debug> = Numbered<LegId, V>;
+    type RowMap<V: Clone + Debug> = Numbered<LegId, V>;
     const TABLE: TableTag = TableTag::Leg;
     const VERSION: u8 = 1;
 

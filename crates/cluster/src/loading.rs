@@ -53,7 +53,7 @@ impl Machine {
         const CREDENTIAL: u8 = TableTag::Credential as u8;
         const CONFIGURATION: u8 = TableTag::Configuration as u8;
         const FEED_HEAD: u8 = TableTag::FeedHead as u8;
-        const WAY_OUT: u8 = TableTag::WayOut as u8;
+        const OUTBOUND_TRUNK: u8 = TableTag::OutboundTrunk as u8;
         const CONVERSION: u8 = TableTag::Conversion as u8;
         let unknown = || LoadError::UnknownRow { key: format!("{key:02x?}") };
         if key.get(..2) != Some(&self.group.0.to_be_bytes()[..]) {
@@ -73,7 +73,7 @@ impl Machine {
             CREDENTIAL => self.credentials.load(key, value, digest),
             CONFIGURATION => self.configuration.load(key, value, digest),
             FEED_HEAD => self.feed_head.load(key, value, digest),
-            WAY_OUT => self.ways_out.load(key, value, digest),
+            OUTBOUND_TRUNK => self.outbound_trunks.load(key, value, digest),
             CONVERSION => self.conversion.load(key, value, digest),
             other => self.queue.load_row(other, key, value, digest).ok_or_else(unknown)?,
         };

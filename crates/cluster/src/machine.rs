@@ -33,7 +33,7 @@ use crate::{
     index::Index,
     leg::Leg,
     limits::{DIGEST_EVERY, TAKEOVER_WORK_MAX},
-    node::{Checkpoint, Duty, Header, IdempotencyRow, Node, ReplyRow, WayOut, Window},
+    node::{Checkpoint, Duty, Header, IdempotencyRow, Node, OutboundTrunk, ReplyRow, Window},
     once::Admission,
 };
 
@@ -62,7 +62,7 @@ pub enum Effect {
     /// A leg's row or its goal changed, or the row is gone.
     LegChanged(LegId),
     /// A life ended: that process must stop acting for what it owned, and register anew.
-    LifeEnded {
+    EpochEnded {
         /// Whose.
         node: NodeId,
         /// Which life.
@@ -130,7 +130,7 @@ pub struct Machine {
     pub(crate) credentials: Table<Credential>,
     pub(crate) configuration: Table<ConfigurationVersion>,
     pub(crate) feed_head: Table<FeedHead>,
-    pub(crate) ways_out: Table<WayOut>,
+    pub(crate) outbound_trunks: Table<OutboundTrunk>,
     pub(crate) conversion: Table<Conversion>,
     pub(crate) index: Index,
     pub(crate) digest: Digest,
@@ -150,7 +150,7 @@ macro_rules! each_table {
     ($machine:expr, |$table:ident| $body:expr) => {
         each_table! { in $machine, $table, $body,
             header nodes legs bindings credentials replies idempotency checkpoints windows
-            configuration feed_head ways_out conversion
+            configuration feed_head outbound_trunks conversion
         }
     };
     (in $machine:expr, $table:ident, $body:expr, $($name:ident)*) => {{
@@ -465,7 +465,7 @@ impl Machine {
             .chain(self.credentials.stored_rows(group))
             .chain(self.configuration.stored_rows(group))
             .chain(self.feed_head.stored_rows(group))
-            .chain(self.ways_out.stored_rows(group))
+            .chain(self.outbound_trunks.stored_rows(group))
             .chain(self.conversion.stored_rows(group))
     }
 
@@ -556,7 +556,9 @@ impl Machine {
                 self.put_credential(*tenant, agent, realm, sealed)
             }
             Command::ApplyConfiguration(apply) => self.apply_configuration(apply, events),
-            Command::SetWayOut { trunk } => self.set_way_out(proposer, trunk.as_ref()),
+            Command::SetOutboundTrunk { trunk } => {
+                self.set_outbound_trunk(proposer, trunk.as_ref())
+            }
             Command::LegPressed(fact) => self.leg_pressed(proposer, fact, events),
             Command::SetDuty { node, duty } => self.set_duty(*node, *duty),
             Command::HandOverLeg(fact) => self.hand_over_leg(proposer, fact, events),

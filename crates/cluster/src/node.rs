@@ -8,7 +8,7 @@ use tandem_routing::{
     digest::Digest,
     encode,
     name::Name,
-    shelf::Ordered,
+    row_map::Ordered,
     table::{Row, TableTag},
     time::ClusterTime,
 };
@@ -54,7 +54,7 @@ pub struct RelayRecord {
 
 /// What a node's current life is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum NodeLife {
+pub enum NodeState {
     /// Admitted, has not started yet.
     Admitted,
     /// Running, as far as its lease tells.
@@ -117,7 +117,7 @@ pub struct Node {
     /// The boot that this epoch was granted to.
     pub boot: BootId,
     /// Running, lost or stopped.
-    pub life: NodeLife,
+    pub state: NodeState,
     /// Trusted or not.
     pub verdict: Verdict,
     /// Highest machine version that it supports.
@@ -143,7 +143,7 @@ struct NodeV1 {
     disk: DiskId,
     epoch: Epoch,
     boot: BootId,
-    life: NodeLife,
+    state: NodeState,
     verdict: Verdict,
     supports: u16,
     cluster_address: Endpoint,
@@ -161,7 +161,7 @@ impl From<NodeV1> for Node {
             disk: old.disk,
             epoch: old.epoch,
             boot: old.boot,
-            life: old.life,
+            state: old.state,
             verdict: old.verdict,
             supports: old.supports,
             cluster_address: old.cluster_address,
@@ -182,7 +182,7 @@ impl From<Node> for NodeV1 {
             disk: new.disk,
             epoch: new.epoch,
             boot: new.boot,
-            life: new.life,
+            state: new.state,
             verdict: new.verdict,
             supports: new.supports,
             cluster_address: new.cluster_address,
@@ -195,7 +195,7 @@ impl From<Node> for NodeV1 {
 
 impl Row for Node {
     type Key = NodeId;
-    type Shelf<V: Clone + Debug> = Ordered<NodeId, V>;
+    type RowMap<V: Clone + Debug> = Ordered<NodeId, V>;
     const TABLE: TableTag = TableTag::Node;
     const VERSION: u8 = 2;
 
@@ -230,13 +230,13 @@ impl Node {
     /// True when this life may act.
     #[must_use]
     pub fn is_up(&self) -> bool {
-        self.life == NodeLife::Up && self.verdict == Verdict::Trusted
+        self.state == NodeState::Up && self.verdict == Verdict::Trusted
     }
 
     /// True unless it was taken out of the cluster.
     #[must_use]
     pub fn is_member(&self) -> bool {
-        !matches!(self.life, NodeLife::Removed { .. })
+        !matches!(self.state, NodeState::Removed { .. })
     }
 
     /// True when an operator empties it: what it has may go on, and nothing new is for it.
@@ -248,7 +248,7 @@ impl Node {
 
 /// The trunk by which a node's life can call out: callers who asked to be called back.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WayOut {
+pub struct OutboundTrunk {
     /// Whose.
     pub node: NodeId,
     /// In which life; it says so anew in the next one.
@@ -341,7 +341,7 @@ macro_rules! cluster_row {
     ) => {
         impl Row for $row {
             type Key = $key;
-            type Shelf<V: Clone + Debug> = Ordered<$key, V>;
+            type RowMap<V: Clone + Debug> = Ordered<$key, V>;
             const TABLE: TableTag = TableTag::$table;
             const VERSION: u8 = $version;
 
@@ -364,7 +364,7 @@ macro_rules! cluster_row {
 }
 
 cluster_row!(Header, Header, (), |_| (), |_id| []);
-cluster_row!(WayOut, WayOut, NodeId, |row| row.node, |id| id.0.to_be_bytes());
+cluster_row!(OutboundTrunk, OutboundTrunk, NodeId, |row| row.node, |id| id.0.to_be_bytes());
 cluster_row!(Window, Window, NodeId, |row| row.node, |id| id.0.to_be_bytes());
 cluster_row!(
     ReplyRow,

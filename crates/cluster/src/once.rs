@@ -11,7 +11,7 @@ use crate::{
     index::Index,
     limits::{IDEMPOTENCY_KEYS_MAX, IDEMPOTENCY_MS, REPLY_ROW_BYTES, WINDOW_MAX},
     machine::Machine,
-    node::{IdempotencyRow, NodeLife, ReplyRow, Window},
+    node::{IdempotencyRow, NodeState, ReplyRow, Window},
 };
 
 /// What is to be done with a command.
@@ -37,7 +37,7 @@ impl Machine {
         let Some(row) = self.nodes.get(&node) else {
             return Admission::Refused(Rejection::NodeMustBeMember(node));
         };
-        let over = row.epoch != epoch || row.life != NodeLife::Up;
+        let over = row.epoch != epoch || row.state != NodeState::Up;
         if over && !planted!(self.queue, LifeFenceIsNotChecked) {
             let current = row.epoch;
             return Admission::Refused(Rejection::Fenced { node, epoch, current });

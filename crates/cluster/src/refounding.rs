@@ -13,7 +13,7 @@ use crate::{
     ids::{ClusterId, ContactId, DiskId, LegId},
     leg::EndCause,
     machine::Machine,
-    node::{Header, NodeLife, Verdict},
+    node::{Header, NodeState, Verdict},
 };
 
 /// A leg may have been taken over so often since, without this state's knowledge: relays refuse lower epochs.
@@ -57,8 +57,8 @@ impl Machine {
                 row.disk = DiskId::NONE;
                 // Its state will be the founder's.
                 row.verdict = Verdict::Trusted;
-                if row.life == NodeLife::Up {
-                    row.life = NodeLife::Lost { since: now };
+                if row.state == NodeState::Up {
+                    row.state = NodeState::Lost { since: now };
                 }
             });
         }

@@ -33,9 +33,9 @@ fn call_back(sim: &mut Sim, leg: LegId) -> Result<Reply, Rejection> {
     sim.queue(QueueCommand::CallBack { contact, to: None })
 }
 
-fn way_out(sim: &mut Sim, node: u64) {
+fn outbound_trunk(sim: &mut Sim, node: u64) {
     let trunk = Some(endpoint(9, 5060));
-    sim.propose(node, Command::SetWayOut { trunk }).unwrap();
+    sim.propose(node, Command::SetOutboundTrunk { trunk }).unwrap();
 }
 
 /// The leg by which we call the caller of this contact.
@@ -58,7 +58,7 @@ fn state(sim: &Sim, leg: &Leg) -> ContactState {
 /// The second caller is promised a callback, and amy has taken it.
 fn being_called() -> (Sim, LegId, Leg) {
     let (mut sim, waits) = one_waits();
-    way_out(&mut sim, 3);
+    outbound_trunk(&mut sim, 3);
     call_back(&mut sim, waits).unwrap();
     let gone = Command::LegEnded(sim.fact(waits, LegEnd::Done));
     sim.propose(2, gone).unwrap();
@@ -74,16 +74,16 @@ fn being_called() -> (Sim, LegId, Leg) {
 // Goal: nothing is promised while no living node can call out; then the caller's leg is ended, and the contact
 // stays without one.
 #[test]
-fn a_promise_needs_a_way_out() {
+fn a_promise_needs_an_outbound_trunk() {
     let (mut sim, waits) = one_waits();
     let impossible = Err(Rejection::Queue(QueueRejection::CallbackMustBePossible));
     assert_eq!(call_back(&mut sim, waits), impossible);
-    way_out(&mut sim, 3);
+    outbound_trunk(&mut sim, 3);
     let lost =
-        Command::NodeLost { node: NodeId(3), epoch: sim.lives[&3].0, evidence: Evidence::Witness };
+        Command::NodeLost { node: NodeId(3), epoch: sim.states[&3].0, evidence: Evidence::Witness };
     sim.propose(1, lost).unwrap();
     assert_eq!(call_back(&mut sim, waits), impossible);
-    way_out(&mut sim, 1);
+    outbound_trunk(&mut sim, 1);
     call_back(&mut sim, waits).unwrap();
     let cause = EndCause::CallbackPromised;
     assert_eq!(sim.leg(waits).phase, LegPhase::Ending { from: EndingFrom::Active, cause });
@@ -130,7 +130,7 @@ fn the_caller_is_not_reached() {
                 sim.propose(agents.owner.node.0, hung_up).unwrap();
             }
             2 => {
-                let (node, epoch) = (NodeId(3), sim.lives[&3].0);
+                let (node, epoch) = (NodeId(3), sim.states[&3].0);
                 let lost = Command::NodeLost { node, epoch, evidence: Evidence::Witness };
                 sim.propose(1, lost).unwrap();
                 assert_ne!(sim.leg(leg.id).owner.node, node, "somebody else cancels it");

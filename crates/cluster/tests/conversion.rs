@@ -165,7 +165,7 @@ impl Nodes {
         let begun = &*BEGINNING;
         let sim = Sim {
             machine: load(&begun.disk),
-            lives: begun.lives.clone(),
+            states: begun.states.clone(),
             leg_ids: begun.leg_ids.clone(),
             disk: begun.disk.clone(),
             last: Applied::default(),

@@ -40,7 +40,7 @@ enum Op {
     Stale(usize, u64),
     Reload,
     CallBack(usize),
-    WayOut(u64, bool),
+    OutboundTrunk(u64, bool),
 }
 
 fn op() -> impl Strategy<Value = Op> {
@@ -63,7 +63,7 @@ fn op() -> impl Strategy<Value = Op> {
         2 => (0..10usize, 1..4u64).prop_map(|(l, n)| Op::Stale(l, n)),
         1 => Just(Op::Reload),
         4 => (0..6usize).prop_map(Op::CallBack),
-        1 => (1..4u64, any::<bool>()).prop_map(|(node, has)| Op::WayOut(node, has)),
+        1 => (1..4u64, any::<bool>()).prop_map(|(node, has)| Op::OutboundTrunk(node, has)),
     ]
 }
 
@@ -76,7 +76,8 @@ fn nth(sim: &Sim, n: usize) -> Option<LegId> {
 /// The node that owns a leg, if its current life may act.
 fn owner(sim: &Sim, leg: LegId) -> Option<u64> {
     let owner = sim.leg(leg).owner;
-    (sim.machine.is_current_life(owner) && sim.owner(owner.node.0) == owner).then_some(owner.node.0)
+    (sim.machine.is_current_epoch(owner) && sim.owner(owner.node.0) == owner)
+        .then_some(owner.node.0)
 }
 
 fn living(sim: &Sim) -> Option<u64> {
@@ -86,7 +87,7 @@ fn living(sim: &Sim) -> Option<u64> {
 fn step(sim: &mut Sim, op: &Op) {
     match *op {
         Op::Call(node) => {
-            if sim.machine.is_current_life(sim.owner(node)) {
+            if sim.machine.is_current_epoch(sim.owner(node)) {
                 sim.call(node);
             }
         }
@@ -138,8 +139,8 @@ fn step(sim: &mut Sim, op: &Op) {
             sim.propose(node, Command::LegConfirmed(fact)).unwrap();
         }
         Op::Lost(node, by) => {
-            if sim.machine.is_current_life(sim.owner(by)) {
-                let epoch = sim.lives[&node].0;
+            if sim.machine.is_current_epoch(sim.owner(by)) {
+                let epoch = sim.states[&node].0;
                 let node = NodeId(node);
                 let lost = Command::NodeLost { node, epoch, evidence: Evidence::Witness };
                 sim.propose(by, lost).unwrap();
@@ -189,9 +190,9 @@ fn step(sim: &mut Sim, op: &Op) {
                 sim.propose(by, Command::Queue(call_back)).ok();
             }
         }
-        Op::WayOut(node, has) => {
+        Op::OutboundTrunk(node, has) => {
             let trunk = has.then(|| common::endpoint(9, 5060));
-            sim.propose(node, Command::SetWayOut { trunk }).ok();
+            sim.propose(node, Command::SetOutboundTrunk { trunk }).ok();
         }
         Op::Continue => {
             if let Some(by) = living(sim) {
@@ -201,7 +202,7 @@ fn step(sim: &mut Sim, op: &Op) {
         Op::Stale(n, node) => {
             // A node that no longer owns the leg speaks up: refused, nothing changes.
             let Some(leg) = nth(sim, n) else { return };
-            if owner(sim, leg) == Some(node) || !sim.machine.is_current_life(sim.owner(node)) {
+            if owner(sim, leg) == Some(node) || !sim.machine.is_current_epoch(sim.owner(node)) {
                 return;
             }
             let before = sim.machine.legs().get(&leg).cloned();
@@ -245,7 +246,7 @@ fn check(sim: &mut Sim) {
         assert_eq!(callers.len(), 1, "each live contact has its caller's leg");
         assert_eq!(callers[0].phase, LegPhase::Active);
         let held = callers[0].control == Control::Held;
-        let orphaned = !sim.machine.is_current_life(callers[0].owner);
+        let orphaned = !sim.machine.is_current_epoch(callers[0].owner);
         assert!(
             contact.state != ContactState::Unconfirmed || !held,
             "unconfirmed means that the leg has not answered its owner"
@@ -273,7 +274,7 @@ fn check(sim: &mut Sim) {
     }
     if !sim.machine.has_work() && living(sim).is_some() {
         for leg in sim.machine.legs().iter() {
-            assert!(sim.machine.is_current_life(leg.owner), "no leg is left without an owner");
+            assert!(sim.machine.is_current_epoch(leg.owner), "no leg is left without an owner");
         }
     }
 }
@@ -337,7 +338,7 @@ proptest! {
     #[test]
     fn histories_keep_their_promises(ops in prop::collection::vec(op(), 1..80)) {
         let mut sim = Sim::center();
-        step(&mut sim, &Op::WayOut(1, true));
+        step(&mut sim, &Op::OutboundTrunk(1, true));
         for op in &ops {
             step(&mut sim, op);
             check(&mut sim);

@@ -30,7 +30,7 @@ fn long_queue(sim: &mut Sim) {
 }
 
 fn lost(sim: &mut Sim, node: u64, by: u64) {
-    let epoch = sim.lives[&node].0;
+    let epoch = sim.states[&node].0;
     let command = Command::NodeLost { node: NodeId(node), epoch, evidence: Evidence::Witness };
     sim.propose(by, command).unwrap();
 }
@@ -193,7 +193,7 @@ fn an_entry_takes_over_so_many_legs() {
                 .unwrap();
         }
         let legs: Vec<_> = (0..TAKEOVER_WORK_MAX + extra).map(|_| sim.call(1)).collect();
-        let (node, epoch) = (NodeId(1), sim.lives[&1].0);
+        let (node, epoch) = (NodeId(1), sim.states[&1].0);
         let envelopes = vec![
             sim.envelope(2, Command::NodeLost { node, epoch, evidence: Evidence::Witness }),
             sim.envelope(2, Command::ContinueWork),

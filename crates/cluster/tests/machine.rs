@@ -135,7 +135,7 @@ proptest! {
         let mut last = number(24 + in_order);
         last.ack_below = last.sequence;
         sim.apply(vec![last]);
-        let others = sim.lives.len();
+        let others = sim.states.len();
         prop_assert!(rows(&sim) <= others, "one of each life's last command");
     }
 }
@@ -176,7 +176,7 @@ fn a_new_life_fences_the_old_one() {
     let caller = sim.call(1);
     let old = sim.envelope(1, Command::ReserveLegIds { count: 1 });
     let epoch = sim.register(1);
-    assert!(sim.last.effects.contains(&Effect::LifeEnded { node: NodeId(1), epoch: old.epoch }));
+    assert!(sim.last.effects.contains(&Effect::EpochEnded { node: NodeId(1), epoch: old.epoch }));
     assert_eq!(
         sim.apply(vec![old.clone()]).remove(0),
         Err(Rejection::Fenced { node: NodeId(1), epoch: old.epoch, current: epoch })
@@ -608,5 +608,5 @@ fn refusals_are_passed_on() {
     let refused = sim.queue(QueueCommand::SetSiteState { site: site.clone(), state });
     assert_eq!(refused, Err(Rejection::Queue(QueueRejection::SiteMustExist(site))));
     assert_eq!(sim.machine.header().cluster.0, 9);
-    assert_eq!(sim.lives[&1].0, Epoch(1));
+    assert_eq!(sim.states[&1].0, Epoch(1));
 }

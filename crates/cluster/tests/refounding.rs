@@ -11,7 +11,7 @@ use tandem_cluster::{
     ids::{ClusterId, DiskId, NodeId},
     leg::LegPhase,
     machine::Machine,
-    node::NodeLife,
+    node::NodeState,
     refounding::Calls,
 };
 use tandem_routing::{
@@ -61,7 +61,7 @@ fn what_stood_stands() {
     let disk = |machine: &Machine, node| machine.nodes().get(&NodeId(node)).unwrap().disk;
     assert_eq!([1, 2, 3].map(|node| disk(&machine, node)), [0, 0x99, 0].map(DiskId));
 
-    let (epoch, boot) = (sim.lives[&2].0, sim.next_boot(2));
+    let (epoch, boot) = (sim.states[&2].0, sim.next_boot(2));
     let mut new = Sim { machine, ..sim };
     let register = RegisterNode { boot, disk: DiskId(0x99), ..registration(2, 0) };
     new.first(2, Command::RegisterNode(register)).unwrap();
@@ -91,7 +91,7 @@ fn calls_of_a_backup_are_over() {
     // One mail that cy has at hand, and one that waits.
     let mut capacity = Capacity::default();
     capacity.most.set(Channel::Email, 1);
-    capacity.beside.set(Channel::Voice, Channels::only(Channel::Email));
+    capacity.interruptible_by.set(Channel::Voice, Channels::only(Channel::Email));
     let agent = AgentSpec {
         name: name("cy"),
         site: name("nyc"),
@@ -154,5 +154,5 @@ fn a_founder_has_its_own_number_and_name() {
     assert_eq!(found(3, None).err(), Some(Rejection::NodeMustNotBeRemoved(NodeId(3))));
     assert!(matches!(found(4, Some(1)).err(), Some(Rejection::NameMustBeFree(_))));
     let new = found(4, None).unwrap();
-    assert_eq!(new.nodes().get(&NodeId(4)).unwrap().life, NodeLife::Admitted);
+    assert_eq!(new.nodes().get(&NodeId(4)).unwrap().state, NodeState::Admitted);
 }

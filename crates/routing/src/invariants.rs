@@ -7,7 +7,7 @@
 use std::fmt;
 
 use crate::{
-    entity::{Agent, Channel, Contact, ContactState, HandState, WorkState},
+    entity::{Agent, Channel, Contact, ContactState, WorkState, WrittenState},
     explain::{WhyNot, why_not},
     ids::SiteId,
     state::State,
@@ -56,7 +56,7 @@ fn contacts_and_agents(state: &State, found: &mut Vec<Violation>) {
                 let row = state.agents().get(&agent);
                 let talks = row.is_some_and(|row| match contact.channel {
                     Channel::Voice => row.work == WorkState::Busy(contact.id),
-                    _ => has_once(row, contact, HandState::Taken),
+                    _ => has_once(row, contact, WrittenState::Taken),
                 });
                 let work = row.map(|row| (&row.work, &row.hand));
                 (!talks).then(|| format!("{} talks with {agent}, who is {work:?}", contact.id))
@@ -97,11 +97,11 @@ fn hand(state: &State, agent: &Agent, found: &mut Vec<Violation>) {
         let contact = state.contacts().get(&item.contact);
         let knows = contact.is_some_and(|contact| {
             let (with, offer) = match contact.state {
-                ContactState::Connected { agent, .. } => (Some(agent), HandState::Taken),
+                ContactState::Connected { agent, .. } => (Some(agent), WrittenState::Taken),
                 _ => {
                     let mut offers = contact.current_offers().filter(|(_, to)| *to == agent.id);
-                    offers.next().map_or((None, HandState::Taken), |(offer, to)| {
-                        (Some(to), HandState::Offered(offer))
+                    offers.next().map_or((None, WrittenState::Taken), |(offer, to)| {
+                        (Some(to), WrittenState::Offered(offer))
                     })
                 }
             };
@@ -118,7 +118,7 @@ fn hand(state: &State, agent: &Agent, found: &mut Vec<Violation>) {
 }
 
 /// True when an agent has a contact in writing in this state, and once.
-fn has_once(agent: &Agent, contact: &Contact, state: HandState) -> bool {
+fn has_once(agent: &Agent, contact: &Contact, state: WrittenState) -> bool {
     let mut items = agent.hand.iter().filter(|item| item.contact == contact.id);
     items.next().is_some_and(|item| item.state == state) && items.next().is_none()
 }
@@ -134,7 +134,7 @@ fn offers(state: &State, found: &mut Vec<Violation>) {
             .then(|| format!("{} is for {}, which is {contact:?}", offer.number, offer.contact));
         push(found, "R1", detail);
         let agent = state.agents().get(&offer.agent);
-        let asked = HandState::Offered(offer.number);
+        let asked = WrittenState::Offered(offer.number);
         let holds = agent.is_some_and(|row| {
             let written = row.hand.iter().any(|item| item.state == asked);
             row.work == WorkState::Offered(offer.number) || written

@@ -23,15 +23,15 @@ use std::{collections::BTreeSet, sync::Arc};
 use crate::{
     command::{DeclineCause, Event, OfferEnd},
     entity::{
-        Agent, AtHand, Channel, Choice, Contact, ContactState, Decision, FailedOffer, HandState,
-        LoginState, LogoutAfter, Occasion, Offer, Rival, SiteChoice, WaitKey, WorkItem, WorkState,
-        idle_since,
+        Agent, Channel, Choice, Contact, ContactState, Decision, FailedOffer, LoginState,
+        LogoutAfter, Occasion, Offer, Rival, SiteChoice, WaitKey, WorkItem, WorkState,
+        WrittenContact, WrittenState, idle_since,
     },
     ids::{AgentId, ContactId, OfferNumber, QueueId, SiteId},
     index::{
         board::{Hold, ReadyKey, Scope, Sites},
-        floor::Order,
-        hall::{Class, Head, KeptFor, Standing},
+        queue_lines::{Class, Head, KeptFor, LineKind},
+        site_seats::Order,
     },
     limits::{OFFER_BACKSTOP_MS, RING_ALL_MAX},
     rules::{Overflow, Trigger},
@@ -145,16 +145,16 @@ impl State {
     }
 
     fn rematch_by_lines(&mut self, budget: usize, events: &mut Vec<Event>) -> usize {
-        let mut heads: BTreeSet<Head> = self.index.all_heads(Standing::Waiting).copied().collect();
+        let mut heads: BTreeSet<Head> = self.index.all_heads(LineKind::Waiting).copied().collect();
         // Who waits for one agent alone: an own line each, of those who may be served by them.
         for agent in self.index.agents_waited_for() {
-            heads.extend(self.first_private(agent, Standing::Waiting));
+            heads.extend(self.first_private(agent, LineKind::Waiting));
         }
         let mut made = 0;
         while made < budget {
             let Some(head) = heads.pop_first() else { break };
             let (id, Head { key, queue, class, kept_for }) = (head.key.contact(), head);
-            let line = self.index.class(class).map(|class| class.line(Standing::Waiting));
+            let line = self.index.class(class).map(|class| class.line(LineKind::Waiting));
             let Some(contact) = self.contacts.get(&id) else { continue };
             if contact.state != ContactState::Queued {
                 // It went by another of its queues.
@@ -165,7 +165,7 @@ impl State {
             let Some(chosen) = self.best_agent(&contact.seen_in(queue)) else {
                 if let KeptFor::Agent(agent) = kept_for {
                     // They may have got a call since, and take something else beside it.
-                    let next = self.first_private(agent, Standing::Waiting);
+                    let next = self.first_private(agent, LineKind::Waiting);
                     heads.extend(next.filter(|next| next.key > key));
                 }
                 continue;
@@ -176,7 +176,7 @@ impl State {
             self.make_offer(id, chosen, Occasion::Sweep, events);
             // The agent of a line of one's own is gone with the offer, or takes more.
             if let KeptFor::Agent(agent) = kept_for {
-                heads.extend(self.first_private(agent, Standing::Waiting));
+                heads.extend(self.first_private(agent, LineKind::Waiting));
             }
             made += 1;
             if self.rematch_is_due() {
@@ -187,8 +187,8 @@ impl State {
     }
 
     /// The first of those who wait for this agent alone and may be served by them now.
-    fn first_private(&self, agent: AgentId, standing: Standing) -> Option<Head> {
-        let mut waiting = self.index.private(agent, standing).peekable();
+    fn first_private(&self, agent: AgentId, line_kind: LineKind) -> Option<Head> {
+        let mut waiting = self.index.private(agent, line_kind).peekable();
         waiting.peek()?;
         let takes = self.agents.get(&agent)?.takes();
         waiting
@@ -219,9 +219,9 @@ impl State {
             return;
         }
         // Who is still held against the first of all who wait is so against everybody.
-        let waiting = self.index.all_heads(Standing::Waiting).map(|head| head.key);
+        let waiting = self.index.all_heads(LineKind::Waiting).map(|head| head.key);
         let alone = self.index.agents_waited_for();
-        let alone = alone.filter_map(|agent| self.first_private(agent, Standing::Waiting));
+        let alone = alone.filter_map(|agent| self.first_private(agent, LineKind::Waiting));
         let Some(first) = waiting.chain(alone.map(|head| head.key)).min() else { return };
         let held = self.holds_before(first);
         let everywhere = Scope { sites: Sites::AllBut(&[]), held: &held };
@@ -328,7 +328,7 @@ impl State {
         if !self.index.is_confirming() {
             return Vec::new();
         }
-        let heads = self.index.all_heads(Standing::Confirming).filter(|head| head.key < key);
+        let heads = self.index.all_heads(LineKind::Confirming).filter(|head| head.key < key);
         heads
             .filter_map(|head| {
                 let class = self.index.class(head.class)?;
@@ -346,7 +346,7 @@ impl State {
     /// True when a contact that waits for this agent alone is being confirmed and comes before this place.
     fn is_held_alone(&self, agent: AgentId, key: WaitKey) -> bool {
         self.index.is_confirming()
-            && self.first_private(agent, Standing::Confirming).is_some_and(|ahead| ahead.key < key)
+            && self.first_private(agent, LineKind::Confirming).is_some_and(|ahead| ahead.key < key)
     }
 
     /// Where an agent stands among the ready by the strategy of a queue.
@@ -361,7 +361,7 @@ impl State {
         if !self.index.is_confirming() {
             return None;
         }
-        self.first_head(agent, Standing::Confirming, Some(key)).map(|(first, _)| first.contact())
+        self.first_head(agent, LineKind::Confirming, Some(key)).map(|(first, _)| first.contact())
     }
 
     /// True while a contact is kept for agents of another site than this one.
@@ -386,7 +386,7 @@ impl State {
                 return Some((row.wait_key(), row.queue));
             }
         }
-        self.first_head(agent, Standing::Waiting, None)
+        self.first_head(agent, LineKind::Waiting, None)
             .filter(|(key, _)| self.held_for(agent, *key).is_none())
     }
 
@@ -395,19 +395,19 @@ impl State {
     fn first_head(
         &self,
         agent: &Agent,
-        standing: Standing,
+        line_kind: LineKind,
         before: Option<WaitKey>,
     ) -> Option<(WaitKey, QueueId)> {
         let (mut best, mut found) = (before, None);
         let takes = agent.takes();
-        if let Some(head) = self.first_private(agent.id, standing)
+        if let Some(head) = self.first_private(agent.id, line_kind)
             && best.is_none_or(|best| head.key < best)
         {
             best = Some(head.key);
             found = Some((head.key, head.queue));
         }
         for queue in agent.queues.iter() {
-            for head in self.index.heads(*queue, standing) {
+            for head in self.index.heads(*queue, line_kind) {
                 if best.is_some_and(|best| best <= head.key) {
                     break;
                 }
@@ -468,7 +468,7 @@ impl State {
             occasion,
             choice: chosen.choice,
             strategy,
-            standing: rival(chosen.key),
+            line_kind: rival(chosen.key),
             next: chosen.next.map(rival),
             stage,
             queue_len: self.queue_len(queue),
@@ -534,8 +534,8 @@ impl State {
             match channel {
                 Channel::Voice => row.enter(WorkState::Offered(number), now, turn),
                 _ => {
-                    let state = HandState::Offered(number);
-                    row.be_asked(AtHand { contact, channel, state }, now, turn);
+                    let state = WrittenState::Offered(number);
+                    row.be_asked(WrittenContact { contact, channel, state }, now, turn);
                 }
             }
             if remembers_turns {

@@ -312,7 +312,7 @@ fn capacity(
     }
     for (by, others) in beside {
         let others = others.channels.iter().map(|other| channel(other));
-        capacity.beside.set(channel(by)?, others.collect::<Result<Channels, Status>>()?);
+        capacity.interruptible_by.set(channel(by)?, others.collect::<Result<Channels, Status>>()?);
     }
     Ok(capacity)
 }

@@ -11,7 +11,7 @@ use tandem_cluster::{
     ids::NodeId,
     leg::Transport,
     machine::Machine,
-    node::{NodeLife, Verdict},
+    node::{NodeState, Verdict},
 };
 use tandem_proto::{
     api::v1::{
@@ -250,20 +250,20 @@ fn nodes(machine: &Machine) -> Vec<Node> {
             .get(&row.site)
             .map(|site| site.region.to_string())
             .unwrap_or_default(),
-        life: match (row.verdict, row.life) {
-            (_, NodeLife::Removed { .. }) => "removed",
+        life: match (row.verdict, row.state) {
+            (_, NodeState::Removed { .. }) => "removed",
             (Verdict::Diverged { .. }, _) => "diverged",
-            (_, NodeLife::Admitted) => "admitted",
-            (_, NodeLife::Up) => "up",
-            (_, NodeLife::Lost { .. }) => "lost",
-            (_, NodeLife::Stopped { .. }) => "stopped",
+            (_, NodeState::Admitted) => "admitted",
+            (_, NodeState::Up) => "up",
+            (_, NodeState::Lost { .. }) => "lost",
+            (_, NodeState::Stopped { .. }) => "stopped",
         }
         .to_owned(),
         epoch: row.epoch.0,
         cluster_address: row.cluster_address.to_string(),
         // A node says it when it first runs as a member.
-        api_address: match row.life {
-            NodeLife::Admitted => String::new(),
+        api_address: match row.state {
+            NodeState::Admitted => String::new(),
             _ => row.api_address.to_string(),
         },
         sip: row

@@ -9,8 +9,8 @@ use tandem_cluster::{
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
     entity::{
-        Agent, AtHand, Channel, Contact, ContactState, DeviceState, EndReason, HandState,
-        LoginState, LogoutAfter, NotReadyReason, Queue, SiteChoice, WorkState,
+        Agent, Channel, Contact, ContactState, DeviceState, EndReason, LoginState, LogoutAfter,
+        NotReadyReason, Queue, SiteChoice, WorkState, WrittenContact, WrittenState,
     },
     ids::{CalendarId, QueueId, SiteId, SkillId, TenantId},
     rules::Urgent,
@@ -215,9 +215,9 @@ impl View<'_> {
                 .collect(),
             beside: Channel::ALL
                 .into_iter()
-                .filter(|channel| !agent.capacity.beside(*channel).is_empty())
+                .filter(|channel| !agent.capacity.interruptible_by(*channel).is_empty())
                 .map(|channel| {
-                    let others = agent.capacity.beside(channel).iter();
+                    let others = agent.capacity.interruptible_by(channel).iter();
                     let channels = others.map(|other| other.to_string()).collect();
                     (channel.to_string(), api::Channels { channels })
                 })
@@ -235,12 +235,12 @@ impl View<'_> {
         }
     }
 
-    fn at_hand(&self, item: &AtHand) -> api::AtHand {
+    fn at_hand(&self, item: &WrittenContact) -> api::AtHand {
         let own = self.own_contact_id(item.contact);
         api::AtHand {
             contact: own.map(|contact| contact.to_string()).unwrap_or_default(),
             channel: item.channel.to_string(),
-            offered: matches!(item.state, HandState::Offered(_)),
+            offered: matches!(item.state, WrittenState::Offered(_)),
         }
     }
 

@@ -8,7 +8,7 @@ use tandem_proto::api::v1::{
 };
 use tandem_routing::{
     command::{Command, Reply, Unfinished},
-    entity::{HandState, LoginState, Site, SiteState, WorkState},
+    entity::{LoginState, Site, SiteState, WorkState, WrittenState},
     ids::SiteId,
 };
 use tonic::{Request, Response, Status};
@@ -76,8 +76,8 @@ pub(super) fn sites() -> impl FnMut(View<'_>, &Look) -> Result<Option<Vec<api::S
             }
             for item in &agent.hand {
                 match item.state {
-                    HandState::Offered(_) => row.ringing += 1,
-                    HandState::Taken => row.talking += 1,
+                    WrittenState::Offered(_) => row.ringing += 1,
+                    WrittenState::Taken => row.talking += 1,
                 }
             }
         }) && contacts.each(look, state.contacts(), |contact| {

@@ -11,7 +11,7 @@ use tandem_cluster::{
     ids::{BootId, Epoch, LegId, NodeId},
     leg::{Endpoint, Transport},
     machine::MACHINE_VERSION,
-    node::{NodeLife, RelayRecord, SipEndpoint},
+    node::{NodeState, RelayRecord, SipEndpoint},
 };
 use tandem_media_relay::journal;
 use tandem_proto::cluster::v1::LeaseRequest;
@@ -133,8 +133,8 @@ async fn until_stopped(core: &Core) {
 }
 
 fn has_said_goodbye(core: &Core) -> bool {
-    let row = |replica: &Replica| replica.0.nodes().get(&core.member.node).map(|row| row.life);
-    matches!(core.store.read(|replica, _| row(replica)), Some(NodeLife::Stopped { .. }))
+    let row = |replica: &Replica| replica.0.nodes().get(&core.member.node).map(|row| row.state);
+    matches!(core.store.read(|replica, _| row(replica)), Some(NodeState::Stopped { .. }))
 }
 
 /// Ends Raft and closes the store, whatever ended the node: what is still running when the process

@@ -104,10 +104,10 @@ impl Observed {
             Effect::LegChanged(leg) => {
                 self.changed.lock().legs.insert(*leg);
             }
-            Effect::LifeEnded { node, epoch } if *node == self.node => {
+            Effect::EpochEnded { node, epoch } if *node == self.node => {
                 self.life_ended.send_replace(Some(*epoch));
             }
-            Effect::LifeEnded { node, epoch } => {
+            Effect::EpochEnded { node, epoch } => {
                 tracing::info!(%node, %epoch, "a node's life is over: its legs are taken over");
             }
             Effect::DigestDue { index, digest } => {

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use openraft::{ChangeMembers, type_config::async_runtime::watch::WatchReceiver};
-use tandem_cluster::{command::Command, ids::NodeId, node::NodeLife};
+use tandem_cluster::{command::Command, ids::NodeId, node::NodeState};
 use tandem_proto::cluster::v1 as wire;
 use tandem_routing::time::Millis;
 use tonic::{Code, Status};
@@ -71,8 +71,8 @@ pub(super) fn unfinished(core: &Core) -> Vec<NodeId> {
     };
     let now = core.clock.now();
     core.store.read(|replica, _| {
-        let is_due = |node: &NodeId| match replica.0.nodes().get(node).map(|row| row.life) {
-            Some(NodeLife::Removed { since }) => now.since(since) > FINISH_AFTER,
+        let is_due = |node: &NodeId| match replica.0.nodes().get(node).map(|row| row.state) {
+            Some(NodeState::Removed { since }) => now.since(since) > FINISH_AFTER,
             _ => false,
         };
         members.into_iter().filter(is_due).collect()

@@ -9,7 +9,7 @@
 use std::{sync::Arc, time::Duration};
 
 use openraft::type_config::async_runtime::watch::WatchReceiver;
-use tandem_cluster::{ids::NodeId, node::NodeLife};
+use tandem_cluster::{ids::NodeId, node::NodeState};
 
 use super::core::Core;
 use crate::ticks;
@@ -113,7 +113,7 @@ fn needs_the_log(core: &Core, applied: u64) -> bool {
     core.store.read(|replica, _| {
         matched.iter().any(|(id, has)| {
             let node = NodeId(*id);
-            let life = replica.0.nodes().get(&node).map(|row| row.life);
+            let life = replica.0.nodes().get(&node).map(|row| row.state);
             runs(life, has.is_some(), || core.copies.lets_catch_up(node))
                 && has.as_ref().is_none_or(|has| has.index < kept_from)
         })
@@ -122,12 +122,12 @@ fn needs_the_log(core: &Core, applied: u64) -> bool {
 
 /// Whether a member is there: `has_something` of the log, or catches up. One that was away registers only when it has the
 /// log, and counts as lost until then.
-fn runs(life: Option<NodeLife>, has_something: bool, catches_up: impl FnOnce() -> bool) -> bool {
+fn runs(life: Option<NodeState>, has_something: bool, catches_up: impl FnOnce() -> bool) -> bool {
     match life {
-        Some(NodeLife::Up) => true,
+        Some(NodeState::Up) => true,
         // Nobody declares a newcomer lost; one that has something is alive.
-        Some(NodeLife::Admitted) => has_something || catches_up(),
-        Some(NodeLife::Removed { .. }) | None => false,
+        Some(NodeState::Admitted) => has_something || catches_up(),
+        Some(NodeState::Removed { .. }) | None => false,
         Some(_) => catches_up(),
     }
 }
@@ -142,16 +142,16 @@ mod tests {
     #[test]
     fn who_catches_up_is_there() {
         let since = ClusterTime(0);
-        let (lost, stopped) = (NodeLife::Lost { since }, NodeLife::Stopped { since });
+        let (lost, stopped) = (NodeState::Lost { since }, NodeState::Stopped { since });
         for (life, has_something, catches_up, expected) in [
-            (Some(NodeLife::Up), false, false, true),
-            (Some(NodeLife::Admitted), true, false, true),
-            (Some(NodeLife::Admitted), false, false, false),
-            (Some(NodeLife::Admitted), false, true, true),
+            (Some(NodeState::Up), false, false, true),
+            (Some(NodeState::Admitted), true, false, true),
+            (Some(NodeState::Admitted), false, false, false),
+            (Some(NodeState::Admitted), false, true, true),
             (Some(lost), true, false, false),
             (Some(lost), true, true, true),
             (Some(stopped), false, true, true),
-            (Some(NodeLife::Removed { since }), true, true, false),
+            (Some(NodeState::Removed { since }), true, true, false),
             (None, true, true, false),
         ] {
             let found = runs(life, has_something, || catches_up);

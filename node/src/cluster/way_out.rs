@@ -23,14 +23,14 @@ pub async fn keep(core: Arc<Core>, trunk: Option<SocketAddr>, lives: LifeWatch) 
     loop {
         looks.tick().await;
         let Some(grant) = *lives.borrow() else { continue };
-        let command = Command::SetWayOut { trunk: trunk.clone() };
+        let command = Command::SetOutboundTrunk { trunk: trunk.clone() };
         let owner = Owner { node: core.member.node, epoch: grant.epoch };
         let is_told = core.store.read(|replica, _| {
             let machine = &replica.0;
             // An older cluster learns it once all members know the command.
-            machine.way_out(owner) == trunk.as_ref()
+            machine.outbound_trunk(owner) == trunk.as_ref()
                 || machine.header().machine_version < command.since()
-                || !machine.is_current_life(owner)
+                || !machine.is_current_epoch(owner)
         });
         if is_told {
             continue;

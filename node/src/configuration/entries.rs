@@ -472,7 +472,7 @@ fields! {
         "attributes" => rules.attributes;
         "abroad" => rules.abroad;
         "capacity" => rules.capacity.most;
-        "beside" => rules.capacity.beside;
+        "beside" => rules.capacity.interruptible_by;
     }
 }
 

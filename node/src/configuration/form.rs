@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tandem_routing::{
-    entity::{Beside, Channel, Most, SiteChoice},
+    entity::{Channel, InterruptibleBy, Most, SiteChoice},
     limits::CAPACITY_MAX,
     name::Name,
     requirement::{NamedRequirement, Requirement, RequirementError},
@@ -374,7 +374,7 @@ impl Form for Most {
     }
 }
 
-impl Form for Beside {
+impl Form for InterruptibleBy {
     fn read(value: &Value<'_>, rule: Rule, reader: &mut Reader<'_>) -> Option<Self> {
         let wanted = "a table, as { chat = [\"voice\"] }";
         let said = by_channel(value, wanted, reader, |_, value, reader| {

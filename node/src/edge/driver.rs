@@ -187,7 +187,7 @@ impl Driver {
     fn life_changed(&mut self, grant: Option<life::Grant>) {
         let node = self.core.member.node;
         self.life = grant.map(|grant| Owner { node, epoch: grant.epoch });
-        self.feed(Input::Life(grant.map(|grant| Grant {
+        self.feed(Input::Incarnation(grant.map(|grant| Grant {
             epoch: grant.epoch,
             first_leg: grant.first_leg,
             leg_ids: LEG_IDS,

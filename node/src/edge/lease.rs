@@ -134,7 +134,11 @@ mod tests {
                 good_until: Duration::ZERO,
             };
             let first_leg = LegId::default();
-            node.handle(Input::Life(Some(Grant { epoch: EPOCH, first_leg, leg_ids: 4_096 })));
+            node.handle(Input::Incarnation(Some(Grant {
+                epoch: EPOCH,
+                first_leg,
+                leg_ids: 4_096,
+            })));
             node
         }
 

@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use tandem_cluster::{
     machine::Machine,
-    node::{NodeLife, Verdict},
+    node::{NodeState, Verdict},
 };
 use tandem_media_relay::{
     config::TelemetryConfig,
@@ -249,7 +249,7 @@ fn write_members(core: &Core, seen: &Seen, page: &mut Page) {
         (nodes, replica.0.header().machine_version)
     });
     let (voters, mut voters_up) = (core.voters(), 0_usize);
-    for node in nodes.iter().filter(|node| !matches!(node.life, NodeLife::Removed { .. })) {
+    for node in nodes.iter().filter(|node| !matches!(node.state, NodeState::Removed { .. })) {
         let has_diverged = matches!(node.verdict, Verdict::Diverged { .. });
         let is_up = node.is_up() && !has_diverged;
         voters_up += usize::from(is_up && voters.contains(&node.id));

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use tandem_cluster::{
     ids::{ContactId, LegId, NodeId},
     leg::LegRole,
-    node::{Node, NodeLife},
+    node::{Node, NodeState},
 };
 use tandem_media_relay::telemetry::quality;
 use tandem_proto::{
@@ -34,7 +34,7 @@ const NODE_WITHIN: Duration = Duration::from_secs(3);
 pub(crate) async fn everywhere(core: &Core, contact: ContactId, age_ms: u64) -> TraceReply {
     let nodes: Vec<Node> = core.store.read(|replica, _| {
         let has_run =
-            |node: &&Node| !matches!(node.life, NodeLife::Admitted | NodeLife::Removed { .. });
+            |node: &&Node| !matches!(node.state, NodeState::Admitted | NodeState::Removed { .. });
         replica.0.nodes().iter().filter(has_run).cloned().collect()
     });
     let parts = nodes.iter().map(async |node| match node.id {

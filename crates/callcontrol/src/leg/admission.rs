@@ -31,7 +31,7 @@ use tandem_sip::{
 };
 
 use super::{
-    Cancelled, Kind, Leg, LegLife, MediaSide, OkSent, Pending, Reach, SipSide, Stage, TimerKind,
+    Cancelled, Kind, Leg, MediaSide, OkSent, Ownership, Pending, Reach, SipSide, Stage, TimerKind,
     facts::Fact,
     record::{self, Reserved},
 };
@@ -441,7 +441,7 @@ impl Core {
     fn forget_caller(&mut self, leg: &mut Leg) {
         leg.stage = Stage::Over;
         self.release_media(leg);
-        leg.life = LegLife::Over;
+        leg.ownership = Ownership::Over;
     }
 
     /// A caller whom the log knows, and who was not answered, is over.

@@ -41,7 +41,7 @@ impl Core {
             if leg.sip.stated.is_none() {
                 self.reinvite(now, leg, Why::NewMedia);
             }
-            let question = self.send_within(now, leg, Method::Options, RequestParts::default());
+            let question = self.send_in_dialog(now, leg, Method::Options, RequestParts::default());
             let asked = now.instant;
             leg.sip.audit = question.map(|client_tx| Audit { client_tx, asked });
             leg.sip.silent_since.get_or_insert(asked);

@@ -69,7 +69,7 @@ impl Core {
     pub(crate) fn hang_up(&mut self, now: Now, leg: &mut Leg, how: LegEnd) {
         if leg.is_established() && !leg.is_given_away() {
             // The log is told at once: nobody waits for the answer to this BYE.
-            self.send_within(now, leg, Method::Bye, RequestParts::default());
+            self.send_in_dialog(now, leg, Method::Bye, RequestParts::default());
             self.ended(leg, how);
         }
     }
@@ -83,7 +83,7 @@ impl Core {
         let bye = if planted!(self, ByeIsNotSent) {
             None
         } else {
-            self.send_within(now, leg, Method::Bye, parts)
+            self.send_in_dialog(now, leg, Method::Bye, parts)
         };
         match bye {
             Some(client_tx) => {

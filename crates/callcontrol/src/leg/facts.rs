@@ -10,7 +10,7 @@ use tandem_cluster::{
 use tandem_routing::command::DeclineCause;
 
 use super::{
-    Kind, Leg, LegLife, Stage, TakeoverStep, TimerKind,
+    Kind, Leg, Ownership, Stage, TakeoverStep, TimerKind,
     record::{self, Reserved},
 };
 use crate::{
@@ -69,7 +69,7 @@ impl Core {
 
     /// Sends the oldest fact, unless one is on its way.
     pub(crate) fn tell_next(&mut self, leg: &mut Leg) {
-        if leg.telling.is_some() || self.life.is_none() {
+        if leg.telling.is_some() || self.incarnation.is_none() {
             return;
         }
         while let Some(fact) = leg.facts.pop_front() {
@@ -133,10 +133,10 @@ impl Core {
             // Its row is gone: an earlier try got through after all. Or somebody else acts for it:
             // then its row says so, and nothing is left for us to do.
             Ok(Err(Rejection::LegMustBeOwned { .. })) if is_last(told.fact) => {
-                leg.life = LegLife::Over;
+                leg.ownership = Ownership::Over;
             }
             Ok(Err(Rejection::LegMustBeOwned { .. } | Rejection::Fenced { .. })) => {
-                leg.life = LegLife::Lost;
+                leg.ownership = Ownership::Lost;
             }
             Ok(Err(rejection @ (Rejection::LegPhaseMustFit { .. } | Rejection::Malformed(_)))) => {
                 self.note(Note::ProposalRefused { leg: Some(leg.id), why: rejection.to_string() });
@@ -175,7 +175,7 @@ impl Core {
         match fact {
             // The log takes it for answered: what it says about the end is true all the same.
             Fact::Failed(_) => self.tell(leg, Fact::Ended(LegEnd::Failed)),
-            Fact::Ended(_) => leg.life = LegLife::Over,
+            Fact::Ended(_) => leg.ownership = Ownership::Over,
             _ => self.tell_next(leg),
         }
     }
@@ -189,9 +189,9 @@ impl Core {
             leg.sip.description.reserve(reserved.sdp_version);
         }
         match told.fact {
-            Fact::Ended(_) | Fact::Failed(_) => leg.life = LegLife::Over,
+            Fact::Ended(_) | Fact::Failed(_) => leg.ownership = Ownership::Over,
             Fact::GivenAway => {
-                leg.life = LegLife::Lost;
+                leg.ownership = Ownership::Lost;
                 return;
             }
             // While media flowed before SIP was settled, that goes on.

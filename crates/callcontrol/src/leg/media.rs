@@ -20,7 +20,7 @@ use tandem_sip::{
 };
 
 use super::{
-    Flow, Kind, Leg, LegLife, MediaSide, Stage, TakeoverStep, TimerKind,
+    Flow, Kind, Leg, MediaSide, Ownership, Stage, TakeoverStep, TimerKind,
     facts::Fact,
     record,
     stream::{StreamState, fresh_origin},
@@ -125,7 +125,7 @@ impl Core {
             MediaReply::Ready(local) => self.media_ready(now, leg, local),
             MediaReply::Removed => {}
             // The relay has seen a higher epoch: another node acts for this leg.
-            MediaReply::Fenced => leg.life = LegLife::Lost,
+            MediaReply::Fenced => leg.ownership = Ownership::Lost,
             MediaReply::Stale => {
                 leg.media.told = None;
                 self.sync_media(leg);

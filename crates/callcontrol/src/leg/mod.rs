@@ -7,6 +7,7 @@ pub(crate) mod admission;
 pub(crate) mod audit;
 pub(crate) mod ending;
 pub(crate) mod facts;
+pub(crate) mod in_dialog;
 pub(crate) mod media;
 pub(crate) mod record;
 pub(crate) mod refer;
@@ -17,7 +18,6 @@ pub(crate) mod session_timer;
 pub(crate) mod stream;
 pub(crate) mod successor;
 pub(crate) mod takeover;
-pub(crate) mod within;
 
 use std::{
     collections::VecDeque,
@@ -395,14 +395,14 @@ pub(crate) struct Leg {
     pub(crate) telling: Option<Telling>,
     /// Pause before a fact is told again.
     pub(crate) tell_again: Duration,
-    pub(crate) life: LegLife,
+    pub(crate) ownership: Ownership,
     /// Until when a caller hears the tone that promises a callback; `None`: it has not begun.
     pub(crate) farewell: Option<Instant>,
 }
 
 /// Whether this node still acts for a leg.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum LegLife {
+pub(crate) enum Ownership {
     Ours,
     /// The log knows that it is over.
     Over,
@@ -543,7 +543,7 @@ impl Leg {
             facts: VecDeque::new(),
             telling: None,
             tell_again: FACT_AGAIN,
-            life: LegLife::Ours,
+            ownership: Ownership::Ours,
             farewell: None,
         }
     }

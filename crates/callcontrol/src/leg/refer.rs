@@ -38,7 +38,7 @@ impl Core {
         let body = Bytes::from_static(b"SIP/2.0 100 Trying\r\n");
         let parts = RequestParts { contact: Some(contact), headers, body: Some((SIPFRAG, body)) };
         // Nobody waits for its answer: the call stands whether the phone takes it or not.
-        self.send_within(now, leg, Method::Notify, parts);
+        self.send_in_dialog(now, leg, Method::Notify, parts);
     }
 
     /// True when the agent has just used their transfer key: a phone that hangs up then has not ended the conversation.

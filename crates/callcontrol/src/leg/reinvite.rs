@@ -104,13 +104,13 @@ impl Core {
         if let Some(policy) = &leg.sip.timer_policy {
             session_timer::offer(&mut parts.headers, policy, leg.sip.timer.as_ref());
         }
-        let client_tx = self.send_within(now, leg, Method::Invite, parts)?;
+        let client_tx = self.send_in_dialog(now, leg, Method::Invite, parts)?;
         let stated_before = leg.sip.stated.clone();
         Some(Reinvite { client_tx, why, offered, stated_before })
     }
 
     /// Sends a request inside the dialog; `None` when that is not possible now.
-    pub(crate) fn send_within(
+    pub(crate) fn send_in_dialog(
         &mut self,
         now: Now,
         leg: &mut Leg,

@@ -157,7 +157,7 @@ impl Registrar {
             let (agent, from) = (user.clone(), source.remote);
             Note::RegisterRefused { status: status.code(), agent, from, why }
         };
-        if self.open.len() >= REGISTERS_OPEN_MAX || core.life.is_none() {
+        if self.open.len() >= REGISTERS_OPEN_MAX || core.incarnation.is_none() {
             let why = "this node is not in service, or too many registrations wait for it";
             core.note(refused(StatusCode::SERVICE_UNAVAILABLE, why));
             return core.answer_unavailable(now, server_tx);
@@ -385,12 +385,11 @@ impl Registrar {
         agent: Option<&AgentEntry>,
     ) {
         let Some((phone, watched)) = self.leaving.remove(&ticket) else { return };
-        let (Some(agent), Some(life)) = (agent, core.life) else { return };
+        let (Some(agent), Some(incarnation)) = (agent, core.incarnation) else { return };
         let (id, contact_uri) = &phone;
-        let ours = agent
-            .bindings
-            .iter()
-            .any(|row| row.target.contact_uri == *contact_uri && row.target.edge == life.owner);
+        let ours = agent.bindings.iter().any(|row| {
+            row.target.contact_uri == *contact_uri && row.target.edge == incarnation.owner
+        });
         if agent.agent != *id || !ours || self.watch.get(&phone).is_some() {
             return;
         }

@@ -234,7 +234,7 @@ fn put_binding(
     uri: &str,
     granted_s: u32,
 ) -> Option<PutBinding> {
-    let edge: Owner = core.life?.owner;
+    let edge: Owner = core.incarnation?.owner;
     let (call_id, cseq) = order_of(open);
     let lifetime = (u64::from(granted_s) * 1000).max(BINDING_LIFETIME_MS_MIN);
     Some(PutBinding {

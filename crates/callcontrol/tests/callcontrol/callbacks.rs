@@ -29,8 +29,8 @@ fn center(seed: u64) -> World {
     world.queue(Command::ConfigureQueue { tenant: TENANT, queue, rules }).unwrap();
     world.add_caller(CAROL, 1);
     world.ua(CAROL).number = Some("+442079460001".into());
-    world.give_way_out(2, CAROL);
-    world.give_way_out(3, CAROL);
+    world.give_outbound_trunk(2, CAROL);
+    world.give_outbound_trunk(3, CAROL);
     world
 }
 
@@ -212,8 +212,8 @@ fn nobody_could_call() {
 fn a_proxy_that_stays_out_of_the_call() {
     let mut world = center(9);
     world.ua(CAROL).proxied = Some("198.51.100.200:5060".parse().unwrap());
-    world.give_way_out(2, CAROL);
-    world.give_way_out(3, CAROL);
+    world.give_outbound_trunk(2, CAROL);
+    world.give_outbound_trunk(3, CAROL);
     let mut world = promised_in(world);
     world.add_agent("amy", 2);
     world.expect(20_000, "they talk", |w| w.connected() == 1 && w.see(CAROL).is_up());

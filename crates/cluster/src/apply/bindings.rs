@@ -136,7 +136,7 @@ impl Machine {
         self.bindings_of(agent)
             .into_iter()
             .map(|row| &row.target)
-            .find(|target| target.transport == Transport::Udp || self.is_current_life(target.edge))
+            .find(|target| target.transport == Transport::Udp || self.is_current_epoch(target.edge))
             .cloned()
     }
 }

@@ -20,7 +20,7 @@ use crate::{
         Transport,
     },
     machine::Machine,
-    node::WayOut,
+    node::OutboundTrunk,
     records::Records,
     view::{Goal, Ring},
 };
@@ -28,32 +28,38 @@ use crate::{
 use super::legs::renew;
 
 impl Machine {
-    pub(crate) fn set_way_out(&mut self, proposer: Owner, trunk: Option<&Endpoint>) -> Outcome {
+    pub(crate) fn set_outbound_trunk(
+        &mut self,
+        proposer: Owner,
+        trunk: Option<&Endpoint>,
+    ) -> Outcome {
         let Owner { node, epoch } = proposer;
         match trunk {
             None => {
-                self.ways_out.remove(&node);
+                self.outbound_trunks.remove(&node);
             }
             Some(trunk) if socket(trunk).is_none() => {
                 return Err(Rejection::Malformed("the trunk has no address".into()));
             }
-            Some(trunk) => self.ways_out.insert(WayOut { node, epoch, trunk: trunk.clone() }),
+            Some(trunk) => {
+                self.outbound_trunks.insert(OutboundTrunk { node, epoch, trunk: trunk.clone() })
+            }
         }
         Ok(Reply::Done)
     }
 
     /// The trunk by which a life can call out, if it lives and has one.
     #[must_use]
-    pub fn way_out(&self, owner: Owner) -> Option<&Endpoint> {
-        let row = self.ways_out.get(&owner.node).filter(|row| row.epoch == owner.epoch)?;
-        self.is_current_life(owner).then_some(&row.trunk)
+    pub fn outbound_trunk(&self, owner: Owner) -> Option<&Endpoint> {
+        let row = self.outbound_trunks.get(&owner.node).filter(|row| row.epoch == owner.epoch)?;
+        self.is_current_epoch(owner).then_some(&row.trunk)
     }
 
     /// True while some node can call out.
     #[must_use]
     pub fn can_call_out(&self) -> bool {
-        let owner = |row: &WayOut| Owner { node: row.node, epoch: row.epoch };
-        self.ways_out.iter().any(|row| self.is_current_life(owner(row)))
+        let owner = |row: &OutboundTrunk| Owner { node: row.node, epoch: row.epoch };
+        self.outbound_trunks.iter().any(|row| self.is_current_epoch(owner(row)))
     }
 
     /// A caller pressed a key while they waited.
@@ -128,9 +134,9 @@ impl Machine {
         }
         let (tenant, name, called) = (contact.tenant, row.name.clone(), contact.called.clone());
         let (number, site) = (callback.to.expose().to_owned(), row.site);
-        let beside = self.index.leg_by_offer.get(&offer).and_then(|leg| self.legs.get(leg));
-        let way = self.nearest_way_out(beside.map(|leg| leg.owner), site);
-        let Some((owner, at)) = way else {
+        let agent_node = self.index.leg_by_offer.get(&offer).and_then(|leg| self.legs.get(leg));
+        let route = self.nearest_outbound_trunk(agent_node.map(|leg| leg.owner), site);
+        let Some((owner, at)) = route else {
             return self.queue.unreached(id, Unreached::NotCalled, events);
         };
         let target = PhoneTarget {
@@ -161,14 +167,18 @@ impl Machine {
         });
     }
 
-    fn nearest_way_out(&self, beside: Option<Owner>, site: SiteId) -> Option<(Owner, SocketAddr)> {
-        let beside = beside.filter(|owner| self.way_out(*owner).is_some());
-        let owner = beside.or_else(|| {
+    fn nearest_outbound_trunk(
+        &self,
+        agent_node: Option<Owner>,
+        site: SiteId,
+    ) -> Option<(Owner, SocketAddr)> {
+        let agent_node = agent_node.filter(|owner| self.outbound_trunk(*owner).is_some());
+        let owner = agent_node.or_else(|| {
             self.pick_node_that(site, |node| {
-                self.way_out(Owner { node: node.id, epoch: node.epoch }).is_some()
+                self.outbound_trunk(Owner { node: node.id, epoch: node.epoch }).is_some()
             })
         })?;
-        Some((owner, socket(self.way_out(owner)?)?))
+        Some((owner, socket(self.outbound_trunk(owner)?)?))
     }
 
     /// What the owner of a leg should do that is to reach a caller.

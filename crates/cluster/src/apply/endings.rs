@@ -128,7 +128,7 @@ impl Machine {
     fn caller_leg(&self, contact: ContactId) -> CallerLeg {
         let held = self
             .callers_leg(contact)
-            .is_some_and(|leg| leg.control == Control::Held && self.is_current_life(leg.owner));
+            .is_some_and(|leg| leg.control == Control::Held && self.is_current_epoch(leg.owner));
         if held { CallerLeg::Held } else { CallerLeg::InDoubt }
     }
 

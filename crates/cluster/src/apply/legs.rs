@@ -315,7 +315,11 @@ impl Machine {
         let (caller, called) = (call.caller.clone(), call.called.clone());
         let target = self.phone_of(agent);
         let owner = target.as_ref().and_then(|target| {
-            if self.is_current_life(target.edge) { Some(target.edge) } else { self.pick_node(site) }
+            if self.is_current_epoch(target.edge) {
+                Some(target.edge)
+            } else {
+                self.pick_node(site)
+            }
         });
         let (Some(target), Some(owner)) = (target, owner) else {
             self.withdraw(offer, contact, agent, events);

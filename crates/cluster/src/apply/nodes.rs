@@ -13,7 +13,7 @@ use crate::{
     index::Expiry,
     limits::{CHECKPOINTS_MAX, ENDPOINTS_MAX, LEG_IDS_PER_RESERVATION_MAX, NODES_MAX},
     machine::{Effect, Machine},
-    node::{Checkpoint, Duty, Header, Node, NodeLife, Verdict},
+    node::{Checkpoint, Duty, Header, Node, NodeState, Verdict},
 };
 
 impl Machine {
@@ -75,7 +75,7 @@ impl Machine {
             disk: admit.disk,
             epoch: Epoch(0),
             boot: crate::ids::BootId(0),
-            life: NodeLife::Admitted,
+            state: NodeState::Admitted,
             verdict: Verdict::Trusted,
             // Until it registers; never a figure of the program that applies this, of which there may
             // be two in a cluster.
@@ -105,22 +105,22 @@ impl Machine {
         check_count(register.leg_ids)?;
         self.claim_relay(register)?;
         let again = (row.boot == register.boot || planted!(self.queue, EpochIsNotRaised))
-            && row.life == NodeLife::Up;
+            && row.state == NodeState::Up;
         // A late copy would end the life that the node has now, while its lease runs.
         if !again && register.boot.follows() < row.epoch {
             return Err(Rejection::LifeMustBeTheLast { node: id, epoch: row.epoch });
         }
         let epoch = if again { row.epoch } else { row.epoch.next() };
         if !again {
-            if row.life == NodeLife::Up {
-                self.effects.push(Effect::LifeEnded { node: id, epoch: row.epoch });
+            if row.state == NodeState::Up {
+                self.effects.push(Effect::EpochEnded { node: id, epoch: row.epoch });
             }
             self.reset_window(id, epoch);
         }
         self.put_node(Node {
             epoch,
             boot: register.boot,
-            life: NodeLife::Up,
+            state: NodeState::Up,
             supports: register.supports,
             cluster_address: register.cluster_address.clone(),
             api_address: register.api_address.clone(),
@@ -155,20 +155,20 @@ impl Machine {
     /// Declares a life over; declaring it twice, or after the next one began, changes nothing.
     pub(crate) fn node_lost(&mut self, node: NodeId, epoch: Epoch) -> Outcome {
         let since = self.queue.now();
-        self.end_life(node, epoch, NodeLife::Lost { since })
+        self.end_epoch(node, epoch, NodeState::Lost { since })
     }
 
     pub(crate) fn stop_node(&mut self, node: NodeId) -> Outcome {
         let since = self.queue.now();
         let epoch = self.nodes.get(&node).map(|row| row.epoch).unwrap_or_default();
-        self.end_life(node, epoch, NodeLife::Stopped { since })
+        self.end_epoch(node, epoch, NodeState::Stopped { since })
     }
 
-    fn end_life(&mut self, node: NodeId, epoch: Epoch, life: NodeLife) -> Outcome {
+    fn end_epoch(&mut self, node: NodeId, epoch: Epoch, state: NodeState) -> Outcome {
         let row = self.nodes.get(&node).ok_or(Rejection::NodeMustBeMember(node))?;
-        if row.epoch == epoch && row.life == NodeLife::Up {
-            self.nodes.update(&node, |row| row.life = life);
-            self.effects.push(Effect::LifeEnded { node, epoch });
+        if row.epoch == epoch && row.state == NodeState::Up {
+            self.nodes.update(&node, |row| row.state = state);
+            self.effects.push(Effect::EpochEnded { node, epoch });
         }
         Ok(Reply::Done)
     }
@@ -177,14 +177,14 @@ impl Machine {
     /// goes on to be.
     pub(crate) fn remove_node(&mut self, node: NodeId) -> Outcome {
         let row = self.nodes.get(&node).ok_or(Rejection::NodeMustBeMember(node))?;
-        if row.life == NodeLife::Up {
+        if row.state == NodeState::Up {
             return Err(Rejection::NodeMustBeStopped(node));
         }
         if row.is_member() {
             let since = self.queue.now();
-            let row = Node { life: NodeLife::Removed { since }, ..row.clone() };
+            let row = Node { state: NodeState::Removed { since }, ..row.clone() };
             self.put_node(row);
-            self.ways_out.remove(&node);
+            self.outbound_trunks.remove(&node);
         }
         Ok(Reply::Done)
     }
@@ -259,7 +259,7 @@ impl Machine {
         if trusted {
             self.nodes.update(&node, |row| {
                 row.verdict = Verdict::Diverged { index };
-                row.life = NodeLife::Lost { since };
+                row.state = NodeState::Lost { since };
             });
             self.effects.push(Effect::Diverged { node, index });
         }

@@ -22,14 +22,14 @@ use crate::{
 impl Machine {
     /// True when this life is the current one of its node, and trusted.
     #[must_use]
-    pub fn is_current_life(&self, owner: Owner) -> bool {
+    pub fn is_current_epoch(&self, owner: Owner) -> bool {
         self.nodes.get(&owner.node).is_some_and(|row| row.epoch == owner.epoch && row.is_up())
     }
 
     pub(crate) fn has_orphans(&self) -> bool {
         self.nodes.iter().any(Node::is_up)
-            && (self.index.legs_by_owner.keys().any(|owner| !self.is_current_life(*owner))
-                || self.index.connections.keys().any(|edge| !self.is_current_life(*edge)))
+            && (self.index.legs_by_owner.keys().any(|owner| !self.is_current_epoch(*owner))
+                || self.index.connections.keys().any(|edge| !self.is_current_epoch(*edge)))
     }
 
     /// Does what the entry has left of takeover work; appends the queue's events.
@@ -70,7 +70,7 @@ impl Machine {
 
     fn next_orphan(&self) -> Option<Leg> {
         let mut owners = self.index.legs_by_owner.iter();
-        let (_, legs) = owners.find(|(owner, _)| !self.is_current_life(**owner))?;
+        let (_, legs) = owners.find(|(owner, _)| !self.is_current_epoch(**owner))?;
         legs.first().and_then(|(_, id)| self.legs.get(id)).cloned()
     }
 
@@ -119,7 +119,7 @@ impl Machine {
 
     fn next_dead_connection(&self) -> Option<(AgentId, String)> {
         let mut edges = self.index.connections.iter();
-        let (_, bindings) = edges.find(|(edge, _)| !self.is_current_life(**edge))?;
+        let (_, bindings) = edges.find(|(edge, _)| !self.is_current_epoch(**edge))?;
         bindings.first().cloned()
     }
 

@@ -13,7 +13,7 @@ use std::fmt::{self, Debug};
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
     command::Command as QueueCommand,
-    shelf::Ordered,
+    row_map::Ordered,
     table::{Row, TableTag},
     time::ClusterTime,
 };
@@ -239,7 +239,7 @@ pub(crate) fn owner(command: &QueueCommand) -> TenantId {
 
 impl Row for ConfigurationVersion {
     type Key = u64;
-    type Shelf<V: Clone + Debug> = Ordered<u64, V>;
+    type RowMap<V: Clone + Debug> = Ordered<u64, V>;
     const TABLE: TableTag = TableTag::Configuration;
     const VERSION: u8 = 1;
 

@@ -19,7 +19,7 @@ use tandem_routing::{
     command::OfferEnd,
     entity::{Channel, DeviceState, EndReason, NotReadyReason, SiteState, Unreached},
     name::{CallerNumber, Name},
-    shelf::Ordered,
+    row_map::Ordered,
     table::{Row, RowChange, TableTag, Was, row_key},
     time::{ClusterTime, Millis, UtcMillis},
 };
@@ -244,7 +244,7 @@ pub struct FeedHead {
 
 impl Row for FeedHead {
     type Key = ();
-    type Shelf<V: Clone + Debug> = Ordered<(), V>;
+    type RowMap<V: Clone + Debug> = Ordered<(), V>;
     const TABLE: TableTag = TableTag::FeedHead;
     const VERSION: u8 = 1;
 

@@ -40,7 +40,7 @@ pub struct Sim {
     pub index: u64,
     pub time: u64,
     /// Current life of each node, and its next sequence.
-    pub lives: BTreeMap<u64, (Epoch, u64)>,
+    pub states: BTreeMap<u64, (Epoch, u64)>,
     pub leg_ids: BTreeMap<u64, u64>,
     pub boots: u128,
     pub disk: BTreeMap<Vec<u8>, Vec<u8>>,
@@ -79,7 +79,7 @@ impl Sim {
             machine,
             index: 0,
             time: 0,
-            lives: BTreeMap::new(),
+            states: BTreeMap::new(),
             leg_ids: BTreeMap::new(),
             boots: 0,
             disk: BTreeMap::new(),
@@ -144,14 +144,14 @@ impl Sim {
         let register = RegisterNode { boot, supports: self.supports, ..registration(node, 0) };
         let reply = self.first(node, Command::RegisterNode(register));
         let Ok(Reply::Registered { epoch, first_leg }) = reply else { panic!("{reply:?}") };
-        self.lives.insert(node, (epoch, 1));
+        self.states.insert(node, (epoch, 1));
         self.leg_ids.insert(node, first_leg.ordinal.0);
         epoch
     }
 
     pub fn envelope(&mut self, node: u64, command: Command) -> Envelope {
-        let (epoch, sequence) = self.lives[&node];
-        self.lives.insert(node, (epoch, sequence + 1));
+        let (epoch, sequence) = self.states[&node];
+        self.states.insert(node, (epoch, sequence + 1));
         Envelope {
             node: NodeId(node),
             epoch,
@@ -214,7 +214,7 @@ impl Sim {
     }
 
     pub fn owner(&self, node: u64) -> Owner {
-        Owner { node: NodeId(node), epoch: self.lives[&node].0 }
+        Owner { node: NodeId(node), epoch: self.states[&node].0 }
     }
 
     pub fn bind(&mut self, node: u64, agent: &str, transport: Transport) -> Outcome {
@@ -277,7 +277,7 @@ impl Sim {
 
     /// A node's lease has run out, as another one says.
     pub fn lose(&mut self, node: u64, by: u64) {
-        let epoch = self.lives[&node].0;
+        let epoch = self.states[&node].0;
         let (node, evidence) = (NodeId(node), Evidence::LeaseExpired);
         self.propose(by, Command::NodeLost { node, epoch, evidence }).unwrap();
     }

@@ -99,7 +99,7 @@ pub(crate) fn label(command: &Command) -> &'static str {
         Command::DeviceAlive { .. } => "device_alive",
         Command::PutCredential { .. } => "put_credential",
         Command::ApplyConfiguration(_) => "apply_configuration",
-        Command::SetWayOut { .. } => "set_way_out",
+        Command::SetOutboundTrunk { .. } => "set_way_out",
         Command::LegPressed(_) => "leg_pressed",
         Command::SetDuty { .. } => "set_duty",
         Command::HandOverLeg(_) => "hand_over_leg",
@@ -300,7 +300,7 @@ pub(crate) fn queue_commands() -> Vec<QueueCommand> {
 pub(crate) fn capacity() -> Capacity {
     let mut capacity = Capacity::default();
     capacity.most.set(Channel::Chat, 2);
-    capacity.beside.set(Channel::Voice, Channels::only(Channel::Chat));
+    capacity.interruptible_by.set(Channel::Voice, Channels::only(Channel::Chat));
     capacity
 }
 
@@ -380,7 +380,7 @@ pub(crate) fn commands() -> Vec<Command> {
             summary: "1 site, 1 queue removed".into(),
             restores: Some(7),
         })),
-        Command::SetWayOut { trunk: Some(crate::common::endpoint(9, 5060)) },
+        Command::SetOutboundTrunk { trunk: Some(crate::common::endpoint(9, 5060)) },
         Command::LegPressed(LegFact { leg, epoch, fact: '1' }),
         Command::SetDuty { node: NodeId(2), duty: DutySpec::Draining },
         Command::HandOverLeg(LegFact { leg, epoch, fact: () }),

@@ -29,7 +29,7 @@ use tandem_cluster::{
         TenantId,
     },
     machine::Machine,
-    node::{Duty, Node, NodeLife},
+    node::{Duty, Node, NodeState},
 };
 use tandem_routing::{
     command::{
@@ -38,8 +38,9 @@ use tandem_routing::{
     },
     digest::{Digest, row_hash},
     entity::{
-        Agent, AgentInterval, AtHand, Callback, Channel, Choice, Contact, ContactState, Decision,
-        FailedOffer, HandState, NotReadyReason, Occasion, Preferred, Rival, Tally, WorkState,
+        Agent, AgentInterval, Callback, Channel, Choice, Contact, ContactState, Decision,
+        FailedOffer, NotReadyReason, Occasion, Preferred, Rival, Tally, WorkState, WrittenContact,
+        WrittenState,
     },
     name::CallerNumber,
     rules::{Stage, Urgent},
@@ -185,13 +186,13 @@ fn outcomes_keep_their_encoding() {
 }
 
 /// The name of a life's sample. Without a catch-all, so that a new one needs a sample.
-fn life_label(life: NodeLife) -> &'static str {
-    match life {
-        NodeLife::Admitted => "admitted",
-        NodeLife::Up => "up",
-        NodeLife::Lost { .. } => "lost",
-        NodeLife::Stopped { .. } => "stopped",
-        NodeLife::Removed { .. } => "removed",
+fn state_label(state: NodeState) -> &'static str {
+    match state {
+        NodeState::Admitted => "admitted",
+        NodeState::Up => "up",
+        NodeState::Lost { .. } => "lost",
+        NodeState::Stopped { .. } => "stopped",
+        NodeState::Removed { .. } => "removed",
     }
 }
 
@@ -208,12 +209,12 @@ fn node_rows_keep_their_encoding() {
     let sim = Sim::center();
     let row = sim.machine.nodes().iter().next().unwrap().clone();
     let since = ClusterTime(123_456);
-    let lives = [
-        NodeLife::Admitted,
-        NodeLife::Up,
-        NodeLife::Lost { since },
-        NodeLife::Stopped { since },
-        NodeLife::Removed { since },
+    let states = [
+        NodeState::Admitted,
+        NodeState::Up,
+        NodeState::Lost { since },
+        NodeState::Stopped { since },
+        NodeState::Removed { since },
     ];
     let drains = Duty::Draining { since };
     for (version, file, duty) in [
@@ -222,12 +223,12 @@ fn node_rows_keep_their_encoding() {
         (2, "node-2-draining.hex", drains),
     ] {
         let mut samples = Samples::read(file);
-        for life in lives {
-            let row = Node { life, duty, supports: 1, ..row.clone() };
+        for state in states {
+            let row = Node { state, duty, supports: 1, ..row.clone() };
             let now = encode_row_as(version, &row);
-            let kept = samples.expect(life_label(life), &now);
-            assert_eq!(decode_row::<Node>(&kept), Ok(row), "{life:?} is read differently");
-            assert_eq!(hex(&kept), hex(&now), "{life:?} is written differently");
+            let kept = samples.expect(state_label(state), &now);
+            assert_eq!(decode_row::<Node>(&kept), Ok(row), "{state:?} is read differently");
+            assert_eq!(hex(&kept), hex(&now), "{state:?} is written differently");
         }
     }
 }
@@ -454,10 +455,10 @@ fn agent_rows_keep_their_encoding() {
         if let Some(old) = first.kept.get(label) {
             assert_eq!(decode_row::<Agent>(old), Ok(of_version_1(&row)), "{label}, version 1");
         }
-        let state = HandState::Offered(OfferNumber(9));
+        let state = WrittenState::Offered(OfferNumber(9));
         let hand = vec![
-            AtHand { contact, channel: Channel::Chat, state },
-            AtHand { contact, channel: Channel::Email, state: HandState::Taken },
+            WrittenContact { contact, channel: Channel::Chat, state },
+            WrittenContact { contact, channel: Channel::Email, state: WrittenState::Taken },
         ];
         let row = Agent { capacity: capacity(), hand, ..row };
         let now = encode_row(&row);

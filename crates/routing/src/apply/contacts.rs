@@ -3,9 +3,9 @@
 use crate::{
     command::{DeclineCause, Enqueue, Event, OfferEnd, Rejection, Reply, check},
     entity::{
-        AfterContact, Agent, AtHand, Channel, Contact, ContactState, EndReason, HandState,
-        LastAgent, LoginState, Moves, Number, Preferred, Queue, Reservation, SiteChoice, SiteState,
-        WorkItem, WorkState,
+        AfterContact, Agent, Channel, Contact, ContactState, EndReason, LastAgent, LoginState,
+        Moves, Number, Preferred, Queue, Reservation, SiteChoice, SiteState, WorkItem, WorkState,
+        WrittenContact, WrittenState,
     },
     ids::{AgentId, ContactId, GroupId, OfferNumber, QueueId, SiteId},
     limits::{
@@ -352,7 +352,7 @@ impl State {
             match channel {
                 Channel::Voice => row.enter(WorkState::Busy(id), now, turn),
                 _ => {
-                    let item = AtHand { contact: id, channel, state: HandState::Taken };
+                    let item = WrittenContact { contact: id, channel, state: WrittenState::Taken };
                     row.take_up(item, now, turn);
                 }
             }

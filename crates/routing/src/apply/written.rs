@@ -4,7 +4,7 @@
 use crate::{
     apply::{AgentPhone, CallerLeg},
     command::{Answer, DeclineCause, Event, OfferEnd, Rejection, Reply},
-    entity::{Channel, Contact, ContactState, HandState, WorkItem},
+    entity::{Channel, Contact, ContactState, WorkItem, WrittenState},
     ids::{AgentId, ContactId, OfferNumber, TenantId},
     name::Name,
     state::State,
@@ -55,10 +55,10 @@ impl State {
         }
         for item in hand {
             match item.state {
-                HandState::Offered(offer) => {
+                WrittenState::Offered(offer) => {
                     self.end_offer(offer, OfferEnd::Withdrawn, events);
                 }
-                HandState::Taken => {
+                WrittenState::Taken => {
                     self.take_back(item.contact, CallerLeg::Held, AgentPhone::Answers, events);
                 }
             }

@@ -7,7 +7,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{AgentInterval, AtHand, Capacity, Channel, Contact, interval_of};
+use super::{AgentInterval, Capacity, Channel, Contact, WrittenContact, interval_of};
 use crate::{
     ids::{AgentId, ContactId, OfferNumber, Ordinal, QueueId, SiteId, SkillId, TenantId},
     limits::PHONE_MISSED_MS,
@@ -151,7 +151,7 @@ pub struct Agent {
     /// How many contacts they have at once.
     pub capacity: Capacity,
     /// Contacts in writing that they have or are offered, in the order of their last change.
-    pub hand: Vec<AtHand>,
+    pub hand: Vec<WrittenContact>,
 }
 
 /// What after-contact work follows.
@@ -340,7 +340,7 @@ impl Agent {
             self.count_time(&work, now);
             self.work = work;
         } else {
-            let next = self.beside_hand(work.clone());
+            let next = self.with_written(work.clone());
             if next == self.work && matches!(next, WorkState::Asked | WorkState::Serving) {
                 return;
             }

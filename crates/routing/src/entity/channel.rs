@@ -168,9 +168,9 @@ impl Most {
 
 /// What may come while somebody has a contact of a channel, besides more of the same.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Beside([Channels; Channel::COUNT]);
+pub struct InterruptibleBy([Channels; Channel::COUNT]);
 
-impl Beside {
+impl InterruptibleBy {
     /// Beside contacts of this channel.
     #[must_use]
     pub const fn of(self, channel: Channel) -> Channels {
@@ -192,7 +192,7 @@ pub struct Capacity {
     /// How many of each.
     pub most: Most,
     /// What beside what.
-    pub beside: Beside,
+    pub interruptible_by: InterruptibleBy,
 }
 
 impl Capacity {
@@ -204,14 +204,17 @@ impl Capacity {
 
     /// What may come while they have a contact of this channel, besides more of the same.
     #[must_use]
-    pub const fn beside(&self, channel: Channel) -> Channels {
-        self.beside.of(channel)
+    pub const fn interruptible_by(&self, channel: Channel) -> Channels {
+        self.interruptible_by.of(channel)
     }
 
     /// The same with anything beside anything.
     #[cfg(feature = "planted")]
     pub(crate) fn unblocked(self) -> Self {
-        Self { beside: Beside([Channel::ALL.into_iter().collect(); Channel::COUNT]), ..self }
+        Self {
+            interruptible_by: InterruptibleBy([Channel::ALL.into_iter().collect(); Channel::COUNT]),
+            ..self
+        }
     }
 
     /// Channels of which they take contacts.

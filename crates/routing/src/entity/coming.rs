@@ -7,7 +7,7 @@ use super::{Contact, ContactV1, contact_bytes, from_version_1};
 use crate::{
     encode,
     ids::{ContactId, TenantId},
-    shelf::Numbered,
+    row_map::Numbered,
     table::{MACHINE_VERSION, Row, TableTag},
 };
 
@@ -17,7 +17,7 @@ const MARK: &[u8] = b"next";
 
 impl Row for Contact {
     type Key = ContactId;
-    type Shelf<V: Clone + Debug> = Numbered<ContactId, V>;
+    type RowMap<V: Clone + Debug> = Numbered<ContactId, V>;
     const TABLE: TableTag = TableTag::Contact;
     const VERSION: u8 = RELEASED + 1;
 

@@ -11,11 +11,11 @@ mod channel;
 mod coming;
 mod contact;
 mod decision;
-mod hand;
 mod interval;
 mod plan;
 mod queue;
 mod tenant;
+mod written;
 
 use std::{fmt::Debug, sync::Arc};
 
@@ -27,7 +27,7 @@ use crate::{
     },
     name::{CallerNumber, Name},
     requirement::SharedRequirement,
-    shelf::{Numbered, Ordered},
+    row_map::{Numbered, Ordered},
     table::{Row, TableTag},
     time::{ClusterTime, Millis},
 };
@@ -39,14 +39,14 @@ pub use agent::{
 };
 pub use calendar::{Calendar, OpenHours, WallAnchor};
 pub use callback::{Callback, Unreached};
-pub use channel::{Beside, Capacity, Channel, Channels, Most, NoChannel, Written};
+pub use channel::{Capacity, Channel, Channels, InterruptibleBy, Most, NoChannel, Written};
 pub use contact::{Contact, ContactState, ContactV1, EndReason, Entry, Preferred, WaitKey};
 pub use decision::{Choice, Decision, FailedOffer, Occasion, Rival};
-pub use hand::{AtHand, HandState};
 pub use interval::{AgentInterval, QueueInterval, SiteInterval, interval_of};
 pub use plan::{Direction, MembershipChange, Plan, WeightChange};
 pub use queue::{Moves, Progress, Queue, Retirement, SiteChoice};
 pub use tenant::{ListUse, ListedCaller, Matches, Quotas, Tenant, Usage};
+pub use written::{WrittenContact, WrittenState};
 
 /// Counters and the clock: one row.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -368,18 +368,18 @@ pub enum Respread {
 
 macro_rules! row {
     (
-        $row:ident, $table:ident, $shelf:ident,
+        $row:ident, $table:ident, $row_map:ident,
         $key:ty, $make:expr, $tenant:expr, |$id:ident| $bytes:expr
     ) => {
-        row!($row, $table, $shelf, 1, |_, _| None, $key, $make, $tenant, |$id| $bytes);
+        row!($row, $table, $row_map, 1, |_, _| None, $key, $make, $tenant, |$id| $bytes);
     };
     (
-        $row:ident, $table:ident, $shelf:ident, $version:literal, $older:expr,
+        $row:ident, $table:ident, $row_map:ident, $version:literal, $older:expr,
         $key:ty, $make:expr, $tenant:expr, |$id:ident| $bytes:expr
     ) => {
         impl Row for $row {
             type Key = $key;
-            type Shelf<V: Clone + Debug> = $shelf<$key, V>;
+            type RowMap<V: Clone + Debug> = $row_map<$key, V>;
             const TABLE: TableTag = TableTag::$table;
             const VERSION: u8 = $version;
 

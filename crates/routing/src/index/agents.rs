@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use super::{
     Deadline, Index, agent_deadlines,
     filter::{Attribute, MEMBER},
-    floor::Order,
+    indexed::IndexedAgent,
     planes::Column,
-    stance::Posture,
+    site_seats::Order,
 };
 use crate::{
     entity::{Agent, Channel},
@@ -18,7 +18,7 @@ use crate::{
 impl Index {
     /// Takes an agent in.
     pub(crate) fn add_agent(&mut self, agent: &Agent) {
-        self.change_load(None, Some(&Posture::of(agent)));
+        self.change_load(None, Some(&IndexedAgent::of(agent)));
         self.agent_by_name.insert((agent.tenant, agent.name.clone()), agent.id);
         let queues = agent.queues.iter().map(|queue| {
             let reserve = agent.reserves.get(queue).copied().unwrap_or(0);
@@ -36,21 +36,21 @@ impl Index {
             .collect();
         let orders = self.orders_of(agent);
         for channel in agent.capacity.channels().iter() {
-            let crew = &mut self.crews[channel as usize];
-            let floor = crew.floors.or_default(agent.site.0);
-            floor.column = Some(site);
-            let seat = floor.seat(agent, levels.clone(), orders.clone());
-            crew.seats.insert(agent.id.0, seat);
-            crew.follow(agent, channel);
+            let channel_agents = &mut self.agents_by_channel[channel as usize];
+            let site_seats = channel_agents.seats_by_site.or_default(agent.site.0);
+            site_seats.column = Some(site);
+            let seat = site_seats.seat(agent, levels.clone(), orders.clone());
+            channel_agents.seats.insert(agent.id.0, seat);
+            channel_agents.follow(agent, channel);
         }
         self.deadlines.extend(agent_deadlines(agent));
     }
 
     pub(crate) fn remove_agent(&mut self, agent: &Agent) {
-        self.change_load(Some(&Posture::of(agent)), None);
+        self.change_load(Some(&IndexedAgent::of(agent)), None);
         self.agent_by_name.remove(&(agent.tenant, agent.name.clone()));
         for channel in agent.capacity.channels().iter() {
-            self.crews[channel as usize].remove(agent.id);
+            self.agents_by_channel[channel as usize].remove(agent.id);
         }
         for deadline in agent_deadlines(agent) {
             self.deadlines.remove(&deadline);
@@ -58,18 +58,18 @@ impl Index {
     }
 
     /// Follows a change of an agent's states; what they are able to do has not changed.
-    pub(crate) fn change_agent(&mut self, before: &Posture, agent: &Agent) {
-        let after = Posture::of(agent);
+    pub(crate) fn change_agent(&mut self, before: &IndexedAgent, agent: &Agent) {
+        let after = IndexedAgent::of(agent);
         self.change_load(Some(before), Some(&after));
-        let is_there = |posture: &Posture| (posture.logged_in, posture.reached);
+        let is_there = |indexed: &IndexedAgent| (indexed.logged_in, indexed.reached);
         if !before.takes.is_empty()
             || !after.takes.is_empty()
             || is_there(before) != is_there(&after)
         {
-            self.crews[Channel::Voice as usize].follow(agent, Channel::Voice);
+            self.agents_by_channel[Channel::Voice as usize].follow(agent, Channel::Voice);
             if !agent.capacity.is_calls_alone() {
                 for channel in &Channel::ALL[1..] {
-                    self.crews[*channel as usize].follow(agent, *channel);
+                    self.agents_by_channel[*channel as usize].follow(agent, *channel);
                 }
             }
         }
@@ -87,7 +87,9 @@ impl Index {
     /// The orders that the queues of an agent ask for, each once.
     pub(super) fn orders_of(&self, agent: &Agent) -> Vec<Order> {
         let strategy = |queue: &QueueId| {
-            self.halls.get(queue.0).map_or(Strategy::default(), |hall| hall.strategy)
+            self.lines_by_queue
+                .get(queue.0)
+                .map_or(Strategy::default(), |queue_lines| queue_lines.strategy)
         };
         let orders: BTreeSet<Order> =
             agent.queues.iter().map(|queue| Order::of(strategy(queue), *queue)).collect();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{
     board::Board,
-    floor::{Order, Seat, Seats},
+    site_seats::{Order, Seat, Seats},
 };
 use crate::{entity::Agent, ids::AgentId};
 
@@ -28,7 +28,7 @@ impl Boards {
         for order in &seat.orders {
             let key = order.key(agent);
             self.orders.entry(*order).or_default().insert(key, &seat.levels);
-            seat.standing.push(key);
+            seat.ready_keys.push(key);
         }
     }
 
@@ -40,13 +40,13 @@ impl Boards {
             Some(seat) => &*seat.levels,
             None => &[],
         };
-        for (order, key) in seat.orders.iter().zip(&seat.standing) {
+        for (order, key) in seat.orders.iter().zip(&seat.ready_keys) {
             let Some(board) = self.orders.get_mut(order) else { continue };
             board.remove(key, levels);
             if board.is_empty() {
                 self.orders.remove(order);
             }
         }
-        seat.standing.clear();
+        seat.ready_keys.clear();
     }
 }

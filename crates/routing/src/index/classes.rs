@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::{
     Index,
     filter::Filter,
-    hall::{Class, ClassId, Line},
-    stance::Stance,
+    indexed::IndexedContact,
+    queue_lines::{Class, ClassId, Line},
 };
 use crate::{
     entity::{Agent, Contact, Queue, Usage},
@@ -23,23 +23,26 @@ impl Index {
         if self.queue_by_name.insert((queue.tenant, queue.name.clone()), queue.id).is_none() {
             self.use_of(queue.tenant).queues += 1;
         }
-        let hall = self.halls.or_default(queue.id.0);
-        if hall.strategy == queue.rules.strategy {
+        let queue_lines = self.lines_by_queue.or_default(queue.id.0);
+        if queue_lines.strategy == queue.rules.strategy {
             return;
         }
-        hall.strategy = queue.rules.strategy;
+        queue_lines.strategy = queue.rules.strategy;
         // Its agents stand in another order now.
         let agents: BTreeSet<AgentId> = self.agents_of_queue(queue.id).collect();
         for agent in agents.into_iter().filter_map(agent) {
             let orders = self.orders_of(agent);
             for channel in agent.capacity.channels().iter() {
-                self.crews[channel as usize].with_seat(agent.id, |seat, _, boards, seats| {
-                    boards.hide(agent.id, seat, seats);
-                    seat.orders.clone_from(&orders);
-                    if agent.takes().has(channel) {
-                        boards.show(agent, seat);
-                    }
-                });
+                self.agents_by_channel[channel as usize].with_seat(
+                    agent.id,
+                    |seat, _, boards, seats| {
+                        boards.hide(agent.id, seat, seats);
+                        seat.orders.clone_from(&orders);
+                        if agent.takes().has(channel) {
+                            boards.show(agent, seat);
+                        }
+                    },
+                );
             }
         }
     }
@@ -48,8 +51,8 @@ impl Index {
         self.queue_by_name.remove(&(queue.tenant, queue.name.clone()));
         self.use_of(queue.tenant).queues -= 1;
         self.latest_class = None;
-        let Some(hall) = self.halls.remove(queue.id.0) else { return };
-        for id in hall.classes.into_values() {
+        let Some(queue_lines) = self.lines_by_queue.remove(queue.id.0) else { return };
+        for id in queue_lines.classes.into_values() {
             if let Some(class) = self.classes.get_mut(id.0 as usize).and_then(Option::take) {
                 debug_assert!(class.uses == 0, "a queue with contacts was removed");
                 self.idle_classes.remove(&(class.idle, id));
@@ -79,9 +82,9 @@ impl Index {
     }
 
     /// The class of a contact, which has one more user now; made when there is none.
-    pub(super) fn use_class(&mut self, stance: &Stance) -> ClassId {
-        let kind = || (stance.lane, stance.requirement.clone());
-        if let Some(id) = self.class_id_of(stance)
+    pub(super) fn use_class(&mut self, indexed: &IndexedContact) -> ClassId {
+        let kind = || (indexed.lane, indexed.requirement.clone());
+        if let Some(id) = self.class_id_of(indexed)
             && let Some(Some(class)) = self.classes.get_mut(id.0 as usize)
         {
             if class.uses == 0 {
@@ -89,13 +92,13 @@ impl Index {
                 self.class_count += 1;
             }
             class.uses += 1;
-            self.latest_class = Some((stance.queue, kind(), id));
-            if let Some(hall) = self.halls.get_mut(stance.queue.0) {
-                hall.know(stance.lane, &stance.requirement, id);
+            self.latest_class = Some((indexed.queue, kind(), id));
+            if let Some(queue_lines) = self.lines_by_queue.get_mut(indexed.queue.0) {
+                queue_lines.know(indexed.lane, &indexed.requirement, id);
             }
             return id;
         }
-        let (queue, kind) = (stance.queue, kind());
+        let (queue, kind) = (indexed.queue, kind());
         let class = Class {
             queue,
             filter: Filter::new(queue, kind.0.reserve, &kind.1, &mut self.columns),
@@ -113,21 +116,21 @@ impl Index {
         if let Some(slot) = self.classes.get_mut(id.0 as usize) {
             *slot = Some(class);
         }
-        self.halls.or_default(queue.0).classes.insert(kind, id);
+        self.lines_by_queue.or_default(queue.0).classes.insert(kind, id);
         id
     }
 
     /// Makes the class of a contact that is on its way in, so that it can be asked who may serve it.
     pub(crate) fn prepare_class(&mut self, contact: &Contact) {
-        let stance = Stance::of(contact);
-        for stance in std::iter::once(&stance).chain(&stance.also) {
-            self.use_class(stance);
-            self.release_class(stance);
+        let indexed = IndexedContact::of(contact);
+        for indexed in std::iter::once(&indexed).chain(&indexed.also) {
+            self.use_class(indexed);
+            self.release_class(indexed);
         }
     }
 
-    pub(super) fn release_class(&mut self, stance: &Stance) {
-        let Some(id) = self.class_id_of(stance) else { return };
+    pub(super) fn release_class(&mut self, indexed: &IndexedContact) {
+        let Some(id) = self.class_id_of(indexed) else { return };
         let Some(Some(class)) = self.classes.get_mut(id.0 as usize) else { return };
         class.uses -= 1;
         if class.uses > 0 {
@@ -148,9 +151,9 @@ impl Index {
         let Some(class) = self.classes.get_mut(id.0 as usize).and_then(Option::take) else {
             return;
         };
-        if let Some(hall) = self.halls.get_mut(class.queue.0) {
-            hall.classes.remove(&class.kind);
-            hall.known.clear();
+        if let Some(queue_lines) = self.lines_by_queue.get_mut(class.queue.0) {
+            queue_lines.classes.remove(&class.kind);
+            queue_lines.known.clear();
         }
         self.free_classes.push(id);
     }

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{
     Deadline, Index, SiteLoad,
     board::ReadyKey,
-    crew::Crew,
+    channel_agents::ChannelAgents,
     filter::Attribute,
-    floor::{Order, Seat},
-    hall::{ClassId, Hall, KeptFor, Kind, Line, Standing},
+    queue_lines::{ClassId, ClassKey, KeptFor, Line, LineKind, QueueLines},
+    site_seats::{Order, Seat},
 };
 use crate::{
     entity::{Usage, WaitKey},
@@ -32,9 +32,9 @@ pub(crate) struct Comparable<'a> {
     deadlines: &'a BTreeSet<(ClusterTime, Deadline)>,
     confirming: usize,
     class_count: usize,
-    halls: BTreeMap<QueueId, ComparableHall>,
-    classes: BTreeMap<(QueueId, &'a Kind), (u32, &'a Line, &'a Line)>,
-    private: BTreeMap<AgentId, Vec<(Standing, WaitKey, &'a Kind)>>,
+    lines_by_queue: BTreeMap<QueueId, ComparableLines>,
+    classes: BTreeMap<(QueueId, &'a ClassKey), (u32, &'a Line, &'a Line)>,
+    private: BTreeMap<AgentId, Vec<(LineKind, WaitKey, &'a ClassKey)>>,
     named: &'a BTreeMap<AgentId, u32>,
     waited_for: &'a BTreeSet<(AgentId, ContactId)>,
     callbacks: &'a BTreeMap<(Name, CallerNumber), ContactId>,
@@ -46,7 +46,7 @@ pub(crate) struct Comparable<'a> {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-struct ComparableHall {
+struct ComparableLines {
     strategy: Strategy,
     len: u32,
     heads: [Vec<(WaitKey, KeptFor)>; 2],
@@ -62,19 +62,22 @@ struct ComparableSeat<'a> {
 
 impl Index {
     pub(crate) fn comparable(&self) -> Comparable<'_> {
-        let heads = |hall: &Hall, standing| {
-            hall.heads(standing).iter().map(|head| (head.key, head.kept_for)).collect()
+        let heads = |queue_lines: &QueueLines, line_kind| {
+            queue_lines.heads(line_kind).iter().map(|head| (head.key, head.kept_for)).collect()
         };
-        let hall = |hall: &Hall| ComparableHall {
-            strategy: hall.strategy,
-            len: hall.len,
-            heads: [heads(hall, Standing::Waiting), heads(hall, Standing::Confirming)],
+        let queue_lines = |queue_lines: &QueueLines| ComparableLines {
+            strategy: queue_lines.strategy,
+            len: queue_lines.len,
+            heads: [
+                heads(queue_lines, LineKind::Waiting),
+                heads(queue_lines, LineKind::Confirming),
+            ],
         };
-        let seat = |crew: &Crew, seat: &'_ Seat| {
-            let floor = crew.floors.get(seat.site.0);
-            (seat.site, floor.is_some_and(|floor| floor.has_staff_at(seat)))
+        let seat = |channel_agents: &ChannelAgents, seat: &'_ Seat| {
+            let site_seats = channel_agents.seats_by_site.get(seat.site.0);
+            (seat.site, site_seats.is_some_and(|site_seats| site_seats.has_staff_at(seat)))
         };
-        let crews = || self.crews.iter().enumerate();
+        let agents_by_channel = || self.agents_by_channel.iter().enumerate();
         Comparable {
             sites: &self.site_by_name,
             skills: &self.skill_by_name,
@@ -92,7 +95,11 @@ impl Index {
             deadlines: &self.deadlines,
             confirming: self.confirming,
             class_count: self.class_count,
-            halls: self.halls.iter().map(|(id, row)| (QueueId(id), hall(row))).collect(),
+            lines_by_queue: self
+                .lines_by_queue
+                .iter()
+                .map(|(id, row)| (QueueId(id), queue_lines(row)))
+                .collect(),
             classes: self
                 .classes
                 .iter()
@@ -112,25 +119,28 @@ impl Index {
                 .private
                 .iter()
                 .map(|(agent, set)| {
-                    let place = |(standing, key, id): &(Standing, WaitKey, ClassId)| {
-                        Some((*standing, *key, &self.class(*id)?.kind))
+                    let place = |(line_kind, key, id): &(LineKind, WaitKey, ClassId)| {
+                        Some((*line_kind, *key, &self.class(*id)?.kind))
                     };
                     (*agent, set.iter().filter_map(place).collect())
                 })
                 .collect(),
             shut: self.shut.iter().map(|site| self.columns.what(*site)).collect(),
-            boards: crews()
-                .flat_map(|(at, crew)| {
-                    crew.boards.iter().map(move |(order, board)| (at, order, board))
+            boards: agents_by_channel()
+                .flat_map(|(at, channel_agents)| {
+                    channel_agents.boards.iter().map(move |(order, board)| (at, order, board))
                 })
                 .map(|(at, order, board)| ((at, order), board.iter().collect()))
                 .collect(),
-            seats: crews()
-                .flat_map(|(at, crew)| {
-                    crew.seats.iter().map(move |(agent, row)| (at, crew, agent, row))
+            seats: agents_by_channel()
+                .flat_map(|(at, channel_agents)| {
+                    channel_agents
+                        .seats
+                        .iter()
+                        .map(move |(agent, row)| (at, channel_agents, agent, row))
                 })
-                .map(|(at, crew, agent, row)| {
-                    let (site, is_staffed) = seat(crew, row);
+                .map(|(at, channel_agents, agent, row)| {
+                    let (site, is_staffed) = seat(channel_agents, row);
                     let levels = row
                         .levels
                         .iter()

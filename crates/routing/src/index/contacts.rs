@@ -2,55 +2,55 @@
 
 use super::{
     Index,
-    hall::{ClassId, KeptFor, Place, Standing},
-    stance::Stance,
+    indexed::IndexedContact,
+    queue_lines::{ClassId, KeptFor, LineKind, Place},
 };
 use crate::ids::QueueId;
 
 impl Index {
-    pub(crate) fn add_contact(&mut self, stance: &Stance) {
-        self.deadlines.extend(stance.deadlines());
-        self.add_contact_without_deadlines(stance);
+    pub(crate) fn add_contact(&mut self, indexed: &IndexedContact) {
+        self.deadlines.extend(indexed.deadlines());
+        self.add_contact_without_deadlines(indexed);
     }
 
     /// The same for who adds many, and their deadlines all at once.
-    pub(crate) fn add_contact_without_deadlines(&mut self, stance: &Stance) {
-        self.use_of(stance.tenant).contacts += 1;
-        self.waited_for.extend(stance.alone.map(|agent| (agent, stance.id)));
-        self.enter(stance);
-        for other in &stance.also {
+    pub(crate) fn add_contact_without_deadlines(&mut self, indexed: &IndexedContact) {
+        self.use_of(indexed.tenant).contacts += 1;
+        self.waited_for.extend(indexed.alone.map(|agent| (agent, indexed.id)));
+        self.enter(indexed);
+        for other in &indexed.also {
             self.enter(other);
             *self.joined.entry(other.queue).or_default() += 1;
         }
     }
 
     /// Takes a contact into one of its queues.
-    fn enter(&mut self, stance: &Stance) {
-        let id = self.use_class(stance);
-        self.count(stance, 1);
-        if let Some(place) = stance.place {
-            self.stand(stance.queue, id, place);
+    fn enter(&mut self, indexed: &IndexedContact) {
+        let id = self.use_class(indexed);
+        self.count(indexed, 1);
+        if let Some(place) = indexed.place {
+            self.stand(indexed.queue, id, place);
         }
     }
 
     /// Reverses [`Index::enter`].
-    fn exit(&mut self, stance: &Stance) {
-        self.count(stance, -1);
-        if let (Some(place), Some(id)) = (stance.place, self.class_id_of(stance)) {
-            self.leave(stance.queue, id, place);
+    fn exit(&mut self, indexed: &IndexedContact) {
+        self.count(indexed, -1);
+        if let (Some(place), Some(id)) = (indexed.place, self.class_id_of(indexed)) {
+            self.leave(indexed.queue, id, place);
         }
-        self.release_class(stance);
+        self.release_class(indexed);
     }
 
-    pub(crate) fn remove_contact(&mut self, stance: &Stance) {
-        self.use_of(stance.tenant).contacts -= 1;
-        if let Some(agent) = stance.alone {
-            self.waited_for.remove(&(agent, stance.id));
+    pub(crate) fn remove_contact(&mut self, indexed: &IndexedContact) {
+        self.use_of(indexed.tenant).contacts -= 1;
+        if let Some(agent) = indexed.alone {
+            self.waited_for.remove(&(agent, indexed.id));
         }
-        for deadline in stance.deadlines() {
+        for deadline in indexed.deadlines() {
             self.deadlines.remove(&deadline);
         }
-        for other in &stance.also {
+        for other in &indexed.also {
             self.exit(other);
             let joined = self.joined.entry(other.queue).or_default();
             *joined -= 1;
@@ -58,11 +58,11 @@ impl Index {
                 self.joined.remove(&other.queue);
             }
         }
-        self.exit(stance);
+        self.exit(indexed);
     }
 
     /// Follows a change of a contact.
-    pub(crate) fn change_contact(&mut self, before: &Stance, after: &Stance) {
+    pub(crate) fn change_contact(&mut self, before: &IndexedContact, after: &IndexedContact) {
         if !before.is_like(after) {
             self.remove_contact(before);
             self.add_contact(after);
@@ -78,10 +78,10 @@ impl Index {
             }
             self.waited_for.extend(after.alone.map(|agent| (agent, after.id)));
         }
-        for deadline in before.deadlines_beside(after) {
+        for deadline in before.deadlines_not_in(after) {
             self.deadlines.remove(&deadline);
         }
-        self.deadlines.extend(after.deadlines_beside(before));
+        self.deadlines.extend(after.deadlines_not_in(before));
         if before.place != after.place
             && let Some(id) = self.class_id_of(after)
         {
@@ -94,14 +94,14 @@ impl Index {
         }
     }
 
-    fn count(&mut self, stance: &Stance, change: i32) {
-        if !stance.waits {
+    fn count(&mut self, indexed: &IndexedContact, change: i32) {
+        if !indexed.waits {
             return;
         }
-        if let Some(hall) = self.halls.get_mut(stance.queue.0) {
-            hall.len = hall.len.saturating_add_signed(change);
+        if let Some(queue_lines) = self.lines_by_queue.get_mut(indexed.queue.0) {
+            queue_lines.len = queue_lines.len.saturating_add_signed(change);
         }
-        let key = (stance.queue, stance.serving);
+        let key = (indexed.queue, indexed.serving);
         let count = self.waiting_at.entry(key).or_default();
         *count = count.saturating_add_signed(change);
         if *count == 0 {
@@ -110,33 +110,33 @@ impl Index {
     }
 
     fn stand(&mut self, queue: QueueId, id: ClassId, place: Place) {
-        self.confirming += usize::from(place.standing == Standing::Confirming);
+        self.confirming += usize::from(place.line_kind == LineKind::Confirming);
         if let KeptFor::Agent(agent) = place.kept_for {
-            self.private.entry(agent).or_default().insert((place.standing, place.key, id));
+            self.private.entry(agent).or_default().insert((place.line_kind, place.key, id));
             return;
         }
-        if let (Some(hall), Some(Some(class))) =
-            (self.halls.get_mut(queue.0), self.classes.get_mut(id.0 as usize))
+        if let (Some(queue_lines), Some(Some(class))) =
+            (self.lines_by_queue.get_mut(queue.0), self.classes.get_mut(id.0 as usize))
         {
-            hall.insert(class, id, place);
+            queue_lines.insert(class, id, place);
         }
     }
 
     fn leave(&mut self, queue: QueueId, id: ClassId, place: Place) {
-        self.confirming -= usize::from(place.standing == Standing::Confirming);
+        self.confirming -= usize::from(place.line_kind == LineKind::Confirming);
         if let KeptFor::Agent(agent) = place.kept_for {
             if let Some(set) = self.private.get_mut(&agent) {
-                set.remove(&(place.standing, place.key, id));
+                set.remove(&(place.line_kind, place.key, id));
                 if set.is_empty() {
                     self.private.remove(&agent);
                 }
             }
             return;
         }
-        if let (Some(hall), Some(Some(class))) =
-            (self.halls.get_mut(queue.0), self.classes.get_mut(id.0 as usize))
+        if let (Some(queue_lines), Some(Some(class))) =
+            (self.lines_by_queue.get_mut(queue.0), self.classes.get_mut(id.0 as usize))
         {
-            hall.remove(class, id, place);
+            queue_lines.remove(class, id, place);
         }
     }
 }

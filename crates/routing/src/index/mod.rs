@@ -3,34 +3,34 @@
 //! They make the cost of a decision grow with the number of sites and of lines, and with a 64th of the
 //! candidates at worst, never with the number of contacts. Ready agents of a site stand in one [`board`] for
 //! each order that queues ask for; contacts of a queue with equal requirements form one class, and stand in
-//! the lines of its [`hall`]; a requirement is tested against 64 agents at once ([`planes`], [`filter`]).
+//! the lines of its [`queue_lines`]; a requirement is tested against 64 agents at once ([`planes`], [`filter`]).
 //! What is decided with them is in `matching`.
 
 mod agents;
 pub(crate) mod board;
 mod boards;
+mod channel_agents;
 mod classes;
 mod compare;
 mod contacts;
-mod crew;
 mod dense;
 pub(crate) mod filter;
-pub(crate) mod floor;
-pub(crate) mod hall;
+pub(crate) mod indexed;
 mod planes;
-pub(crate) mod stance;
+pub(crate) mod queue_lines;
+pub(crate) mod site_seats;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::{
     board::{Fit, ReadyKey, Scope, Sites},
-    crew::Crew,
+    channel_agents::ChannelAgents,
     dense::Dense,
     filter::{Attribute, Columns},
-    floor::{Order, Seat},
-    hall::{Class, ClassId, Hall, Head, Kind, Lane, Standing},
+    indexed::{IndexedAgent, IndexedContact},
     planes::Column,
-    stance::{Posture, Stance},
+    queue_lines::{Class, ClassId, ClassKey, Head, Lane, LineKind, QueueLines},
+    site_seats::{Order, Seat},
 };
 use crate::{
     entity::{
@@ -92,10 +92,10 @@ pub(crate) struct Index {
     pub(crate) deadlines: BTreeSet<(ClusterTime, Deadline)>,
     columns: Columns,
     /// The agents who take contacts of each channel.
-    crews: [Crew; Channel::COUNT],
+    agents_by_channel: [ChannelAgents; Channel::COUNT],
     /// Sites whose agents are offered nothing for now.
     shut: Vec<Column>,
-    halls: Dense<Hall>,
+    lines_by_queue: Dense<QueueLines>,
     classes: Vec<Option<Class>>,
     free_classes: Vec<ClassId>,
     /// Classes in use.
@@ -104,11 +104,11 @@ pub(crate) struct Index {
     idle_classes: BTreeSet<(u64, ClassId)>,
     idle_count: u64,
     /// The class of the contact that was touched last: a command asks for it again and again.
-    latest_class: Option<(QueueId, Kind, ClassId)>,
+    latest_class: Option<(QueueId, ClassKey, ClassId)>,
     /// Contacts for which agents are held.
     confirming: usize,
     /// Lines of contacts that wait for one agent alone. No empty sets are kept.
-    private: BTreeMap<AgentId, BTreeSet<(Standing, WaitKey, ClassId)>>,
+    private: BTreeMap<AgentId, BTreeSet<(LineKind, WaitKey, ClassId)>>,
     /// Waiting contacts by queue and the site that they prefer. No zeros are kept.
     waiting_at: BTreeMap<(QueueId, SiteId), u32>,
     /// Live contacts that have a place in a queue beside their own. No zeros are kept.
@@ -141,14 +141,14 @@ impl Index {
         {
             return Some(*id);
         }
-        let hall = self.halls.get(queue.0)?;
-        let known = hall.known.get(&(requirement.address(), lane));
+        let queue_lines = self.lines_by_queue.get(queue.0)?;
+        let known = queue_lines.known.get(&(requirement.address(), lane));
         let known = known.filter(|(same, _)| same.is_same(requirement)).map(|(_, id)| *id);
-        known.or_else(|| hall.classes.get(&(lane, requirement.clone())).copied())
+        known.or_else(|| queue_lines.classes.get(&(lane, requirement.clone())).copied())
     }
 
-    fn class_id_of(&self, stance: &Stance) -> Option<ClassId> {
-        self.class_id(stance.queue, stance.lane, &stance.requirement)
+    fn class_id_of(&self, indexed: &IndexedContact) -> Option<ClassId> {
+        self.class_id(indexed.queue, indexed.lane, &indexed.requirement)
     }
 
     pub(crate) fn class_of(&self, contact: &Contact) -> Option<&Class> {
@@ -161,7 +161,11 @@ impl Index {
 
     /// Classes of a queue that are in use.
     pub(crate) fn class_count_of(&self, queue: QueueId) -> usize {
-        let classes = self.halls.get(queue.0).into_iter().flat_map(|hall| hall.classes.values());
+        let classes = self
+            .lines_by_queue
+            .get(queue.0)
+            .into_iter()
+            .flat_map(|queue_lines| queue_lines.classes.values());
         classes.filter_map(|id| self.class(*id)).filter(|class| class.uses > 0).count()
     }
 
@@ -170,7 +174,7 @@ impl Index {
     }
 
     pub(crate) fn queue_len(&self, queue: QueueId) -> u32 {
-        self.halls.get(queue.0).map_or(0, |hall| hall.len)
+        self.lines_by_queue.get(queue.0).map_or(0, |queue_lines| queue_lines.len)
     }
 
     /// Contacts with a place in the line of a queue that prefer a site.
@@ -178,13 +182,16 @@ impl Index {
         self.waiting_at.get(&(queue, site)).copied().unwrap_or(0)
     }
 
-    fn crew(&self, channel: Channel) -> &Crew {
-        &self.crews[channel as usize]
+    fn channel_agents(&self, channel: Channel) -> &ChannelAgents {
+        &self.agents_by_channel[channel as usize]
     }
 
     /// Agents at work who serve a queue, by the channel that has most of them.
     pub(crate) fn staff_of(&self, queue: QueueId) -> u32 {
-        let each = self.crews.iter().map(|crew| crew.staff_of(queue, &self.columns));
+        let each = self
+            .agents_by_channel
+            .iter()
+            .map(|channel_agents| channel_agents.staff_of(queue, &self.columns));
         each.max().unwrap_or(0)
     }
 
@@ -201,7 +208,11 @@ impl Index {
 
     /// True when somebody is at work for each contact that has a place in a queue.
     pub(crate) fn is_staffed_for_all(&self, queue: QueueId) -> bool {
-        let classes = self.halls.get(queue.0).into_iter().flat_map(|hall| hall.classes.values());
+        let classes = self
+            .lines_by_queue
+            .get(queue.0)
+            .into_iter()
+            .flat_map(|queue_lines| queue_lines.classes.values());
         let mut classes = classes.filter_map(|id| self.class(*id)).filter(|class| class.uses > 0);
         classes.all(|class| self.sites_with_agents().any(|site| self.is_staffed(class, site)))
     }
@@ -217,11 +228,11 @@ impl Index {
 
     /// Agents at work at a site who serve a contact's queue and take its channel.
     pub(crate) fn staff_at(&self, contact: &Contact, site: SiteId) -> u32 {
-        self.crew(contact.channel).staff_at(contact.queue, site, &self.columns)
+        self.channel_agents(contact.channel).staff_at(contact.queue, site, &self.columns)
     }
 
-    fn change_load(&mut self, before: Option<&Posture>, after: Option<&Posture>) {
-        let share = |agent: Option<&Posture>| {
+    fn change_load(&mut self, before: Option<&IndexedAgent>, after: Option<&IndexedAgent>) {
+        let share = |agent: Option<&IndexedAgent>| {
             let agent = agent?;
             let (at_work, engaged) = (u32::from(agent.at_work), agent.engaged);
             Some((agent.site, SiteLoad { at_work, engaged }))
@@ -247,30 +258,39 @@ impl Index {
     }
 
     pub(crate) fn sites_with_agents(&self) -> impl Iterator<Item = SiteId> {
-        let sites = self.crews.iter().flat_map(|crew| crew.floors.iter());
+        let sites = self
+            .agents_by_channel
+            .iter()
+            .flat_map(|channel_agents| channel_agents.seats_by_site.iter());
         sites.map(|(site, _)| SiteId(site))
     }
 
     /// The first of every line of a queue, in their order.
-    pub(crate) fn heads(&self, queue: QueueId, standing: Standing) -> impl Iterator<Item = &Head> {
-        self.halls.get(queue.0).into_iter().flat_map(move |hall| hall.heads(standing))
+    pub(crate) fn heads(&self, queue: QueueId, line_kind: LineKind) -> impl Iterator<Item = &Head> {
+        self.lines_by_queue
+            .get(queue.0)
+            .into_iter()
+            .flat_map(move |queue_lines| queue_lines.heads(line_kind))
     }
 
     /// Lines that somebody stands in, those of one's own included.
     pub(crate) fn line_count(&self) -> usize {
-        let lines: usize =
-            self.halls.values().map(|hall| hall.heads(Standing::Waiting).len()).sum();
+        let lines: usize = self
+            .lines_by_queue
+            .values()
+            .map(|queue_lines| queue_lines.heads(LineKind::Waiting).len())
+            .sum();
         lines + self.private.len()
     }
 
     /// True when somebody waits and somebody is ready, whether they fit or not.
     pub(crate) fn anybody_on_both_sides(&self) -> bool {
         self.boards().next().is_some()
-            && (!self.private.is_empty() || self.all_heads(Standing::Waiting).next().is_some())
+            && (!self.private.is_empty() || self.all_heads(LineKind::Waiting).next().is_some())
     }
 
     fn boards(&self) -> impl Iterator<Item = (Order, &board::Board)> {
-        self.crews.iter().flat_map(|crew| crew.boards.iter())
+        self.agents_by_channel.iter().flat_map(|channel_agents| channel_agents.boards.iter())
     }
 
     /// Ready agents; who stands in several orders is counted for each.
@@ -284,18 +304,18 @@ impl Index {
     }
 
     /// The first of every line of all queues, in no order.
-    pub(crate) fn all_heads(&self, standing: Standing) -> impl Iterator<Item = &Head> {
-        self.halls.values().flat_map(move |hall| hall.heads(standing))
+    pub(crate) fn all_heads(&self, line_kind: LineKind) -> impl Iterator<Item = &Head> {
+        self.lines_by_queue.values().flat_map(move |queue_lines| queue_lines.heads(line_kind))
     }
 
     /// Contacts that wait for this agent alone, in their order.
     pub(crate) fn private(
         &self,
         agent: AgentId,
-        standing: Standing,
+        line_kind: LineKind,
     ) -> impl Iterator<Item = (WaitKey, ClassId)> {
         let all = self.private.get(&agent).into_iter().flatten();
-        all.filter(move |(at, ..)| *at == standing).map(|(_, key, class)| (*key, *class))
+        all.filter(move |(at, ..)| *at == line_kind).map(|(_, key, class)| (*key, *class))
     }
 
     /// Agents for whom contacts wait alone, each once.
@@ -314,9 +334,9 @@ impl Index {
 
     /// The first of a queue who waits or is being confirmed, whoever may serve them. Looks at every line.
     pub(crate) fn first_of_queue(&self, queue: QueueId) -> Option<WaitKey> {
-        let hall = self.halls.get(queue.0)?;
-        let both = [Standing::Waiting, Standing::Confirming];
-        let heads = both.into_iter().filter_map(|standing| hall.heads(standing).first());
+        let queue_lines = self.lines_by_queue.get(queue.0)?;
+        let both = [LineKind::Waiting, LineKind::Confirming];
+        let heads = both.into_iter().filter_map(|line_kind| queue_lines.heads(line_kind).first());
         let private = self.private.values().flatten();
         let private = private.filter(|(.., id)| self.class(*id).is_some_and(|c| c.queue == queue));
         heads.map(|head| head.key).chain(private.map(|(_, key, _)| *key)).min()
@@ -325,7 +345,11 @@ impl Index {
     /// How many stand in the lines of a queue before a place, counted up to `most`. Those who wait for one
     /// agent alone stand in no line of the queue.
     pub(crate) fn waiting_before(&self, queue: QueueId, key: WaitKey, most: usize) -> usize {
-        let classes = self.halls.get(queue.0).into_iter().flat_map(|hall| hall.classes.values());
+        let classes = self
+            .lines_by_queue
+            .get(queue.0)
+            .into_iter()
+            .flat_map(|queue_lines| queue_lines.classes.values());
         let classes = classes.filter_map(|id| self.class(*id));
         let lines = classes.flat_map(|class| [&class.waiting, &class.confirming]);
         lines.flat_map(|line| line.before(key)).take(most).count()
@@ -348,12 +372,12 @@ impl Index {
 
     /// True when this agent serves the queue of a class and meets its requirement.
     pub(crate) fn meets(&self, agent: AgentId, class: &Class) -> bool {
-        self.crew(class.channel()).passes(&class.filter, agent)
+        self.channel_agents(class.channel()).passes(&class.filter, agent)
     }
 
     /// True when somebody who serves a class is at work at a site.
     pub(crate) fn is_staffed(&self, class: &Class, site: SiteId) -> bool {
-        self.crew(class.channel()).is_staffed(&class.filter, site)
+        self.channel_agents(class.channel()).is_staffed(&class.filter, site)
     }
 
     /// Of the ready agents who may serve a class, the first in the order of its queue, within a scope and after
@@ -364,8 +388,9 @@ impl Index {
         scope: &Scope<'_>,
         after: Option<ReadyKey>,
     ) -> Option<ReadyKey> {
-        let strategy = self.halls.get(class.queue.0)?.strategy;
-        let board = self.crew(class.channel()).boards.get(Order::of(strategy, class.queue))?;
+        let strategy = self.lines_by_queue.get(class.queue.0)?.strategy;
+        let board =
+            self.channel_agents(class.channel()).boards.get(Order::of(strategy, class.queue))?;
         match strategy {
             Strategy::MostSkilled => board.best_fit(&class.filter, scope, Fit::Highest, after),
             Strategy::LeastSkilled => board.best_fit(&class.filter, scope, Fit::Lowest, after),
@@ -380,7 +405,7 @@ impl Index {
 
     /// A site alone; `None`: nobody who takes this channel has ever worked there.
     pub(crate) fn only(&self, site: SiteId, channel: Channel) -> Option<Sites<'_>> {
-        self.crew(channel).floors.get(site.0)?.column.map(Sites::Only)
+        self.channel_agents(channel).seats_by_site.get(site.0)?.column.map(Sites::Only)
     }
 
     /// Notes that agents of a site may be offered something.
@@ -401,7 +426,8 @@ impl Index {
     pub(crate) fn agents_of_queue(&self, queue: QueueId) -> impl Iterator<Item = AgentId> {
         let column = self.columns.find(Attribute::Queue(queue));
         let serves = move |seat: &Seat| seat.levels.iter().any(|(at, _)| Some(*at) == column);
-        let seats = self.crews.iter().flat_map(|crew| crew.seats.iter());
+        let seats =
+            self.agents_by_channel.iter().flat_map(|channel_agents| channel_agents.seats.iter());
         seats.filter(move |(_, seat)| serves(seat)).map(|(agent, _)| AgentId(agent))
     }
 }

@@ -5,8 +5,8 @@ use crate::{
     AgentPhone, CallerLeg,
     command::{Answer, Command, DeclineCause, OfferEnd},
     entity::{
-        Agent, AtHand, Channel, Contact, ContactState, DeviceState, HandState, LoginState,
-        LogoutAfter, NotReadyReason, WorkState,
+        Agent, Channel, Contact, ContactState, DeviceState, LoginState, LogoutAfter,
+        NotReadyReason, WorkState, WrittenContact, WrittenState,
     },
     ids::{AgentId, ContactId, OfferNumber},
 };
@@ -36,10 +36,11 @@ pub(super) fn contacts_of(agent: &Agent) -> usize {
 pub(super) fn fits(agent: &Agent, channel: Channel) -> bool {
     let held = held(agent);
     let same = held.iter().filter(|other| **other == channel).count();
-    let beside = |other: &Channel| {
-        *other == channel || agent.capacity.beside(*other).iter().any(|may| may == channel)
+    let allows = |other: &Channel| {
+        *other == channel
+            || agent.capacity.interruptible_by(*other).iter().any(|may| may == channel)
     };
-    same < usize::from(agent.capacity.most(channel)) && held.iter().all(beside)
+    same < usize::from(agent.capacity.most(channel)) && held.iter().all(allows)
 }
 
 /// True when an agent may be asked for a contact of this channel.
@@ -66,7 +67,7 @@ pub(super) fn with_hand(agent: &mut Agent, work: WorkState) -> WorkState {
     if !idle.contains(&work) && !matches!(work, WorkState::NotReady(_)) {
         return work;
     }
-    let offered = |item: &AtHand| matches!(item.state, HandState::Offered(_));
+    let offered = |item: &WrittenContact| matches!(item.state, WrittenState::Offered(_));
     if agent.hand.iter().all(offered) { WorkState::Asked } else { WorkState::Serving }
 }
 
@@ -76,7 +77,7 @@ impl Judge {
     }
 
     /// An agent is asked to take a contact in writing.
-    pub(super) fn ask(&mut self, agent: AgentId, item: AtHand) {
+    pub(super) fn ask(&mut self, agent: AgentId, item: WrittenContact) {
         let Some(row) = self.agents.get_mut(&agent) else { return };
         row.hand.push(item);
         let tenant = row.tenant;
@@ -89,7 +90,7 @@ impl Judge {
         let Some(row) = self.agents.get_mut(&agent) else { return };
         row.hand.retain(|item| item.contact != contact.id);
         let (contact, channel) = (contact.id, contact.channel);
-        row.hand.push(AtHand { contact, channel, state: HandState::Taken });
+        row.hand.push(WrittenContact { contact, channel, state: WrittenState::Taken });
         row.tally.contacts += 1;
         let tenant = row.tenant;
         self.sums_of(agent, tenant).answered += 1;
@@ -152,8 +153,8 @@ impl Judge {
     pub(super) fn take_all_from(&mut self, agent: Who<'_>) {
         for item in self.agent(agent).hand.clone() {
             match item.state {
-                HandState::Offered(offer) => self.end_offer(offer, None, OfferEnd::Withdrawn),
-                HandState::Taken => {
+                WrittenState::Offered(offer) => self.end_offer(offer, None, OfferEnd::Withdrawn),
+                WrittenState::Taken => {
                     self.take_back(item.contact, CallerLeg::Held, AgentPhone::Answers);
                 }
             }

@@ -6,8 +6,8 @@ use super::{Judge, also::seen_by_all};
 use crate::{
     command::OfferEnd,
     entity::{
-        Agent, AtHand, Channel, Contact, ContactState, DeviceState, HandState, LoginState,
-        LogoutAfter, Queue, SiteChoice, WorkState,
+        Agent, Channel, Contact, ContactState, DeviceState, LoginState, LogoutAfter, Queue,
+        SiteChoice, WorkState, WrittenContact, WrittenState,
     },
     ids::{AgentId, ContactId, OfferNumber, Ordinal, SiteId, SkillId},
     limits::{OFFER_BACKSTOP_MS, RING_ALL_MAX},
@@ -78,7 +78,10 @@ impl Judge {
         if channel == Channel::Voice {
             self.enter(agent, WorkState::Offered(number));
         } else {
-            self.ask(agent, AtHand { contact: id, channel, state: HandState::Offered(number) });
+            self.ask(
+                agent,
+                WrittenContact { contact: id, channel, state: WrittenState::Offered(number) },
+            );
         }
         let in_turns = self.queues[&queue].rules.strategy == Strategy::RoundRobin;
         if in_turns && let Some(row) = self.agents.get_mut(&agent) {

@@ -1,6 +1,6 @@
 //! What many rows have in common: a contact has what it asks for, and the name that it called, from the row of the
 //! number. Rows that are read from disk each come with copies of their own, and are brought together again here.
-//! That saves memory, and classes of contacts are found by where a requirement lies (`index::hall`).
+//! That saves memory, and classes of contacts are found by where a requirement lies (`index::queue_lines`).
 
 use std::{
     collections::{BTreeMap, BTreeSet},

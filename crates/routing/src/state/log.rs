@@ -11,7 +11,7 @@ use crate::{
     digest::Digest,
     entity::Counters,
     ids::{ContactId, GroupId, Ordinal, SiteId},
-    index::{Index, stance::Stance},
+    index::{Index, indexed::IndexedContact},
     limits::APPLY_WORK_MAX,
     table::{Pass, RowChange, RowError, TableTag},
     time::ClusterTime,
@@ -214,9 +214,9 @@ impl State {
         let mut deadlines: Vec<_> = index.deadlines.into_iter().collect();
         index.deadlines = BTreeSet::new();
         for contact in self.contacts.iter() {
-            let stance = Stance::of(contact);
-            deadlines.extend(stance.deadlines());
-            index.add_contact_without_deadlines(&stance);
+            let indexed = IndexedContact::of(contact);
+            deadlines.extend(indexed.deadlines());
+            index.add_contact_without_deadlines(&indexed);
             index.callbacks.extend(contact.callback_key().map(|key| (key, contact.id)));
         }
         // A million are sorted in less time than it takes to find the place of each.

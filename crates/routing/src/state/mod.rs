@@ -13,7 +13,7 @@ use crate::{
     ids::{AgentId, CalendarId, ContactId, OfferNumber, QueueId, SiteId, SkillId, TenantId},
     index::{
         Index,
-        stance::{Posture, Stance},
+        indexed::{IndexedAgent, IndexedContact},
     },
     name::{CallerNumber, Name},
     table::{MACHINE_VERSION, Table},
@@ -308,18 +308,18 @@ impl State {
         let index = &mut self.index;
         let mut may_take_more = false;
         let changed = self.agents.update(&id, |row| {
-            let (posture, since, counted) = (Posture::of(row), row.work_since, row.counted);
+            let (indexed, since, counted) = (IndexedAgent::of(row), row.work_since, row.counted);
             let (work, after) = (row.work.clone(), row.after);
             quarter.enter(row);
             change(row);
             quarter.leave(row, &counted);
-            index.change_agent(&posture, row);
+            index.change_agent(&indexed, row);
             // Who takes one contact at a time is brought together with the next by whoever freed them.
             may_take_more =
-                !row.capacity.is_calls_alone() && !row.takes().are_within(posture.takes);
+                !row.capacity.is_calls_alone() && !row.takes().are_within(indexed.takes);
             let over = counted.start != row.counted.start && !counted.is_empty();
             let (agent, tenant) = (id, row.tenant);
-            let was = row.work_since.since(since).0 > 0 && posture.logged_in;
+            let was = row.work_since.since(since).0 > 0 && indexed.logged_in;
             let spent = was.then_some(Spent { agent, tenant, site, work, after, since });
             (over.then_some(counted), spent, row.takes_no_more())
         });
@@ -394,9 +394,9 @@ impl State {
     pub(crate) fn update_contact(&mut self, id: ContactId, change: impl FnOnce(&mut Contact)) {
         let index = &mut self.index;
         self.contacts.update(&id, |row| {
-            let before = Stance::of(row);
+            let before = IndexedContact::of(row);
             change(row);
-            index.change_contact(&before, &Stance::of(row));
+            index.change_contact(&before, &IndexedContact::of(row));
         });
     }
 
@@ -404,12 +404,12 @@ impl State {
     /// tells what happened.
     pub(crate) fn replace_contact(&mut self, id: ContactId, by: impl FnOnce(&mut Contact)) {
         if let Some((before, after)) = self.contacts.change(&id, by) {
-            self.index.change_contact(&Stance::of(before), &Stance::of(after));
+            self.index.change_contact(&IndexedContact::of(before), &IndexedContact::of(after));
         }
     }
 
     pub(crate) fn insert_contact(&mut self, contact: Contact) {
-        self.index.add_contact(&Stance::of(&contact));
+        self.index.add_contact(&IndexedContact::of(&contact));
         self.contacts.insert(contact);
     }
 
@@ -418,7 +418,7 @@ impl State {
         if let Some(key) = contact.callback_key() {
             self.index.callbacks.remove(&key);
         }
-        self.index.remove_contact(&Stance::of(contact));
+        self.index.remove_contact(&IndexedContact::of(contact));
         Some(contact.clone())
     }
 

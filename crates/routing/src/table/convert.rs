@@ -12,7 +12,7 @@ use super::{
     RowChange, Table, Was,
     row::{Row, key_of},
 };
-use crate::{digest::Digest, encode, ids::GroupId, shelf::Shelf};
+use crate::{digest::Digest, encode, ids::GroupId, row_map::RowMap};
 
 /// The first row that has not been looked at: tables go by their numbers, rows by their keys.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]

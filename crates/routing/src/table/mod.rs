@@ -15,7 +15,7 @@ use std::{fmt::Debug, num::NonZeroU8, sync::Arc};
 use crate::{
     digest::{Digest, row_hash},
     ids::{GroupId, TenantId},
-    shelf::Shelf,
+    row_map::RowMap,
 };
 
 pub use convert::{Pass, Place};
@@ -33,7 +33,7 @@ use row::{encode_into, key_of, whole};
 #[derive(Debug, Clone)]
 pub struct Table<R: Row> {
     /// Shared with copies of the table: a plan is tried on one, and only what it changes is copied.
-    rows: R::Shelf<Arc<Kept<R>>>,
+    rows: R::RowMap<Arc<Kept<R>>>,
     /// What the running command changed, in order: what was there before. A row that is only changed, again
     /// and again, stands here once.
     command: Images<R>,

@@ -7,7 +7,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use crate::{
     encode,
     ids::{GroupId, TenantId},
-    shelf::Shelf,
+    row_map::RowMap,
 };
 
 /// The machine version that this program writes and fully supports.
@@ -24,7 +24,7 @@ pub trait Row: Clone + Debug + PartialEq + Serialize + DeserializeOwned {
     type Key: Clone + Debug + Ord + Serialize + DeserializeOwned;
     /// Where the rows stand: [`Numbered`](crate::shelf::Numbered) for keys that are numbers, else
     /// [`Ordered`](crate::shelf::Ordered).
-    type Shelf<V: Clone + Debug>: Shelf<Self::Key, V>;
+    type RowMap<V: Clone + Debug>: RowMap<Self::Key, V>;
 
     /// Which table; part of every row key. Never reused for another meaning.
     const TABLE: TableTag;
@@ -105,7 +105,7 @@ pub enum TableTag {
     FeedHead = 42,
     /// Rows of the history, never of the state.
     Feed = 43,
-    WayOut = 44,
+    OutboundTrunk = 44,
     Conversion = 45,
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::*;
-use crate::{encode, shelf::Ordered};
+use crate::{encode, row_map::Ordered};
 
 /// The machine version with which accounts have an amount.
 const AMOUNT_SINCE: u16 = 5;
@@ -24,7 +24,7 @@ impl Table<Account> {
 
 impl Row for Account {
     type Key = u32;
-    type Shelf<V: Clone + Debug> = Ordered<u32, V>;
+    type RowMap<V: Clone + Debug> = Ordered<u32, V>;
     const TABLE: TableTag = TableTag::Counters;
     const VERSION: u8 = 2;
 

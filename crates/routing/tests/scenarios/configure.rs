@@ -281,7 +281,7 @@ fn capacity(line: &mut Line) -> Result<Capacity, String> {
         beside.entry(parsed(&has)?).or_default().push(parsed(&comes)?);
     }
     for (has, comes) in beside {
-        capacity.beside.set(has, comes.into_iter().collect());
+        capacity.interruptible_by.set(has, comes.into_iter().collect());
     }
     Ok(capacity)
 }

@@ -30,9 +30,9 @@
 pub mod arrangement;
 pub mod calls;
 pub mod draw;
+mod engine;
 pub mod erlang;
 pub mod figures;
-mod floor;
 mod ledger;
 pub mod profile;
 pub mod rebalance;
@@ -237,7 +237,7 @@ impl Day {
     /// # Errors
     /// [`DayError`]: a fault in the simulation or in the queue; there is no day without result.
     pub fn run(&self, arrangement: &Arrangement) -> Result<Figures, DayError> {
-        floor::run(self, arrangement)
+        engine::run(self, arrangement)
     }
 }
 

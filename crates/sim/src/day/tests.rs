@@ -18,9 +18,9 @@ use super::{
     arrangement::{Administrator, Arrangement, Employ},
     calls,
     draw::{Draws, Shape},
+    engine,
     erlang::{must_wait, served_within},
     figures::{Counts, Fate, Figures},
-    floor,
     profile::{BUSINESS, WEIGHTS},
     roster::Shift,
 };
@@ -89,7 +89,7 @@ fn offered_is_answered_and_abandoned_and_waiting() {
 fn a_seed_is_a_day() {
     let digest = |seed, arrangement: &Arrangement| {
         let day = Day::new(&small().surprised(), seed);
-        let rows = floor::live(&day, arrangement).unwrap().1.digest;
+        let rows = engine::play(&day, arrangement).unwrap().1.digest;
         (day.run(arrangement).unwrap().digest, rows)
     };
     let [a, b, c, d] = Arrangement::ALL.map(|arrangement| digest(1, &arrangement));
@@ -105,7 +105,7 @@ fn arrangements_have_the_same_calls() {
     let center = Center { hired_per_mille: 3_000, ..small() };
     let day = Day::new(&center, 1);
     for arrangement in &Arrangement::ALL {
-        let (outcomes, _) = floor::live(&day, arrangement).unwrap();
+        let (outcomes, _) = engine::play(&day, arrangement).unwrap();
         for (call, outcome) in day.calls.iter().zip(outcomes) {
             assert!(matches!(outcome.fate, Fate::Answered(_)), "{call:?}: {outcome:?}");
             assert_eq!(outcome.wait, call.answer, "{call:?}");
@@ -120,8 +120,8 @@ fn expected_waits_come_true() {
     let habits = Habits { patience: None, ..Habits::USUAL };
     let center = Center { habits, hired_per_mille: 960, ..Center::of_seats(50) };
     let day = Day::new(&center, 1);
-    let (outcomes, floor) = floor::live(&day, &Arrangement::ALL[1]).unwrap();
-    let mut waits: Vec<(u64, u64)> = floor
+    let (outcomes, engine) = engine::play(&day, &Arrangement::ALL[1]).unwrap();
+    let mut waits: Vec<(u64, u64)> = engine
         .expected
         .iter()
         .map(|(call, expected)| (expected.0, outcomes[*call].wait.0 - day.calls[*call].answer.0))
@@ -197,15 +197,15 @@ fn an_administrator_acts() {
 #[test]
 fn plans_are_carried_out() {
     let day = Day::new(&Center::of_seats(50).surprised(), 1);
-    let (_, idle) = floor::live(&day, &Arrangement::SEPARATE).unwrap();
+    let (_, idle) = engine::play(&day, &Arrangement::SEPARATE).unwrap();
     assert!(idle.state.plans().is_empty());
-    let (_, floor) = floor::live(&day, &Arrangement::REBALANCED).unwrap();
-    let plans = floor.state.plans();
+    let (_, engine) = engine::play(&day, &Arrangement::REBALANCED).unwrap();
+    let plans = engine.state.plans();
     for plan in plans.iter() {
         assert!(!plan.is_running() && plan.agents_moved() == plan.agents.len());
         assert!(plan.agents.iter().all(|it| it.join.len() == 1 && it.leave.len() == 1));
     }
-    assert!(floor.state.agents().iter().all(|row| row.queues.len() == 1), "one line for another");
+    assert!(engine.state.agents().iter().all(|row| row.queues.len() == 1), "one line for another");
 
     let figures = day.run(&Arrangement::REBALANCED).unwrap();
     let moved: usize = plans.iter().map(|plan| plan.agents.len()).sum();

@@ -124,13 +124,13 @@ impl World {
     }
 
     /// A node can call out by this user agent, which stands for a carrier and all whom it reaches.
-    pub fn give_way_out(&mut self, node: u64, carrier: &str) {
+    pub fn give_outbound_trunk(&mut self, node: u64, carrier: &str) {
         let carrier = self.see(carrier);
         let at = carrier.proxied.unwrap_or(carrier.addr);
         let trunk = Some(Endpoint { address: at.ip().to_string(), port: at.port() });
         let row = self.log.machine.nodes().get(&NodeId(node)).expect("an admitted node");
         let epoch = row.epoch;
-        let envelope = self.log.envelope(node, epoch, Command::SetWayOut { trunk });
+        let envelope = self.log.envelope(node, epoch, Command::SetOutboundTrunk { trunk });
         self.apply(envelope).expect("the machine takes it");
     }
 
@@ -224,8 +224,8 @@ impl World {
         }
         text.push_str(&format!("leader {:?}, entry {}\n", self.leader(), self.log.index));
         for row in self.log.machine.nodes().iter() {
-            let (id, life, epoch, boot) = (row.id, row.life, row.epoch, row.boot);
-            text.push_str(&format!("log: {id} {life:?} {epoch} {boot:?}\n"));
+            let (id, state, epoch, boot) = (row.id, row.state, row.epoch, row.boot);
+            text.push_str(&format!("log: {id} {state:?} {epoch} {boot:?}\n"));
         }
         for (id, node) in &self.nodes {
             let process = node.process.as_ref();

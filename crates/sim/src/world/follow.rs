@@ -70,10 +70,10 @@ impl World {
     fn take_effect(&mut self, node: u64, process: u64, effect: Effect) {
         match effect {
             Effect::LegChanged(leg) => self.show_leg(node, process, leg),
-            Effect::LifeEnded { node: whose, epoch } if whose == NodeId(node) => {
+            Effect::EpochEnded { node: whose, epoch } if whose == NodeId(node) => {
                 let running = self.nodes[&node].process.as_ref();
                 if running.is_some_and(|running| running.epoch == Some(epoch)) {
-                    self.input(node, process, NodeInput::Plain(Input::Life(None)));
+                    self.input(node, process, NodeInput::Plain(Input::Incarnation(None)));
                 }
             }
             Effect::DigestDue { index, digest } => {
@@ -85,7 +85,7 @@ impl World {
             Effect::Diverged { node: whose, index } => {
                 self.wrong(format!("R7: {whose:?} was condemned after entry {index}"));
             }
-            Effect::LifeEnded { .. } | Effect::Bug { .. } => {}
+            Effect::EpochEnded { .. } | Effect::Bug { .. } => {}
         }
     }
 
@@ -130,7 +130,7 @@ impl World {
         running.epoch = Some(grant.epoch);
         running.last_life = grant.epoch;
         self.at(1, Ev::Lease { node, process, epoch: grant.epoch });
-        self.input(node, process, NodeInput::Plain(Input::Life(Some(grant))));
+        self.input(node, process, NodeInput::Plain(Input::Incarnation(Some(grant))));
         for leg in self.owned_by(node, grant.epoch) {
             self.show_leg(node, process, leg);
         }

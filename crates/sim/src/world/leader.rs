@@ -259,7 +259,7 @@ impl World {
         let running = self.nodes[&node].process.as_ref();
         if running.is_some_and(|running| running.number == process && running.epoch == Some(epoch))
         {
-            self.input(node, process, NodeInput::Plain(Input::Life(None)));
+            self.input(node, process, NodeInput::Plain(Input::Incarnation(None)));
         }
     }
 

@@ -163,7 +163,7 @@ impl World {
         while let Some(input) = inputs.pop_front() {
             let running = self.nodes.get_mut(&node).and_then(|node| node.process.as_mut());
             let Some(running) = running else { return };
-            let life_ended = matches!(input, Input::Life(None));
+            let life_ended = matches!(input, Input::Incarnation(None));
             running.control.handle(now, input);
             let mut outputs = Vec::new();
             while let Some(output) = running.control.poll_output() {

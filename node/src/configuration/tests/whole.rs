@@ -191,7 +191,7 @@ prop_compose! {
         let mut capacity = Capacity::default();
         for (channel, (most, beside)) in Channel::ALL.into_iter().zip(most.into_iter().zip(beside)) {
             capacity.most.set(channel, if channel == Channel::Voice { most % 2 } else { most });
-            capacity.beside.set(channel, beside.into_iter().collect());
+            capacity.interruptible_by.set(channel, beside.into_iter().collect());
         }
         let abroad = ServiceAbroad { skills: abroad, ..ServiceAbroad::default() };
         let abroad: BTreeMap<Name, ServiceAbroad> = [(name("acme"), abroad)].into();

@@ -2,7 +2,10 @@
 
 use tandem_routing::{
     command::{Event, OfferEnd},
-    entity::{AtHand, DeviceState, HandState, LoginState, LogoutAfter, NotReadyReason, WorkState},
+    entity::{
+        DeviceState, LoginState, LogoutAfter, NotReadyReason, WorkState, WrittenContact,
+        WrittenState,
+    },
     ids::{AgentId, ContactId, SiteId, TenantId},
     name::Name,
 };
@@ -98,9 +101,9 @@ impl Center {
             WorkState::Asked => "asked".to_owned(),
             WorkState::Serving => "serving".to_owned(),
         };
-        let item = |item: &AtHand| match item.state {
-            HandState::Offered(_) => format!("{} offered", self.caller(item.contact)),
-            HandState::Taken => self.caller(item.contact),
+        let item = |item: &WrittenContact| match item.state {
+            WrittenState::Offered(_) => format!("{} offered", self.caller(item.contact)),
+            WrittenState::Taken => self.caller(item.contact),
         };
         let hand: Vec<String> = row.hand.iter().map(item).collect();
         let hand = if hand.is_empty() { hand } else { vec![format!(" ({})", hand.join(", "))] };

@@ -67,14 +67,14 @@ pub(crate) struct Seat {
     /// Orders in which they stand while they are ready.
     pub(crate) orders: Vec<Order>,
     /// Where they stand in each of those orders; empty while they are not ready.
-    pub(crate) standing: Vec<ReadyKey>,
+    pub(crate) ready_keys: Vec<ReadyKey>,
 }
 
 /// Seats of all sites.
 pub(crate) type Seats = Dense<Seat>;
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Floor {
+pub(crate) struct SiteSeats {
     /// That of the site; there with its first agent.
     pub(crate) column: Option<Column>,
     blocks: Vec<Block>,
@@ -102,7 +102,7 @@ impl Block {
     }
 }
 
-impl Floor {
+impl SiteSeats {
     /// Gives an agent a seat.
     pub(crate) fn seat(
         &mut self,
@@ -117,7 +117,7 @@ impl Floor {
             self.given += 1;
             self.given - 1
         });
-        let seat = Seat { site: agent.site, number, levels, orders, standing: Vec::new() };
+        let seat = Seat { site: agent.site, number, levels, orders, ready_keys: Vec::new() };
         if let Some((block, slot)) = self.block(&seat) {
             if block.agents.len() <= slot as usize {
                 block.agents.resize(slot as usize + 1, AgentId::default());

@@ -3,7 +3,7 @@
 
 use super::{
     Deadline,
-    hall::{Lane, Place},
+    queue_lines::{Lane, Place},
 };
 use crate::{
     entity::{Agent, Channel, Channels, Contact, ContactState, LoginState},
@@ -12,7 +12,7 @@ use crate::{
     time::ClusterTime,
 };
 
-/// Kinds of deadlines that a contact may have, in the order of [`Stance::deadlines`]: all but the last only while
+/// Kinds of deadlines that a contact may have, in the order of [`IndexedContact::deadlines`]: all but the last only while
 /// it waits.
 const KINDS: [fn(ContactId) -> Deadline; 6] = [
     Deadline::Widen,
@@ -25,7 +25,7 @@ const KINDS: [fn(ContactId) -> Deadline; 6] = [
 
 /// One contact as one of its queues sees it.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Stance {
+pub(crate) struct IndexedContact {
     pub(crate) id: ContactId,
     pub(crate) tenant: TenantId,
     pub(crate) queue: QueueId,
@@ -42,7 +42,7 @@ pub(crate) struct Stance {
     pub(crate) also: Vec<Self>,
 }
 
-impl Stance {
+impl IndexedContact {
     pub(crate) fn of(contact: &Contact) -> Self {
         let elsewhere =
             |other: Contact| Self { place: Place::elsewhere(&other), ..Self::in_one_queue(&other) };
@@ -93,7 +93,7 @@ impl Stance {
     }
 
     /// Deadlines that it has and the other one has not.
-    pub(crate) fn deadlines_beside(
+    pub(crate) fn deadlines_not_in(
         &self,
         other: &Self,
     ) -> impl Iterator<Item = (ClusterTime, Deadline)> {
@@ -105,7 +105,7 @@ impl Stance {
 
 /// What an agent is doing, as far as it decides where they stand.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Posture {
+pub(crate) struct IndexedAgent {
     pub(crate) site: SiteId,
     pub(crate) logged_in: bool,
     /// Calls may wait for them.
@@ -122,7 +122,7 @@ pub(crate) struct Posture {
     pub(crate) missed_until: Option<ClusterTime>,
 }
 
-impl Posture {
+impl IndexedAgent {
     pub(crate) fn of(agent: &Agent) -> Self {
         Self {
             site: agent.site,

@@ -9,7 +9,7 @@ use tandem_cluster::{
     ids::{ClusterId, DiskId, Epoch, NodeId},
     loading::LoadError,
     machine::{Effect, MACHINE_VERSION, Machine},
-    node::NodeLife,
+    node::NodeState,
 };
 use tandem_routing::digest::Digest;
 
@@ -59,7 +59,7 @@ fn a_removed_node_stays_out() {
     let row = sim.machine.nodes().get(&NodeId(3)).unwrap().clone();
     remove(&mut sim, 3, 1).unwrap();
     assert_eq!(sim.machine.nodes().get(&NodeId(3)), Some(&row), "twice is once");
-    assert!(matches!(row.life, NodeLife::Removed { .. }));
+    assert!(matches!(row.state, NodeState::Removed { .. }));
 
     sim.machine = sim.reloaded();
     let out = Err(Rejection::NodeMustNotBeRemoved(NodeId(3)));
@@ -159,7 +159,7 @@ fn the_machine_version_needs_every_member() {
         let register = RegisterNode { boot, supports, ..registration(node, 0) };
         let reply = sim.first(node, Command::RegisterNode(register));
         if let Ok(tandem_cluster::command::Reply::Registered { epoch, .. }) = reply {
-            sim.lives.insert(node, (epoch, 1));
+            sim.states.insert(node, (epoch, 1));
         }
         reply
     };

@@ -4,7 +4,7 @@ use super::{
     boards::Boards,
     dense::Dense,
     filter::{Attribute, Columns, Filter},
-    floor::{Floor, Seat, Seats},
+    site_seats::{Seat, Seats, SiteSeats},
 };
 use crate::{
     entity::{Agent, Channel},
@@ -12,44 +12,48 @@ use crate::{
 };
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Crew {
-    pub(crate) floors: Dense<Floor>,
+pub(crate) struct ChannelAgents {
+    pub(crate) seats_by_site: Dense<SiteSeats>,
     pub(crate) boards: Boards,
     pub(crate) seats: Seats,
 }
 
-impl Crew {
+impl ChannelAgents {
     /// Agents at work who serve a queue.
     pub(crate) fn staff_of(&self, queue: QueueId, columns: &Columns) -> u32 {
         let Some(column) = columns.find(Attribute::Queue(queue)) else { return 0 };
-        self.floors.values().map(|floor| floor.staff_of(column)).sum()
+        self.seats_by_site.values().map(|site_seats| site_seats.staff_of(column)).sum()
     }
 
     /// Agents at work at a site who serve a queue.
     pub(crate) fn staff_at(&self, queue: QueueId, site: SiteId, columns: &Columns) -> u32 {
         let column = columns.find(Attribute::Queue(queue));
-        column.and_then(|column| Some(self.floors.get(site.0)?.staff_of(column))).unwrap_or(0)
+        column
+            .and_then(|column| Some(self.seats_by_site.get(site.0)?.staff_of(column)))
+            .unwrap_or(0)
     }
 
     /// True when somebody who passes is at work at a site.
     pub(crate) fn is_staffed(&self, filter: &Filter, site: SiteId) -> bool {
-        self.floors.get(site.0).is_some_and(|floor| floor.is_staffed(filter))
+        self.seats_by_site.get(site.0).is_some_and(|site_seats| site_seats.is_staffed(filter))
     }
 
     /// True when this agent passes.
     pub(crate) fn passes(&self, filter: &Filter, agent: AgentId) -> bool {
         let Some(seat) = self.seats.get(agent.0) else { return false };
-        self.floors.get(seat.site.0).is_some_and(|floor| floor.passes(filter, seat))
+        self.seats_by_site
+            .get(seat.site.0)
+            .is_some_and(|site_seats| site_seats.passes(filter, seat))
     }
 
     /// Follows a change of what an agent does.
     pub(crate) fn follow(&mut self, agent: &Agent, channel: Channel) {
-        self.with_seat(agent.id, |seat, floor, boards, seats| {
+        self.with_seat(agent.id, |seat, site_seats, boards, seats| {
             boards.hide(agent.id, seat, seats);
             if agent.takes().has(channel) {
                 boards.show(agent, seat);
             }
-            floor.staff(seat, agent.is_at_work_for(channel));
+            site_seats.staff(seat, agent.is_at_work_for(channel));
         });
     }
 
@@ -57,12 +61,12 @@ impl Crew {
     pub(crate) fn with_seat(
         &mut self,
         agent: AgentId,
-        change: impl FnOnce(&mut Seat, &mut Floor, &mut Boards, &Seats),
+        change: impl FnOnce(&mut Seat, &mut SiteSeats, &mut Boards, &Seats),
     ) {
         let Some(slot) = self.seats.get_mut(agent.0) else { return };
         let mut seat = std::mem::take(slot);
-        if let Some(floor) = self.floors.get_mut(seat.site.0) {
-            change(&mut seat, floor, &mut self.boards, &self.seats);
+        if let Some(site_seats) = self.seats_by_site.get_mut(seat.site.0) {
+            change(&mut seat, site_seats, &mut self.boards, &self.seats);
         }
         if let Some(slot) = self.seats.get_mut(agent.0) {
             *slot = seat;
@@ -70,9 +74,9 @@ impl Crew {
     }
 
     pub(crate) fn remove(&mut self, agent: AgentId) {
-        self.with_seat(agent, |seat, floor, boards, seats| {
+        self.with_seat(agent, |seat, site_seats, boards, seats| {
             boards.hide(agent, seat, seats);
-            floor.clear(seat);
+            site_seats.clear(seat);
         });
         self.seats.remove(agent.0);
     }

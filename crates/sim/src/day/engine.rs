@@ -38,30 +38,30 @@ const ENTRIES_AT_ONCE_MAX: u32 = 100_000;
 
 /// Lives a day.
 pub(super) fn run(day: &Day, arrangement: &Arrangement) -> Result<Figures, DayError> {
-    let (outcomes, floor) = live(day, arrangement)?;
+    let (outcomes, engine) = play(day, arrangement)?;
     let digest = digest(&outcomes);
-    let commands = floor.state.counters().ordinal.0;
-    let (plans, moved) = (floor.plans, floor.moved);
-    Ok(Figures { commands, plans, moved, digest, ..Figures::of(day, &outcomes, floor.ledger) })
+    let commands = engine.state.counters().ordinal.0;
+    let (plans, moved) = (engine.plans, engine.moved);
+    Ok(Figures { commands, plans, moved, digest, ..Figures::of(day, &outcomes, engine.ledger) })
 }
 
 /// Lives a day; what became of each call.
-pub(super) fn live<'a>(
+pub(super) fn play<'a>(
     day: &'a Day,
     arrangement: &Arrangement,
-) -> Result<(Vec<Outcome>, Floor<'a>), DayError> {
-    let mut floor = Floor::open(day, arrangement)?;
-    floor.go_on()?;
-    floor.ledger.close();
-    let outcomes = day.calls.iter().zip(&floor.calls).map(|(call, life)| match life {
-        Life::Over(outcome) => *outcome,
-        Life::Ahead | Life::Waiting { .. } => {
-            let wait = floor.now.since(ClusterTime(call.arrival.0));
+) -> Result<(Vec<Outcome>, Engine<'a>), DayError> {
+    let mut engine = Engine::open(day, arrangement)?;
+    engine.go_on()?;
+    engine.ledger.close();
+    let outcomes = day.calls.iter().zip(&engine.calls).map(|(call, call_state)| match call_state {
+        CallState::Over(outcome) => *outcome,
+        CallState::Ahead | CallState::Waiting { .. } => {
+            let wait = engine.now.since(ClusterTime(call.arrival.0));
             Outcome { wait, fate: Fate::Waiting }
         }
-        Life::Talking { outcome, .. } => *outcome,
+        CallState::Talking { outcome, .. } => *outcome,
     });
-    Ok((outcomes.collect(), floor))
+    Ok((outcomes.collect(), engine))
 }
 
 /// What callers met, and not how rows are written: those may get another version.
@@ -81,7 +81,7 @@ fn digest(outcomes: &[Outcome]) -> u64 {
 
 /// Where a call stands.
 #[derive(Debug, Clone, Copy)]
-enum Life {
+enum CallState {
     /// Has not come in yet.
     Ahead,
     /// Waits, with the offer that rings for it.
@@ -110,7 +110,7 @@ enum Task {
 }
 
 /// The center at work.
-pub(super) struct Floor<'a> {
+pub(super) struct Engine<'a> {
     day: &'a Day,
     pub(super) state: State,
     /// Of the queue's rows.
@@ -123,8 +123,8 @@ pub(super) struct Floor<'a> {
     planned: u64,
     /// The next call to come in.
     next_call: usize,
-    calls: Vec<Life>,
-    live: usize,
+    calls: Vec<CallState>,
+    play: usize,
     of_contact: BTreeMap<ContactId, usize>,
     ledger: Ledger,
     administrator: Option<Box<dyn Administrator>>,
@@ -160,9 +160,9 @@ impl Names {
 
 // --- before the day ------------------------------------------------------------------------------
 
-impl<'a> Floor<'a> {
+impl<'a> Engine<'a> {
     fn open(day: &'a Day, arrangement: &Arrangement) -> Result<Self, DayError> {
-        let mut floor = Self {
+        let mut engine = Self {
             day,
             state: State::default(),
             digest: Digest::default(),
@@ -172,8 +172,8 @@ impl<'a> Floor<'a> {
             agenda: BinaryHeap::new(),
             planned: 0,
             next_call: 0,
-            calls: vec![Life::Ahead; day.calls.len()],
-            live: 0,
+            calls: vec![CallState::Ahead; day.calls.len()],
+            play: 0,
             of_contact: BTreeMap::new(),
             ledger: Ledger::new(day.center.cities.len()),
             administrator: arrangement.administrator.map(|employ| employ(&day.center)),
@@ -184,13 +184,13 @@ impl<'a> Floor<'a> {
             expected: BTreeMap::new(),
         };
         for city in &day.center.cities {
-            floor.configure_city(city, arrangement)?;
+            engine.configure_city(city, arrangement)?;
         }
         for index in 0..day.shifts.len() {
-            floor.configure_agent(index, arrangement)?;
+            engine.configure_agent(index, arrangement)?;
         }
-        floor.plan_day();
-        Ok(floor)
+        engine.plan_day();
+        Ok(engine)
     }
 
     fn configure_city(&mut self, city: &City, arrangement: &Arrangement) -> Result<(), DayError> {
@@ -269,7 +269,7 @@ impl<'a> Floor<'a> {
 
 // --- the day -------------------------------------------------------------------------------------
 
-impl Floor<'_> {
+impl Engine<'_> {
     fn go_on(&mut self) -> Result<(), DayError> {
         while let Some(at) = self.next_moment() {
             self.now = ClusterTime(at.0);
@@ -294,7 +294,7 @@ impl Floor<'_> {
     fn next_moment(&self) -> Option<Millis> {
         let call = self.day.calls.get(self.next_call).map(|call| call.arrival);
         let task = self.agenda.peek().map(|Reverse((at, ..))| *at);
-        if call.is_none() && task.is_none() && self.live == 0 {
+        if call.is_none() && task.is_none() && self.play == 0 {
             return None;
         }
         let deadline = self.state.next_deadline().map(|at| Millis(at.0));
@@ -341,18 +341,18 @@ impl Floor<'_> {
             }
             Task::Round => self.round(),
             Task::Answer(index, number) => match self.calls.get(index) {
-                Some(Life::Waiting { contact, offer: Some(offer) }) if *offer == number => {
+                Some(CallState::Waiting { contact, offer: Some(offer) }) if *offer == number => {
                     self.command(&Command::Accept { offer: number, contact: *contact })
                 }
                 _ => Ok(()),
             },
             Task::HangUp(index) => match self.calls.get(index) {
-                Some(Life::Talking { contact, .. }) => self
+                Some(CallState::Talking { contact, .. }) => self
                     .command(&Command::End { contact: *contact, reason: EndReason::CallerHungUp }),
                 _ => Ok(()),
             },
             Task::GiveUp(index) => match self.calls.get(index) {
-                Some(Life::Waiting { contact, .. }) => {
+                Some(CallState::Waiting { contact, .. }) => {
                     self.command(&Command::End { contact: *contact, reason: EndReason::Abandoned })
                 }
                 _ => Ok(()),
@@ -400,10 +400,10 @@ impl Floor<'_> {
         let ordinal = self.state.counters().ordinal.next();
         let contact = ContactId { group: GROUP, ordinal };
         self.of_contact.insert(contact, index);
-        if let Some(life) = self.calls.get_mut(index) {
-            *life = Life::Waiting { contact, offer: None };
+        if let Some(call_state) = self.calls.get_mut(index) {
+            *call_state = CallState::Waiting { contact, offer: None };
         }
-        self.live += 1;
+        self.play += 1;
         #[cfg(test)]
         self.note_expected(index, &site);
         if let Some(patience) = call.patience {
@@ -420,7 +420,7 @@ impl Floor<'_> {
 
 // --- the queue -----------------------------------------------------------------------------------
 
-impl Floor<'_> {
+impl Engine<'_> {
     /// A command that is an entry of its own.
     fn entry(&mut self, command: &Command) -> Result<(), DayError> {
         self.state.begin_entry(self.now);
@@ -453,7 +453,7 @@ impl Floor<'_> {
         match event {
             Event::OfferMade { offer, contact, .. } => {
                 let Some(index) = self.of_contact.get(&contact).copied() else { return };
-                if let Some(Life::Waiting { offer: current, .. }) = self.calls.get_mut(index) {
+                if let Some(CallState::Waiting { offer: current, .. }) = self.calls.get_mut(index) {
                     *current = Some(offer);
                 }
                 let answer = self.day.calls.get(index).map_or(Millis(0), |call| call.answer);
@@ -464,20 +464,20 @@ impl Floor<'_> {
                 let Some(call) = self.day.calls.get(index) else { return };
                 let wait = self.now.since(ClusterTime(call.arrival.0));
                 let outcome = Outcome { wait, fate: Fate::Answered(self.ledger.city(agent)) };
-                if let Some(life) = self.calls.get_mut(index) {
-                    *life = Life::Talking { contact, outcome };
+                if let Some(call_state) = self.calls.get_mut(index) {
+                    *call_state = CallState::Talking { contact, outcome };
                 }
                 self.plan(Millis(now.0 + call.talk.0), Task::HangUp(index));
             }
             Event::ContactEnded { contact, .. } => {
                 let Some(index) = self.of_contact.remove(&contact.id) else { return };
-                let Some(life) = self.calls.get_mut(index) else { return };
-                let outcome = match life {
-                    Life::Talking { outcome, .. } => *outcome,
+                let Some(call_state) = self.calls.get_mut(index) else { return };
+                let outcome = match call_state {
+                    CallState::Talking { outcome, .. } => *outcome,
                     _ => Outcome { wait: self.now.since(contact.arrival), fate: Fate::Abandoned },
                 };
-                *life = Life::Over(outcome);
-                self.live -= 1;
+                *call_state = CallState::Over(outcome);
+                self.play -= 1;
             }
             Event::AgentChanged(id) => {
                 if let Some(agent) = self.state.agents().get(&id) {

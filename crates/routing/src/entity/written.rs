@@ -10,18 +10,18 @@ use crate::{
 
 /// A contact in writing that an agent has, or is offered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AtHand {
+pub struct WrittenContact {
     /// Which.
     pub contact: ContactId,
     /// Of which channel.
     pub channel: Channel,
     /// Offered or taken.
-    pub state: HandState,
+    pub state: WrittenState,
 }
 
 /// Whether an agent has taken a contact in writing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum HandState {
+pub enum WrittenState {
     /// Is asked to.
     Offered(OfferNumber),
     /// Has.
@@ -62,11 +62,13 @@ impl Agent {
     /// True when their capacity allows one more contact of a channel beside what they have.
     #[must_use]
     pub fn has_room(&self, channel: Channel) -> bool {
-        let beside = |other: Channel| {
-            other == channel || self.has_of(other) == 0 || self.capacity.beside(other).has(channel)
+        let allows = |other: Channel| {
+            other == channel
+                || self.has_of(other) == 0
+                || self.capacity.interruptible_by(other).has(channel)
         };
         self.has_of(channel) < usize::from(self.capacity.most(channel))
-            && Channel::ALL.into_iter().all(beside)
+            && Channel::ALL.into_iter().all(allows)
     }
 
     /// How many contacts of a channel they have or are offered.
@@ -86,34 +88,34 @@ impl Agent {
 
     /// What they do who are to do this and have contacts in writing: who would be ready serves those, who would
     /// not be will not be after them.
-    pub(super) fn beside_hand(&mut self, work: WorkState) -> WorkState {
+    pub(super) fn with_written(&mut self, work: WorkState) -> WorkState {
         match work {
             WorkState::NotReady(why) => self.next_not_ready = Some(why),
             WorkState::Ready | WorkState::Asked | WorkState::Serving => {}
             other => return other,
         }
-        let taken = self.hand.iter().any(|item| item.state == HandState::Taken);
+        let taken = self.hand.iter().any(|item| item.state == WrittenState::Taken);
         if taken { WorkState::Serving } else { WorkState::Asked }
     }
 
     /// Is offered a contact in writing.
-    pub(crate) fn be_asked(&mut self, item: AtHand, now: ClusterTime, turn: Ordinal) {
+    pub(crate) fn be_asked(&mut self, item: WrittenContact, now: ClusterTime, turn: Ordinal) {
         self.hand.push(item);
         self.count_in(now).offers += 1;
-        self.follow_hand(now, turn);
+        self.follow_written(now, turn);
     }
 
     /// Takes a contact in writing.
-    pub(crate) fn take_up(&mut self, item: AtHand, now: ClusterTime, turn: Ordinal) {
+    pub(crate) fn take_up(&mut self, item: WrittenContact, now: ClusterTime, turn: Ordinal) {
         self.hand.retain(|other| other.contact != item.contact);
         self.hand.push(item);
         self.count_in(now).answered += 1;
         self.tally.contacts = self.tally.contacts.saturating_add(1);
-        self.follow_hand(now, turn);
+        self.follow_written(now, turn);
     }
 
     /// Brings the work state into line with what is at hand. A call, after-contact work and a pause go on.
-    fn follow_hand(&mut self, now: ClusterTime, turn: Ordinal) {
+    fn follow_written(&mut self, now: ClusterTime, turn: Ordinal) {
         if !self.has_call() && self.work.ends_at().is_none() {
             self.enter(WorkState::Ready, now, turn);
         }

@@ -19,7 +19,7 @@ use crate::{
 
 /// This node's life in the log.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Life {
+pub(crate) struct Incarnation {
     pub(crate) owner: Owner,
     next_leg: LegId,
     /// The ordinal behind the last reserved one.
@@ -37,7 +37,7 @@ enum Asking {
 impl CallControl {
     /// A life began or ended. Whatever belonged to the one before is another's now: it is dropped
     /// without a word. Only who waits for a promise of ours hears that there will be none.
-    pub(crate) fn new_life(&mut self, now: Now, grant: Option<Grant>) {
+    pub(crate) fn new_incarnation(&mut self, now: Now, grant: Option<Grant>) {
         for leg in self.legs.values() {
             if let Some(pending) = leg.stage.pending()
                 && pending.cancelled == Cancelled::No
@@ -53,7 +53,7 @@ impl CallControl {
         self.core.sip.drop_all_client_transactions();
         self.core.orphans.clear();
         self.core.lease = None;
-        self.core.life = grant.map(|grant| Life {
+        self.core.incarnation = grant.map(|grant| Incarnation {
             owner: Owner { node: self.core.settings.node, epoch: grant.epoch },
             next_leg: grant.first_leg,
             end: grant.first_leg.ordinal.0 + u64::from(grant.leg_ids),
@@ -96,26 +96,26 @@ impl Core {
     /// True while this node may originate requests and make decisions.
     pub(crate) fn may_act(&self, now: Now) -> bool {
         if planted!(self, LeaseIsIgnored) {
-            return self.life.is_some();
+            return self.incarnation.is_some();
         }
-        self.life.is_some() && self.lease.is_some_and(|until| now.instant < until)
+        self.incarnation.is_some() && self.lease.is_some_and(|until| now.instant < until)
     }
 
     /// The epoch of this node's life.
     pub(crate) fn epoch(&self) -> Option<Epoch> {
-        self.life.map(|life| life.owner.epoch)
+        self.incarnation.map(|incarnation| incarnation.owner.epoch)
     }
 
     /// The next reserved leg id; asks for more while enough are left.
     pub(crate) fn next_leg_id(&mut self) -> Option<LegId> {
-        let life = self.life.as_mut()?;
-        let id = (life.next_leg.ordinal.0 < life.end).then_some(life.next_leg);
+        let incarnation = self.incarnation.as_mut()?;
+        let id = (incarnation.next_leg.ordinal.0 < incarnation.end).then_some(incarnation.next_leg);
         if id.is_some() {
-            life.next_leg.ordinal = Ordinal(life.next_leg.ordinal.0 + 1);
+            incarnation.next_leg.ordinal = Ordinal(incarnation.next_leg.ordinal.0 + 1);
         }
-        let left = life.end - life.next_leg.ordinal.0;
-        if left < LEG_IDS_LOW && life.asking == Asking::No {
-            life.asking = Asking::Yes;
+        let left = incarnation.end - incarnation.next_leg.ordinal.0;
+        if left < LEG_IDS_LOW && incarnation.asking == Asking::No {
+            incarnation.asking = Asking::Yes;
             let ticket = self.ticket(TicketUse::LegIds);
             let command = Command::ReserveLegIds { count: LEG_IDS_BLOCK };
             self.output(Output::Propose { ticket, command, within: FACT_WITHIN });
@@ -125,12 +125,12 @@ impl Core {
 
     /// More leg ids came, or did not: the next call asks again.
     pub(crate) fn leg_ids(&mut self, result: &Result<Outcome, NoOutcome>) {
-        let Some(life) = self.life.as_mut() else { return };
-        life.asking = Asking::No;
+        let Some(incarnation) = self.incarnation.as_mut() else { return };
+        incarnation.asking = Asking::No;
         if let Ok(Ok(Reply::LegIds { first })) = result {
             // What is left of the old block is given up: ids are plenty, gaps harm nobody.
-            life.next_leg = *first;
-            life.end = first.ordinal.0 + u64::from(LEG_IDS_BLOCK);
+            incarnation.next_leg = *first;
+            incarnation.end = first.ordinal.0 + u64::from(LEG_IDS_BLOCK);
         }
     }
 }

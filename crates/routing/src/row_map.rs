@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, fmt::Debug, marker::PhantomData, sync::Arc};
 use crate::ids::{AgentId, CalendarId, ContactId, OfferNumber, QueueId, SiteId, SkillId, TenantId};
 
 /// An ordered map, as far as tables need one.
-pub trait Shelf<K, V>: Debug + Clone + Default {
+pub trait RowMap<K, V>: Debug + Clone + Default {
     /// The value with this key.
     fn get(&self, key: &K) -> Option<&V>;
     /// The value with this key, to change it.
@@ -43,7 +43,7 @@ impl<K, V> Default for Ordered<K, V> {
     }
 }
 
-impl<K: Ord + Clone + Debug, V: Clone + Debug> Shelf<K, V> for Ordered<K, V> {
+impl<K: Ord + Clone + Debug, V: Clone + Debug> RowMap<K, V> for Ordered<K, V> {
     fn get(&self, key: &K) -> Option<&V> {
         self.0.get(key)
     }
@@ -112,13 +112,13 @@ const RACK: usize = 512;
 /// kept. Copies share their pages until one of them changes something there.
 #[derive(Debug, Clone)]
 pub struct Numbered<K, V> {
-    racks: BTreeMap<(u16, u64), Rack<V>>,
+    racks: BTreeMap<(u16, u64), Pages<V>>,
     len: usize,
     keys: PhantomData<K>,
 }
 
 #[derive(Debug, Clone)]
-struct Rack<V> {
+struct Pages<V> {
     /// As long as its last page asks for.
     pages: Vec<Option<Arc<Page<V>>>>,
     /// Pages that are there.
@@ -146,7 +146,7 @@ fn place(key: impl Serial) -> ((u16, u64), usize, usize) {
     ((key.group(), rack), page as usize, slot as usize)
 }
 
-impl<K: Serial, V: Clone + Debug> Shelf<K, V> for Numbered<K, V> {
+impl<K: Serial, V: Clone + Debug> RowMap<K, V> for Numbered<K, V> {
     fn get(&self, key: &K) -> Option<&V> {
         let (rack, page, slot) = place(*key);
         self.racks.get(&rack)?.pages.get(page)?.as_ref()?.slots[slot].as_ref()
@@ -160,7 +160,7 @@ impl<K: Serial, V: Clone + Debug> Shelf<K, V> for Numbered<K, V> {
 
     fn insert(&mut self, key: K, value: V) -> Option<V> {
         let (rack, page, slot) = place(key);
-        let rack = self.racks.entry(rack).or_insert_with(|| Rack { pages: Vec::new(), live: 0 });
+        let rack = self.racks.entry(rack).or_insert_with(|| Pages { pages: Vec::new(), live: 0 });
         if rack.pages.len() <= page {
             rack.pages.resize_with(page + 1, || None);
         }

@@ -32,13 +32,13 @@ impl Lane {
 }
 
 /// What makes contacts of one queue equal.
-pub(crate) type Kind = (Lane, SharedRequirement);
+pub(crate) type ClassKey = (Lane, SharedRequirement);
 
 /// Contacts of one queue with equal requirements.
 #[derive(Debug, Clone)]
 pub(crate) struct Class {
     pub(crate) queue: QueueId,
-    pub(crate) kind: Kind,
+    pub(crate) kind: ClassKey,
     pub(crate) filter: Filter,
     /// Contacts that may be offered.
     pub(crate) waiting: Line,
@@ -62,7 +62,7 @@ pub(crate) struct Line {
 /// Where a contact stands in a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Place {
-    pub(crate) standing: Standing,
+    pub(crate) line_kind: LineKind,
     pub(crate) kept_for: KeptFor,
     pub(crate) key: WaitKey,
 }
@@ -79,7 +79,7 @@ pub(crate) enum KeptFor {
 
 /// Which kind of line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Standing {
+pub(crate) enum LineKind {
     Waiting,
     Confirming,
 }
@@ -87,13 +87,13 @@ pub(crate) enum Standing {
 impl Place {
     /// Where a contact stands, if it stands in a line.
     pub(crate) fn of(contact: &Contact) -> Option<Self> {
-        let standing = Standing::of(contact)?;
+        let line_kind = LineKind::of(contact)?;
         let kept_for = match (contact.preferred, contact.widen_at) {
             (Some(preferred), _) => KeptFor::Agent(preferred.agent),
             (None, Some(_)) => KeptFor::Site(contact.serving),
             (None, None) => KeptFor::Anybody,
         };
-        Some(Self { standing, kept_for, key: contact.wait_key() })
+        Some(Self { line_kind, kept_for, key: contact.wait_key() })
     }
 
     /// Where a contact stands that is seen from a further queue: not while it waits for one agent alone.
@@ -102,7 +102,7 @@ impl Place {
     }
 }
 
-impl Standing {
+impl LineKind {
     fn of(contact: &Contact) -> Option<Self> {
         match contact.state {
             ContactState::Queued => Some(Self::Waiting),
@@ -124,9 +124,9 @@ pub(crate) struct Head {
 
 /// One queue.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Hall {
+pub(crate) struct QueueLines {
     pub(crate) strategy: Strategy,
-    pub(crate) classes: BTreeMap<Kind, ClassId>,
+    pub(crate) classes: BTreeMap<ClassKey, ClassId>,
     /// Classes by where a requirement lies in memory: most contacts share theirs with their number's row, and
     /// need not compare it. Those that stand here stay where they are.
     pub(crate) known: BTreeMap<(usize, Lane), (SharedRequirement, ClassId)>,
@@ -139,7 +139,7 @@ pub(crate) struct Hall {
 /// Requirements whose place is remembered, of one queue.
 const KNOWN_MAX: usize = 4_096;
 
-impl Hall {
+impl QueueLines {
     /// Remembers the class of a requirement.
     pub(crate) fn know(&mut self, lane: Lane, requirement: &SharedRequirement, id: ClassId) {
         let key = (requirement.address(), lane);
@@ -151,35 +151,35 @@ impl Hall {
         }
     }
 
-    pub(crate) fn heads(&self, standing: Standing) -> &BTreeSet<Head> {
-        match standing {
-            Standing::Waiting => &self.waiting,
-            Standing::Confirming => &self.confirming,
+    pub(crate) fn heads(&self, line_kind: LineKind) -> &BTreeSet<Head> {
+        match line_kind {
+            LineKind::Waiting => &self.waiting,
+            LineKind::Confirming => &self.confirming,
         }
     }
 
-    fn heads_mut(&mut self, standing: Standing) -> &mut BTreeSet<Head> {
-        match standing {
-            Standing::Waiting => &mut self.waiting,
-            Standing::Confirming => &mut self.confirming,
+    fn heads_mut(&mut self, line_kind: LineKind) -> &mut BTreeSet<Head> {
+        match line_kind {
+            LineKind::Waiting => &mut self.waiting,
+            LineKind::Confirming => &mut self.confirming,
         }
     }
 
     pub(crate) fn insert(&mut self, class: &mut Class, id: ClassId, place: Place) {
-        let set = class.line_mut(place.standing).set_mut(place.kept_for);
+        let set = class.line_mut(place.line_kind).set_mut(place.kept_for);
         let first = set.first().copied();
         set.insert(place.key);
         if first.is_none_or(|first| place.key < first) {
             let queue = class.queue;
             let head = |key| Head { key, queue, class: id, kept_for: place.kept_for };
-            let heads = self.heads_mut(place.standing);
+            let heads = self.heads_mut(place.line_kind);
             first.map(|first| heads.remove(&head(first)));
             heads.insert(head(place.key));
         }
     }
 
     pub(crate) fn remove(&mut self, class: &mut Class, id: ClassId, place: Place) {
-        let line = class.line_mut(place.standing);
+        let line = class.line_mut(place.line_kind);
         let set = line.set_mut(place.kept_for);
         let was_first = set.first() == Some(&place.key);
         set.remove(&place.key);
@@ -190,7 +190,7 @@ impl Hall {
         if was_first {
             let queue = class.queue;
             let head = |key| Head { key, queue, class: id, kept_for: place.kept_for };
-            let heads = self.heads_mut(place.standing);
+            let heads = self.heads_mut(place.line_kind);
             heads.remove(&head(place.key));
             next.map(|next| heads.insert(head(next)));
         }
@@ -203,17 +203,17 @@ impl Class {
         self.kind.0.channel
     }
 
-    pub(crate) fn line(&self, standing: Standing) -> &Line {
-        match standing {
-            Standing::Waiting => &self.waiting,
-            Standing::Confirming => &self.confirming,
+    pub(crate) fn line(&self, line_kind: LineKind) -> &Line {
+        match line_kind {
+            LineKind::Waiting => &self.waiting,
+            LineKind::Confirming => &self.confirming,
         }
     }
 
-    fn line_mut(&mut self, standing: Standing) -> &mut Line {
-        match standing {
-            Standing::Waiting => &mut self.waiting,
-            Standing::Confirming => &mut self.confirming,
+    fn line_mut(&mut self, line_kind: LineKind) -> &mut Line {
+        match line_kind {
+            LineKind::Waiting => &mut self.waiting,
+            LineKind::Confirming => &mut self.confirming,
         }
     }
 }
