@@ -1,4 +1,4 @@
-//! `tandem-chaos sim`: runs of the deterministic simulation (`crates/sim`). What is here touches the
+//! `tandem-chaos sim`: runs of the deterministic simulation (`tests/sim`). What is here touches the
 //! world: arguments, clock, threads, files; everything that a run is stands in that crate.
 
 mod mutants;

@@ -4,7 +4,7 @@
 use crate::{
     entity::{ContactState, DeviceState, NotReadyReason, WorkState},
     limits::CONFIRM_HOLD_MS,
-    naive::tests::Center,
+    test_center::Center,
     time::{ClusterTime, Millis},
 };
 

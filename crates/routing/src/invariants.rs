@@ -2,7 +2,7 @@
 //!
 //! Used by property tests, by the simulation and by `tandem` when an operator asks; far too slow
 //! for every entry. `docs/invariants.md` has the sentences. Invariants over histories (R3, R4, R5,
-//! R9) are judged by [`crate::naive`] and by the checkers in `chaos`.
+//! R9) are judged by the naive model (`tests/naive`) and by the checkers in `chaos`.
 
 use std::fmt;
 
@@ -230,7 +230,7 @@ mod tests {
     use super::*;
     use crate::{
         ids::{AgentId, OfferNumber},
-        naive::tests::Center,
+        test_center::Center,
     };
 
     fn ids(state: &State) -> Vec<&'static str> {

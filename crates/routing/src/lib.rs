@@ -7,7 +7,7 @@
 //!
 //! Where to look: rules of matching in `matching`; what a command does in `apply/`; the entities
 //! and their states in [`entity`]; the invariants in [`invariants`]; the slow, obvious judge that
-//! must agree on every history in [`naive`].
+//! must agree on every history in `tests/naive`.
 
 /// True when this fault is planted in this value; never without the feature `planted` of the crate that
 /// asks. For the rooms that the simulation runs.
@@ -31,7 +31,6 @@ pub mod explain;
 pub mod ids;
 pub mod invariants;
 pub mod limits;
-pub mod naive;
 pub mod name;
 #[cfg(feature = "planted")]
 pub mod planted;
@@ -50,3 +49,13 @@ mod matching;
 pub mod reach;
 
 pub use apply::{AgentPhone, CallerLeg, Hold};
+
+// The unit tests share the naive model with the scenarios, where this crate has its outside name.
+#[cfg(test)]
+extern crate self as tandem_routing;
+#[cfg(test)]
+#[path = "../tests/naive/mod.rs"]
+#[allow(dead_code, reason = "the scenarios use the rest")]
+mod naive;
+#[cfg(test)]
+mod test_center;

@@ -44,7 +44,7 @@ const GRACE: Duration = Duration::from_millis(500);
 ///
 /// A life that was given up gets no lease from this leader any more: the entry that ends it is on its
 /// way. And a verdict that a lease ran out counts only under the leader who gave it: the next one may
-/// have renewed that lease. Both were found by the simulation (`crates/sim/src/world/group.rs`).
+/// have renewed that lease. Both were found by the simulation (`tests/sim/src/world/group.rs`).
 #[derive(Debug, Clone, Default)]
 pub struct Heard(Arc<Mutex<Known>>);
 

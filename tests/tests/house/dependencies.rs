@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fs};
 
 use cargo_metadata::DependencyKind;
 
-use super::{metadata, root};
+use super::{metadata, purity::PURE_FOLDERS, root};
 
 /// Libraries that `crates/` may use: none of them touches the world.
 const PURE: &[&str] = &[
@@ -37,7 +37,7 @@ fn pure_rooms_use_only_pure_libraries() {
     let rooms: BTreeSet<String> =
         metadata.workspace_packages().iter().map(|package| package.name.to_string()).collect();
     let pure = |package: &&&cargo_metadata::Package| {
-        package.manifest_path.strip_prefix(root().join("crates")).is_ok()
+        PURE_FOLDERS.iter().any(|folder| package.manifest_path.starts_with(root().join(folder)))
     };
     let packages = metadata.workspace_packages();
     let packages: Vec<_> = packages.iter().filter(pure).collect();

@@ -1,8 +1,11 @@
-//! `crates/` never touches the world, and the fence around it works.
+//! `crates/` and the simulation do no I/O, and the lints that enforce this work.
 
-use std::{fs, process::Command};
+use std::{fs, path::PathBuf, process::Command};
 
 use super::root;
+
+/// The folders that `crates/clippy.toml` applies to.
+pub(super) const PURE_FOLDERS: [&str; 2] = ["crates", "tests/sim"];
 
 /// What a pure room must not do, one line each.
 const VIOLATIONS: &[&str] = &[
@@ -52,12 +55,14 @@ fn planted_violations_are_caught() {
     assert!(!clean.contains("disallowed"), "{clean}");
 }
 
-// Goal: nobody in crates/ switches the fence off, except where a reason stands: build scripts,
+// Goal: no pure room switches the fence off, except where a reason stands: build scripts,
 // examples, and the beginning of time in tests and simulations.
 #[test]
 fn the_fence_stays_on() {
     let mut allowed = Vec::new();
-    let mut folders = vec![root().join("crates")];
+    let mut folders = PURE_FOLDERS.map(|folder| root().join(folder)).to_vec();
+    let lints = |folder: &PathBuf| fs::read_to_string(folder.join("clippy.toml")).unwrap();
+    assert_eq!(lints(&folders[0]), lints(&folders[1]), "the simulation has other lints");
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder).unwrap() {
             let path = entry.unwrap().path();
@@ -84,8 +89,8 @@ const EXCEPTIONS: &[&str] = &[
     "crates/callcontrol/src/rates.rs",
     "crates/callcontrol/src/registrar/watch.rs",
     "crates/proto/build.rs",
-    "crates/sim/src/world/mod.rs",
     "crates/sip/examples/throughput.rs",
     "crates/sip/src/lib.rs",
     "crates/sip/src/transaction/layer.rs",
+    "tests/sim/src/world/mod.rs",
 ];

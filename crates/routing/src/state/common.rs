@@ -218,9 +218,9 @@ mod tests {
     use crate::{
         digest::Digest,
         ids::GroupId,
-        naive::tests::Center,
         state::State,
         table::{encode_row, table_byte},
+        test_center::Center,
     };
 
     // Goal: a contact is read the same whatever was read before it, and a cut row not at all.

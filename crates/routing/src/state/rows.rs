@@ -62,8 +62,8 @@ mod tests {
         command::{Command, Event},
         entity::EndReason,
         ids::GroupId,
-        naive::tests::Center,
         state::State,
+        test_center::Center,
         time::Millis,
     };
 

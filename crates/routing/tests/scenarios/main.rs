@@ -10,6 +10,8 @@
 mod center;
 mod configure;
 mod histories;
+#[path = "../naive/mod.rs"]
+mod naive;
 mod script;
 
 use std::{

@@ -12,7 +12,6 @@ use tandem_routing::{
     ids::{AgentId, ContactId, GroupId, OfferNumber, TenantId},
     invariants,
     limits::{CLUSTER_TIME_JUMP_MS_MAX, CONFIRM_HOLD_MS},
-    naive::Judge,
     name::{CallerNumber, Name},
     state::State,
     table::{MACHINE_VERSION, table_byte},
@@ -21,6 +20,7 @@ use tandem_routing::{
 
 use crate::{
     configure,
+    naive::Judge,
     script::{Line, millis, parsed},
 };
 

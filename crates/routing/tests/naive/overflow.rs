@@ -5,7 +5,7 @@ use super::{
     also::{in_every_queue, seen_by_all},
     choice::{follow_row, qualified, works_for},
 };
-use crate::{
+use tandem_routing::{
     entity::{
         Agent, Channel, Contact, ContactState, EndReason, Progress, Queue, Retirement, SiteChoice,
     },

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Judge, also::seen_by_all};
-use crate::{
+use tandem_routing::{
     command::OfferEnd,
     entity::{
         Agent, Channel, Contact, ContactState, DeviceState, LoginState, LogoutAfter, Queue,

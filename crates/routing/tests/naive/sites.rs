@@ -4,7 +4,7 @@ use super::{
     Judge,
     choice::{qualified, works_for},
 };
-use crate::{
+use tandem_routing::{
     entity::{Agent, Channel, Contact, Direction, Moves, Plan, Site, SiteChoice, SiteState},
     ids::{ContactId, Ordinal, QueueId, SiteId},
     rules::Load,

@@ -1,7 +1,7 @@
 //! Waiting in several queues, as the judge sees it.
 
 use super::{Judge, choice::follow_row};
-use crate::{
+use tandem_routing::{
     entity::{Contact, Entry},
     ids::{ContactId, QueueId},
     rules::AtClose,

@@ -4,7 +4,7 @@
 //! rule is applied until it applies no more (*the waiting contact that goes first, among those that
 //! some available agent may take, is offered to its best agent*; nobody takes a contact past one that
 //! is being confirmed and that they could take). It must agree with
-//! [`crate::state::State`] on every history; the property tests here and the simulation in `chaos`
+//! [`tandem_routing::state::State`] on every history; the property tests here and the simulation in `chaos`
 //! compare the two. Configuration is copied from the state under test; every decision is made anew.
 //!
 //! Here is what follows which command; the one rule is in `choice`, what commands do to people in `people`, to
@@ -26,7 +26,7 @@ mod skills;
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::choice::{follow_row, set_place};
-use crate::{
+use tandem_routing::{
     AgentPhone, CallerLeg, Hold,
     command::{Command, Enqueue, OfferEnd},
     entity::{
@@ -51,7 +51,7 @@ type Who<'a> = (TenantId, &'a Name);
 
 /// What the judge believes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Judge {
+pub(crate) struct Judge {
     now: ClusterTime,
     ordinal: Ordinal,
     last_offer: u64,
@@ -90,25 +90,25 @@ pub struct Judge {
 
 impl Judge {
     /// Begins an entry at this time, already clamped.
-    pub fn begin_entry(&mut self, now: ClusterTime) {
+    pub(crate) fn begin_entry(&mut self, now: ClusterTime) {
         self.now = now;
     }
 
     /// Begins a command under this ordinal.
-    pub fn begin_command(&mut self, ordinal: Ordinal) {
+    pub(crate) fn begin_command(&mut self, ordinal: Ordinal) {
         self.ordinal = ordinal;
     }
 
     /// Follows a command that the state under test carried out (not one that it rejected).
     /// `state` is that state afterwards; only configuration is read from it.
-    pub fn follow(&mut self, group: GroupId, command: &Command, state: &State) {
+    pub(crate) fn follow(&mut self, group: GroupId, command: &Command, state: &State) {
         self.take(group, command, state);
         self.settle();
     }
 
     /// Follows commands that the state under test carried out as one: people are brought together when all are
     /// done, and nobody leaves a queue before.
-    pub fn follow_all(&mut self, group: GroupId, commands: &[Command], state: &State) {
+    pub(crate) fn follow_all(&mut self, group: GroupId, commands: &[Command], state: &State) {
         let is_empty = |queue: &QueueId| {
             !self.contacts.values().any(|row| row.is_waiting() && row.waits_in(*queue))
         };
@@ -349,13 +349,13 @@ impl Judge {
     }
 
     /// Follows [`State::set_device`].
-    pub fn set_device(&mut self, agent: AgentId, device: DeviceState) {
+    pub(crate) fn set_device(&mut self, agent: AgentId, device: DeviceState) {
         self.phone(agent, device);
         self.settle();
     }
 
     /// Follows [`State::unconfirm`].
-    pub fn unconfirm(&mut self, id: ContactId) {
+    pub(crate) fn unconfirm(&mut self, id: ContactId) {
         let called_back = |contact: &Contact| contact.callback.is_some();
         if !self.is_call(id) || self.contacts.get(&id).is_some_and(called_back) {
             return;
@@ -371,7 +371,7 @@ impl Judge {
     }
 
     /// Follows [`State::confirm`].
-    pub fn confirm(&mut self, id: ContactId) {
+    pub(crate) fn confirm(&mut self, id: ContactId) {
         if let Some(contact) = self.contacts.get_mut(&id)
             && contact.state == ContactState::Unconfirmed
         {
@@ -382,7 +382,7 @@ impl Judge {
     }
 
     /// Follows [`State::set_hold`].
-    pub fn set_hold(&mut self, id: ContactId, hold: Hold) {
+    pub(crate) fn set_hold(&mut self, id: ContactId, hold: Hold) {
         let Some(contact) = self.contacts.get_mut(&id) else { return };
         match (hold, contact.on_hold) {
             (Hold::Begins, None) if matches!(contact.state, ContactState::Connected { .. }) => {
@@ -398,7 +398,7 @@ impl Judge {
     }
 
     /// Follows [`State::offer_owner_lost`].
-    pub fn offer_owner_lost(&mut self, number: OfferNumber) {
+    pub(crate) fn offer_owner_lost(&mut self, number: OfferNumber) {
         if let Some((contact, agent, _)) = self.offers.get(&number).copied()
             && self.is_call(contact)
         {
@@ -409,7 +409,7 @@ impl Judge {
     }
 
     /// Follows [`State::requeue`].
-    pub fn requeue(&mut self, id: ContactId, caller: CallerLeg, phone: AgentPhone) {
+    pub(crate) fn requeue(&mut self, id: ContactId, caller: CallerLeg, phone: AgentPhone) {
         if self.is_call(id) {
             self.take_back(id, caller, phone);
         }
@@ -525,7 +525,3 @@ impl Judge {
             .unwrap_or_else(|| unreachable!("the state under test took agent {name}"))
     }
 }
-
-#[cfg(test)]
-#[path = "../naive_tests.rs"]
-pub(crate) mod tests;

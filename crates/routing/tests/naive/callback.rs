@@ -1,7 +1,7 @@
 //! Callbacks, as the judge sees them: by looking at all contacts.
 
 use super::{Judge, choice::follow_row};
-use crate::{
+use tandem_routing::{
     command::Command,
     entity::{Callback, Channel, Contact, ContactState, EndReason, Unreached, WorkState},
     ids::{AgentId, ContactId, OfferNumber},
@@ -159,13 +159,13 @@ impl Judge {
     }
 
     /// Follows [`State::reached`].
-    pub fn reached(&mut self, id: ContactId) {
+    pub(crate) fn reached(&mut self, id: ContactId) {
         self.reach(id);
         self.settle();
     }
 
     /// Follows [`State::unreached`].
-    pub fn unreached(&mut self, id: ContactId, why: Unreached) {
+    pub(crate) fn unreached(&mut self, id: ContactId, why: Unreached) {
         self.fail_to_reach(id, why);
         self.settle();
     }

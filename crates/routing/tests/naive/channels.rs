@@ -1,7 +1,7 @@
 //! Contacts in writing and how many an agent has, as the judge sees it.
 
 use super::{Judge, Who};
-use crate::{
+use tandem_routing::{
     AgentPhone, CallerLeg,
     command::{Answer, Command, DeclineCause, OfferEnd},
     entity::{

@@ -1,7 +1,7 @@
 //! Deadlines, one by one.
 
 use super::{Judge, choice::follow_row};
-use crate::{
+use tandem_routing::{
     command::{DeclineCause, OfferEnd},
     entity::{ContactState, EndReason, LoginState, WorkState},
     ids::{AgentId, CalendarId, ContactId, OfferNumber, Ordinal},

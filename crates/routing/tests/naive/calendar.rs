@@ -1,7 +1,7 @@
 //! People's time, and lists of callers, as the judge sees them.
 
 use super::Judge;
-use crate::{
+use tandem_routing::{
     command::CalendarSpec,
     entity::{Contact, ListUse, Matches, Number},
     ids::{CalendarId, ContactId, QueueId, TenantId},

@@ -4,7 +4,7 @@
 //! cluster may have is not judged: no history comes near it.
 
 use super::Judge;
-use crate::{
+use tandem_routing::{
     command::{
         AgentRules, AgentSpec, Command, Enqueue, NumberRules, NumberSpec, PlanSpec, SkillUsers,
         check,
@@ -24,7 +24,7 @@ impl Judge {
     /// True when the state under test must carry a command out. `state` is that state before the command; only
     /// configuration is read from it.
     #[must_use]
-    pub fn accepts(&self, group: GroupId, command: &Command, state: &State) -> bool {
+    pub(crate) fn accepts(&self, group: GroupId, command: &Command, state: &State) -> bool {
         match command {
             Command::AnchorWall { .. }
             | Command::ExpireDue

@@ -5,7 +5,7 @@ use super::{
     also::seen_by_all,
     choice::{follow_row, order, qualified, works_for},
 };
-use crate::{
+use tandem_routing::{
     command::{DeclineCause, OfferEnd, Readiness},
     entity::{
         AfterContact, Channel, Contact, ContactState, DeviceState, EndReason, FailedOffer,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Judge;
-use crate::{
+use tandem_routing::{
     entity::{
         Agent, AgentInterval, Contact, NotReadyReason, Occasion, Plan, QueueInterval, SiteInterval,
         WorkState,
@@ -19,7 +19,7 @@ impl Judge {
     ///
     /// # Errors
     /// What differs, with both views.
-    pub fn agree(&self, state: &State) -> Result<(), String> {
+    pub(crate) fn agree(&self, state: &State) -> Result<(), String> {
         let difference = |what: &str, ours: String, theirs: String| {
             Err(format!("{what}: the judge says\n{ours}\nbut the state says\n{theirs}"))
         };

@@ -1,7 +1,7 @@
 //! A skill that is removed, as the judge sees it: everything at once.
 
 use super::Judge;
-use crate::{
+use tandem_routing::{
     command::SkillUsers,
     ids::{SkillId, TenantId},
     name::Name,
@@ -44,7 +44,7 @@ impl Judge {
     }
 }
 
-fn names(contact: &crate::entity::Contact, skill: SkillId) -> bool {
+fn names(contact: &tandem_routing::entity::Contact, skill: SkillId) -> bool {
     let also = contact.also.iter().map(|entry| &entry.requirement);
     let word = format!("{skill}");
     let said = |asked: &SharedRequirement| {

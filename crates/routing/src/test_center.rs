@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use super::Judge;
 use crate::{
     AgentPhone, CallerLeg,
     command::{
@@ -13,6 +12,7 @@ use crate::{
     entity::{Agent, Contact, ContactState, DeviceState, EndReason, SiteChoice},
     ids::{ContactId, GroupId, OfferNumber, TenantId},
     invariants,
+    naive::Judge,
     name::{CallerNumber, Name},
     state::State,
     table::MACHINE_VERSION,
