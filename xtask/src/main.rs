@@ -5,6 +5,7 @@
 mod ahead;
 mod clone;
 mod package;
+mod planted;
 mod released;
 mod rocksdb;
 mod run;
@@ -40,6 +41,7 @@ cargo xtask COMMAND
   released [N]            builds the released programs that live tests run beside today's, once per machine;
                           with N, format N's write the samples in tests/released/N anew
   setup [--yes]           install what building and testing need; also done by demo and test
+  plant                   write the copy of the sources that has the bugs of tests/planted, and print its path
   fix                     format, and apply the lints' own suggestions
   verify                  the quick part of test: format, lints, tests without live clusters
 
@@ -110,6 +112,10 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
             rest.first().map_or_else(released::build_newest, |number| released::write(number))
         }
         Some(&"setup") if rest.is_empty() => setup::run(consent, setup::For::Tests),
+        Some(&"plant") if rest.is_empty() => {
+            println!("{}", planted::write_copy()?.display());
+            Ok(())
+        }
         Some(&"fix") if rest.is_empty() => fix(consent),
         Some(&"verify") if rest.is_empty() => test::verify(consent),
         None | Some(&"help" | &"--help" | &"-h") => {
@@ -146,7 +152,7 @@ pub(crate) fn chaos(consent: Consent, rest: &[&str]) -> Result<(), Failure> {
         Some(&"run") => run::cargo(PROGRAMS)?,
         // Only they need code with bugs in it.
         Some(&"mutants") => {
-            run::cargo(&[&own[..], &["--features", "tandem-chaos/planted"]].concat())?;
+            run::check(planted::cargo(&own)?.args(["--features", "tandem-chaos/planted"]))?;
         }
         _ => run::cargo(&own)?,
     }

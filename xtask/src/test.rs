@@ -5,7 +5,7 @@ use std::{process::Command, time::Instant};
 use crate::{
     Consent,
     ahead::Ahead,
-    released,
+    planted, released,
     run::{self, Failure},
     setup,
 };
@@ -126,8 +126,8 @@ fn unit() -> Result<Command, Failure> {
 }
 
 fn mutants() -> Result<Command, Failure> {
-    let mut command = run::cargo_command()?;
-    command.args(["test", "--workspace", "--quiet", "--test", "scenarios", "--test", "runs"]);
+    let mut command = planted::cargo(&["test", "--workspace", "--quiet"])?;
+    command.args(["--test", "scenarios", "--test", "runs"]);
     command.args(["--features", "tandem-routing/planted,tandem-sim/planted"]);
     Ok(command)
 }

@@ -35,8 +35,6 @@ use crate::{
 /// See the module.
 #[derive(Debug)]
 pub(crate) struct Core {
-    #[cfg(feature = "planted")]
-    pub(crate) planted: Option<tandem_routing::planted::Planted>,
     pub(crate) settings: Settings,
     pub(crate) capabilities: Capabilities,
     pub(crate) sip: TransactionLayer,
@@ -111,8 +109,6 @@ pub(crate) const NO_OWNER: Owner = Owner(0);
 impl Core {
     pub(crate) fn new(settings: Settings, sip: TransactionLayer, prng: Prng) -> Self {
         Self {
-            #[cfg(feature = "planted")]
-            planted: None,
             // RTCP has its own port at our relays' sessions, which are where the node is.
             capabilities: Capabilities {
                 rtcp_mux: Support::No,

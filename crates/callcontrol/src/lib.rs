@@ -11,10 +11,6 @@
 //! facts, record); `turns` paces takeovers, `removals` ends relay sessions, `former` has
 //! what is left of legs that went, `unowned` ends calls that nobody has; `registrar` has the phones.
 
-// Its macro says where a fault may be planted.
-#[macro_use]
-extern crate tandem_routing;
-
 mod control;
 mod core;
 mod derive;

@@ -9,10 +9,6 @@
 //! Where to look: what a command does, `apply/`; what the owner of a leg should make true,
 //! [`view`].
 
-// Its macro says where a fault may be planted.
-#[macro_use]
-extern crate tandem_routing;
-
 mod batch;
 pub mod binding;
 pub mod command;

@@ -19,8 +19,6 @@ use tandem_routing::{
     table::{RowChange, Table, TableTag, row_key},
     time::ClusterTime,
 };
-#[cfg(feature = "planted")]
-use tandem_routing::{digest::row_hash, table::encode_row};
 
 use crate::{
     binding::{Binding, Credential},
@@ -175,20 +173,6 @@ impl Machine {
     #[must_use]
     pub fn with_hooks(mut self, hooks: Hooks) -> Self {
         self.hooks = hooks;
-        self
-    }
-
-    /// Plants a fault, here and in the queue.
-    #[cfg(feature = "planted")]
-    #[must_use]
-    pub fn with_planted(mut self, planted: Option<tandem_routing::planted::Planted>) -> Self {
-        self.queue.planted = planted;
-        if planted!(self.queue, OldRowsCountAsNew) {
-            for ((key, stored), row) in self.nodes.stored_rows(self.group).zip(self.nodes.iter()) {
-                self.digest.remove(row_hash(&key, &stored));
-                self.digest.add(row_hash(&key, &encode_row(row)));
-            }
-        }
         self
     }
 
@@ -442,11 +426,7 @@ impl Machine {
     fn take_changes(&mut self, changes: &mut Vec<RowChange>) {
         let (group, version) = (self.group, self.header().machine_version);
         self.queue.take_changes(group, version, &mut self.digest, changes);
-        let before = self.digest;
         each_table!(self, |table| table.take_changes(group, version, &mut self.digest, changes));
-        if planted!(self.queue, DigestSkipsLegs) && self.digest != before && self.legs.len() == 1 {
-            self.digest = before;
-        }
     }
 
     /// Every row as it is stored.

@@ -37,8 +37,7 @@ impl Machine {
         let Some(row) = self.nodes.get(&node) else {
             return Admission::Refused(Rejection::NodeMustBeMember(node));
         };
-        let over = row.epoch != epoch || row.state != NodeState::Up;
-        if over && !planted!(self.queue, LifeFenceIsNotChecked) {
+        if row.epoch != epoch || row.state != NodeState::Up {
             let current = row.epoch;
             return Admission::Refused(Rejection::Fenced { node, epoch, current });
         }
@@ -46,8 +45,7 @@ impl Machine {
         if sequence < ack_below {
             return Admission::Refused(Rejection::TooOld { sequence, ack_below });
         }
-        let again = self.reply((node, epoch, sequence));
-        if let Some(outcome) = again.filter(|_| !planted!(self.queue, RetryIsApplied)) {
+        if let Some(outcome) = self.reply((node, epoch, sequence)) {
             return Admission::Known(known(outcome));
         }
         if sequence >= envelope.ack_below.max(ack_below).saturating_add(WINDOW_MAX) {

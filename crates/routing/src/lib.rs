@@ -9,20 +9,6 @@
 //! and their states in [`entity`]; the invariants in [`invariants`]; the slow, obvious judge that
 //! must agree on every history in `tests/naive`.
 
-/// True when this fault is planted in this value; never without the feature `planted` of the crate that
-/// asks. For the rooms that the simulation runs.
-#[doc(hidden)]
-#[macro_export]
-macro_rules! planted {
-    ($at:expr, $fault:ident) => {{
-        #[cfg(feature = "planted")]
-        let planted = $at.planted == Some($crate::planted::Planted::$fault);
-        #[cfg(not(feature = "planted"))]
-        let planted = false;
-        planted
-    }};
-}
-
 pub mod command;
 pub mod digest;
 pub mod encode;
@@ -32,8 +18,6 @@ pub mod ids;
 pub mod invariants;
 pub mod limits;
 pub mod name;
-#[cfg(feature = "planted")]
-pub mod planted;
 pub mod preview;
 pub mod requirement;
 pub mod row_map;

@@ -78,9 +78,6 @@ impl State {
         if !self.is_available(agent) || self.rematch_is_due() {
             return;
         }
-        if planted!(self, FreeAgentIsOverlooked) {
-            return;
-        }
         if let Some((key, queue)) = self.first_contact(agent) {
             // Nobody else who is ready may serve it, or it would not wait.
             let contact = key.contact();
@@ -258,10 +255,8 @@ impl State {
             let (key, queue) = (self.key_of(row, contact.queue), contact.queue);
             return free.then_some(Chosen { key, queue, choice: Choice::Preferred, next: None });
         }
-        let dropped =
-            |agent| contact.left_by == Some(agent) && !planted!(self, DropperIsAskedAgain);
-        let declined =
-            |agent| contact.was_declined_by(agent) && !planted!(self, DeclinerIsAskedAgain);
+        let dropped = |agent| contact.left_by == Some(agent);
+        let declined = |agent| contact.was_declined_by(agent);
         let another = |agent: AgentId| !dropped(agent) && !declined(agent);
         if let Some((key, choice, next)) = self.best_two_of(contact, another) {
             return Some(Chosen { key, queue: contact.queue, choice, next });
@@ -313,7 +308,6 @@ impl State {
                     continue;
                 }
                 match best {
-                    _ if planted!(self, ShortestIdleIsAsked) => best = Some((found, choice)),
                     None => best = Some((found, choice)),
                     Some((first, _)) if first.2 == found.2 => {}
                     Some((first, choice)) => return Some((first, choice, Some(found))),
@@ -375,17 +369,6 @@ impl State {
     /// The contact that goes first among those an agent may serve (R5), and by which of its queues; none
     /// while the agent is held for one that is ahead of it.
     fn first_contact(&self, agent: &Agent) -> Option<(WaitKey, QueueId)> {
-        if planted!(self, LastInLineGoesFirst) {
-            let fits = |row: &&Contact| row.state == ContactState::Queued && agent.serves(row);
-            let last = self.contacts.iter().rfind(fits);
-            return last.map(|row| (row.wait_key(), row.queue));
-        }
-        if planted!(self, UnconfirmedIsOffered) {
-            let doubted = |row: &&Contact| row.state == ContactState::Unconfirmed;
-            if let Some(row) = self.contacts.iter().find(doubted) {
-                return Some((row.wait_key(), row.queue));
-            }
-        }
         self.first_head(agent, LineKind::Waiting, None)
             .filter(|(key, _)| self.held_for(agent, *key).is_none())
     }
@@ -495,9 +478,6 @@ impl State {
             let queue = contact.offered_in();
             let seen = contact.seen_in(queue);
             let Some((key, ..)) = self.best_two_of(&seen, wanted) else { return };
-            if planted!(self, OnlyOneIsRung) {
-                return;
-            }
             self.offer_to(id, key.2, queue, events, |_| ());
         }
     }
@@ -516,7 +496,6 @@ impl State {
         let Some(rules) = self.queues.get(&queue) else { return };
         let (tenant, ring, channel) = (row.tenant, rules.ring, row.channel);
         let remembers_turns = rules.rules.strategy == Strategy::RoundRobin;
-        let remembers_turns = remembers_turns && !planted!(self, TurnIsForgotten);
         let number = OfferNumber(self.counters.offer.0 + 1);
         self.counters.offer = number;
         self.count(queue, |row, _| row.offers += 1);
@@ -582,13 +561,8 @@ impl State {
             self.count(queue, |row, _| row.offers_failed += 1);
         }
         let after = queue.and_then(|queue| self.queues.get(&queue));
-        let after = after.filter(|_| !planted!(self, DeclineIsNotForgiven));
         let after = after.map(|queue| queue.rules.after_decline).unwrap_or_default();
         let then = match how {
-            OfferEnd::Declined(_) if planted!(self, RonaIsNotReported) => None,
-            OfferEnd::Declined(cause) if planted!(self, NodeFailureIsBlamed) => {
-                Some(WorkState::NotReady(cause.into()))
-            }
             OfferEnd::Declined(cause) => Some(cause.leaves_agent(now, after)),
             OfferEnd::Expired => Some(DeclineCause::NotAnswered.leaves_agent(now, after)),
             OfferEnd::Accepted
@@ -607,7 +581,7 @@ impl State {
     /// To be called when an agent leaves: contacts that wait for them alone wait for anybody, and those that
     /// were kept for their site may go elsewhere.
     pub(crate) fn agent_leaves(&mut self, id: AgentId) {
-        if self.index.waiting_for(id).next().is_some() && !planted!(self, LeaverIsWaitedFor) {
+        if self.index.waiting_for(id).next().is_some() {
             self.add_work(WorkItem::SetFree { agent: id });
         }
         let queues = self.agents.get(&id).map(|row| row.queues.clone()).unwrap_or_default();

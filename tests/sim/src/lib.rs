@@ -7,10 +7,6 @@
 //! (feature `planted`) which judge catches a fault that is planted on purpose. Apart from them, [`day`]: one day of
 //! a center in several cities, for the worth of one queue.
 
-// Its macro says where a fault may be planted.
-#[macro_use]
-extern crate tandem_routing;
-
 pub mod day;
 pub mod judge;
 #[cfg(feature = "planted")]

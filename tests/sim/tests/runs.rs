@@ -81,17 +81,28 @@ fn nothing_to_shrink() {
 
 #[cfg(feature = "planted")]
 mod planted {
+    use std::collections::BTreeSet;
+
     use tandem_sim::{
         mutants::{Planted, RUNS_MAX, first_catch},
-        plan::{Plan, run::run_planted, shrink},
+        plan::{Plan, run, run::run_planted, shrink},
     };
 
     // Goal: every planted bug is caught by some judge, soon. `tandem-chaos mutants` prints by which.
     #[test]
     fn every_planted_bug_is_caught() {
-        let missed: Vec<_> =
-            Planted::simulated().filter(|bug| first_catch(*bug, RUNS_MAX).is_none()).collect();
+        let (mut missed, mut seeds) = (Vec::new(), BTreeSet::new());
+        for bug in Planted::simulated() {
+            match first_catch(bug, RUNS_MAX) {
+                Some(catch) => seeds.extend([catch.report.seed]),
+                None => missed.push(bug),
+            }
+        }
         assert!(missed.is_empty(), "not caught within {RUNS_MAX} runs: {missed:?}");
+        for seed in seeds {
+            let report = run(&Plan::from_seed(seed));
+            assert!(report.is_clean(), "seed {seed} fails with every bug off: {:?}", report.kind());
+        }
     }
 
     // Goal: a failing plan is cut down to less than a quarter, and still fails in the same way.

@@ -80,12 +80,7 @@ impl Core {
         for reason in reasons {
             parts.headers.push(HeaderName::Reason, reason.to_text());
         }
-        let bye = if planted!(self, ByeIsNotSent) {
-            None
-        } else {
-            self.send_in_dialog(now, leg, Method::Bye, parts)
-        };
-        match bye {
+        match self.send_in_dialog(now, leg, Method::Bye, parts) {
             Some(client_tx) => {
                 leg.stage = Stage::Ending(Ending::Bye(client_tx));
                 self.end_takeover(leg);

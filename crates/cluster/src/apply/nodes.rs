@@ -104,8 +104,7 @@ impl Machine {
         }
         check_count(register.leg_ids)?;
         self.claim_relay(register)?;
-        let again = (row.boot == register.boot || planted!(self.queue, EpochIsNotRaised))
-            && row.state == NodeState::Up;
+        let again = row.boot == register.boot && row.state == NodeState::Up;
         // A late copy would end the life that the node has now, while its lease runs.
         if !again && register.boot.follows() < row.epoch {
             return Err(Rejection::LifeMustBeTheLast { node: id, epoch: row.epoch });

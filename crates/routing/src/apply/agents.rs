@@ -27,16 +27,13 @@ impl State {
         if !already {
             self.site_is_staffed();
         }
-        let goes_on = planted!(self, TallyGoesOn);
         self.update_agent(id, |row| {
             row.logout_after = LogoutAfter::No;
             if !already {
                 row.login = LoginState::LoggedIn(now);
                 row.idle_since = now;
                 row.work_since = now;
-                if !goes_on {
-                    row.tally = Tally::default();
-                }
+                row.tally = Tally::default();
             }
         });
         // An agent who logs in again keeps the contact they have.
@@ -114,7 +111,6 @@ impl State {
         let (WorkState::WrapUp(until), Some(ends_by)) = (&agent.work, ends_by) else {
             return Err(Rejection::WrapUpMustBeExtensible(name.clone()));
         };
-        let ends_by = if planted!(self, WrapUpHasNoEnd) { *until + by } else { ends_by };
         let (id, until) = (agent.id, (*until + by).min(ends_by).max(*until));
         self.update_agent(id, |row| row.work = WorkState::WrapUp(until));
         events.push(Event::AgentChanged(id));
@@ -133,7 +129,6 @@ impl State {
             return Err(Rejection::AgentMustBeLoggedIn(name.clone()));
         }
         let (id, work) = (agent.id, agent.work.clone());
-        let to = if planted!(self, ReleasedStaysReady) { &Readiness::Ready } else { to };
         // Not ready in between, so that what they are set free from is not given to them again.
         let waiting = match work {
             WorkState::Offered(number) => {

@@ -58,9 +58,6 @@ impl State {
         }
         let now = self.counters.now;
         let had = std::mem::take(&mut contact.also);
-        if planted!(self, OneQueueIsEnough) {
-            return;
-        }
         let since = now.since(contact.entered);
         for rule in queue.rules.also.iter().filter(|rule| rule.after <= since) {
             let Some(other) = self.queues.get(&rule.queue) else { continue };

@@ -28,7 +28,7 @@ impl State {
         let hours = queue.rules.hours.as_ref();
         let calendar = hours.and_then(|hours| self.calendars.get(&hours.calendar));
         let (Some(calendar), Some(utc)) = (calendar, self.utc()) else { return true };
-        calendar.is_open(utc) || planted!(self, ClosedTakesCallers)
+        calendar.is_open(utc)
     }
 
     /// Follows a clock. Deadlines that speak of UTC move along.

@@ -41,16 +41,11 @@ impl State {
         }
         let now = self.counters.now;
         self.index.callbacks.insert(key, id);
-        let loses_place = planted!(self, CallbackLosesPlace);
         self.change_waiting(id, before.queue, |row, queue| {
             row.callback = Some(Box::new(Callback { to, asked: now, tries: 0 }));
             if row.state == ContactState::Unconfirmed {
                 // There is no leg any more that could be in doubt.
                 (row.state, row.hold_until) = (ContactState::Queued, None);
-            }
-            if loses_place {
-                row.arrival = now;
-                row.stand(queue);
             }
             row.wait_until = row.patience(queue);
         });
@@ -157,7 +152,6 @@ impl State {
     /// The next step of a callback is due: another try, or the end of one that nobody reported.
     pub(super) fn callback_due(&mut self, id: ContactId, events: &mut Vec<Event>) {
         match self.contacts.get(&id).map(|row| row.state) {
-            Some(ContactState::Resting { .. }) if planted!(self, CallbackRestsForEver) => {}
             Some(ContactState::Resting { .. }) => {
                 self.update_contact(id, |row| row.state = ContactState::Queued);
                 self.match_contact(id, events);

@@ -118,11 +118,6 @@ impl State {
         let mut new_skills = Vec::new();
         let requirement = self.bind(tenant, &spec.requirement, &mut new_skills);
         let rules = rules.map(|rules| self.bind_rules(tenant, rules, &mut new_skills));
-        #[cfg(feature = "planted")]
-        let rules = rules.map(|rules| {
-            let urgency = rules.urgency.filter(|_| !planted!(self, UrgencyIsIgnored));
-            crate::rules::BoundQueueRules { urgency, ..rules }
-        });
         let rules = rules.map(Arc::new);
         let id = existing.as_ref().map_or_else(
             || {
@@ -143,15 +138,12 @@ impl State {
             wrap_up: spec.wrap_up,
             length_max: spec.length_max,
             wait_max: spec.wait_max,
-            rules: rules
-                .filter(|_| existing.is_none() || !planted!(self, StrategyStays))
-                .or(existing.as_ref().map(|queue| queue.rules.clone()))
-                .unwrap_or_default(),
+            rules: rules.or(existing.as_ref().map(|queue| queue.rules.clone())).unwrap_or_default(),
             moves: existing.as_ref().map(|queue| queue.moves).unwrap_or_default(),
             assigned: existing.map(|queue| queue.assigned).unwrap_or_default(),
             retiring: None,
         });
-        if self.queue_len(id) > 0 && !planted!(self, EditsDoNotReachTheWaiting) {
+        if self.queue_len(id) > 0 {
             self.add_work(WorkItem::Follow { queue: id, next: ContactId::default() });
             self.check_staff_of([id]);
             self.close_if_due(id);
@@ -256,17 +248,11 @@ impl State {
             });
         let capacity = rules.map(|rules| rules.capacity);
         let capacity = capacity.or(existing.map(|row| row.capacity)).unwrap_or_default();
-        #[cfg(feature = "planted")]
-        let capacity =
-            if planted!(self, BlockingIsIgnored) { capacity.unblocked() } else { capacity };
         let existing = existing.map(|row| row.id);
-        match rules.filter(|_| !planted!(self, TiersAreForgotten)) {
+        match rules {
             Some(rules) => {
                 tiers = Arc::new(self.bind_per_queue(tenant, spec, &rules.tiers)?);
                 reserves = Arc::new(self.bind_per_queue(tenant, spec, &rules.reserves)?);
-                if planted!(self, ReserveIsAskedAtOnce) {
-                    reserves = Arc::default();
-                }
                 attributes = Arc::new(rules.attributes.clone());
             }
             None => {
@@ -302,9 +288,7 @@ impl State {
                     row.queues = queues;
                 });
                 // They may have been the last who could serve somebody.
-                if !planted!(self, StrandedByAnEdit) {
-                    self.check_staff_of(served.iter().copied());
-                }
+                self.check_staff_of(served.iter().copied());
                 self.add_work(WorkItem::Rematch);
             }
             None => {
@@ -392,7 +376,7 @@ impl State {
             return Err(Rejection::AgentMustBeLoggedOut(name.clone()));
         }
         let id = agent.id;
-        if self.index.is_named(id) && !planted!(self, NamedAgentsMayGo) {
+        if self.index.is_named(id) {
             let queue = self.queues.iter().find(|row| row.named_agents().any(|named| named == id));
             let number =
                 self.numbers.iter().find(|row| row.named_agents().any(|named| named == id));

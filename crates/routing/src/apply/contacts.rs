@@ -34,7 +34,7 @@ impl State {
         let site = self
             .site_named(&enqueue.ingress)
             .ok_or_else(|| Rejection::SiteMustExist(enqueue.ingress.clone()))?;
-        if site.state == SiteState::Closed && !planted!(self, ClosedSiteTakesCallers) {
+        if site.state == SiteState::Closed {
             return Err(Rejection::SiteMustBeOpen(site.name.clone()));
         }
         let ingress = site.id;
@@ -53,12 +53,10 @@ impl State {
         let id = ContactId { group, ordinal: self.counters.ordinal };
         let mut contact = self.new_contact(id, enqueue, &number, ingress);
         contact.channel = channel;
-        contact.priority = if planted!(self, PriorityIsIgnored) { 0 } else { priority };
+        contact.priority = priority;
         // Wherever the rules send the caller now, and sent them then.
         let place = (number.queue, contact.caller.clone());
-        if let Some(reserved) = self.reservations.get(&place)
-            && !planted!(self, ReservedPlaceIsForgotten)
-        {
+        if let Some(reserved) = self.reservations.get(&place) {
             contact.arrival = reserved.arrival;
         }
         let queue = self.queue_for(&mut contact, &enqueue.called)?;
@@ -155,7 +153,7 @@ impl State {
             return;
         };
         let full = self.last_agents.len() >= LAST_AGENTS_MAX;
-        if contact.caller.is_withheld() || full || planted!(self, LastAgentIsForgotten) {
+        if contact.caller.is_withheld() || full {
             return;
         }
         let (tenant, queue, caller) = (contact.tenant, contact.queue, contact.caller.clone());
@@ -165,11 +163,8 @@ impl State {
 
     pub(super) fn set_priority(&mut self, id: ContactId, priority: u8) -> Result<Reply, Rejection> {
         check::priority(priority)?;
-        let stays = planted!(self, PriorityStays);
         self.reorder(id, |row| {
-            if !stays {
-                row.priority = priority;
-            }
+            row.priority = priority;
             row.placed = None;
         })
     }
@@ -192,8 +187,7 @@ impl State {
         };
         // Before itself is where it is.
         let Some(next) = next.filter(|next| next.contact() != id) else { return Ok(Reply::Done) };
-        let step = if planted!(self, PlaceIsTakenBehind) { -1 } else { 1 };
-        let place = next.effective_arrival_ms.saturating_sub(step);
+        let place = next.effective_arrival_ms.saturating_sub(1);
         self.reorder(id, |row| row.placed = Some(place))
     }
 
@@ -272,7 +266,6 @@ impl State {
         let Some(best) = best.filter(|best| *best != home) else { return home };
         let ((here, at_home), (there, away)) = (load(home), load(best));
         let margin = 100 + u64::from(balance.hysteresis_percent);
-        let margin = if planted!(self, HysteresisIsIgnored) { 100 } else { margin };
         if at_home > 0 && here * away * 100 <= there * at_home * margin {
             return home;
         }
@@ -311,7 +304,6 @@ impl State {
         let stale = Rejection::OfferMustBeCurrent(number);
         let contact = self.contacts.get(&id).ok_or(stale.clone())?;
         let agent = match contact.state {
-            ContactState::Offered { agent, .. } if planted!(self, LateAnswerAlwaysCounts) => agent,
             ContactState::Offered { .. } => {
                 let mut offers = contact.current_offers();
                 offers.find(|(offer, _)| *offer == number).map(|(_, agent)| agent).ok_or(stale)?
@@ -346,17 +338,13 @@ impl State {
         }
         left.iter().for_each(|before| self.remove_when_left(before));
         let turn = self.counters.ordinal;
-        let counts = !planted!(self, ContactsAreNotCounted);
         let rang = offer.map_or(Millis(0), |offer| now.since(offer.made));
-        self.update_agent(agent, |row| {
-            match channel {
-                Channel::Voice => row.enter(WorkState::Busy(id), now, turn),
-                _ => {
-                    let item = WrittenContact { contact: id, channel, state: WrittenState::Taken };
-                    row.take_up(item, now, turn);
-                }
+        self.update_agent(agent, |row| match channel {
+            Channel::Voice => row.enter(WorkState::Busy(id), now, turn),
+            _ => {
+                let item = WrittenContact { contact: id, channel, state: WrittenState::Taken };
+                row.take_up(item, now, turn);
             }
-            row.tally.contacts -= u32::from(!counts);
         });
         self.has_one_more(agent);
         let how = OfferEnd::Accepted;
@@ -371,9 +359,8 @@ impl State {
         events.push(Event::AgentChanged(agent));
         // Whose phones rang beside theirs is free again.
         let others = others.into_iter().filter(|other| *other != number);
-        let still_rings = planted!(self, LosersGoOnRinging);
         let mut freed = false;
-        for other in others.filter(|_| !still_rings) {
+        for other in others {
             freed |= self.end_offer(other, OfferEnd::AnsweredElsewhere, events).is_some();
         }
         if freed {
@@ -448,11 +435,8 @@ impl State {
             ContactState::Queued | ContactState::Unconfirmed | ContactState::Resting { .. } => None,
             ContactState::Offered { .. } => self.end_offers(id, events),
             ContactState::Connected { agent, .. } | ContactState::Calling { agent, .. } => {
-                let rests = wrap_up.0 > 0 && !planted!(self, WrapUpIsSkipped);
-                let then = rests.then(|| WorkState::WrapUp(now + wrap_up));
-                if !planted!(self, AgentIsNotReleased) {
-                    self.finish(agent, id, then, (queue_id, wrap_up_max));
-                }
+                let then = (wrap_up.0 > 0).then(|| WorkState::WrapUp(now + wrap_up));
+                self.finish(agent, id, then, (queue_id, wrap_up_max));
                 events.push(Event::AgentChanged(agent));
                 Some(agent)
             }

@@ -16,8 +16,7 @@ impl State {
     /// it are held for it for [`CONFIRM_HOLD_MS`]; a contact that is unconfirmed already holds nobody
     /// for longer. A conversation goes on.
     pub fn unconfirm(&mut self, id: ContactId, events: &mut Vec<Event>) {
-        let has_leg =
-            |row: &&Contact| row.channel == Channel::Voice || planted!(self, WrittenAreDoubted);
+        let has_leg = |row: &&Contact| row.channel == Channel::Voice;
         let Some(contact) = self.contacts.get(&id).filter(has_leg) else { return };
         // Who is to be called back has no leg that could be in doubt.
         let freed = match contact.state {
@@ -131,12 +130,7 @@ impl State {
             AgentPhone::Answers => (wrap_up.0 > 0).then(|| WorkState::WrapUp(now + wrap_up)),
             AgentPhone::Failed => Some(WorkState::NotReady(NotReadyReason::DeviceFailed)),
         };
-        let forgets = planted!(self, RequeueLosesPlace);
-        let talk_counts = planted!(self, TalkCountsAsWaiting);
         self.update_contact(id, |row| {
-            if forgets {
-                row.arrival = now;
-            }
             (row.state, row.hold_until) = match caller {
                 CallerLeg::Held => (ContactState::Queued, None),
                 CallerLeg::InDoubt => {
@@ -149,10 +143,8 @@ impl State {
             row.left_by = (phone == AgentPhone::Answers).then_some(agent);
             // The conversation was not waiting: what is asked goes on from where it stood, and the time until
             // the caller would leave begins anew.
-            if !talk_counts {
-                row.talked += now.since(since);
-                row.entered = now;
-            }
+            row.talked += now.since(since);
+            row.entered = now;
         });
         self.follow_in_time(id, Contact::follow);
         self.finish(agent, id, then, (queue_id, wrap_up_max));

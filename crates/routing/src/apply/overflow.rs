@@ -52,7 +52,7 @@ impl State {
             return Err(Rejection::QueueMustBeOpen(queue.name.clone()));
         }
         let waiting = self.queue_len(queue.id);
-        if waiting >= queue.length_max && !planted!(self, FullQueueTakesMore) {
+        if waiting >= queue.length_max {
             return Err(Rejection::QueueMustHaveRoom(queue.name.clone(), waiting));
         }
         Ok(queue)
@@ -68,7 +68,7 @@ impl State {
                     !self.goes_by(BREAK_SINCE) || self.index.is_anybody_there_for(contact);
                 let expected = self.expected_wait(queue).filter(|_| can_wait);
                 expected.is_none_or(|expected| expected > most)
-                    && (!self.is_somebody_ready_for(contact) || planted!(self, ReadyAreOverlooked))
+                    && !self.is_somebody_ready_for(contact)
             }
             Trigger::Unstaffed => {
                 self.index.prepare_class(contact);
@@ -90,7 +90,7 @@ impl State {
             return if contact.callback.is_some() { Way::None } else { Way::Free };
         };
         let knows = *to == contact.queue
-            || contact.visited.contains(to) && !planted!(self, OverflowComesBack)
+            || contact.visited.contains(to)
             || contact.visited.len() >= VISITED_MAX;
         match self.queues.get(to).filter(|queue| !knows && queue.retiring.is_none()) {
             None => Way::None,
@@ -135,7 +135,7 @@ impl State {
         if let Some(retirement) = queue.retiring.clone() {
             return self.overflow(&contact, &retirement.to, events);
         }
-        if self.has_closed_for_all(queue) && !planted!(self, RingingStayAtClose) {
+        if self.has_closed_for_all(queue) {
             return self.leave_closed(id, events);
         }
         let waited = self.counters.now.since(contact.entered);
@@ -158,7 +158,7 @@ impl State {
                 Way::None => {}
             }
         }
-        blocked && !planted!(self, BlockedStay) && self.overflow_later(id)
+        blocked && self.overflow_later(id)
     }
 
     /// Lets a contact go for which nobody is at work, if a rule speaks of that.
@@ -216,9 +216,6 @@ impl State {
         moved.preferred = None;
         moved.also.clear();
         moved.via = None;
-        if planted!(self, OverflowLosesPlace) {
-            moved.arrival = now;
-        }
         moved.follow(&queue, now);
         if self.check_class(&moved).is_err() {
             return self.overflow_later(id);

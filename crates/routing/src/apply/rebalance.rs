@@ -111,9 +111,6 @@ impl State {
     /// the plan leaves it. The sites and agents that this is about.
     fn keep_what_stands(&self, plan: &mut Plan) -> (Vec<Name>, Vec<Name>) {
         let (mut sites, mut agents) = (Vec::new(), Vec::new());
-        if planted!(self, UndoOverwrites) {
-            return (sites, agents);
-        }
         let standing = |change: &WeightChange| {
             let site = self.sites.get(&change.site);
             let stands = site.is_some_and(|site| site.weight == plan.weight(change));
@@ -142,9 +139,6 @@ impl State {
     pub(super) fn step_plan(&mut self, id: Ordinal, events: &mut Vec<Event>) {
         let Some(mut plan) = self.plans.get(&id).cloned() else { return };
         let moved_before = plan.agents_moved();
-        if planted!(self, UndoIsForgotten) && plan.direction == Direction::Back && plan.taken == 1 {
-            return self.put_plan(Plan { next_at: None, ..plan });
-        }
         let stepped = plan.step(self.counters.now);
         let moved = plan.agents_moved();
         self.put_plan(plan.clone());

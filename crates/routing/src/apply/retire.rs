@@ -121,7 +121,7 @@ impl State {
                 for (contact, queue, _) in these.iter().filter(|(.., waits)| *waits) {
                     if *queue != id {
                         self.follow_also_of(*contact);
-                    } else if !planted!(self, RetiredKeepTheirWaiting) {
+                    } else {
                         self.overflow_if_due(*contact, events);
                     }
                 }

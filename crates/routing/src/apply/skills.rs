@@ -109,9 +109,8 @@ impl State {
         phase: Forgetting,
         budget: usize,
     ) -> (usize, Option<WorkItem>) {
-        let stays = planted!(self, RemovedSkillIsAskedFor);
         let other = |asked: &SharedRequirement| -> SharedRequirement {
-            if !asked.asks_for(&skill) || stays {
+            if !asked.asks_for(&skill) {
                 return asked.clone();
             }
             asked.without_skill(&skill, instead.as_ref()).into()

@@ -55,7 +55,7 @@ impl State {
         self.index.tenant_by_name.remove(name);
         self.tenants.remove(&id);
         // The default tenant has only lost its quotas.
-        if id != TenantId::DEFAULT && !planted!(self, ListsOutliveTheirTenant) {
+        if id != TenantId::DEFAULT {
             self.add_work(WorkItem::ForgetTenant { tenant: id });
         }
         Ok(Reply::Done)
@@ -104,8 +104,7 @@ impl State {
     ) -> Result<(), Rejection> {
         let Some(row) = self.tenants.get(&tenant) else { return Ok(()) };
         let has = has(&self.usage(tenant));
-        let quota = may(&row.quotas).filter(|_| !planted!(self, QuotasAreIgnored));
-        match quota.filter(|most| has >= *most) {
+        match may(&row.quotas).filter(|most| has >= *most) {
             None => Ok(()),
             Some(most) => {
                 Err(Rejection::QuotaMustHaveRoom(row.name.clone(), what.to_owned(), most))
@@ -173,7 +172,7 @@ impl State {
         for (list, rule) in number.lists.iter() {
             let listed = self.is_listed(number.tenant, list, caller);
             match rule {
-                ListUse::Refuse if listed && !planted!(self, RefusedGetThrough) => {
+                ListUse::Refuse if listed => {
                     return Err(Rejection::CallerMustBeWelcome(number.number.clone()));
                 }
                 ListUse::Only if !listed => {

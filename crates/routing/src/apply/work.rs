@@ -45,15 +45,12 @@ impl State {
             }
             Deadline::Work(agent) => self.end_work_state(*agent, events),
             Deadline::Widen(contact) => {
-                if !planted!(self, SiteIsKeptForEver) {
-                    self.update_contact(*contact, |row| row.widen_at = None);
-                }
+                self.update_contact(*contact, |row| row.widen_at = None);
                 self.match_contact(*contact, events);
             }
             Deadline::WaitMax(contact) => self.waited_too_long(*contact, events),
             Deadline::Hold(contact) => self.end_hold(*contact),
             Deadline::Stage(contact) => self.next_stage(*contact, events),
-            Deadline::Preferred(_) if planted!(self, PreferredIsWaitedForEver) => {}
             Deadline::Preferred(contact) => {
                 self.update_contact(*contact, |row| row.preferred = None);
                 self.match_contact(*contact, events);
@@ -73,9 +70,6 @@ impl State {
 
     /// An agent's phone has been out of reach for too long: contacts wait for them no longer.
     fn miss(&mut self, id: AgentId) {
-        if planted!(self, UnreachableAreWaitedFor) {
-            return;
-        }
         self.update_agent(id, |row| row.missed_until = None);
         if self.agents.get(&id).is_some_and(|row| row.login != LoginState::LoggedOut) {
             self.agent_leaves(id);
@@ -84,9 +78,6 @@ impl State {
 
     /// A timed rule of the queue takes effect for a contact.
     fn next_stage(&mut self, id: ContactId, events: &mut Vec<Event>) {
-        if planted!(self, StepsNeverCome) {
-            return;
-        }
         self.follow_in_time(id, Contact::advance);
         if self.contacts.get(&id).is_some_and(Contact::holds_agents) {
             // Others may be held for it now, and some no longer.
@@ -118,14 +109,6 @@ impl State {
 
     /// Wrap-up or a pause is over.
     fn end_work_state(&mut self, id: AgentId, events: &mut Vec<Event>) {
-        let paused = |row: &Agent| matches!(row.work, WorkState::Paused { .. });
-        let is_paused = self.agents.get(&id).is_some_and(paused);
-        if planted!(self, WrapUpTimerIsLost) {
-            return;
-        }
-        if is_paused && planted!(self, PauseNeverEnds) {
-            return;
-        }
         let now = self.counters.now;
         let turn = self.counters.ordinal;
         self.update_agent(id, |row| {
@@ -146,7 +129,7 @@ impl State {
     fn waited_too_long(&mut self, id: ContactId, events: &mut Vec<Event>) {
         let Some(contact) = self.contacts.get(&id) else { return };
         let rings = matches!(contact.state, ContactState::Offered { .. });
-        if rings && !planted!(self, RingingEndsByWaiting) {
+        if rings {
             // A phone rings for it: it ends only if that comes to nothing.
             let again = self.counters.now + Millis(OFFER_BACKSTOP_MS);
             self.update_contact(id, |row| row.wait_until = Some(again));
@@ -299,9 +282,6 @@ impl State {
         let Some(queue) = self.queues.get(&contact.queue).cloned() else { return };
         let stranded = !self.site_is_in_service(contact.serving);
         let spread = spreads(&queue, respread);
-        if planted!(self, WaitingDoNotMove) && !stranded {
-            return;
-        }
         if !contact.is_waiting() || !(stranded || spread) {
             return;
         }

@@ -208,15 +208,6 @@ impl Capacity {
         self.interruptible_by.of(channel)
     }
 
-    /// The same with anything beside anything.
-    #[cfg(feature = "planted")]
-    pub(crate) fn unblocked(self) -> Self {
-        Self {
-            interruptible_by: InterruptibleBy([Channel::ALL.into_iter().collect(); Channel::COUNT]),
-            ..self
-        }
-    }
-
     /// Channels of which they take contacts.
     #[must_use]
     pub fn channels(&self) -> Channels {

@@ -26,9 +26,6 @@ pub(crate) const BREAK_SINCE: u16 = 4;
 /// Rows of the queue and their indexes. Equal rows give equal behaviour on every node.
 #[derive(Debug, Clone, Default)]
 pub struct State {
-    /// A fault on purpose.
-    #[cfg(feature = "planted")]
-    pub planted: Option<crate::planted::Planted>,
     pub(crate) counters: Counters,
     /// As the last command left them: what an undo goes back to.
     committed: Counters,
@@ -276,12 +273,12 @@ impl State {
     #[must_use]
     pub fn site_takes_contacts(&self, site: SiteId) -> bool {
         let Some(row) = self.sites.get(&site) else { return false };
-        (row.takes_contacts() || planted!(self, DrainIsIgnored)) && !self.is_full(row)
+        row.takes_contacts() && !self.is_full(row)
     }
 
     /// True when a site is open and has a weight.
     pub(crate) fn site_is_in_service(&self, site: SiteId) -> bool {
-        planted!(self, DrainIsIgnored) || self.sites.get(&site).is_some_and(Site::takes_contacts)
+        self.sites.get(&site).is_some_and(Site::takes_contacts)
     }
 
     /// True when a site's agents have as many contacts as its cap allows.
@@ -291,8 +288,7 @@ impl State {
     }
 
     fn is_full(&self, site: &Site) -> bool {
-        let cap = site.contacts_max.filter(|_| !planted!(self, CapIsIgnored));
-        cap.is_some_and(|cap| self.index.load_of(site.id).engaged >= cap)
+        site.contacts_max.is_some_and(|cap| self.index.load_of(site.id).engaged >= cap)
     }
 }
 
@@ -340,7 +336,7 @@ impl State {
     /// Who waits for an agent alone who takes nothing for now waits for anybody, as if they had left.
     fn nobody_waits_for(&mut self, id: AgentId) {
         let is_waited_for = self.index.waiting_for(id).next().is_some();
-        if is_waited_for && self.goes_by(BREAK_SINCE) && !planted!(self, LeaverIsWaitedFor) {
+        if is_waited_for && self.goes_by(BREAK_SINCE) {
             self.add_work(WorkItem::SetFree { agent: id });
             self.add_work(WorkItem::Rematch);
         }

@@ -17,8 +17,6 @@ impl State {
     pub fn rows(&self) -> Rows {
         let from = ClusterTime(self.interval().0.saturating_sub(EXPECTED_FROM_MS));
         Rows(Self {
-            #[cfg(feature = "planted")]
-            planted: self.planted,
             counters: self.counters.clone(),
             committed: self.committed.clone(),
             counters_row: self.counters_row.clone(),

@@ -121,12 +121,18 @@ fn planted_faults_are_seen() {
         .into_iter()
         .map(|path| (path.display().to_string(), fs::read_to_string(path).unwrap()))
         .collect();
-    let same = |fault: Planted, name: &str, text: &str| {
-        let played = catch_unwind(AssertUnwindSafe(|| play(name, text, Center::with(fault))));
-        played.is_ok_and(|now| now == text)
+    let all_pass = || {
+        files.iter().all(|(name, text)| {
+            let played = catch_unwind(AssertUnwindSafe(|| play(name, text, Center::default())));
+            played.is_ok_and(|now| now == *text)
+        })
     };
-    let rules = Planted::ALL.iter().filter(|fault| fault.room() == Room::Rules);
-    let missed: Vec<&Planted> =
-        rules.filter(|fault| files.iter().all(|(name, text)| same(**fault, name, text))).collect();
+    assert!(all_pass(), "a patch in tests/planted changes the rules while its bug is off");
+    let is_missed = |bug: &&Planted| {
+        let _on = bug.switch_on();
+        all_pass()
+    };
+    let rules = Planted::ALL.iter().filter(|bug| bug.room() == Room::Rules);
+    let missed: Vec<&Planted> = rules.filter(is_missed).collect();
     assert!(missed.is_empty(), "no scenario shows {missed:?}");
 }

@@ -61,23 +61,24 @@ impl Report {
     }
 }
 
-/// Plays a plan with a fault on purpose.
+/// Plays a plan with a planted bug, which is switched on once the center is set up.
 #[cfg(feature = "planted")]
 #[must_use]
 pub fn run_planted(plan: &Plan, planted: tandem_routing::planted::Planted) -> Report {
-    run_in(plan, |world| world.plant(Some(planted)))
+    run_in(plan, || planted.switch_on())
 }
 
 /// Plays a plan. A panic in the code under test is a violation like any other.
 #[must_use]
 pub fn run(plan: &Plan) -> Report {
-    run_in(plan, |_| {})
+    run_in(plan, || ())
 }
 
-fn run_in(plan: &Plan, prepare: impl FnOnce(&mut World)) -> Report {
+/// What `after_setup` returns lives until the run is over.
+fn run_in<Guard>(plan: &Plan, after_setup: impl FnOnce() -> Guard) -> Report {
     let played = catch_unwind(AssertUnwindSafe(|| {
         let mut world = build(plan.seed, &plan.features);
-        prepare(&mut world);
+        let _guard = after_setup();
         play(&mut world, plan);
         report(plan.seed, &world)
     }));

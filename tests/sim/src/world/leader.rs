@@ -153,7 +153,6 @@ impl World {
         if taken_back || self.consensus.is_some() {
             self.log.settled(node, key);
         }
-        let never_sent = never_sent || planted!(self, UnknownIsReportedNotDone);
         let why = if taken_back || never_sent { NoOutcome::NotDone } else { NoOutcome::Unknown };
         match waiting.asker {
             Asker::Control(ticket) => {
@@ -237,11 +236,6 @@ impl World {
         let until = self.instant_of(sent.local + LEASE);
         self.checks.leased(node, epoch, sent.local + LEASE);
         let after = self.chance.between(2, 20);
-        let until = if planted!(self, LeaseCountsFromAnswer) {
-            self.instant_of(self.local(node) + LEASE)
-        } else {
-            until
-        };
         let input = NodeInput::Lease { epoch, until, sleeps: sent.sleeps };
         self.at(after, Ev::Node { node, process, input });
     }

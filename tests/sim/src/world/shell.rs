@@ -29,8 +29,6 @@ impl World {
             Err(why) => return self.wrong(format!("node {node} cannot start: {why}")),
         };
         let process = Process::new(number, settings, prng, replica);
-        #[cfg(feature = "planted")]
-        let process = process.with_planted(known.disk.planted);
         known.process = Some(process);
         self.tell_of_log(node);
         self.at(20, Ev::Register { node, process: number });

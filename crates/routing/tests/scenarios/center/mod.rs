@@ -62,14 +62,6 @@ impl Center {
         Self { unchecked_max: 15, ..Self::default() }
     }
 
-    /// A center whose queue has this fault.
-    #[cfg(feature = "planted")]
-    pub(crate) fn with(fault: tandem_routing::planted::Planted) -> Self {
-        let mut center = Self::default();
-        center.state.planted = Some(fault);
-        center
-    }
-
     /// Does one line; what happened.
     ///
     /// # Errors
@@ -643,10 +635,6 @@ impl Center {
         assert_eq!(digest, self.digest);
         let rows: BTreeMap<Vec<u8>, Vec<u8>> = loaded.stored_rows(GROUP).collect();
         assert!(rows == self.disk, "rows are not kept as written");
-        #[cfg(feature = "planted")]
-        {
-            loaded.planted = self.state.planted;
-        }
         self.state = loaded;
     }
 }
