@@ -1,8 +1,8 @@
 //! Call control as one value: inputs in, outputs out.
 //!
-//! [`CallControl`] holds the legs and finds the one that an input is about; [`Core`] holds everything
-//! that they share. Life and lease are in `incarnation`, SIP messages in `events`, what happens in a leg's
-//! life in `leg/`, registrations in `registrar`.
+//! [`CallControl`] holds the legs and dispatches each input to its leg; [`Core`] holds what the legs share.
+//! `incarnation` has the epoch and lease, `events` SIP messages, `leg/` the stages of a leg, and `registrar`
+//! registrations.
 
 use std::{collections::BTreeMap, time::Instant};
 
@@ -44,7 +44,7 @@ pub struct CallControl {
 }
 
 impl CallControl {
-    /// Call control of a node that has no life in the log yet. `prng` is the only source of
+    /// Call control of a node that has no epoch in the log yet. `prng` is the only source of
     /// randomness.
     #[must_use]
     pub fn new(settings: Settings, mut prng: Prng) -> Self {

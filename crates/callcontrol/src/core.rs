@@ -1,7 +1,7 @@
-//! [`Core`]: what all legs share, so that one leg can be worked on while the rest is at hand.
+//! [`Core`]: what all legs share: transactions, tickets, timers, the lease and small tables.
 //!
-//! Transactions, tickets, timers, the lease and small tables. What happens in a leg's life is in
-//! `leg/`; the legs themselves are in [`crate::CallControl`].
+//! The legs are in [`crate::CallControl`], so code can borrow one leg and the core at the same time. `leg/`
+//! has the logic of a leg.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},

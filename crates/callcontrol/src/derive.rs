@@ -1,9 +1,8 @@
 //! Identifiers of an agent's INVITE, derived from the leg and the cluster key.
 //!
-//! Whoever knows the leg's row and the key can write the very same INVITE again: a survivor cancels
-//! a phone that rings for a lost node without anything more having been replicated. To everybody else
-//! the values are as hard to guess as the key (RFC 3261 sections 8.1.1.7 and 19.3 ask for
-//! unpredictable tags and branches).
+//! Any node can rebuild the same INVITE from the leg's row and the key. A surviving node can therefore cancel
+//! a lost node's INVITE without further replicated data. Without the key the values are unpredictable, as RFC
+//! 3261 sections 8.1.1.7 and 19.3 require of tags and branches.
 
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;

@@ -1,4 +1,4 @@
-//! Nodes that an operator empties, as the log has them, and what that means for one node's call control.
+//! Tracks which nodes are draining, and what that means for this node's call control.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! SIP events: which leg a message is about.
+//! Dispatches SIP events to their legs.
 
 use tandem_cluster::{ids::LegId, node::Duty};
 use tandem_routing::entity::SiteState;
@@ -94,7 +94,7 @@ impl CallControl {
         if request.to_tag().is_some() {
             return match self.core.leg_of_request(&request) {
                 Some(leg) => self.with_leg(leg, |core, leg| {
-                    core.within(now, leg, server_tx, &request, source, to_tag);
+                    core.in_dialog_request(now, leg, server_tx, &request, source, to_tag);
                 }),
                 None => self.core.answer_lost(now, server_tx, &request),
             };

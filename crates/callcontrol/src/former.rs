@@ -1,5 +1,4 @@
-//! Legs that this node acted for: which views of them are out of date, and which relay sessions are
-//! still there.
+//! Legs that this node used to own: which views of them are stale, and which relay sessions remain.
 
 use std::collections::BTreeMap;
 

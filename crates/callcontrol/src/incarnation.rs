@@ -1,4 +1,5 @@
-//! This node's life in the log: its lease, the gate over what it originates, and its leg ids.
+//! One run of this node under one epoch: its lease, the gate that blocks requests without a lease, and its
+//! leg ids.
 
 use std::time::Instant;
 
@@ -17,7 +18,7 @@ use crate::{
     limits::{FACT_WITHIN, LEG_IDS_BLOCK, LEG_IDS_LOW},
 };
 
-/// This node's life in the log.
+/// One run of this node under one epoch.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Incarnation {
     pub(crate) owner: Owner,
@@ -35,7 +36,7 @@ enum Asking {
 }
 
 impl CallControl {
-    /// A life began or ended. Whatever belonged to the one before is another's now: it is dropped
+    /// An epoch began or ended. Whatever belonged to the one before is another's now: it is dropped
     /// without a word. Only who waits for a promise of ours hears that there will be none.
     pub(crate) fn new_incarnation(&mut self, now: Now, grant: Option<Grant>) {
         for leg in self.legs.values() {
@@ -64,7 +65,7 @@ impl CallControl {
 }
 
 impl Core {
-    /// The lease of this life was renewed.
+    /// The lease of this epoch was renewed.
     pub(crate) fn renewed(&mut self, now: Now, epoch: Epoch, until: Instant) {
         if self.epoch() == Some(epoch) {
             self.lease = self.lease.max(Some(until));
@@ -98,7 +99,7 @@ impl Core {
         self.incarnation.is_some() && self.lease.is_some_and(|until| now.instant < until)
     }
 
-    /// The epoch of this node's life.
+    /// This node's current epoch.
     pub(crate) fn epoch(&self) -> Option<Epoch> {
         self.incarnation.map(|incarnation| incarnation.owner.epoch)
     }

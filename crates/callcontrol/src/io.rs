@@ -1,14 +1,14 @@
-//! What goes into call control and what comes out: two closed enums.
+//! The inputs and outputs of call control: two closed enums.
 //!
-//! Contract of the shell:
+//! The shell must keep this contract:
 //!
-//! - Give one [`Input`] to [`crate::CallControl::handle`], then drain
-//!   [`crate::CallControl::poll_output`] until it returns `None`, before the next input; come back
-//!   with [`Input::Timeout`] when [`crate::CallControl::poll_timeout`] has passed.
-//! - Every [`Ticket`] gets exactly one answer, sooner or later.
-//! - Requests to one relay are carried out in their order.
-//! - After [`Input::Incarnation`] with a grant, give an [`Input::LegChanged`] for every leg that this life
-//!   owns already: the log may have given it some before the grant was known here.
+//! - Give one [`Input`] to [`crate::CallControl::handle`], then drain [`crate::CallControl::poll_output`]
+//!   until it returns `None`, before the next input. Send [`Input::Timeout`] when
+//!   [`crate::CallControl::poll_timeout`] has passed.
+//! - Answer every [`Ticket`] exactly once.
+//! - Carry out the requests to one relay in order.
+//! - After [`Input::Incarnation`] with a grant, send [`Input::LegChanged`] for every leg that this epoch
+//!   already owns. The log may have assigned legs before the grant arrived here.
 
 use std::{
     net::SocketAddr,
@@ -130,11 +130,11 @@ pub enum Input {
         /// As the node's copy of the log has it.
         state: LegState,
     },
-    /// This node's life in the log began or ended. The views of the legs that it owns follow.
+    /// This node's epoch in the log began or ended. The views of the legs that it owns follow.
     Incarnation(Option<Grant>),
     /// The lease was renewed up to then.
     Lease {
-        /// Of which life.
+        /// Of which epoch.
         epoch: Epoch,
         /// Until when.
         until: Instant,
@@ -150,7 +150,7 @@ pub enum Input {
     Timeout,
 }
 
-/// A life that the log granted, with leg ids to begin with.
+/// An epoch that the log granted, with leg ids to begin with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Grant {
     /// Its number.
@@ -179,7 +179,7 @@ pub enum LegState {
     Answered,
     /// It has no row.
     Gone {
-        /// The life of this node in the same copy of the log.
+        /// The epoch of this node in the same copy of the log.
         epoch: Epoch,
     },
 }

@@ -1,15 +1,15 @@
-//! What a node does with its legs.
+//! Call control: what a node does with its legs.
 //!
-//! A B2BUA as reconciliation: the replicated state says what should be (this caller waits, that phone
-//! rings, these two talk); the owner node makes its legs so, by SIP and by its relay, and repairs
-//! after any interruption. One value, [`CallControl`], with closed input and output enums ([`io`]);
-//! no socket, clock or task is here.
+//! This B2BUA works by reconciliation. The replicated state says what should be true (this caller waits, that
+//! phone rings, these two talk). The owner node makes it true through SIP and its relay, and resumes after
+//! any interruption. [`CallControl`] is one value with closed input and output enums ([`io`]), and has no
+//! sockets, clocks or tasks.
 //!
-//! Where to look: `control` takes the inputs and finds the leg, `events` does so for SIP messages;
-//! `incarnation` has the lease and what it allows; `leg/` has one file per part of a leg's life (admission,
-//! ring, in_dialog, reinvite, session_timer, ending, takeover) and of what belongs to one (media, stream,
-//! facts, record); `turns` paces takeovers, `removals` ends relay sessions, `former` has
-//! what is left of legs that went, `unowned` ends calls that nobody has; `registrar` has the phones.
+//! Where to look: `control` dispatches inputs to legs, and `events` does so for SIP messages. `incarnation`
+//! has the lease. `leg/` has one file per stage of a leg (admission, ring, in_dialog, reinvite,
+//! session_timer, ending, takeover) and per part (media, stream, facts, record). `turns` paces takeovers,
+//! `removals` ends relay sessions, `former` remembers legs that are gone, `unowned` ends calls without an
+//! owner, and `registrar` registers phones.
 
 mod control;
 mod core;

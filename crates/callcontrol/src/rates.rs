@@ -1,7 +1,8 @@
-//! How many new calls and registrations one address may ask for.
+//! Limits the rate of new calls and registrations from one address.
 //!
-//! Each address has one moment: when it would be back at rest if it sent nothing more. Every request that is let in puts
-//! that moment off by one period, and a request is refused while the moment is more than a burst away.
+//! Each address has one timestamp: when its allowance would be full again if it sent nothing more. Each
+//! admitted request moves that timestamp on by one period. Requests are refused while it lies more than one
+//! burst ahead.
 
 use std::{
     collections::BTreeMap,

@@ -1,8 +1,7 @@
-//! Relay sessions that are to end: asked for again until the relay confirms it.
+//! Ends relay sessions, and retries until the relay confirms.
 //!
-//! A relay keeps a session for as long as its owner listens, so a removal that was lost would leave
-//! it there for good. An epoch says whose session is meant, so a removal outlives the life that began
-//! it.
+//! A relay keeps a session as long as its owner is connected, so a lost removal would leak it. A removal
+//! names the leg's epoch, so it stays valid after this node's own epoch has ended.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

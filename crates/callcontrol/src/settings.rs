@@ -1,4 +1,4 @@
-//! What does not change while a node runs: who it is, where it listens, whom it admits.
+//! The settings that are fixed while a node runs: its identity, its addresses and its trunks.
 
 use std::{
     net::{IpAddr, SocketAddr},

@@ -1,5 +1,4 @@
-//! Who may ask a peer for a takeover: a few at a time for each address, the rest in line, nobody
-//! forgotten.
+//! Paces takeovers: a few re-INVITEs at a time per peer address, with the rest waiting in line.
 
 use std::{
     collections::{BTreeMap, VecDeque},

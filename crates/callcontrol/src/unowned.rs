@@ -1,13 +1,13 @@
-//! Calls that may belong to nobody: a phone answered while this node could not act for the leg, or could not tell the log any
-//! more; or the log has forgotten the leg while this node was cut off, and whoever had it then did not reach the peer. Only
-//! this node knows of them.
+//! Ends calls that may have no owner and that only this node knows about. They arise when a phone answered
+//! while this node could not act for the leg or report to the log. They also arise when the log dropped the
+//! leg while this node was cut off and the new owner did not reach the peer.
 //!
-//! A phone whose answer found nobody sends its 2xx here until it is acknowledged, for half a minute
-//! (RFC 3261 section 13.3.1.4), also when a new process runs here by then. One whose answer was
-//! acknowledged, but not replicated, says nothing more; this node remembers it.
+//! A phone repeats an unacknowledged 2xx for half a minute (RFC 3261 section 13.3.1.4), even to a restarted
+//! process. A phone whose answer was acknowledged but not replicated sends nothing more, so this node
+//! remembers it.
 //!
-//! While the log has the leg without an answer, its owner is ending it. When the log has forgotten it,
-//! nobody owns it, and the call is ended here.
+//! While the log still has the leg as unanswered, its owner ends it. Once the log has dropped the leg, this
+//! module ends the call.
 
 use std::{collections::BTreeMap, ops::Bound};
 
@@ -109,7 +109,7 @@ impl Core {
             LegState::Answered => {
                 self.unowned.remove(&leg);
             }
-            // A state from before this life may lack what the life before it told the log.
+            // A state from before this epoch may lack what the epoch before it told the log.
             LegState::Gone { epoch } if self.epoch() == Some(epoch) && self.may_act(now) => {
                 if let Some(call) = self.unowned.remove(&leg) {
                     self.end_unowned(now, leg, call);

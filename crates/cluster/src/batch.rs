@@ -40,9 +40,9 @@ pub struct Batch {
 pub struct Envelope {
     /// The proposing node.
     pub node: NodeId,
-    /// Its life; 0 for commands that come before one (admission, registration).
+    /// Its epoch; 0 for commands that come before one (admission, registration).
     pub epoch: Epoch,
-    /// Number of the command in that life, from 1. The same number applies once.
+    /// Number of the command in that epoch, from 1. The same number applies once.
     pub sequence: u64,
     /// The proposer has the replies of all numbers below this one.
     pub ack_below: u64,

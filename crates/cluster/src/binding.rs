@@ -1,5 +1,4 @@
-//! Where agents' phones are (registrations, RFC 3261 section 10) and the secrets that they
-//! register with, sealed.
+//! Registrations of agents' phones (RFC 3261 section 10), and their sealed secrets.
 
 use std::fmt::Debug;
 

@@ -42,18 +42,18 @@ pub enum Command {
     },
     /// Lets a node in under its number, with the disk that it will live with.
     AdmitNode(AdmitNode),
-    /// Begins a node's life: grants an epoch.
+    /// Registers a node and grants it a new epoch.
     RegisterNode(RegisterNode),
-    /// Declares a node's life over. Takeover follows from it.
+    /// Ends a node's epoch, which starts the takeover of its legs.
     NodeLost {
         /// Whose.
         node: NodeId,
-        /// Which life.
+        /// Which epoch.
         epoch: Epoch,
         /// How it is known.
         evidence: Evidence,
     },
-    /// A node's life ends in order, by itself.
+    /// A node ends its own epoch in an orderly stop.
     StopNode,
     /// Takes a node out of the cluster; its number is never used again.
     RemoveNode {
@@ -126,7 +126,7 @@ pub enum Command {
     },
     /// Changes the configuration as a whole: everything that is asked for, or nothing.
     ApplyConfiguration(Box<ApplyConfiguration>),
-    /// Says by which trunk the proposer's life can call out.
+    /// Sets the proposer's outbound trunk for its current epoch.
     SetOutboundTrunk {
         /// Where its calls are taken; `None`: it has none.
         trunk: Option<Endpoint>,
@@ -333,7 +333,7 @@ pub type Outcome = Result<Reply, Rejection>;
 pub enum Reply {
     /// Nothing to add.
     Done,
-    /// A life was granted.
+    /// An epoch was granted.
     Registered {
         /// Its number.
         epoch: Epoch,
@@ -369,13 +369,13 @@ pub enum Rejection {
     /// The queue refused it.
     #[error(transparent)]
     Queue(QueueRejection),
-    /// A later life of the node exists, or this one was declared over.
+    /// A later epoch of the node exists, or this one was declared over.
     #[error(
         "{node} {epoch} is over (the log knows {current}): this process was taken for dead and its \
          work was taken over; it registers anew"
     )]
     Fenced {
-        /// Whose life.
+        /// The node whose epoch has ended.
         node: NodeId,
         /// Which one proposed.
         epoch: Epoch,
@@ -525,14 +525,14 @@ pub enum Rejection {
     )]
     IdempotencyKeyMustFit,
     /// A copy of a registration that comes late, or one of a node whose copy of the log is behind: it has
-    /// had another life in the meantime.
+    /// had another epoch in the meantime.
     #[error(
         "{node} has had its life {epoch} since this registration was made; it registers again with that"
     )]
     LifeMustBeTheLast {
         /// Whose.
         node: NodeId,
-        /// Its latest life.
+        /// Its latest epoch.
         epoch: Epoch,
     },
     /// Not every member knows the command yet.

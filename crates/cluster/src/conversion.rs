@@ -1,5 +1,5 @@
-//! What becomes of stored rows when the machine version rises: entry by entry, some of them are written as the new version has
-//! them. A row of the state says how far that is, so that a node that starts half way goes on like all others.
+//! Converts stored rows after the machine version rises, a few in each entry. A replicated row records the
+//! progress, so a node that restarts halfway continues like all others.
 
 use std::fmt::Debug;
 

@@ -57,11 +57,11 @@ random_id!(
     /// Drawn when a cluster is initialised. Two clusters never merge by mistake.
     ClusterId, "cluster_");
 random_id!(
-    /// Drawn when a data directory is created. A node id lives and dies with its disk (D1).
+    /// Drawn when a data directory is created. A node id is valid only with its original disk (D1).
     DiskId, "disk_");
 random_id!(
-    /// Made for every registration of a node's life, so that its repetition is recognised: a node
-    /// whose life was ended registers anew in the same process. See [`BootId::after`].
+    /// Made for every registration of a node, so that its repetition is recognised: a node
+    /// whose epoch was ended registers anew in the same process. See [`BootId::after`].
     BootId, "boot_");
 
 impl DiskId {
@@ -70,15 +70,15 @@ impl DiskId {
 }
 
 impl BootId {
-    /// For the life that follows the one with this number, as far as the node knows; `drawn` at random
-    /// tells it from other tries. A registration that arrives late, when the node has had another life
+    /// For the epoch that follows the one with this number, as far as the node knows; `drawn` at random
+    /// tells it from other tries. A registration that arrives late, when the node has had another epoch
     /// already, is known by its lower number.
     #[must_use]
     pub const fn after(epoch: Epoch, drawn: u64) -> Self {
         Self(((epoch.0 as u128) << 64) | drawn as u128)
     }
 
-    /// The life that it was to follow.
+    /// The epoch that it was to follow.
     #[must_use]
     pub const fn follows(self) -> Epoch {
         Epoch((self.0 >> 64) as u64)

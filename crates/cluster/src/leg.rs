@@ -1,8 +1,8 @@
-//! Legs: what of a SIP dialog is replicated, so that another node can take it over.
+//! Legs: the replicated part of a SIP dialog, which lets another node take it over.
 //!
-//! The record holds what a survivor needs to speak in the dialog: identity, route, counters reserved
-//! in blocks before use, and where the media goes. It holds no SIP transaction (those die with their
-//! node and are repaired) and no media key. See `docs/adr/0003-what-of-a-leg-is-replicated.md`.
+//! The record holds what a new owner needs to send requests in the dialog: identity, route, counters that are
+//! reserved in blocks before use, and the media addresses. It holds no media key and no SIP transaction;
+//! transactions die with their node and are redone. See `docs/adr/0003-what-of-a-leg-is-replicated.md`.
 
 use std::fmt::Debug;
 
@@ -25,7 +25,7 @@ use crate::{
 pub struct Owner {
     /// Which node.
     pub node: NodeId,
-    /// In which of its lives.
+    /// The node's epoch.
     pub epoch: Epoch,
 }
 
@@ -325,7 +325,7 @@ pub struct Invitation {
     pub caller: CallerNumber,
     /// What they called.
     pub called: Name,
-    /// The life that invites first; its address stands in the INVITE's Via.
+    /// The owner that sends the INVITE; its address is in the INVITE's Via.
     pub by: Owner,
 }
 

@@ -1,13 +1,11 @@
 //! The replicated machine of Tandem.
 //!
-//! What every replicated command shares lives here: the envelope with exactly-once numbers
-//! ([`command`]), ClusterTime and ordinals (from the queue's crate), node lives and epochs
-//! ([`node`]), legs and what of them is replicated ([`leg`]), registrations ([`binding`]), sealed
-//! secrets ([`seal`]), the configuration as a whole with its versions ([`configuration`]), and their composition with the queue into one value ([`machine::Machine`]).
-//! It knows no SIP and no media beyond these records, and nothing of Raft: the log hands it entries.
+//! [`machine::Machine`] combines the queue with the envelope that makes commands apply exactly once
+//! ([`command`]), node states and epochs ([`node`]), legs ([`leg`]), registrations ([`binding`]), sealed
+//! secrets ([`seal`]) and the versioned configuration ([`configuration`]). It knows SIP and media only as
+//! these records, and nothing of Raft: the log hands it entries.
 //!
-//! Where to look: what a command does, `apply/`; what the owner of a leg should make true,
-//! [`view`].
+//! Where to look: `apply/` has the commands, and [`view`] tells the owner of a leg what to do.
 
 mod batch;
 pub mod binding;

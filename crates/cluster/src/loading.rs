@@ -1,4 +1,4 @@
-//! Making a machine of its stored rows, at a start or of a snapshot.
+//! Builds a machine from its stored rows, at startup or from a snapshot.
 
 use tandem_routing::table::{RowError, TableTag, table_byte};
 

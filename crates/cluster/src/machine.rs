@@ -59,11 +59,11 @@ pub struct Applied {
 pub enum Effect {
     /// A leg's row or its goal changed, or the row is gone.
     LegChanged(LegId),
-    /// A life ended: that process must stop acting for what it owned, and register anew.
+    /// An epoch ended: that process must stop acting for what it owned, and register anew.
     EpochEnded {
         /// Whose.
         node: NodeId,
-        /// Which life.
+        /// Which epoch.
         epoch: Epoch,
     },
     /// The node should report this digest.
@@ -267,7 +267,7 @@ impl Machine {
         self.index.node_by_relay.get(relay).and_then(|id| self.nodes.get(id))
     }
 
-    /// Legs that this life owns, in id order.
+    /// Legs that this owner has, in id order.
     pub fn legs_owned_by(&self, owner: crate::leg::Owner) -> impl Iterator<Item = &Leg> {
         let ids = self.index.legs_by_owner.get(&owner);
         ids.into_iter().flatten().filter_map(|(_, id)| self.legs.get(id))

@@ -52,7 +52,7 @@ pub struct RelayRecord {
     pub link: Endpoint,
 }
 
-/// What a node's current life is.
+/// The state of a node in its current epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NodeState {
     /// Admitted, has not started yet.
@@ -110,9 +110,9 @@ pub struct Node {
     pub name: Name,
     /// Where it stands.
     pub site: SiteId,
-    /// The disk that this id lives and dies with (D1).
+    /// The only disk that this id is valid with (D1).
     pub disk: DiskId,
-    /// Number of its current or last life; 0 before the first.
+    /// Its current or last epoch; 0 before the first.
     pub epoch: Epoch,
     /// The boot that this epoch was granted to.
     pub boot: BootId,
@@ -130,7 +130,7 @@ pub struct Node {
     pub sip: Vec<SipEndpoint>,
     /// The relay beside it.
     pub relay: Option<RelayRecord>,
-    /// Whether it takes new work; each life begins with [`Duty::Serving`].
+    /// Whether it takes new work; each epoch begins with [`Duty::Serving`].
     pub duty: Duty,
 }
 
@@ -227,7 +227,7 @@ impl Row for Node {
 }
 
 impl Node {
-    /// True when this life may act.
+    /// True when the node may act.
     #[must_use]
     pub fn is_up(&self) -> bool {
         self.state == NodeState::Up && self.verdict == Verdict::Trusted
@@ -246,12 +246,12 @@ impl Node {
     }
 }
 
-/// The trunk by which a node's life can call out: callers who asked to be called back.
+/// The trunk through which a node places callbacks.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutboundTrunk {
     /// Whose.
     pub node: NodeId,
-    /// In which life; it says so anew in the next one.
+    /// The node sets its trunk again in each epoch.
     pub epoch: Epoch,
     /// Where the trunk takes calls, over UDP.
     pub trunk: Endpoint,
@@ -262,7 +262,7 @@ pub struct OutboundTrunk {
 pub struct Window {
     /// Whose.
     pub node: NodeId,
-    /// In which life.
+    /// In which epoch.
     pub epoch: Epoch,
     /// The proposer needs no reply below this any more.
     pub ack_below: u64,
@@ -273,7 +273,7 @@ pub struct Window {
 pub struct ReplyRow {
     /// Whose commands.
     pub node: NodeId,
-    /// In which life.
+    /// In which epoch.
     pub epoch: Epoch,
     /// The last of them.
     pub last: u64,

@@ -1,5 +1,4 @@
-//! Exactly once (R9): which commands are carried out, which get the reply of an earlier one, and what
-//! is remembered for that.
+//! Exactly once (R9): applies a new command, and answers a repeated one with its stored reply.
 
 use tandem_routing::{table::Row, time::Millis};
 
@@ -28,7 +27,7 @@ pub(crate) enum Admission {
 }
 
 impl Machine {
-    /// R9: a command applies once per (node, epoch, sequence), and only in its node's current life.
+    /// R9: a command applies once per (node, epoch, sequence), and only in its node's current epoch.
     pub(crate) fn admit(&self, envelope: &Envelope) -> Admission {
         let &Envelope { node, epoch, sequence, .. } = envelope;
         if before_a_life(&envelope.command) && epoch == Epoch(0) {
@@ -103,7 +102,7 @@ impl Machine {
         if epoch == Epoch(0) {
             return;
         }
-        // The command may have ended the very life that proposed it.
+        // The command may have ended the very epoch that proposed it.
         let live = self.nodes.get(&node).is_some_and(|row| row.epoch == epoch);
         if !live {
             return;
@@ -142,7 +141,7 @@ impl Machine {
     /// Ends an entry: what became of its commands is in the rows.
     pub(crate) fn keep_replies(&mut self) {
         for row in std::mem::take(&mut self.replied) {
-            // A later command of the entry may have ended the life.
+            // A later command of the entry may have ended the epoch.
             if self.nodes.get(&row.node).is_some_and(|node| node.epoch == row.epoch) {
                 self.replies.insert(row);
             }
@@ -150,7 +149,7 @@ impl Machine {
         self.replies.commit();
     }
 
-    /// Forgets everything that was remembered for a node's earlier life.
+    /// Forgets everything that was remembered for a node's earlier epoch.
     pub(crate) fn reset_window(&mut self, node: NodeId, epoch: Epoch) {
         let old: Vec<_> = self
             .replies

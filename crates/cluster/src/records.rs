@@ -1,8 +1,8 @@
-//! What a leg's row knows of its dialog and media, kept in one piece of memory.
+//! A leg's dialog and media records, kept encoded in one allocation.
 //!
-//! A caller's dialog is a dozen short texts. Each by itself would take a block of memory, and be copied whenever the
-//! row is; a million callers wait, and few of their dialogs are ever looked at. So a row keeps them as the bytes that
-//! it has on disk, and they are read when somebody asks.
+//! A dialog has a dozen short strings. Stored separately, each would need an allocation and a copy whenever
+//! the row is copied. A million callers may wait, and few of their dialogs are ever read. So the row keeps
+//! the bytes that it has on disk and decodes them on demand.
 
 use std::fmt;
 

@@ -1,7 +1,8 @@
-//! The state of one cluster as the beginning of another: after a majority is lost for good, or from a backup.
+//! Turns the state of one cluster into the initial state of a new one, after a majority is lost for good or
+//! from a backup.
 //!
-//! Nothing of this is in a log: it happens to a state that no node runs on, and what comes of it is where the new
-//! log begins. What does not live here: files, and who may ask for it (`tandem cluster recover|restore`).
+//! This runs offline and writes no log entry; the new log starts from its result. `tandem cluster
+//! recover|restore` handles the files and the permission checks.
 
 use tandem_routing::{
     command::{Command as QueueCommand, Event, Readiness},

@@ -1,7 +1,7 @@
-//! What the owner of a leg should make true: the replicated state, seen from one leg.
+//! The replicated state as seen from one leg: what its owner should make true.
 //!
-//! `callcontrol` reconciles SIP and media with these views. A view is computed from the rows at one
-//! log index and can be computed again at any time.
+//! `callcontrol` reconciles SIP and media with these views. A view is computed from the rows at one log index
+//! and can be recomputed at any time.
 
 use std::collections::BTreeSet;
 

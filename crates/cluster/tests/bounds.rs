@@ -1,4 +1,4 @@
-//! What fits into a command, a group and an entry; what an idempotency key stands for.
+//! Size limits of commands, groups and entries, and the meaning of an idempotency key.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;

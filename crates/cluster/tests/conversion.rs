@@ -1,4 +1,5 @@
-//! Stored rows when the machine version rises: bounded steps, the same on every node, and nothing that anybody notices.
+//! Converting rows after the machine version rises takes bounded steps, is the same on every node, and
+//! changes no behaviour.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;

@@ -1,4 +1,4 @@
-//! Nodes that an operator empties before maintenance: who may be, since when, and when it is over.
+//! Draining a node for maintenance: which nodes may drain, since when, and when it ends.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;

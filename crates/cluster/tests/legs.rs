@@ -1,4 +1,4 @@
-//! Legs and phones at the edges: facts that must not be taken, phones that nobody can reach.
+//! Edge cases of legs and phones: reports that must be rejected, and unreachable phones.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;

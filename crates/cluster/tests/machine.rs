@@ -1,4 +1,4 @@
-//! The replicated machine from outside: exactly once, lives, takeover, containment, digests.
+//! The replicated machine from outside: exactly once, epochs, takeover, containment of panics, digests.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;

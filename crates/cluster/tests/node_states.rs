@@ -1,4 +1,4 @@
-//! Nodes: who may come back, who never, and with which program.
+//! Which nodes may rejoin, and with which program version.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;

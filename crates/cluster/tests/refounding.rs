@@ -1,4 +1,4 @@
-//! The state of one cluster as the beginning of another.
+//! Founding a new cluster from the state of an old one.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
 mod common;

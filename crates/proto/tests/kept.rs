@@ -1,4 +1,4 @@
-//! What programs were written against stays: numbers, names and types of fields, and the calls.
+//! Checks that field numbers, names, types and RPCs never change, because clients depend on them.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods, reason = "tests read and write files")]
 
 use std::collections::BTreeSet;

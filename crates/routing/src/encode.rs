@@ -1,8 +1,8 @@
 //! Writes rows in postcard's format (<https://postcard.jamesmunns.com/wire-format>).
 //!
-//! The library reads them, and could write them: every entry writes some seven rows for each contact that comes and
-//! goes, mostly numbers of one or two bytes, and through the library's layers that was a quarter of all work of
-//! the queue. A test compares both.
+//! The library reads the rows. It could also write them, but that took a quarter of the queue's processor
+//! time: each contact causes about seven row writes, mostly of one- or two-byte numbers. A test compares both
+//! writers.
 
 use std::fmt::Display;
 

@@ -1,8 +1,8 @@
-//! Why a contact waits, and why an agent does not get it, from the state as it is.
+//! Explains from the current state why a contact waits and why an agent does not get it.
 //!
-//! Why an agent *was* chosen is in the contact's row ([`crate::entity::Decision`]). This looks at every
-//! agent: for people who ask, never for a decision. [`crate::invariants`] find by their own way who is free
-//! for whom, and check this against it.
+//! The contact's row records why an agent *was* chosen ([`crate::entity::Decision`]). This module scans all
+//! agents, so it serves operators' questions and never a routing decision. [`crate::invariants`] works out
+//! independently who is free for whom and checks these explanations.
 
 use crate::{
     entity::{

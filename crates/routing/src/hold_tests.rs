@@ -1,5 +1,5 @@
-//! Agents who are held while callers of a lost node are confirmed: rows that are scripts and who is
-//! offered to whom afterwards. The judge and the invariants watch every step of them.
+//! Tests of holding agents while a lost node's callers are confirmed. Each row is a script and the offers
+//! that it must produce. The naive model and the invariants check every step.
 
 use crate::{
     entity::{ContactState, DeviceState, NotReadyReason, WorkState},

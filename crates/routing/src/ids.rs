@@ -63,7 +63,7 @@ id!(
     /// Number of an offer; only a committed accept of a contact's current number connects it.
     OfferNumber(u64), "offer_");
 id!(
-    /// Number of a node's life, granted by the log at boot. The larger one wins everywhere.
+    /// Numbers the runs of a node. The log grants one at each registration, and the larger one wins.
     Epoch(u64), "epoch_");
 
 impl TenantId {

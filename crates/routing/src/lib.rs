@@ -1,13 +1,13 @@
-//! The queue of Tandem: who talks to whom.
+//! The queue of Tandem: it decides who talks to whom.
 //!
-//! One value, [`state::State`], holds sites, queues, agents, contacts and offers as rows;
-//! [`state::State::apply`] carries one command out. It cannot fail, wait, read a clock or draw a
-//! number, so that every node that applies the same log has the same state. This crate knows
-//! neither SIP nor Raft nor media: legs, bindings and nodes are put beside it by `tandem-cluster`.
+//! [`state::State`] holds sites, queues, agents, contacts and offers as rows, and [`state::State::apply`]
+//! applies one command. It cannot fail, wait, read a clock or draw a random number, so every node that
+//! applies the same log has the same state. This crate knows nothing of SIP, Raft or media; `tandem-cluster`
+//! adds legs, bindings and nodes.
 //!
-//! Where to look: rules of matching in `matching`; what a command does in `apply/`; the entities
-//! and their states in [`entity`]; the invariants in [`invariants`]; the slow, obvious judge that
-//! must agree on every history in `tests/naive`.
+//! Where to look: `matching` has the matching rules, `apply/` the commands, [`entity`] the rows and their
+//! states, [`invariants`] the invariants. `tests/naive` is a slow, simple model that must agree on every
+//! history.
 
 pub mod command;
 pub mod digest;

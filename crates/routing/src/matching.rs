@@ -1,20 +1,18 @@
-//! Who talks to whom.
+//! Matches contacts with agents.
 //!
-//! A match is made in the same log entry as its cause: the entry that admits a contact also makes
-//! its offer when an agent is free ([`State::match_contact`]); the entry that frees an agent also
-//! takes the next contact ([`State::match_agent`]). Where more than one side became free at once (a
-//! site was opened), [`State::rematch`] goes through the waiting in their order.
+//! A match happens in the same log entry as its cause. The entry that admits a contact also offers it if an
+//! agent is free ([`State::match_contact`]). The entry that frees an agent also offers them the next contact
+//! ([`State::match_agent`]). When many become free at once, for example because a site opened,
+//! [`State::rematch`] goes through the waiting contacts in order.
 //!
-//! The one rule behind all three, which `naive` judges by: *while some waiting contact and some
-//! available agent may be brought together, the contact that goes first (R5) is offered to its best
-//! agent.*
+//! All three implement one rule, which the naive model checks: *while some waiting contact and some available
+//! agent fit each other, the first such contact (R5) is offered to its best agent.*
 //!
-//! After the loss of a node its callers are confirmed one by one. For [`CONFIRM_HOLD_MS`] they keep
-//! not only their place but also the agents: *an agent is not brought together with a contact
-//! while another one that the agent may serve is ahead of it and being confirmed*
-//! (`docs/adr/0008-agents-wait-for-callers-being-confirmed.md`). Who is held follows from the rows
-//! alone; no agent's row says it. What ends a hold ([`State::let_go`]) sweeps, because both sides
-//! may have become free.
+//! After a node is lost, its callers are confirmed one by one. For [`CONFIRM_HOLD_MS`] they keep their place
+//! and also hold agents: *an agent is not offered a contact while an earlier one that the agent may serve is
+//! being confirmed* (`docs/adr/0008-agents-wait-for-callers-being-confirmed.md`). Holds are derived from the
+//! contacts' rows and not stored with the agent. Ending a hold ([`State::let_go`]) starts a sweep, because
+//! both contacts and agents may have become free.
 //!
 //! [`CONFIRM_HOLD_MS`]: crate::limits::CONFIRM_HOLD_MS
 

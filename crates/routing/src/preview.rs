@@ -1,4 +1,4 @@
-//! What a change would do to callers, found by carrying it out on a copy.
+//! Previews what a change would do to callers by applying it to a copy of the state.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! Whether callers come to somebody, sooner or later: by the steps of their queue, its further queues, and the
-//! queues that they overflow to with time.
+//! Checks whether callers eventually reach an agent: through their queue's steps, its additional queues, or
+//! timed overflow.
 
 use std::collections::{BTreeMap, BTreeSet};
 

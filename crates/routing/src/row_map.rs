@@ -1,7 +1,7 @@
-//! Where a table keeps its rows: in the order of their keys, whatever the keys are.
+//! The ordered maps in which tables keep their rows.
 //!
-//! Most keys are numbers that were given out one after the other; a row is then found by its number, without a
-//! search. Others stand in a search tree.
+//! Most keys are consecutive numbers, and such a row is found by its number without a search. Rows with other
+//! keys go into a search tree.
 
 use std::{collections::BTreeMap, fmt::Debug, marker::PhantomData, sync::Arc};
 

@@ -1,9 +1,9 @@
 //! How a queue chooses among the agents who may take a contact.
 //!
-//! Every strategy is a number for each agent that follows from rows alone and changes only by an entry:
-//! the smallest goes first, then the longest idle, then the lower id. The number is made in `index::site_seats`,
-//! where ready agents stand in that order; the fit, which depends on what is asked, in `index::board`. What a
-//! site's preference does comes before it (`matching`). Ringing all is the longest idle with others beside them.
+//! Every strategy gives each agent a rank that depends only on the rows. The lowest rank goes first, then the
+//! longest idle, then the lower id. `index::site_seats` computes the rank; `index::board` computes the skill
+//! fit, which depends on the requirement. Site preference takes precedence (`matching`). Ring-all chooses the
+//! longest idle agent and also rings others.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! A small center for the tests of this crate's inside, the state and its judge driven together. Random
+//! A small center for this crate's unit tests, which drives the state and the naive model together. Random
 //! histories are in `tests/scenarios/histories.rs`.
 
 use std::collections::BTreeMap;

@@ -1,8 +1,8 @@
 //! ClusterTime, the only clock that rules see.
 //!
-//! Decided by the log: an entry carries the leader's stamp and apply clamps it
-//! ([`ClusterTime::clamp`]). Wall time is a separate thing for people and calendars ([`UtcMillis`]), tied to
-//! it by an anchor in the log ([`crate::entity::WallAnchor`]); the monotonic `Instant` of a node is not here.
+//! Each entry carries the leader's timestamp, and apply clamps it ([`ClusterTime::clamp`]). People and
+//! calendars use wall time ([`UtcMillis`]), which an anchor in the log ties to ClusterTime
+//! ([`crate::entity::WallAnchor`]). A node's monotonic `Instant` plays no part here.
 
 use std::{
     fmt,

@@ -1,14 +1,16 @@
-//! From whom packets are taken and to whom they go (invariant M2).
+//! Decides whose packets are accepted and where ours are sent (invariant M2).
 //!
-//! Audio is taken from the signalled address, whatever its port, from the address where the peer's signalling comes from, and
-//! from the networks of its trunk: nobody else can be heard, or pull the audio to themselves ("RTP bleed"). One source is heard
-//! at a time. Another one takes its place when the first has been silent for a moment, as behind a NAT that forgets or a gateway
-//! that hands a call on, or at once after a new description: the old gateway may send some packets more.
+//! Audio is accepted from the signalled address on any port, from the source address of the peer's
+//! signalling, and from its trunk's networks. Nobody else can inject audio or redirect it ("RTP bleed"). One
+//! source is active at a time. Another replaces it after a short silence, as happens when a NAT drops its
+//! mapping or a gateway passes a call on. After a new description it replaces it at once, although the old
+//! gateway may send a few more packets.
 //!
-//! Ours goes where the description says (RFC 3264 section 5.1): devices may send from elsewhere. Only a peer that speaks from
-//! where its signalling comes from, and not from the address that it names, is behind a NAT: it is answered there.
+//! We send to the address in the description (RFC 3264 section 5.1), because devices may send from another
+//! one. The exception is a peer behind a NAT, whose audio comes from its signalling source instead of the
+//! address that it names. We send to that source.
 //!
-//! What does not live here: SRTP, and how many packets a source may send ([`crate::rate`]).
+//! SRTP is not handled here, and [`crate::rate`] limits packet rates.
 
 use std::{
     net::{IpAddr, SocketAddr},

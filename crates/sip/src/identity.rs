@@ -1,8 +1,8 @@
-//! Who calls and whom: numbers and names out of From, P-Asserted-Identity, Request-URI, To, Diversion and
-//! History-Info, for routing.
+//! Extracts calling and called numbers and names for routing, from From, P-Asserted-Identity, Request-URI,
+//! To, Diversion and History-Info.
 //!
-//! Numbers and names are personal data. The types here hide them in `Debug` and `Display`; `expose` hands
-//! them out, and what is exposed must not reach a log.
+//! Numbers and names are personal data. These types hide them in `Debug` and `Display`. `expose` returns
+//! them, and its result must never be logged.
 
 use crate::limits::PHONE_NUMBER_BYTES_MAX;
 use crate::message::{HeaderName, Headers, NameAddr, Request, Uri, is_visual_separator};

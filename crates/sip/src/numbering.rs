@@ -1,8 +1,9 @@
-//! Telephone numbers as people, spreadsheets and carriers write them, read in one way everywhere.
+//! Normalizes telephone numbers as people, spreadsheets and carriers write them.
 //!
-//! [`NumberPlan::read`] takes what somebody typed, [`NumberPlan::of_caller`] what a carrier shows. With a country both end in
-//! one form, `+442079460893`. Without one a number that does not begin with `+` stays as it was written: nobody can know whose
-//! it is. So does one that could be of this country or of another: a guess would be somebody else's number (ADR 23).
+//! [`NumberPlan::read`] takes typed input, and [`NumberPlan::of_caller`] takes a carrier's caller id. If a
+//! country is configured, both produce the form `+442079460893`. Without a country, a number without `+`
+//! stays as written. So does a number that could be national or foreign, because a wrong guess would be
+//! somebody else's number (ADR 23).
 
 use std::ops::RangeInclusive;
 

@@ -1,4 +1,4 @@
-//! How personal data is shown in `Debug` output: enough to tell two apart, too little to call back.
+//! Redacts personal data in `Debug` output: enough remains to tell two values apart, but not to call back.
 
 use std::fmt;
 

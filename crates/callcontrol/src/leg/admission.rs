@@ -1,7 +1,7 @@
-//! A caller at the door: from INVITE to a place in the queue.
+//! Admission of a caller: from the INVITE to a place in the queue.
 //!
-//! Nothing is promised before the log has it (invariant D2): the 200 that queues a caller is sent
-//! when the admission is committed. Until then the caller hears 100 (Trying).
+//! The caller gets the 200 only after the log has committed the admission (invariant D2), and 100 (Trying)
+//! until then.
 
 use tandem_cluster::{
     command::{AdmitCall, Command, LegEnd, Outcome, Rejection, Reply},
@@ -96,8 +96,8 @@ impl CallControl {
     }
 }
 
-/// What was called, as far as it can be a number of ours. Some carriers call the customer's account, and name the number that was
-/// dialled elsewhere: that is tried when the Request-URI leads to no queue.
+/// The candidates for the dialled number. Some carriers put the customer's account in the Request-URI and the
+/// dialled number in another header, which is tried when the Request-URI matches no queue.
 fn called(request: &Request, plan: &NumberPlan) -> Vec<Name> {
     let called = identity::called(request);
     let user = called.target_user.as_ref().and_then(|user| user.expose_str());
@@ -105,7 +105,7 @@ fn called(request: &Request, plan: &NumberPlan) -> Vec<Name> {
     for number in [&called.target, &called.party, &called.to].into_iter().flatten() {
         texts.extend([number, &plan.of_caller(number)].map(|number| number.expose().to_owned()));
     }
-    // An administrator may have written it in another way than the carrier does.
+    // The administrator may have written the number differently from the carrier.
     for number in [&called.target, &called.party, &called.to].into_iter().flatten() {
         texts.extend(plan.spellings(&plan.of_caller(number)));
     }
@@ -118,7 +118,7 @@ fn called(request: &Request, plan: &NumberPlan) -> Vec<Name> {
     names
 }
 
-/// Who calls, as far as they let it be known: their number, or their name where they have none.
+/// The caller's number, or their name if they have none, unless they withhold it.
 fn caller(request: &Request, trust: identity::Trust, plan: &NumberPlan) -> CallerNumber {
     let caller = identity::caller(request, trust);
     if caller.presentation == identity::Presentation::Restricted {
@@ -131,14 +131,14 @@ fn caller(request: &Request, trust: identity::Trust, plan: &NumberPlan) -> Calle
     }
 }
 
-/// What an INVITE asks for, checked.
+/// The validated contents of an INVITE.
 pub(crate) struct Checked {
     agreed: Option<Negotiated>,
     timer: Option<session_timer::SessionTimer>,
 }
 
 impl Core {
-    /// Checks an INVITE and answers it where it cannot be taken.
+    /// Validates an INVITE, and sends the refusal if it is unacceptable.
     fn check_invite(
         &mut self,
         now: Now,
@@ -170,7 +170,7 @@ impl Core {
         }
     }
 
-    /// What the offer of a request leads to: `None` when it has none, and we offer in the 200.
+    /// Negotiates a request's SDP offer. `None` means that it has no offer, so we offer in the 200.
     pub(crate) fn read_offer(
         &self,
         request: &Request,
@@ -183,7 +183,7 @@ impl Core {
             Described::Foreign => {
                 Err((StatusCode::UNSUPPORTED_MEDIA_TYPE, "a body that is no SDP".into()))
             }
-            // The text of the error quotes the description.
+            // The error's text quotes the SDP.
             Described::Unreadable(error) => {
                 let status = match error {
                     SdpError::NoStream => StatusCode::NOT_ACCEPTABLE_HERE,
@@ -197,7 +197,8 @@ impl Core {
         }
     }
 
-    /// The session timer that a request leads to; else with what it was answered instead, and why.
+    /// Negotiates the session timer of a request. On failure, returns the status that was sent and the
+    /// reason.
     pub(crate) fn judge_timer(
         &mut self,
         now: Now,
@@ -254,7 +255,7 @@ impl Core {
         Leg::new(id, epoch, owner, Kind::Caller(Some(trunk)), sip, media)
     }
 
-    /// The relay has a socket: the log is asked for a place in the queue.
+    /// Asks the log for a place in the queue, once the relay has a socket.
     pub(crate) fn admit(&mut self, now: Now, leg: &mut Leg) {
         let Stage::Allocating(mut pending) = std::mem::replace(&mut leg.stage, Stage::Over) else {
             return;
@@ -265,7 +266,7 @@ impl Core {
         }
         let call = leg.sip.dialog.as_ref().and_then(|dialog| {
             let mut dialog = record::dialog(&leg.sip, dialog, Reserved::now(&leg.sip, dialog));
-            // As it will be when the 200 is sent.
+            // The stage that it will have once the 200 is sent.
             dialog.stage = DialogStage::Confirmed;
             Some(AdmitCall {
                 leg: leg.id,
@@ -287,22 +288,22 @@ impl Core {
         self.output(Output::Propose { ticket, command, within: ADMIT_WITHIN });
     }
 
-    /// The log has decided about a caller.
+    /// Handles the log's decision on a caller's admission.
     pub(crate) fn admitted(&mut self, now: Now, leg: &mut Leg, result: Result<Outcome, NoOutcome>) {
         let Stage::Admitting(pending) = &leg.stage else { return };
-        // The log shows the leg already, so it was taken in, whatever became of the answer.
+        // The leg is already in the log, so the admission succeeded even if its reply was lost.
         let result = match &leg.view {
             Some(view) => Ok(Ok(Reply::CallAdmitted { contact: view.leg.contact })),
             None => result,
         };
         match (result, pending.cancelled) {
-            // They left while the log took them in: they abandoned the queue.
+            // The caller cancelled during admission, which counts as abandoned.
             (Ok(Ok(_)), Cancelled::Yes) => self.leave(leg, LegEnd::PeerHungUp),
             (Ok(Err(_)) | Err(_), Cancelled::Yes) => {
                 self.pending.remove(&pending.server_tx);
                 self.forget_caller(leg);
             }
-            // The log has ended the call again before it began.
+            // The log has already ended the call.
             (Ok(Ok(_)), Cancelled::No) if is_ended(leg) => {
                 let server_tx = pending.server_tx;
                 let status = StatusCode::TEMPORARILY_UNAVAILABLE;
@@ -321,7 +322,7 @@ impl Core {
             }
             (Ok(Err(rejection)), Cancelled::No) => {
                 let (status, why) = refusal(&rejection);
-                // Whoever reads the log learns how the carrier writes it. It is the center's number, and nobody's data.
+                // Log the number as the carrier writes it. It is the center's own number, not personal data.
                 let asked = called(&pending.request, &self.settings.numbers).into_iter().next();
                 let why = match asked.filter(|_| status == StatusCode::NOT_FOUND) {
                     Some(asked) => format!("{why}: {asked}"),
@@ -329,8 +330,8 @@ impl Core {
                 };
                 self.refuse_admission(now, leg, status, &why);
             }
-            // Not done, or not known: the carrier shall move on. Should it have been done after all,
-            // the leg appears in the log without us, and is ended then.
+            // The admission failed or its outcome is unknown, so let the carrier try elsewhere. If it did
+            // commit, the leg appears in the log later and we end it then.
             (Err(_), Cancelled::No) => {
                 let status = StatusCode::SERVICE_UNAVAILABLE;
                 self.refuse_admission(now, leg, status, "no quorum took the call in time");
@@ -338,7 +339,7 @@ impl Core {
         }
     }
 
-    /// The number leads to no queue: the next one that the INVITE names.
+    /// Tries the INVITE's next candidate number after one matched no queue.
     fn admit_otherwise(&mut self, now: Now, leg: &mut Leg) {
         if let Stage::Admitting(mut pending) = std::mem::replace(&mut leg.stage, Stage::Over) {
             pending.called = pending.otherwise.remove(0);
@@ -347,7 +348,7 @@ impl Core {
         }
     }
 
-    /// The caller is in the queue: answered, with music.
+    /// Answers a queued caller and plays music.
     fn welcome(&mut self, now: Now, leg: &mut Leg) {
         let Stage::Admitting(pending) = std::mem::replace(&mut leg.stage, Stage::Established)
         else {
@@ -371,8 +372,8 @@ impl Core {
         }
     }
 
-    /// The 200 to an INVITE of the peer: with our answer when it had an offer, which led to `agreed`,
-    /// else with our offer. `None` when no description can be written now.
+    /// Builds the 200 for the peer's INVITE. It carries our answer (`agreed`) if the INVITE had an offer, and
+    /// our offer otherwise. `None` when no SDP can be written now.
     pub(crate) fn ok(
         &mut self,
         now: Now,
@@ -404,7 +405,7 @@ impl Core {
         Some(OkSent { server_tx, response, again, offered })
     }
 
-    /// Sends a 200, again until it is acknowledged.
+    /// Sends a 200 and retransmits it until the ACK arrives.
     pub(crate) fn send_ok(&mut self, now: Now, leg: &mut Leg, ok: OkSent) {
         self.respond(now, ok.server_tx, &ok.response);
         self.set_timer(leg.id, TimerKind::Ok, ok.again.poll_timeout());
@@ -415,7 +416,7 @@ impl Core {
         self.start_session_timer(leg);
     }
 
-    /// Refuses a caller who was on the way into the queue.
+    /// Refuses a caller whose admission is in progress.
     pub(crate) fn refuse_admission(
         &mut self,
         now: Now,
@@ -437,14 +438,14 @@ impl Core {
         self.forget_caller(leg);
     }
 
-    /// A caller who never got into the queue is forgotten.
+    /// Drops a caller who never entered the queue.
     fn forget_caller(&mut self, leg: &mut Leg) {
         leg.stage = Stage::Over;
         self.release_media(leg);
         leg.ownership = Ownership::Over;
     }
 
-    /// A caller whom the log knows, and who was not answered, is over.
+    /// Ends a caller's leg that is in the log but was never answered.
     fn leave(&mut self, leg: &mut Leg, how: LegEnd) {
         if let Some(pending) = leg.stage.pending() {
             self.pending.remove(&pending.server_tx);
@@ -454,7 +455,7 @@ impl Core {
         self.tell(leg, Fact::Ended(how));
     }
 
-    /// The caller gave up before the answer.
+    /// Handles a CANCEL that arrives before our answer.
     pub(crate) fn caller_cancels(&mut self, now: Now, leg: &mut Leg) {
         let (Stage::Allocating(pending) | Stage::Admitting(pending)) = &mut leg.stage else {
             return;
@@ -522,14 +523,14 @@ pub(crate) fn sip_transport(transport: LegTransport) -> Transport {
     }
 }
 
-/// What a carrier is told when the log refuses a call, and the rule in words: the log's own text
-/// names what was dialled.
+/// The SIP status and the reason for a rejected call. The rejection's own text is not used, because it
+/// contains the dialled number.
 fn refusal(rejection: &Rejection) -> (StatusCode, &'static str) {
     match rejection {
         Rejection::Queue(QueueRejection::NumberMustExist(_)) => {
             (StatusCode::NOT_FOUND, "the number leads to no queue")
         }
-        // Full: no other site would take it either, so not 503.
+        // Not 503, because the queue is full at every site.
         Rejection::Queue(QueueRejection::QueueMustHaveRoom(..)) => {
             (StatusCode::BUSY_HERE, "the queue is full")
         }

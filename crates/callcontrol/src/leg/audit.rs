@@ -1,4 +1,4 @@
-//! Questions to peers whose audio does not come: is the call still there?
+//! Asks a peer whose audio has stopped whether the call still exists.
 
 use std::time::{Duration, Instant};
 
@@ -19,7 +19,8 @@ use crate::{
 };
 
 impl Core {
-    /// No media comes: is the call still there? A lost BYE must not keep anybody busy for ever.
+    /// Asks a silent peer whether the call still exists, so that a lost BYE cannot keep an agent busy for
+    /// ever.
     pub(crate) fn audit(&mut self, now: Now, leg: &mut Leg) {
         let expects_media = matches!(
             leg.media.direction,
@@ -36,7 +37,7 @@ impl Core {
         {
             return self.hang_up(now, leg, LegEnd::PeerSilent);
         }
-        // Who may not ask learns nothing from silence; a takeover asks by itself.
+        // Without a lease we cannot ask, and during a takeover the re-INVITE asks.
         if leg.sip.audit.is_none() && self.may_act(now) && !leg.is_being_taken_over() {
             if leg.sip.stated.is_none() {
                 self.reinvite(now, leg, Why::NewMedia);
@@ -50,7 +51,7 @@ impl Core {
         self.set_timer(leg.id, TimerKind::Audit, next);
     }
 
-    /// The peer answered whether the call still stands, or did not (`None`).
+    /// Handles the response to an audit, or its timeout (`None`).
     pub(crate) fn audit_answered(&mut self, now: Now, leg: &mut Leg, status: Option<StatusCode>) {
         let Some(audit) = leg.sip.audit.take() else { return };
         if !leg.is_established() {
@@ -58,17 +59,17 @@ impl Core {
         }
         match status.map(Settled::by) {
             Some(Settled::Gone) => self.ended(leg, LegEnd::PeerGone),
-            // From somebody who knows the dialog; the timer asks again.
+            // The peer knows the dialog. The timer will ask again.
             Some(_) => leg.sip.silent_since = None,
             None if leg.media.flow == Flow::Flows => leg.sip.silent_since = None,
-            // The question, or its copies, were held back here.
+            // Our gate held back the request or its retransmissions.
             None if !self.could_ask_for(now, now.instant - audit.asked) => {
                 leg.sip.silent_since = None
             }
             None => {
-                // While nobody might ask, nobody could be silent.
+                // Time in which we could not ask does not count as the peer's silence.
                 let since = leg.sip.silent_since.max(self.acting_since).unwrap_or(audit.asked);
-                // A phone without a connection cannot be asked at all, and may be about to make one.
+                // A phone without a connection cannot be asked, and may be about to reconnect.
                 if !leg.is_being_taken_over() && now.instant - since >= PEER_SILENT_AFTER {
                     self.hang_up(now, leg, LegEnd::PeerSilent);
                 }
@@ -76,14 +77,14 @@ impl Core {
         }
     }
 
-    /// True when nothing of ours has been held back for so long.
+    /// True when our gate has held nothing back for this long.
     pub(crate) fn could_ask_for(&self, now: Now, time: Duration) -> bool {
         self.may_act(now) && self.acting_since.is_some_and(|since| now.instant - since >= time)
     }
 }
 
-/// Since when the audio of an agent's phone on a stream has stopped. A stream tells at once whether a request gets through, so
-/// the caller need not listen to nothing for as long as a datagram is repeated.
+/// When the audio of an agent's phone on a stream transport stopped. A stream reports a failed request at
+/// once, so the caller need not hear silence for as long as UDP retransmissions take.
 fn connected_phone_stopped(leg: &Leg) -> Option<Instant> {
     match (leg.kind, leg.sip.transport, leg.media.flow) {
         (Kind::Agent(_), Transport::Tcp, Flow::Stopped { since }) => Some(since),

@@ -1,4 +1,4 @@
-//! Ending legs: what the log wants ended, and what we end ourselves.
+//! Ends legs, because the log says so or because this node decides it.
 
 use tandem_cluster::{command::LegEnd, leg::EndCause};
 use tandem_sip::{
@@ -19,7 +19,7 @@ use crate::{
 };
 
 impl Core {
-    /// The log wants this leg ended.
+    /// Ends a leg because the log says so.
     pub(crate) fn end(&mut self, now: Now, leg: &mut Leg, cause: EndCause) {
         match &leg.stage {
             // Nothing was sent yet.
@@ -33,8 +33,8 @@ impl Core {
                 self.cancel_invite(now, leg, why);
             }
             Stage::Established => {
-                // RFC 3261 section 15: no BYE before our 2xx is acknowledged. And an answer that the
-                // log has not judged yet is judged first: it may still count.
+                // RFC 3261 section 15: no BYE before our 2xx is acknowledged. Also wait for the log's
+                // decision on an answer, which may still be accepted.
                 if leg.sip.ok.is_none()
                     && leg.is_judged()
                     && !leg.is_given_away()
@@ -43,14 +43,14 @@ impl Core {
                     self.say_bye(now, leg, &[reason(cause)]);
                 }
             }
-            // Its admission is judged when the log's answer is here.
+            // Handled when the log's reply to the admission arrives.
             Stage::Allocating(_) | Stage::Admitting(_) => {}
             Stage::Ending(_) | Stage::Over => {}
         }
     }
 
-    /// Who is to be called back hears a tone before we hang up, so that it is no lost call to them. True when there
-    /// is nothing more to say.
+    /// Plays a tone before we hang up on a caller who asked for a callback, so that it does not sound like a
+    /// dropped call. True when nothing is left to play.
     fn has_said_farewell(&mut self, now: Now, leg: &mut Leg, cause: EndCause) -> bool {
         match leg.farewell {
             _ if cause != EndCause::CallbackPromised => true,
@@ -65,10 +65,10 @@ impl Core {
         }
     }
 
-    /// Ends a leg on our own account: the peer is gone, or did not keep to the protocol.
+    /// Ends a leg on our own initiative, because the peer is gone or broke the protocol.
     pub(crate) fn hang_up(&mut self, now: Now, leg: &mut Leg, how: LegEnd) {
         if leg.is_established() && !leg.is_given_away() {
-            // The log is told at once: nobody waits for the answer to this BYE.
+            // Report to the log at once, without waiting for the response to this BYE.
             self.send_in_dialog(now, leg, Method::Bye, RequestParts::default());
             self.ended(leg, how);
         }
@@ -112,14 +112,14 @@ impl Core {
         if !media_ended {
             self.release_media(leg);
         }
-        // Nothing else about a leg matters once it is over.
+        // Once a leg has ended, its other pending facts are obsolete.
         let matters =
             |fact: &Fact| matches!(fact, Fact::Answered { .. } | Fact::Alive | Fact::Pressed(_));
         leg.facts.retain(matters);
         self.tell(leg, Fact::Ended(how));
     }
 
-    /// A response to what ends the leg, or its timeout (`None`).
+    /// Handles the response to a request that ends the leg, or its timeout (`None`).
     pub(crate) fn ending_answered(
         &mut self,
         leg: &mut Leg,
@@ -135,7 +135,7 @@ impl Core {
                 }
                 let over = waiting.is_empty();
                 if response.is_some() {
-                    // Whatever it answers: the phone is there.
+                    // Any response proves that the phone is reachable.
                     self.tell(leg, Fact::Alive);
                 }
                 over
@@ -147,7 +147,7 @@ impl Core {
         }
     }
 
-    /// Another phone of a fork has answered our INVITE: acknowledged and ended.
+    /// Acknowledges and ends the answer of a second phone to our forked INVITE.
     pub(crate) fn end_fork(&mut self, now: Now, leg: &mut Leg, response: &Response) {
         let invitation = leg.view.as_ref().and_then(|view| view.leg.invitation.clone());
         let Some(invitation) = invitation else { return };
@@ -158,7 +158,7 @@ impl Core {
         }
     }
 
-    /// A 2xx to an INVITE of ours that nobody waits for: acknowledged and ended. Returns the ACK.
+    /// Acknowledges and ends an unexpected 2xx to one of our INVITEs. Returns the ACK.
     pub(crate) fn end_stray(
         &mut self,
         now: Now,
@@ -176,7 +176,7 @@ impl Core {
         Some(ack)
     }
 
-    /// Cancels what a lost node may have sent for this leg, and asks the phone for a sign of life.
+    /// Cancels the INVITE that a lost node may have sent for this leg, and probes the phone.
     pub(crate) fn cancel_foreign(&mut self, now: Now, leg: &mut Leg) {
         let invitation = leg.view.as_ref().and_then(|view| view.leg.invitation.clone());
         let mut waiting = Vec::new();
@@ -185,7 +185,7 @@ impl Core {
             self.cancel_foreign_others(now, leg);
             let hop = hop_of(self, leg);
             let mut requests = vec![build_cancel(&invite, &[Reason::q850(16)])];
-            // It may have been answered before the log heard of it: then only a BYE ends it.
+            // The phone may have answered before the log knew. Then only a BYE ends the call.
             let dialog = leg.sip.dialog.as_mut();
             requests.extend(dialog.and_then(|d| d.request(Method::Bye, Default::default()).ok()));
             requests.push(self.sign_of_life(invite));
@@ -202,7 +202,7 @@ impl Core {
         }
     }
 
-    /// An OPTIONS outside of any dialog, to the phone that this INVITE was for.
+    /// An out-of-dialog OPTIONS to the target of this INVITE.
     fn sign_of_life(&mut self, invite: Request) -> Request {
         let mut options = invite;
         options.method = Method::Options;

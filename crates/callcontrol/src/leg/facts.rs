@@ -1,7 +1,7 @@
-//! Telling the log: facts of one leg, in order, again until the log has them.
+//! Reports the facts of one leg to the log, in order, and retries until each is committed.
 //!
-//! A fact (it rings, it was answered, it is over) is never dropped because nobody took it: without a
-//! quorum it waits here. It is dropped only with the leg, when another node owns that.
+//! A fact (ringing, answered, ended) waits here while there is no quorum. It is dropped only when another
+//! node takes over the leg.
 
 use tandem_cluster::{
     command::{Answered, Command, LegEnd, LegFact, Outcome, Rejection, Reply, Report, Ringing},
@@ -19,7 +19,7 @@ use crate::{
     limits::{FACT_AGAIN, FACT_AGAIN_MAX, FACT_WITHIN, FACTS_PER_LEG_MAX, REINVITE_AGAIN},
 };
 
-/// Something the log has to know about a leg.
+/// An event of a leg that must be reported to the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Fact {
     /// The phone rings.
@@ -36,26 +36,26 @@ pub(crate) enum Fact {
     Ended(LegEnd),
     /// An agent's phone showed a sign of life.
     Alive,
-    /// A waiting caller pressed the key by which they are called back.
+    /// A waiting caller pressed the callback key.
     Pressed(char),
-    /// This node is being emptied: another one shall act for the leg.
+    /// This node is draining, and another node should take the leg.
     GivenAway,
 }
 
-/// A fact on its way into the log.
+/// A fact whose proposal is in flight.
 #[derive(Debug)]
 pub(crate) struct Telling {
     pub(crate) ticket: Ticket,
     pub(crate) fact: Fact,
-    /// The numbers that the log reserves with it. They may be used once the log has them, and only
-    /// these: what is needed by then may be more.
+    /// The numbers that this proposal reserves. Only these become usable when it commits, even if more are
+    /// needed by then.
     reserved: Option<Reserved>,
 }
 
 impl Core {
-    /// Adds a fact and tells it when its turn comes.
+    /// Queues a fact for the log.
     pub(crate) fn tell(&mut self, leg: &mut Leg, fact: Fact) {
-        // A report says everything as it is when it is sent: one that waits already will do.
+        // A report is built from the current state when it is sent, so one queued report is enough.
         if leg.facts.contains(&fact) {
             return;
         }
@@ -67,7 +67,7 @@ impl Core {
         self.tell_next(leg);
     }
 
-    /// Sends the oldest fact, unless one is on its way.
+    /// Proposes the oldest fact, unless one is in flight.
     pub(crate) fn tell_next(&mut self, leg: &mut Leg) {
         if leg.telling.is_some() || self.incarnation.is_none() {
             return;
@@ -75,7 +75,7 @@ impl Core {
         while let Some(fact) = leg.facts.pop_front() {
             let ahead = leg.sip.dialog.as_ref().map(|dialog| Reserved::ahead(&leg.sip, dialog));
             let Some(command) = self.command_of(leg, fact, ahead) else {
-                // It rang, and stopped before its turn came.
+                // The ringing stopped before this fact was sent.
                 continue;
             };
             let reserved = ahead.filter(|_| matches!(fact, Fact::Report | Fact::Confirmed));
@@ -125,13 +125,13 @@ impl Core {
         })
     }
 
-    /// A fact came to an end.
+    /// Handles the outcome of a fact's proposal.
     pub(crate) fn told(&mut self, now: Now, leg: &mut Leg, result: Result<Outcome, NoOutcome>) {
         let Some(told) = leg.telling.take() else { return };
         match result {
             Ok(Ok(reply)) => self.taken(now, leg, &told, &reply),
-            // Its row is gone: an earlier try got through after all. Or somebody else acts for it:
-            // then its row says so, and nothing is left for us to do.
+            // Either the row is gone because an earlier attempt committed, or another node owns the leg. In
+            // both cases nothing is left to do.
             Ok(Err(Rejection::LegMustBeOwned { .. })) if is_last(told.fact) => {
                 leg.ownership = Ownership::Over;
             }
@@ -149,12 +149,12 @@ impl Core {
                 self.tell_next(leg);
                 self.reconcile(now, leg);
             }
-            // Nothing was promised: they wait on.
+            // No callback was promised, so the caller keeps waiting.
             Ok(Err(rejection)) if matches!(told.fact, Fact::Pressed(_)) => {
                 self.note(Note::ProposalRefused { leg: Some(leg.id), why: rejection.to_string() });
                 self.tell_next(leg);
             }
-            // Nothing that will stay so.
+            // The rejection is temporary.
             Ok(Err(rejection)) => {
                 self.note(Note::ProposalRefused { leg: Some(leg.id), why: rejection.to_string() });
                 self.tell_later(now, leg, told.fact);
@@ -169,10 +169,10 @@ impl Core {
         leg.tell_again = (leg.tell_again * 2).min(FACT_AGAIN_MAX);
     }
 
-    /// A fact that can never be taken must not leave the leg hanging.
+    /// Handles a permanently rejected fact, so that the leg does not hang.
     fn never_taken(&mut self, leg: &mut Leg, fact: Fact) {
         match fact {
-            // The log takes it for answered: what it says about the end is true all the same.
+            // The log considers the leg answered, so report the failure as its end.
             Fact::Failed(_) => self.tell(leg, Fact::Ended(LegEnd::Failed)),
             Fact::Ended(_) => leg.ownership = Ownership::Over,
             _ => self.tell_next(leg),
@@ -193,7 +193,7 @@ impl Core {
                 leg.ownership = Ownership::Lost;
                 return;
             }
-            // While media flowed before SIP was settled, that goes on.
+            // If audio confirmed the leg before SIP did, the SIP takeover continues.
             Fact::Confirmed if is_settled(leg) => self.end_takeover(leg),
             Fact::Answered { .. } if *reply == Reply::AnsweredTooLate => {
                 let why = "answered too late: the call had gone to somebody else".into();
@@ -202,12 +202,12 @@ impl Core {
             _ => {}
         }
         self.tell_next(leg);
-        // An end that came meanwhile may have waited for this; a re-INVITE for its numbers.
+        // An end may have waited for this outcome, or a re-INVITE for its reserved numbers.
         self.reconcile(now, leg);
         self.next_exchange(now, leg);
     }
 
-    /// Asks for more numbers while enough are left.
+    /// Reserves more numbers before the current ones run out.
     pub(crate) fn reserve_ahead(&mut self, leg: &mut Leg) {
         let Some(dialog) = leg.sip.dialog.as_ref() else { return };
         if Reserved::ahead(&leg.sip, dialog) != Reserved::now(&leg.sip, dialog) {
@@ -216,14 +216,14 @@ impl Core {
     }
 }
 
-/// Dialog and media as they are, with these ends of the reserved blocks.
+/// Reports the current dialog and media, with these ends of the reserved blocks.
 fn report(leg: &Leg, ahead: Option<Reserved>) -> Report {
     let dialog = leg.sip.dialog.as_ref().zip(ahead);
     let dialog = dialog.map(|(standing, ahead)| record::dialog(&leg.sip, standing, ahead));
     Report { dialog, media: record::media(&leg.media) }
 }
 
-/// True for facts after which the log forgets the leg.
+/// True for facts after which the log removes the leg.
 fn is_last(fact: Fact) -> bool {
     matches!(fact, Fact::Ended(_) | Fact::Failed(_))
 }

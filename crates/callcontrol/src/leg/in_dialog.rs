@@ -1,7 +1,6 @@
-//! Requests of the peer inside a dialog: ACK, BYE, re-INVITE, UPDATE, OPTIONS.
+//! The peer's requests inside a dialog: ACK, BYE, re-INVITE, UPDATE, OPTIONS.
 //!
-//! Facts are always answered, also without a quorum: a BYE ends the leg here and now, and the log is
-//! told when it can be.
+//! They are answered even without a quorum. A BYE ends the leg at once, and the log learns of it later.
 
 use tandem_cluster::command::LegEnd;
 use tandem_sip::{
@@ -25,7 +24,7 @@ use crate::{
 
 impl Core {
     /// A request inside the dialog of a leg.
-    pub(crate) fn within(
+    pub(crate) fn in_dialog_request(
         &mut self,
         now: Now,
         leg: &mut Leg,
@@ -42,7 +41,7 @@ impl Core {
         }
         self.take_source(now, leg, source, contact_address(request));
         match request.method {
-            // A fact, whatever it requires.
+            // A BYE is accepted whatever extensions it requires.
             Method::Bye => self.peer_hangs_up(now, leg, server_tx),
             _ if !self.understands(now, server_tx, request, to_tag) => {}
             Method::Invite | Method::Update => {
@@ -68,12 +67,12 @@ impl Core {
     fn peer_hangs_up(&mut self, now: Now, leg: &mut Leg, server_tx: ServerTx) {
         self.answer(now, server_tx, StatusCode::OK);
         match leg.stage {
-            // Both sides hung up at once, or we were ending it anyway.
+            // Both sides hung up at once, or we were already ending the leg.
             Stage::Ending(_) => self.ended(leg, LegEnd::Done),
             Stage::Over => {}
             Stage::Allocating(_) | Stage::Admitting(_) => self.caller_cancels(now, leg),
-            // An agent who heard nobody yet: who waits goes on waiting. The log may have judged the answer
-            // already, and this node not have learned of it (its own replica lags behind the reply).
+            // The agent has not heard the caller yet, so the caller keeps waiting. The log may already have
+            // accepted the answer without this node knowing, because its replica lags behind the reply.
             _ if !leg.is_judged() || leg.is_to_ring() => {
                 let is_agent = matches!(leg.kind, Kind::Agent(_));
                 self.ended(leg, if is_agent { LegEnd::HeardNobody } else { LegEnd::PeerGone });
@@ -83,8 +82,8 @@ impl Core {
         }
     }
 
-    /// A re-INVITE or UPDATE: a new address, hold, or a refresh. A refused one leaves everything as it
-    /// was (RFC 3261 section 14.2, RFC 6141 section 3.3).
+    /// Handles a re-INVITE or UPDATE: a new address, hold, or a refresh. A refused one changes nothing (RFC
+    /// 3261 section 14.2, RFC 6141 section 3.3).
     fn peer_changes(
         &mut self,
         now: Now,
@@ -125,8 +124,8 @@ impl Core {
         self.tell(leg, Fact::Report);
     }
 
-    /// Answers a request that collides with an exchange that is under way (RFC 3261 section 14.2, RFC
-    /// 3311 section 5.2); true when there is none.
+    /// Refuses a request that collides with an exchange in progress (RFC 3261 section 14.2, RFC 3311 section
+    /// 5.2). True when there is no collision.
     fn has_no_glare(
         &mut self,
         now: Now,
@@ -170,7 +169,7 @@ impl Core {
         request: &Request,
         agreed: Option<&Negotiated>,
     ) -> bool {
-        // Without an offer of theirs ours repeats what holds.
+        // The peer sent no offer, so ours repeats the current session.
         let held = leg.sip.agreed.clone();
         let Some(ok) = self.ok(now, leg, server_tx, request, agreed.or(held.as_ref())) else {
             return false;
@@ -206,7 +205,7 @@ impl Core {
         true
     }
 
-    /// The ACK to a 2xx of ours.
+    /// Handles the ACK to our 2xx.
     pub(crate) fn acknowledged(&mut self, now: Now, leg: &mut Leg, ack: &Request) {
         let number = ack.cseq.number;
         let Some(ok) = leg.sip.ok.take_if(|ok| ok.response.cseq.number == number) else { return };
@@ -230,7 +229,7 @@ impl Core {
                 None if leg.media.remote.is_none() => {
                     return self.hang_up(now, leg, LegEnd::Failed);
                 }
-                // The session stands as it was.
+                // The session stays unchanged.
                 None => {}
             }
         }
@@ -239,7 +238,7 @@ impl Core {
         self.go_on(now, leg);
     }
 
-    /// A 2xx of ours is not acknowledged yet.
+    /// Retransmits an unacknowledged 2xx.
     pub(crate) fn ok_again(&mut self, now: Now, leg: &mut Leg) {
         let Some(mut ok) = leg.sip.ok.take() else { return };
         match ok.again.handle_timeout(now.instant) {
@@ -247,7 +246,7 @@ impl Core {
             OkStep::SendAgain => self.respond(now, ok.server_tx, &ok.response),
             OkStep::GiveUp => {
                 leg.sip.glare.theirs_ended();
-                // RFC 3261 section 13.3.1.4: the dialog stands, the session does not.
+                // RFC 3261 section 13.3.1.4: the dialog is confirmed, but the session must end.
                 self.hang_up(now, leg, LegEnd::Failed);
                 return;
             }
@@ -256,7 +255,7 @@ impl Core {
         leg.sip.ok = Some(ok);
     }
 
-    /// An exchange of the peer's has ended: ours may begin.
+    /// Starts our pending exchange after the peer's has ended.
     fn go_on(&mut self, now: Now, leg: &mut Leg) {
         let again = leg.takeover.as_ref().is_some_and(|t| t.step == super::TakeoverStep::Again);
         if again && leg.sip.wanted == Some(super::Why::Takeover) {

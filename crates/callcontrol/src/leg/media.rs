@@ -1,7 +1,7 @@
-//! The media side of a leg: what its relay session should be, and making it so.
+//! The media side of a leg: keeps its relay session in the wanted state.
 //!
-//! The wanted session follows from the leg's stage and goal; whenever it differs from what the relay
-//! was told, the relay is told. One request per leg is under way at a time.
+//! The leg's stage and goal determine the wanted session. Whenever that differs from what the relay last got,
+//! the relay gets an update. Each leg has at most one request in flight.
 
 use std::{net::SocketAddr, sync::Arc};
 
@@ -68,7 +68,7 @@ impl MediaSide {
         }
     }
 
-    /// Takes over what offer and answer have settled.
+    /// Applies the result of offer and answer.
     pub(crate) fn agree(
         &mut self,
         now: Now,
@@ -82,7 +82,7 @@ impl MediaSide {
         self.payload_type = agreed.send.payload_type;
         self.dtmf_payload_type = agreed.send_events.as_ref().map(|event| event.payload_type);
         self.turn(now, epoch, record::direction(agreed.direction), prng);
-        // A peer that holds by address 0.0.0.0 has no socket for now; the last one stays.
+        // A peer that holds with address 0.0.0.0 names no socket, so keep the last one.
         if let Some(remote) = agreed.remote.rtp_address() {
             self.remote = Some(record::endpoint(remote));
         }
@@ -113,12 +113,12 @@ impl Core {
     /// Ends the session of a leg that is over.
     pub(crate) fn release_media(&mut self, leg: &mut Leg) {
         leg.media.told = None;
-        // What it says to a request that is under way matters no more; it ends with the session.
+        // Ignore the reply to a request in flight; the session ends anyway.
         leg.media.asking.take().map(|ticket| self.tickets.remove(&ticket));
         self.remove_session(leg.media.relay.clone(), leg.id, leg.epoch);
     }
 
-    /// The relay answered, or did not.
+    /// Handles the relay's reply, or its absence.
     pub(crate) fn media_answered(&mut self, now: Now, leg: &mut Leg, reply: MediaReply) {
         leg.media.asking = None;
         match reply {
@@ -140,7 +140,7 @@ impl Core {
                 }
                 self.media_failed(now, leg);
                 if leg.media.failures > MEDIA_TRIES {
-                    // Perhaps the port went to somebody else: any port is better than none.
+                    // The port may have been reassigned, so accept any port.
                     leg.media.local = None;
                 }
             }
@@ -168,8 +168,7 @@ impl Core {
         self.next_exchange(now, leg);
     }
 
-    /// Tells the log where the media is, when that is not what it has: the other side's relay goes by
-    /// it.
+    /// Reports changed media addresses to the log, because the other party's relay depends on them.
     fn media_changed(&mut self, leg: &mut Leg) {
         let row = leg.view.as_ref().map(|view| &view.leg);
         let known = row.filter(|row| row.phase == LegPhase::Active && leg.is_established());
@@ -178,17 +177,17 @@ impl Core {
         }
     }
 
-    /// A relay does not answer: our own comes back by itself (we start it again); a foreign one is
-    /// given up after a few tries, and the leg moves to ours. A takeover gives it up at the first: its
-    /// peer hears from us in any case, so moving costs nothing and waiting costs silence.
+    /// Handles a relay that does not answer. We restart our own relay, so we wait for it. After a few tries
+    /// we give up another node's relay and move the leg to ours. A takeover gives up after the first try: it
+    /// sends a re-INVITE anyway, so moving is free and waiting means silence.
     fn media_failed(&mut self, now: Now, leg: &mut Leg) {
         leg.media.told = None;
         leg.media.failures += 1;
         leg.media.stream_is_silent(now);
         let own = leg.media.relay.id == self.home_relay().id;
-        // Nobody has been promised anything yet.
+        // The caller has not been answered yet.
         if matches!(leg.stage, Stage::Allocating(_)) {
-            // Ours may have begun to leave while it was asked.
+            // Our relay may have begun to shut down during the request.
             if !own {
                 self.change_relay(now, leg, self.home_relay());
                 return self.sync_media(leg);
@@ -200,14 +199,14 @@ impl Core {
         let tries = if taking { 1 } else { MEDIA_TRIES };
         if leg.media.failures >= tries && matches!(leg.stage, Stage::Preparing) {
             if self.ask_callers_relay(now, leg) {
-                // Ours may be back in a second; the caller need not wait for it.
+                // Our relay may return in a second, but the caller need not wait for it.
                 return;
             }
             if !own {
                 return self.cannot_ring(leg);
             }
         }
-        // Who may not act may have lost the leg: another sender would disturb its audio.
+        // Without a lease we may have lost the leg, and a second sender would disturb its audio.
         if !own && leg.media.failures >= tries && self.may_act(now) {
             self.move_media(now, leg);
             return self.sync_media(leg);
@@ -217,11 +216,11 @@ impl Core {
         self.set_timer(leg.id, TimerKind::Media, now.instant + wait);
     }
 
-    /// Asks the caller's relay for the agent's side, if only our own has been asked so far. False when
-    /// there is no other.
+    /// Tries the caller's relay for the agent's leg, if only ours has been tried. False when there is no
+    /// other relay.
     ///
-    /// What ours may have made without an answer is removed with the leg and not before: a removal that
-    /// comes late could end a session that this leg has moved back to.
+    /// Our relay may have created a session without replying. That session is removed only with the leg,
+    /// because a delayed removal could end a session that the leg has since moved back to.
     fn ask_callers_relay(&mut self, now: Now, leg: &mut Leg) -> bool {
         let Some(Goal::Ring(ring)) = leg.view.as_ref().map(|view| &view.goal) else { return false };
         let own = self.home_relay().id;
@@ -242,13 +241,13 @@ impl Core {
     fn move_media(&mut self, now: Now, leg: &mut Leg) {
         let from = self.change_relay(now, leg, self.home_relay());
         leg.media.unanswered = None;
-        // It may be out of reach for us alone, and still send: for a receiver who hears both, one stream
-        // from two relays would go back and forth. Ours begins another one.
+        // The old relay may be unreachable only for us and still be sending. One stream from two relays would
+        // jump back and forth at the receiver, so ours starts a new stream.
         self.remove_session(from, leg.id, leg.epoch);
     }
 
     fn change_relay(&mut self, now: Now, leg: &mut Leg, to: RelayRecord) -> RelayRecord {
-        // One that has a session already goes on with it.
+        // A successor that already has a session keeps it.
         if let Some(other) = self.forget_successor(leg).filter(|other| other.id != to.id) {
             self.remove_session(other, leg.id, leg.epoch);
         }
@@ -263,10 +262,10 @@ impl Core {
         from
     }
 
-    /// A relay has lost the session: it is made again on its old port, going on with its stream.
+    /// Recreates a session that the relay has lost, on its old port and with the same stream.
     pub(crate) fn session_lost(&mut self, now: Now, leg: &mut Leg) {
-        // The first request of a session finds the relay as it is now; one that got no answer may have
-        // reached the process before.
+        // A session's first request reaches the relay's current process. An unanswered one may have reached
+        // the previous process.
         if leg.media.local.is_none() && leg.media.failures == 0 {
             return;
         }
@@ -280,7 +279,6 @@ impl Core {
         self.media_changed(leg);
     }
 
-    /// Something happened to the session.
     pub(crate) fn media_event(&mut self, now: Now, leg: &mut Leg, event: &MediaEvent) {
         match *event {
             MediaEvent::Flowing { ref from } => {
@@ -289,7 +287,7 @@ impl Core {
                 leg.media.refused = None;
                 leg.sip.silent_since = None;
                 self.clear_timer(leg.id, TimerKind::Audit);
-                // A caller whose audio arrives is no ghost, whatever their signalling does.
+                // Arriving audio proves that the caller is there, whatever their signalling does.
                 if leg.takeover.is_some() {
                     self.tell(leg, Fact::Confirmed);
                 }
@@ -315,7 +313,7 @@ impl Core {
                 leg.media.stream_restarted(now, leg.epoch, ssrc, first_sequence, first_timestamp);
                 self.media_changed(leg);
             }
-            // No other key is looked at, and none that somebody presses while they talk.
+            // Only the callback key matters, and only while the caller waits.
             MediaEvent::Dtmf(key) => {
                 let asks = leg.view.as_ref().is_some_and(|view| view.callback_key == Some(key));
                 if asks && leg.is_established() {
@@ -327,7 +325,7 @@ impl Core {
 }
 
 impl Core {
-    /// Somebody whose audio comes from elsewhere than their description says is worth a line, should there be trouble with it.
+    /// Logs audio that comes from another address than the SDP names, to help with troubleshooting.
     fn note_source(&mut self, leg: &Leg, from: Option<&Endpoint>) {
         let described = leg.media.remote.as_ref();
         if let (Some(described), Some(from)) =
@@ -338,7 +336,7 @@ impl Core {
         }
     }
 
-    /// Tells of refused audio, unless the peer has been heard since.
+    /// Logs refused audio, unless the peer has been heard since.
     pub(crate) fn note_refused_audio(&mut self, leg: &mut Leg) {
         if let Some(from) = leg.media.refused.take() {
             let described = leg.media.remote.clone();
@@ -361,7 +359,8 @@ impl Core {
     }
 }
 
-/// All phones of an agent are offered the same socket: one that answers too late sends there until our BYE reaches it.
+/// All phones of an agent are offered the same socket. One that answers too late sends audio there until our
+/// BYE reaches it.
 fn is_of_a_rung_phone(leg: &Leg, from: &Endpoint) -> bool {
     let (Kind::Agent(_), Some(view)) = (leg.kind, &leg.view) else { return false };
     let first = view.leg.invitation.iter().map(|invitation| &invitation.target);
@@ -392,15 +391,15 @@ fn wanted(leg: &Leg) -> SessionSpec {
     }
 }
 
-/// By which number besides its own the peer may send telephone-events: who answers our offer names the one that it takes, and
-/// sends by the one that it was offered (RFC 3264 section 6.1).
+/// A second payload type on which the peer may send telephone-events. An answerer names the type that it
+/// receives, but sends with the type that we offered (RFC 3264 section 6.1).
 fn dtmf_received(leg: &Leg) -> Option<u8> {
     let audio = leg.media.payload_type;
     leg.media.dtmf_payload_type.map(|_| OFFERED_EVENTS).filter(|offered| *offered != audio)
 }
 
-/// Where the peer's signalling comes from, if it is answered there when it speaks from there: phones, and trunks behind a NAT.
-/// Other trunks are answered at the address that they name.
+/// The peer's signalling address, if audio from there should also be answered there. That applies to phones
+/// and to trunks behind a NAT. Other trunks get audio at the address in their SDP.
 fn learn_from(leg: &Leg) -> Option<String> {
     let remote = leg.media.remote.as_ref();
     let signalling = leg.sip.peer.ip();
@@ -417,7 +416,7 @@ fn learn_from(leg: &Leg) -> Option<String> {
     }
 }
 
-/// An agent's phone that takes no audio has the caller on hold (RFC 3264 section 8.4).
+/// An agent's phone that receives no audio has the caller on hold (RFC 3264 section 8.4).
 fn is_held_by_agent(leg: &Leg, bridge: &Bridge) -> bool {
     let is_deaf =
         matches!(bridge.media.direction, MediaDirection::ReceiveOnly | MediaDirection::Inactive);
@@ -431,7 +430,7 @@ pub(crate) fn source(leg: &Leg, at: &Name) -> Source {
     }
     match leg.view.as_ref().map(|view| &view.goal) {
         Some(Goal::Treat) => Source::Music,
-        // Answered, and the log has not said yet that it counts.
+        // The phone answered, but the log has not accepted the answer yet.
         Some(Goal::Ring(_)) => Source::Beep,
         // On hold, whatever the agent's phone sends meanwhile.
         Some(Goal::Talk(bridge)) if is_held_by_agent(leg, bridge) => Source::Music,

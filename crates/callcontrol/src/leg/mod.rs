@@ -1,7 +1,6 @@
-//! One leg as this node acts for it: what the log says, how far SIP and media have come.
+//! One leg that this node owns: its replicated row and its SIP and media state.
 //!
-//! Only data and what follows from one leg alone; what is done with it is in the other files of
-//! this folder, one per part of a leg's life.
+//! This file holds the data. The other files in this folder hold the logic, one per stage of a leg.
 
 pub(crate) mod admission;
 pub(crate) mod audit;
@@ -57,30 +56,29 @@ use successor::Successor;
 /// Whose leg it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// A caller's, by this trunk (`None`: the trunk is not in this node's settings any more).
+    /// A caller's leg on this trunk (`None`: the trunk is no longer in this node's settings).
     Caller(Option<TrunkId>),
-    /// An agent's, for this offer.
+    /// An agent's leg for this offer.
     Agent(OfferNumber),
-    /// That of a caller whom we call back, for the agent of this offer.
+    /// A callback's leg to the caller, for the agent of this offer.
     CalledBack(OfferNumber),
 }
 
-/// How far a leg has come on the wire.
+/// The SIP progress of a leg.
 #[derive(Debug)]
 pub(crate) enum Stage {
-    /// Caller: the relay is asked for a socket.
+    /// Caller: waiting for a socket from the relay.
     Allocating(Box<Pending>),
-    /// Caller: the log is asked for a place in the queue.
+    /// Caller: waiting for the log to admit the call.
     Admitting(Box<Pending>),
-    /// Agent: the relay is asked for a socket.
+    /// Agent: waiting for a socket from the relay.
     Preparing,
-    /// Agent: the phone is invited.
+    /// Agent: the INVITE has been sent.
     Inviting(Box<Invite>),
-    /// The dialog stands.
     Established,
     /// The log wants the leg ended; CANCEL or BYE is under way.
     Ending(Ending),
-    /// Over on the wire; the log is being told.
+    /// Ended on the wire; the report to the log is pending.
     Over,
 }
 
@@ -90,10 +88,10 @@ pub(crate) struct Pending {
     pub(crate) server_tx: ServerTx,
     pub(crate) request: Request,
     pub(crate) called: Name,
-    /// What else may have been called, should that lead to no queue.
+    /// Further candidates for the dialled number, tried if it matches no queue.
     pub(crate) otherwise: Vec<Name>,
     pub(crate) caller: CallerNumber,
-    /// What the log was asked.
+    /// The admission that is in flight.
     pub(crate) asking: Option<Ticket>,
     /// Whether the caller has given up in the meantime.
     pub(crate) cancelled: Cancelled,
@@ -113,15 +111,15 @@ pub(crate) struct Invite {
     pub(crate) request: Request,
     pub(crate) offered: OfferedMedia,
     pub(crate) sent: Instant,
-    /// The tag of the phone that rings, once known.
+    /// The early dialog of the ringing phone, once known.
     pub(crate) rang: Option<Dialog>,
-    /// Any provisional response has come.
+    /// Whether any provisional response has arrived.
     pub(crate) heard: Heard,
     /// Why it was cancelled.
     pub(crate) cancel: Option<CancelledFor>,
     /// The agent's other phones, which ring as well.
     pub(crate) others: Vec<OtherPhone>,
-    /// The most telling refusal of those that ring no more.
+    /// The highest-ranking refusal among the phones that stopped ringing.
     pub(crate) refused: Option<StatusCode>,
 }
 
@@ -134,7 +132,7 @@ pub(crate) struct OtherPhone {
     pub(crate) at: PhoneAt,
 }
 
-/// The way to a phone, and the Contact by which it registered.
+/// The route to a phone, and the Contact that it registered.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PhoneAt {
     pub(crate) peer: SocketAddr,
@@ -152,11 +150,11 @@ pub(crate) enum Heard {
 /// Why an INVITE of ours was cancelled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CancelledFor {
-    /// It rang for as long as the queue says.
+    /// The queue's ring time is over.
     NotAnswered,
     /// The log wants the leg ended.
     Ended,
-    /// Another agent took the contact: the offer is over, and nobody missed a call.
+    /// Another agent took the contact, so this is no missed call.
     Elsewhere,
 }
 
@@ -167,11 +165,11 @@ pub(crate) enum Ending {
     Cancelling(Box<Invite>),
     /// A BYE is under way.
     Bye(ClientTx),
-    /// What a lost node sent is cancelled: CANCEL and a question for a sign of life.
+    /// We cancel a lost node's INVITE and probe the phone with OPTIONS.
     Foreign { waiting: Vec<ClientTx> },
 }
 
-/// A 2xx of ours to an INVITE, until it is acknowledged.
+/// Our 2xx to an INVITE, kept until the ACK arrives.
 #[derive(Debug)]
 pub(crate) struct OkSent {
     pub(crate) server_tx: ServerTx,
@@ -187,11 +185,11 @@ pub(crate) struct Reinvite {
     pub(crate) client_tx: ClientTx,
     pub(crate) why: Why,
     pub(crate) offered: OfferedMedia,
-    /// The socket that the peer was told before.
+    /// The socket that the peer knew before this re-INVITE.
     pub(crate) stated_before: Option<Endpoint>,
 }
 
-/// A question to a silent peer whether the call still stands.
+/// An OPTIONS request that asks a silent peer whether the call still exists.
 #[derive(Debug)]
 pub(crate) struct Audit {
     pub(crate) client_tx: ClientTx,
@@ -216,13 +214,13 @@ pub(crate) struct Takeover {
     pub(crate) began: Instant,
     pub(crate) step: TakeoverStep,
     pub(crate) tries: u32,
-    /// At which peer's line this takeover has its turn.
+    /// The peer address at which this takeover holds a turn.
     pub(crate) turn: Option<IpAddr>,
 }
 
 impl Takeover {
     pub(crate) fn begin(now: Now, cause: Cause) -> Self {
-        // The relay of a leg that is ours knows us.
+        // If we owned the leg already, its relay knows our epoch.
         let step = match cause {
             Cause::Adopted => TakeoverStep::Media,
             Cause::Doubted => TakeoverStep::Again,
@@ -231,27 +229,27 @@ impl Takeover {
     }
 }
 
-/// Why a peer must say that it is there.
+/// Why a peer must confirm that it is still there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Cause {
-    /// Another node acted for it before.
+    /// We took the leg over from another node.
     Adopted,
-    /// Its agent has left unheard.
+    /// The caller's agent hung up unnoticed.
     Doubted,
 }
 
 /// How far a takeover is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TakeoverStep {
-    /// The relay is told about the new ownership.
+    /// We are telling the relay about the new owner.
     Media,
-    /// It waits for its turn: too many towards this peer are under way.
+    /// Waiting, because too many takeovers to this peer are in flight.
     Waiting,
     /// The re-INVITE is under way.
     Asking,
-    /// It got no answer that settles it, and will be asked again.
+    /// No conclusive response arrived; we will retry.
     Again,
-    /// The peer confirmed; the log is being told.
+    /// The peer confirmed; the report to the log is pending.
     Confirming,
 }
 
@@ -269,30 +267,28 @@ pub(crate) struct SipSide {
     pub(crate) agreed: Option<Negotiated>,
     pub(crate) glare: Glare,
     pub(crate) timer: Option<SessionTimer>,
-    /// What we ask for; `None`: no session timer.
+    /// Our session timer policy; `None`: no session timer.
     pub(crate) timer_policy: Option<SessionTimerPolicy>,
     pub(crate) refreshed: Instant,
     pub(crate) ok: Option<OkSent>,
     pub(crate) reinvite: Option<Reinvite>,
-    /// Our first INVITE, once it was answered: phones of a fork answer it too.
+    /// Our first INVITE, kept after its answer because forked phones may answer it too.
     pub(crate) invited: Option<ClientTx>,
     pub(crate) acks: AckKeeper,
-    /// The ACK to the last 2xx to a re-INVITE of ours.
+    /// The ACK for the last 2xx to one of our re-INVITEs.
     pub(crate) last_ack: Option<Request>,
-    /// A question to a silent peer.
     pub(crate) audit: Option<Audit>,
-    /// When the first question was asked that got no answer, and no audio instead of one.
+    /// When we sent the first audit that got neither a response nor audio.
     pub(crate) silent_since: Option<Instant>,
     /// Whether our last request got to the peer.
     pub(crate) way: Way,
     /// A re-INVITE that waits until it may be sent.
     pub(crate) wanted: Option<Why>,
-    /// Until when none may be sent, because of how the last one ended.
+    /// The earliest time for the next re-INVITE, given how the last one ended.
     pub(crate) not_before: Option<Instant>,
-    /// The socket that the peer was told last, and did not refuse; `None`: not known, because it
-    /// refused a takeover.
+    /// The socket that the peer last accepted; `None`: unknown, because it refused a takeover.
     pub(crate) stated: Option<Endpoint>,
-    /// The Contact of the agent's phone, where that is another one than the leg's row names.
+    /// The Contact of the agent's phone, if it differs from the one in the leg's row.
     pub(crate) other_contact: Option<String>,
     /// When the agent last asked for a transfer.
     pub(crate) transfer_asked: Option<Instant>,
@@ -302,7 +298,7 @@ pub(crate) struct SipSide {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Way {
     Open,
-    /// It could not be sent, or got no answer, and the peer has said nothing since.
+    /// It could not be sent or got no response, and the peer has sent nothing since.
     Closed,
 }
 
@@ -316,7 +312,8 @@ pub(crate) enum Reach {
 }
 
 impl Reach {
-    /// Of a trunk that names this next hop and signals from there. Private addresses behind a NAT lead nowhere.
+    /// How to reach a trunk with this next hop and this source. A private address behind a NAT is
+    /// unreachable.
     pub(crate) fn of_trunk(next_hop: Option<SocketAddr>, source: SocketAddr) -> Self {
         match next_hop {
             Some(next_hop) if is_behind_nat(next_hop.ip(), source.ip()) => Self::BySource,
@@ -342,37 +339,34 @@ pub(crate) struct MediaSide {
     pub(crate) told: Option<SessionSpec>,
     pub(crate) asking: Option<Ticket>,
     pub(crate) failures: u32,
-    /// Whether the peer's audio came, as the relay said last.
+    /// Whether the peer's audio arrives, as last reported by the relay.
     pub(crate) flow: Flow,
-    /// From where the relay has refused audio while it did not hear the peer, until that is told.
+    /// The source of audio that the relay refused while the peer was silent, until that is logged.
     pub(crate) refused: Option<Endpoint>,
-    /// A relay that was asked for a session, answered nothing, and was left for another one: it may have
-    /// made the session all the same, and keeps it for as long as this node listens there.
+    /// A relay that did not answer our request before we moved to another. It may have created the session
+    /// anyway, and keeps it as long as this node is connected.
     pub(crate) unanswered: Option<RelayRecord>,
-    /// Of a relay that is about to end.
+    /// The replacement for a relay that is about to stop.
     pub(crate) successor: Option<Successor>,
-    /// Relays that did not become it.
+    /// How many relays refused to be the successor.
     pub(crate) successors_refused: usize,
 }
 
 /// See [`MediaSide::flow`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Flow {
-    /// Nothing came yet, or the relay has changed.
+    /// No audio has arrived yet, or the relay has changed.
     Silent {
-        /// Since when.
         since: Instant,
     },
-    /// It came to this relay, and comes no more.
+    /// Audio arrived at this relay and has stopped.
     Stopped {
-        /// Since when the relay says so.
+        /// When the relay reported it.
         since: Instant,
     },
-    /// It comes.
     Flows,
 }
 
-/// One leg.
 #[derive(Debug)]
 pub(crate) struct Leg {
     pub(crate) id: LegId,
@@ -386,17 +380,17 @@ pub(crate) struct Leg {
     pub(crate) sip: SipSide,
     pub(crate) media: MediaSide,
     pub(crate) takeover: Option<Takeover>,
-    /// The latest doubt of the log that was seen.
+    /// When the log last doubted the peer, as far as we have seen.
     pub(crate) doubted: Option<ClusterTime>,
-    /// The latest one for which the peer was asked.
+    /// The latest such doubt for which we asked the peer.
     pub(crate) asked: Option<ClusterTime>,
-    /// What the log has still to be told, oldest first.
+    /// Facts not yet reported to the log, oldest first.
     pub(crate) facts: VecDeque<Fact>,
     pub(crate) telling: Option<Telling>,
-    /// Pause before a fact is told again.
+    /// The pause before a fact is retried.
     pub(crate) tell_again: Duration,
     pub(crate) ownership: Ownership,
-    /// Until when a caller hears the tone that promises a callback; `None`: it has not begun.
+    /// When the callback confirmation tone ends; `None`: it has not started.
     pub(crate) farewell: Option<Instant>,
 }
 
@@ -410,14 +404,14 @@ pub(crate) enum Ownership {
     Lost,
 }
 
-/// What a leg waits for.
+/// The timers of a leg.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum TimerKind {
     /// Send the 2xx again.
     Ok,
     /// The phone has rung long enough.
     Ring,
-    /// The phone should have said something.
+    /// The phone should have responded by now.
     Unheard,
     /// Tell the log again.
     Fact,
@@ -429,16 +423,16 @@ pub(crate) enum TimerKind {
     Session,
     /// Ask a silent peer.
     Audit,
-    /// A caller has heard that they will be called back.
+    /// The callback confirmation tone is over.
     Farewell,
-    /// See whether a caller in doubt is still heard.
+    /// Check whether an unconfirmed caller still sends audio.
     Heard,
-    /// Tell of audio that was refused.
+    /// Log refused audio.
     Refused,
 }
 
 impl MediaSide {
-    /// The peer's audio does not come, as far as is known now.
+    /// Notes that no audio from the peer is known to arrive.
     pub(crate) fn falls_silent(&mut self, now: Now) {
         self.flow = match self.flow {
             Flow::Flows => Flow::Silent { since: now.instant },
@@ -446,7 +440,7 @@ impl MediaSide {
         };
     }
 
-    /// True when the peer should send, and has not for so long.
+    /// True when the peer should send audio but has sent none for this long.
     pub(crate) fn is_silent_for(&self, now: Now, time: Duration) -> bool {
         let sends = [MediaDirection::SendReceive, MediaDirection::ReceiveOnly];
         let silent = matches!(self.flow, Flow::Silent { since } | Flow::Stopped { since } if now.instant - since >= time);
@@ -548,22 +542,22 @@ impl Leg {
         }
     }
 
-    /// What the log does not know yet.
+    /// The facts that the log does not have yet.
     pub(crate) fn unheard(&self) -> impl Iterator<Item = Fact> {
         self.telling.iter().map(|telling| telling.fact).chain(self.facts.iter().copied())
     }
 
-    /// True while another node may act for the leg already: nothing begins here.
+    /// True while another node may already own the leg. We must not start anything new.
     pub(crate) fn is_given_away(&self) -> bool {
         self.unheard().any(|fact| fact == Fact::GivenAway)
     }
 
-    /// True unless the log has still to judge a phone's answer.
+    /// False while the log has yet to decide on a phone's answer.
     pub(crate) fn is_judged(&self) -> bool {
         !self.unheard().any(|fact| matches!(fact, Fact::Answered { .. }))
     }
 
-    /// True while all that this node has learned from the log is that the phone should ring.
+    /// True while this node's replica still says that the phone should ring.
     pub(crate) fn is_to_ring(&self) -> bool {
         matches!(self.view.as_ref().map(|view| &view.goal), Some(Goal::Ring(_)))
     }
@@ -576,7 +570,7 @@ impl Leg {
         }
     }
 
-    /// True while the peer has not told its new owner that it is there.
+    /// True until the peer has confirmed the call to its new owner.
     pub(crate) fn is_being_taken_over(&self) -> bool {
         self.takeover.as_ref().is_some_and(|takeover| takeover.cause == Cause::Adopted)
     }
@@ -589,7 +583,7 @@ impl Leg {
         Some(self.sip.other_contact.as_deref().unwrap_or(&invited.target.contact_uri))
     }
 
-    /// True when the dialog stands and nobody has ended it.
+    /// True when the dialog is established and not ending.
     pub(crate) fn is_established(&self) -> bool {
         matches!(self.stage, Stage::Established)
     }
@@ -605,19 +599,19 @@ impl Leg {
         self.media.revision > 0 && !ended
     }
 
-    /// True when a relay may hold a session for this leg without the log's knowing.
+    /// True when a relay may hold a session for this leg that the log does not know of.
     pub(crate) fn has_unknown_session(&self) -> bool {
         let logged = self.view.as_ref().and_then(|view| view.leg.media());
         let known = match logged {
             Some(media) => media.relay == self.media.relay.id,
-            // The log has said yes to the admission or the answer that named it, and its row has not been
-            // seen here yet: a reply of the leader overtakes the node's own replica.
+            // The log accepted the admission or answer that named the session, but the row has not arrived
+            // here. The leader's reply can overtake this node's replica.
             None => self.is_established() && self.is_judged(),
         };
         self.has_session() && !known
     }
 
-    /// True when the peer should send its audio to another socket than the one that it knows.
+    /// True when the peer must be given a new socket for its audio.
     pub(crate) fn has_moved(&self) -> bool {
         let next = self.media.next_local();
         next.is_some() && self.sip.stated.is_some() && next != self.sip.stated.as_ref()

@@ -1,4 +1,4 @@
-//! Between a leg here and its rows in the log.
+//! Converts between a leg in memory and its replicated records.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -19,7 +19,7 @@ use tandem_sip::{
 
 use super::{Leg, MediaSide, SipSide};
 
-/// What the log keeps of the dialog, with these ends of the reserved blocks.
+/// The dialog's record for the log, with these ends of the reserved blocks.
 pub(crate) fn dialog(sip: &SipSide, dialog: &Dialog, reserved: Reserved) -> DialogRecord {
     let record = dialog.to_record();
     let origin = sip.description.origin();
@@ -76,7 +76,7 @@ impl Reserved {
         }
     }
 
-    /// What is reserved, or the next blocks where few numbers are left.
+    /// The current reservation, extended by the next block where few numbers are left.
     pub(crate) fn ahead(sip: &SipSide, dialog: &Dialog) -> Self {
         let now = Self::now(sip, dialog);
         Self {
@@ -86,8 +86,8 @@ impl Reserved {
     }
 }
 
-/// A dialog of another node's, ready to be used: the entry that changed its owner has reserved the
-/// last block of each counter for us.
+/// Rebuilds another node's dialog. The entry that changed its owner reserved the last block of each counter
+/// for us.
 pub(crate) fn adopt(record: &DialogRecord) -> Result<(Dialog, LocalDescription), AdoptError> {
     let mut dialog = Dialog::adopt(&SipRecord {
         call_id: record.call_id.clone(),
@@ -136,7 +136,7 @@ pub(crate) fn session_timer(record: &DialogRecord) -> Option<SipTimer> {
     })
 }
 
-/// What the log keeps of the media; `None` before the relay has given a socket.
+/// The media record for the log; `None` until the relay has given a socket.
 pub(crate) fn media(media: &MediaSide) -> Option<MediaRecord> {
     Some(MediaRecord {
         relay: media.relay.id.clone(),
@@ -156,8 +156,8 @@ pub(crate) fn current_dialog(leg: &Leg) -> Option<DialogRecord> {
     Some(dialog(&leg.sip, standing, Reserved::now(&leg.sip, standing)))
 }
 
-/// True when the log has dialog and media as they are. What it reserves, and the last number of the
-/// peer, may differ: they only grow.
+/// True when the log has the current dialog and media. Reservations and the peer's last CSeq may differ,
+/// because they only grow.
 pub(crate) fn is_current(leg: &Leg) -> bool {
     let Some(row) = leg.view.as_ref().map(|view| &view.leg) else { return false };
     let dialog = match (row.dialog(), current_dialog(leg)) {
@@ -170,7 +170,7 @@ pub(crate) fn is_current(leg: &Leg) -> bool {
         (row, now) => row.is_none() == now.is_none(),
     };
     let media = media(&leg.media);
-    // Without a socket there is nothing to say.
+    // Without a socket there is no media to report.
     dialog && (media.is_none() || row.media() == media)
 }
 

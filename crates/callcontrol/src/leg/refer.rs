@@ -1,8 +1,9 @@
-//! An agent's transfer key (REFER, RFC 3515). There are no transfers yet, and the caller must not be lost by it.
+//! An agent's transfer key (REFER, RFC 3515). Transfers are not supported yet, but the key must not lose the
+//! caller.
 //!
-//! Phones hang up when a REFER is refused, or when they are told that what it asked for has failed. So it is accepted, and the
-//! subscription that comes with it ends without a result: the conversation goes on. A phone that hangs up all the same gives
-//! the caller back to the queue, see [`Core::has_asked_for_transfer`].
+//! Phones hang up when a REFER is refused or reported as failed. So we accept it and end its subscription
+//! without a result, and the conversation continues. If the phone hangs up anyway, the caller returns to the
+//! queue; see [`Core::has_asked_for_transfer`].
 
 use bytes::Bytes;
 use tandem_sip::{
@@ -37,11 +38,11 @@ impl Core {
         headers.push(HeaderName::SubscriptionState, state);
         let body = Bytes::from_static(b"SIP/2.0 100 Trying\r\n");
         let parts = RequestParts { contact: Some(contact), headers, body: Some((SIPFRAG, body)) };
-        // Nobody waits for its answer: the call stands whether the phone takes it or not.
+        // Ignore the response: the call continues either way.
         self.send_in_dialog(now, leg, Method::Notify, parts);
     }
 
-    /// True when the agent has just used their transfer key: a phone that hangs up then has not ended the conversation.
+    /// True when the agent has just pressed their transfer key. A hang-up then does not end the contact.
     pub(crate) fn has_asked_for_transfer(now: Now, leg: &Leg) -> bool {
         leg.sip.transfer_asked.is_some_and(|at| now.instant - at < TRANSFER_FORGOTTEN_AFTER)
     }

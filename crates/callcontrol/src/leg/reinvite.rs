@@ -1,4 +1,4 @@
-//! Re-INVITEs of ours: a takeover, a new relay, a session refresh.
+//! Our re-INVITEs: for a takeover, a new relay or a session refresh.
 
 use std::{net::SocketAddr, time::Duration};
 
@@ -23,18 +23,18 @@ use crate::{
     replies::{Described, SDP, address_of, described},
 };
 
-/// How a peer's final response settles a request inside a dialog.
+/// What a peer's final response to an in-dialog request means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Settled {
-    /// The dialog lives and took the change.
+    /// The dialog exists, and the peer accepted the change.
     Accepted,
-    /// The dialog lives and did not take it.
+    /// The dialog exists, but the peer refused the change.
     Kept,
-    /// The peer is asking for something itself: later.
+    /// The peer has its own request in progress; retry later.
     Glare,
     /// The peer does not know the dialog.
     Gone,
-    /// Nothing certain: no answer, or a server in trouble.
+    /// Inconclusive: no response, or a server error.
     Unknown,
 }
 
@@ -52,13 +52,13 @@ impl Settled {
 }
 
 impl Core {
-    /// Offers the session anew (our Contact, our relay's socket), or as soon as that is possible.
+    /// Sends a re-INVITE with our Contact and our relay's socket, now or as soon as possible.
     pub(crate) fn reinvite(&mut self, now: Now, leg: &mut Leg, why: Why) {
         if !leg.is_established() {
             return;
         }
         if leg.sip.reinvite.is_some() || !leg.sip.glare.may_offer() {
-            // The end of what is under way goes on with it.
+            // It is sent when the current exchange ends.
             leg.sip.wanted = Some(why);
             return;
         }
@@ -71,7 +71,7 @@ impl Core {
                 leg.sip.glare.ours_began();
                 leg.sip.reinvite = Some(sent);
             }
-            // No socket or no numbers now: what brings them goes on with it, or the timer.
+            // No socket or reserved numbers yet. Their arrival or the timer retries.
             None => {
                 leg.sip.wanted = Some(why);
                 self.set_timer(leg.id, TimerKind::Reinvite, now.instant + REINVITE_AGAIN);
@@ -136,7 +136,7 @@ impl Core {
         }
     }
 
-    /// A response to a re-INVITE of ours, perhaps to an earlier one.
+    /// Handles a response to our current re-INVITE or to an earlier one.
     pub(crate) fn reinvite_answered(
         &mut self,
         now: Now,
@@ -170,8 +170,8 @@ impl Core {
             && let Some(policy) = leg.sip.timer_policy
             && let Some(larger) = session_timer::after_too_small(response, &policy)
         {
-            // RFC 4028 section 7.3: at once, with what the peer asks for. It asks for more each time,
-            // or this is not reached.
+            // RFC 4028 section 7.3: retry at once with the peer's interval. This cannot loop, because the
+            // interval must grow each time.
             leg.sip.timer_policy = Some(larger);
             return self.ask_again(now, leg, reinvite.why);
         }
@@ -222,8 +222,8 @@ impl Core {
         }
     }
 
-    /// The call stands as it was. A peer whose audio goes nowhere now is asked again; so is one that refuses a refresh: it is
-    /// there, and counts the session's time all the same.
+    /// The peer refused, and the call stays unchanged. We retry if its audio now goes to a dead socket. We
+    /// also retry a refused refresh, because the peer's session timer keeps running.
     fn refused(&mut self, now: Now, leg: &mut Leg, why: Why) {
         if leg.has_moved() {
             return self.reinvite_later(now, leg, Why::NewMedia, REINVITE_AGAIN);
@@ -237,8 +237,8 @@ impl Core {
         self.next_exchange(now, leg);
     }
 
-    /// A peer has refused a takeover. What its former owner told it last is not known for certain: it
-    /// is asked again where its audio goes nowhere, or does not come.
+    /// The peer refused a takeover, so we cannot be sure which socket it uses. We ask again if its audio goes
+    /// to a dead socket or does not arrive.
     pub(crate) fn takeover_refused(&mut self, now: Now, leg: &mut Leg) {
         if leg.has_moved() {
             self.reinvite_later(now, leg, Why::NewMedia, REINVITE_AGAIN);
@@ -288,7 +288,7 @@ impl Core {
         }
     }
 
-    /// Goes on with what had to wait while an exchange was under way.
+    /// Starts what had to wait for the previous exchange.
     pub(crate) fn next_exchange(&mut self, now: Now, leg: &mut Leg) {
         self.prepare_successor(now, leg);
         let waits = leg.sip.not_before.is_some_and(|at| now.instant < at);
@@ -305,8 +305,8 @@ impl Core {
         }
     }
 
-    /// True when another node shall have this leg: ours is being emptied. A phone behind a connection is reached from here
-    /// alone, until that ends with this node.
+    /// True when this node is draining and should hand the leg over. A phone on a connection stays, because
+    /// only this node can reach it while the connection lasts.
     pub(crate) fn gives_away(&self, leg: &Leg) -> bool {
         let may_go =
             leg.view.is_some() && leg.sip.ok.is_none() && leg.sip.transport == Transport::Udp;
@@ -322,8 +322,9 @@ impl Core {
         }
     }
 
-    /// Where a phone speaks from is where it is reached: behind NAT, and on connections, that changes in a call. `named` is the
-    /// address that it says it listens at; without one that of its Contact so far.
+    /// Updates a phone's address from the source of its message, which can change during a call behind a NAT
+    /// or on a connection. `named` is the address where it says that it listens; the default is its current
+    /// Contact.
     pub(crate) fn take_source(
         &mut self,
         now: Now,
@@ -344,12 +345,12 @@ impl Core {
         leg.sip.connection = source.connection;
         leg.sip.transport = transport;
         if moved && leg.is_established() {
-            // Its audio may come from there, and whoever takes the leg over asks there.
+            // Its audio may come from the new address, and a node that takes over needs that address.
             self.sync_media(leg);
             self.tell(leg, Fact::Report);
         }
         if leg.takeover.as_ref().is_some_and(|takeover| takeover.step == TakeoverStep::Again) {
-            // There is a way now: the pause after the tries in vain is for nothing.
+            // The peer is reachable again, so skip the backoff.
             self.set_timer(leg.id, TimerKind::Reinvite, now.instant);
         }
     }
@@ -364,11 +365,11 @@ impl Core {
     }
 }
 
-/// Follows the dialog to where its target is.
+/// Updates the peer's address from the dialog's target.
 pub(crate) fn take_peer(leg: &mut Leg) {
     let next = leg.sip.dialog.as_ref().and_then(|dialog| address_of(dialog.next_hop()));
     if let (Reach::ByContact, Some(peer)) = (leg.sip.reach, next) {
-        // A trunk that we call shows only by its answer that it is behind a NAT.
+        // When we call a trunk, only its response shows whether it is behind a NAT.
         leg.sip.reach = Reach::of_trunk(next, leg.sip.peer);
         if leg.sip.reach == Reach::ByContact {
             leg.sip.peer = peer;

@@ -1,8 +1,8 @@
-//! An agent's phone: from the offer in the log to an answered dialog. A caller who is called back is reached the
-//! same way, by a trunk.
+//! Rings an agent's phone: from the offer in the log to an answered dialog. A callback reaches the caller the
+//! same way, through a trunk.
 //!
-//! The phone's answer is acknowledged at once and hears a beep while the accept is committed (one to
-//! two round trips); the audio is bridged when the log says that this answer counts (invariant R4).
+//! We acknowledge the answer at once and play a beep while the accept is committed (one or two round trips).
+//! The audio is bridged once the log accepts the answer (invariant R4).
 
 use std::{net::SocketAddr, time::Duration};
 
@@ -42,11 +42,11 @@ use crate::{
     replies::{Described, SDP, address_of, described, uri_of},
 };
 
-/// The number of the INVITE that begins a dialog.
+/// The CSeq of the INVITE that begins a dialog.
 pub(crate) const INVITE_CSEQ: u32 = 1;
 
 impl Core {
-    /// A leg that the log has just made for an offer: its phone is to ring.
+    /// Starts a leg that the log has just created for an offer.
     pub(crate) fn ring_leg(&mut self, now: Now, view: LegView, ring: &Ring) -> Leg {
         let (peer, transport) = phone_address(&ring.invitation.target, self.settings.udp);
         let origin = Origin::new(self.settings.udp.ip(), &mut self.prng);
@@ -66,10 +66,10 @@ impl Core {
         Leg { stage: Stage::Preparing, view: Some(view), ..leg }
     }
 
-    /// The relay has a socket: the phone is invited.
+    /// Sends the INVITE once the relay has a socket.
     pub(crate) fn invite(&mut self, now: Now, leg: &mut Leg) {
         let Some(Goal::Ring(ring)) = leg.view.as_ref().map(|view| view.goal.clone()) else {
-            // Withdrawn while the relay was asked.
+            // The offer was withdrawn while we waited for the relay.
             return self.reconcile(now, leg);
         };
         let capabilities = self.capabilities_for(leg.media.codec);
@@ -110,7 +110,7 @@ impl Core {
         }
     }
 
-    /// G.711 both ways, this coding first so that nothing is transcoded.
+    /// Both G.711 codecs, with this one first to avoid transcoding.
     pub(crate) fn capabilities_for(&self, first: tandem_cluster::leg::Codec) -> Capabilities {
         let mut codecs = self.capabilities.codecs.clone();
         let first = Codec::new(record::codec_name(first), 8_000);
@@ -123,7 +123,7 @@ impl Core {
         self.invite_to(leg, invitation, &invitation.target, leg.sip.transport)
     }
 
-    /// The same to any phone of the agent.
+    /// The same INVITE for any phone of the agent.
     pub(crate) fn invite_to(
         &self,
         leg: &Leg,
@@ -162,7 +162,8 @@ impl Core {
             Some(at.port()),
             text(&branch),
         );
-        // A taker's CANCEL comes from another address than this Via names: answers go to its source.
+        // After a takeover the CANCEL comes from another address than this Via names, so responses must go to
+        // its source.
         via.params.set(SipText::from_static("rport"), None);
         request.vias.push(via);
         request.headers.push(HeaderName::Supported, SipText::from_static("timer"));
@@ -199,7 +200,7 @@ impl Core {
         }
     }
 
-    /// A 2xx to our first INVITE: acknowledged at once, whatever the log will say.
+    /// Acknowledges a 2xx to our first INVITE at once, before the log decides on it.
     pub(crate) fn phone_answers(&mut self, now: Now, leg: &mut Leg, response: &Response) {
         let hop = hop_of(self, leg);
         match leg.sip.acks.on_2xx(response) {
@@ -230,8 +231,8 @@ impl Core {
         leg.sip.invited = Some(invite.client_tx);
         let made = Dialog::uac(&invite.request, response, invite_cseqs(), Security::Plain);
         let Ok(dialog) = made else {
-            // Without a Contact nothing can be sent to it. It ends the call itself when no ACK comes
-            // (RFC 3261 section 13.3.1.4).
+            // Without a Contact we cannot send it anything. It ends the call itself when no ACK arrives (RFC
+            // 3261 section 13.3.1.4).
             return self.phone_failed(leg, Some(response.status));
         };
         let mut ack = dialog.ack(invite.request.cseq.number, &invite.request.headers, None);
@@ -253,7 +254,8 @@ impl Core {
         if matches!(invite.cancel, Some(CancelledFor::Ended | CancelledFor::Elsewhere)) {
             return self.say_bye(now, leg, &[]);
         }
-        // Also one that we cancelled because it had rung too long: late, but answered. The log judges.
+        // This includes an answer that crossed our CANCEL after the ring time. The log decides whether it
+        // counts.
         leg.stage = Stage::Established;
         self.sync_media(leg);
         let ring_ms = (now.instant - invite.sent).as_millis();
@@ -261,7 +263,7 @@ impl Core {
         self.tell(leg, Fact::Answered { ring_ms });
     }
 
-    /// Reads the phone's answer to our offer; false when it is none that serves.
+    /// Reads the phone's SDP answer; false when it is missing or unusable.
     fn take_answer(
         &mut self,
         now: Now,
@@ -306,7 +308,7 @@ impl Core {
         let status = invite.refused.or(status).map(StatusCode::code);
         let cause = match (invite.cancel, status) {
             (Some(_), _) => DeclineCause::NotAnswered,
-            // It ended a long ringing by itself, or our transaction did (RFC 3261, timer C).
+            // The phone's own ring timeout expired, or our timer C did (RFC 3261).
             (None, Some(487)) => DeclineCause::NotAnswered,
             (None, Some(486 | 600)) => DeclineCause::Busy,
             (None, Some(480 | 603)) => DeclineCause::Refused,
@@ -334,8 +336,8 @@ impl Core {
         self.tell(leg, Fact::Failed(DeclineCause::NodeFailed));
     }
 
-    /// A phone that is there says so at once. Those of a lost city say nothing, and their agents have been idle for longest:
-    /// one caller may meet all of them.
+    /// Gives up on a phone that has not responded at all. A reachable phone responds at once. The agents of a
+    /// lost city are the longest idle, so one caller could otherwise wait out each of their phones.
     pub(crate) fn give_up_unheard(&mut self, now: Now, leg: &mut Leg) {
         self.give_up_unheard_others(now, leg);
         if matches!(&leg.stage, Stage::Inviting(invite) if invite.heard == Heard::Nothing) {
@@ -343,7 +345,7 @@ impl Core {
             if self.goes_on_ringing(leg, None) {
                 return;
             }
-            // Another phone of theirs may have told more.
+            // Another phone of the agent may have given a more specific refusal.
             match &leg.stage {
                 Stage::Inviting(invite) if invite.refused.is_some() => {
                     self.phone_declines(now, leg, None);
@@ -353,12 +355,12 @@ impl Core {
         }
     }
 
-    /// It has rung for as long as the queue says.
+    /// The queue's ring time is over.
     pub(crate) fn rang_long_enough(&mut self, now: Now, leg: &mut Leg) {
         self.give_up_unheard(now, leg);
         match &leg.stage {
             Stage::Inviting(_) => self.cancel_invite(now, leg, CancelledFor::NotAnswered),
-            // Our relay was away all this time.
+            // Our relay was unavailable the whole time.
             Stage::Preparing => self.cannot_ring(leg),
             _ => {}
         }
@@ -380,11 +382,11 @@ impl Core {
         }
     }
 
-    /// Leaves the INVITE of a phone that never reacted to itself: should the phone ring after all it
-    /// is cancelled, should it answer, that is ended.
+    /// Abandons the INVITE of a phone that never responded. If the phone rings later, we cancel; if it
+    /// answers, we hang up.
     fn orphan_invite(&mut self, now: Now, leg: &mut Leg) {
         let Stage::Inviting(invite) = &leg.stage else { return };
-        // The leg is told to have failed in any case.
+        // The leg is reported as failed either way.
         let reason = CancelledFor::NotAnswered.reason();
         self.sip.cancel(now.instant, invite.client_tx, &[reason]).ok();
         let orphan = Orphan { invite: invite.request.clone(), hop: hop_of(self, leg) };
@@ -392,12 +394,12 @@ impl Core {
     }
 }
 
-/// True for the leg of a caller, whom we call back.
+/// True for a callback's leg to the caller.
 fn is_callers(leg: &Leg) -> bool {
     leg.view.as_ref().is_some_and(|view| view.leg.role == LegRole::Caller)
 }
 
-/// The numbers of a dialog that our INVITE begins: it has used the first of them itself.
+/// The CSeq block of a dialog that our INVITE begins. The INVITE has used the first number.
 pub(crate) fn invite_cseqs() -> CseqBlock {
     let mut cseqs = CseqBlock::first();
     // A whole block is free, so this cannot fail; if it did, the dialog would only begin a number lower.
@@ -405,7 +407,7 @@ pub(crate) fn invite_cseqs() -> CseqBlock {
     cseqs
 }
 
-/// True for two Contacts of one phone: the port is that of its connection, and changes with it.
+/// True when two Contacts belong to one phone. The port is ignored, because it changes with the connection.
 pub(crate) fn is_same_phone(one: &str, other: &str) -> bool {
     let phone = |contact| match Uri::parse(contact) {
         Ok(Uri::Sip(uri)) => Some((uri.user_decoded(), uri.host)),
@@ -428,8 +430,9 @@ pub(crate) fn phone_address(
     (at, phone.transport)
 }
 
-/// Where somebody listens whose datagrams come from `source`: at the port that they name, which need not be the one that they
-/// send from, or behind a NAT, whose outer address no phone names, at the source.
+/// Where a peer listens whose datagrams come from `source`. Normally that is the port that it names, which
+/// may differ from its source port. Behind a NAT it is the source, because the phone does not know its public
+/// address.
 pub(crate) fn listens_at(
     transport: LegTransport,
     named: Option<SocketAddr>,
@@ -454,14 +457,15 @@ fn unreachable_call_id() -> CallId {
     }
 }
 
-/// The way to the phone of a leg.
+/// The route to a leg's phone.
 pub(crate) fn hop_of(core: &Core, leg: &Leg) -> Hop {
     let hop = core.hop(sip_transport(leg.sip.transport), leg.sip.peer, leg.sip.connection);
     if leg.sip.transport != LegTransport::Tcp {
         return hop;
     }
-    // A connection ends with its node, and many phones make no new one by themselves. They listen at the Contact that they
-    // registered, which leads to them unless a NAT is between; that of a dialog may name the port of the connection.
+    // A connection dies with its node, and many phones do not reconnect by themselves. They still listen at
+    // their registered Contact, unless a NAT is in the way. The dialog's Contact may name the dead
+    // connection's port.
     let invited = leg.view.as_ref().and_then(|view| view.leg.invitation.as_ref());
     let registered = leg.sip.other_contact.as_ref().or(invited.map(|it| &it.target.contact_uri));
     let contact = registered.and_then(|uri| address_of(&Uri::parse(uri).ok()?));

@@ -1,8 +1,9 @@
-//! All phones of an agent ring: the first that answers has the call, and one that is dead or refuses costs nothing.
+//! Rings all phones of an agent. The first to answer gets the call; a dead or refusing phone does not affect
+//! the others.
 //!
-//! The leg's own INVITE goes to the phone that its row names, as any node can write it again. What goes to the others shares
-//! its Call-ID and tag, as if a proxy had forked it. Whichever phone has something to say takes the first place in
-//! [`Invite`]: the rest of call control knows one phone at a time.
+//! The leg's own INVITE goes to the phone in its row, so any node can rebuild it. The INVITEs to the other
+//! phones share its Call-ID and tag, as if a proxy had forked it. A phone whose response matters moves to the
+//! first place in [`Invite`], so the rest of call control deals with one phone at a time.
 
 use tandem_cluster::binding::PhoneTarget;
 use tandem_sip::{
@@ -27,12 +28,12 @@ impl PhoneAt {
 }
 
 impl Invite {
-    /// Which of the other phones this is about.
+    /// The index of the other phone that has this transaction.
     pub(crate) fn other(&self, client_tx: ClientTx) -> Option<usize> {
         self.others.iter().position(|other| other.client_tx == client_tx)
     }
 
-    /// Changes places with another phone.
+    /// Swaps another phone into the first place.
     fn bring_forward(&mut self, sip: &mut SipSide, first_contact: &str, other: usize) {
         let Some(other) = self.others.get_mut(other) else { return };
         std::mem::swap(&mut self.client_tx, &mut other.client_tx);
@@ -46,7 +47,7 @@ impl Invite {
         self.rang = None;
     }
 
-    /// Notes a refusal; the one that tells most about the agent counts.
+    /// Records a refusal if it outranks the earlier ones.
     fn note_refusal(&mut self, status: Option<StatusCode>) {
         if refusal_rank(status) > refusal_rank(self.refused) {
             self.refused = status;
@@ -54,7 +55,7 @@ impl Invite {
     }
 }
 
-/// Somebody who refused says more than a phone that was busy, and that more than one that failed.
+/// A decline outranks busy, and busy outranks a failure.
 fn refusal_rank(status: Option<StatusCode>) -> u8 {
     match status.map(StatusCode::code) {
         None => 0,
@@ -64,13 +65,13 @@ fn refusal_rank(status: Option<StatusCode>) -> u8 {
     }
 }
 
-/// For all phones of somebody, not for the one that says it (RFC 3261 section 21.6).
+/// True for a refusal that applies to all of the agent's phones (RFC 3261 section 21.6).
 fn is_global(status: StatusCode) -> bool {
     (600..700).contains(&status.code())
 }
 
 impl Core {
-    /// Invites the agent's other phones, with what the first was sent.
+    /// Sends the same INVITE to the agent's other phones.
     pub(crate) fn invite_others(
         &mut self,
         now: Now,
@@ -98,7 +99,7 @@ impl Core {
         others
     }
 
-    /// A response of another phone than that in the first place, or none in time (`None`).
+    /// Handles a response from a phone that is not in the first place, or its timeout (`None`).
     pub(crate) fn other_phone_responds(
         &mut self,
         now: Now,
@@ -137,7 +138,7 @@ impl Core {
         }
     }
 
-    /// The phone in the first place will not take the call. True when another one still rings, and has its place now.
+    /// The phone in the first place has failed. True when another one still rings and has taken its place.
     pub(crate) fn goes_on_ringing(&mut self, leg: &mut Leg, status: Option<StatusCode>) -> bool {
         let Stage::Inviting(invite) = &mut leg.stage else { return false };
         invite.note_refusal(status);
@@ -153,14 +154,14 @@ impl Core {
         true
     }
 
-    /// The agent's other phones shall stop ringing.
+    /// Cancels the INVITEs to the agent's other phones.
     pub(crate) fn cancel_others(&mut self, now: Now, invite: &mut Invite, why: CancelledFor) {
         for other in std::mem::take(&mut invite.others) {
             self.cancel_other(now, other, why);
         }
     }
 
-    /// Phones that have said nothing yet are not there.
+    /// Gives up on the other phones that have not responded at all.
     pub(crate) fn give_up_unheard_others(&mut self, now: Now, leg: &mut Leg) {
         let Stage::Inviting(invite) = &mut leg.stage else { return };
         let is_unheard = |other: &mut OtherPhone| other.heard == Heard::Nothing;
@@ -170,7 +171,7 @@ impl Core {
         }
     }
 
-    /// Should it ring or answer after all, that is ended.
+    /// If the phone rings or answers later, we end that call.
     fn cancel_other(&mut self, now: Now, other: OtherPhone, why: CancelledFor) {
         // One that has ended by itself needs no CANCEL.
         self.sip.cancel(now.instant, other.client_tx, &[why.reason()]).ok();

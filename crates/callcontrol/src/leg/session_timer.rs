@@ -26,7 +26,7 @@ impl Core {
     pub(crate) fn session_due(&mut self, now: Now, leg: &mut Leg) {
         let Some(timer) = leg.sip.timer else { return };
         let Some(acting_since) = self.acting_since.filter(|_| self.may_act(now)) else {
-            // Who may not refresh does not end a session for want of a refresh.
+            // Without a lease we cannot refresh, so a missing refresh must not end the session.
             return self.set_timer(leg.id, TimerKind::Session, now.instant + REFRESH_AGAIN);
         };
         match timer.due(leg.sip.refreshed) {

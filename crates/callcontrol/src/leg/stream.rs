@@ -1,10 +1,10 @@
-//! The stream that relays send to a leg's peer, across relays (invariant M1).
+//! Keeps the RTP stream to a leg's peer continuous across relays (invariant M1).
 //!
-//! A relay computes its sequence numbers from the stream's origin and from how many of its processes
-//! were asked to send it before; each jumps ahead of all numbers that the one before can have used.
-//! The owner counts, and begins a new stream (another SSRC) where a receiver would take the jump for
-//! an error: after a longer silence, and when too many come in a row. Another relay always begins one
-//! (`docs/adr/0010-a-moved-stream-begins-anew.md`).
+//! A relay computes sequence numbers from the stream's origin and from the number of its earlier processes
+//! that sent the stream. Each process jumps past all numbers that the previous one can have used. The leg's
+//! owner keeps that count. It starts a new stream (a new SSRC) where a receiver would treat the jump as an
+//! error: after a long silence, or after too many jumps in a row. A different relay always starts a new
+//! stream (`docs/adr/0010-a-moved-stream-begins-anew.md`).
 
 use std::time::{Duration, Instant};
 
@@ -21,12 +21,12 @@ use crate::{
     limits::{LOSS_NOTICED_WITHIN, STREAM_SILENCE_MAX, STREAM_TAKEOVER_EVERY_MS_MIN},
 };
 
-/// What this owner knows of a stream beside its origin.
+/// What this owner knows about a stream apart from its origin.
 #[derive(Debug, Default)]
 pub(crate) struct StreamState {
-    /// Since when no relay is known to send it.
+    /// Since when no relay is known to send the stream.
     silent_since: Option<Instant>,
-    /// Since when the direction forbids to send it.
+    /// Since when the media direction forbids sending.
     paused_since: Option<Instant>,
 }
 
@@ -38,7 +38,7 @@ impl MediaSide {
         let ago = |wait| now.instant.checked_sub(wait).unwrap_or(now.instant);
         self.stream.silent_since = Some(ago(known + LOSS_NOTICED_WITHIN));
         if !sends(self.direction) {
-            // For how long is not known.
+            // The length of the pause is unknown.
             self.stream.paused_since = Some(ago(STREAM_SILENCE_MAX * 2));
         }
     }
@@ -48,15 +48,14 @@ impl MediaSide {
         self.stream.silent_since = None;
     }
 
-    /// The relay does not answer, or its session is gone: nobody may be sending.
+    /// The relay does not answer or has lost the session, so the stream may have stopped.
     pub(crate) fn stream_is_silent(&mut self, now: Now) {
         self.stream.silent_since.get_or_insert(now.instant);
     }
 
-    /// Another relay process is asked to go on with the stream: see [`StreamOrigin`]. `told_by` stays
-    /// that of a former owner until this one raises the count, because the former may have raised it
-    /// once more than the log knows, whatever is reported meanwhile. For the same reason a count that is
-    /// not in the log yet (`logged`) is not raised again.
+    /// Lets a new relay process continue the stream; see [`StreamOrigin`]. `told_by` keeps naming the former
+    /// owner until we raise the count, because that owner may have raised it once more than the log knows.
+    /// For the same reason, a count that is not yet in the log (`logged`) is not raised again.
     pub(crate) fn hand_stream_over(
         &mut self,
         now: Now,
@@ -80,13 +79,13 @@ impl MediaSide {
         origin.told_by = epoch;
     }
 
-    /// Begins another stream, whatever sent the one before.
+    /// Starts a new stream.
     pub(crate) fn begin_stream(&mut self, now: Now, epoch: LegEpoch, prng: &mut Prng) {
         self.stream_is_silent(now);
         self.origin = fresh_origin(now, epoch, prng);
     }
 
-    /// Takes over a direction that offer and answer have settled.
+    /// Applies the negotiated media direction.
     pub(crate) fn turn(
         &mut self,
         now: Now,
@@ -128,7 +127,7 @@ impl MediaSide {
     }
 }
 
-/// True when that began longer ago than a stream may be silent.
+/// True when `since` is longer ago than a stream may be silent.
 fn over(now: Now, since: Option<Instant>) -> bool {
     since.is_some_and(|at| now.instant.saturating_duration_since(at) > STREAM_SILENCE_MAX)
 }
@@ -183,19 +182,19 @@ mod tests {
     fn handing_a_stream_over() {
         let start = Instant::now();
         let mut prng = Prng::from_number(1);
-        // Takeovers so far and how long ago the last was; who told of it, who owns it now; for how long
-        // nobody has sent it; whether the log has it as it is.
+        // Columns: takeovers so far, time since the last, who reported it, the current owner, length of the
+        // silence, whether the log is up to date.
         let rows = [
-            // A relay of our own that runs anew.
+            // Our own relay restarted.
             (0, 0, 3, 3, 0, true, Next::Raised(1)),
             (0, 0, 3, 3, 0, false, Next::Raised(1)),
             (1, 40_000, 3, 3, 0, true, Next::Raised(2)),
             (1, 39_999, 3, 3, 0, true, Next::Fresh),
-            // Taken over from the owner right before: they may have raised it without being heard.
+            // Taken over from the previous owner, who may have raised the count without reporting it.
             (0, 0, 2, 3, 0, true, Next::Raised(2)),
             (2, 40_000, 2, 3, 0, true, Next::Raised(4)),
             (0, 0, 1, 3, 0, true, Next::Fresh),
-            // More than one raise that the log does not know of would be one too many for the next owner.
+            // The next owner allows for only one raise that the log does not know.
             (1, 40_000, 3, 3, 0, false, Next::Fresh),
             // Silence.
             (0, 0, 3, 3, 6_000, true, Next::Raised(1)),

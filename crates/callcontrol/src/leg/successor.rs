@@ -1,8 +1,8 @@
-//! Giving a leg's audio to another relay while the one that has it still goes on.
+//! Moves a leg's audio to another relay while the old one is still running.
 //!
-//! The other relay gets a session that listens and sends nothing. A re-INVITE names its socket to the peer, and when the peer has
-//! taken that, the other relay sends, too. The old session stays a moment longer where two people talk: what the other side says
-//! comes there until that side's owner has read of the change in the log.
+//! The new relay gets a receive-only session. A re-INVITE gives its socket to the peer, and once the peer
+//! accepts, the new relay also sends. During a conversation the old session stays a little longer, because
+//! the other party's audio arrives there until that leg's owner reads the change from the log.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ use crate::{
     limits::OLD_SESSION_STAYS,
 };
 
-/// The session at another relay that is to take the place of a leg's own.
+/// The session at another relay that will replace a leg's current one.
 #[derive(Debug)]
 pub(crate) struct Successor {
     relay: RelayRecord,
@@ -35,7 +35,7 @@ pub(crate) struct Successor {
     asking: Ticket,
 }
 
-/// Relays that are about to end, and the others, the nearest first.
+/// The relays that are about to stop, and the others, nearest first.
 #[derive(Debug, Default)]
 pub(crate) struct Leaving(BTreeMap<Name, Vec<RelayRecord>>);
 
@@ -52,7 +52,7 @@ impl Leaving {
         self.0.contains_key(relay)
     }
 
-    /// Those that stay, the nearest first.
+    /// The relays that keep running, nearest first.
     fn instead_of(&self, relay: &Name) -> impl Iterator<Item = &RelayRecord> {
         self.0.get(relay).into_iter().flatten().filter(|other| !self.contains(&other.id))
     }
@@ -67,13 +67,14 @@ impl MediaSide {
 }
 
 impl Core {
-    /// The relay for legs that have none yet: the one beside this node, unless it is about to end.
+    /// The relay for new legs: this node's own, unless it is about to stop.
     pub(crate) fn home_relay(&self) -> RelayRecord {
         let own = &self.settings.relay;
         self.leaving.instead_of(&own.id).next().unwrap_or(own).clone()
     }
 
-    /// Who takes the place of a relay that is about to end: the one beside this node, else the nearest, after so many refused.
+    /// The replacement for a relay that is about to stop: this node's own, else the nearest. Skips the first
+    /// `refused` candidates.
     fn relay_after(&self, relay: &Name, refused: usize) -> Option<RelayRecord> {
         let own = Some(&self.settings.relay).filter(|own| !self.leaving.contains(&own.id));
         own.into_iter().chain(self.leaving.instead_of(relay)).nth(refused).cloned()
@@ -83,7 +84,7 @@ impl Core {
     pub(crate) fn prepare_successor(&mut self, now: Now, leg: &mut Leg) {
         let id = &leg.media.relay.id;
         let is_due = self.leaving.contains(id) && leg.media.successor.is_none();
-        // Who takes the leg over moves it.
+        // The node that takes the leg over will move it.
         if !is_due || self.gives_away(leg) || !leg.is_established() || !self.may_act(now) {
             return;
         }
@@ -106,7 +107,7 @@ impl Core {
         self.output(Output::Media(Box::new(MediaRequest { ticket: asking, relay, what })));
     }
 
-    /// The next relay answered, or did not.
+    /// Handles the successor's reply, or its absence.
     pub(crate) fn successor_answered(
         &mut self,
         now: Now,
@@ -126,35 +127,35 @@ impl Core {
         self.prepare_successor(now, leg);
     }
 
-    /// Ends the session that was to take the place of the leg's own.
+    /// Ends the successor's session.
     pub(crate) fn drop_successor(&mut self, leg: &mut Leg) {
         if let Some(relay) = self.forget_successor(leg) {
             self.remove_session(relay, leg.id, leg.epoch);
         }
     }
 
-    /// The relay that has a session which nobody waits for any more.
+    /// Drops the successor and returns its relay, which still has the session.
     pub(crate) fn forget_successor(&mut self, leg: &mut Leg) -> Option<RelayRecord> {
         let next = leg.media.successor.take()?;
         self.tickets.remove(&next.asking);
         Some(next.relay)
     }
 
-    /// The peer has taken what we offered. If that was the next relay's socket, the leg is there from now on.
+    /// The peer accepted our offer. If that named the successor's socket, the leg moves to the successor.
     pub(crate) fn peer_took_offer(&mut self, now: Now, leg: &mut Leg) {
         let stated = leg.sip.stated.as_ref();
         let taken = leg.media.successor.as_ref().is_some_and(|next| next.local.as_ref() == stated);
-        // Of a leg that is over, both sessions are ended.
+        // If the leg has ended, both sessions are removed.
         if taken && stated.is_some() && leg.is_established() {
             let from = self.succeed(leg);
-            // Who hears music hears it from the next relay at once, and would hear it twice.
+            // The successor plays music at once, so a peer who hears music would hear it twice.
             let talks = matches!(source(leg, &leg.media.relay.id), Source::Peer { .. });
             let until = if talks { now.instant + OLD_SESSION_STAYS } else { now.instant };
             self.remove_session_at(from, leg.id, leg.epoch, until);
         }
     }
 
-    /// The leg's relay is gone. True when the next one has its socket, and takes its place.
+    /// The leg's relay is gone. True when the successor has a socket and replaces it.
     pub(crate) fn replace_lost_relay(&mut self, now: Now, leg: &mut Leg) -> bool {
         let is_ready = leg.media.successor.as_ref().is_some_and(|next| next.local.is_some());
         if !is_ready || !leg.is_established() {
@@ -167,7 +168,7 @@ impl Core {
         true
     }
 
-    /// Puts the next relay in the place of the leg's own, and returns that one.
+    /// Replaces the leg's relay with the successor, and returns the old relay.
     fn succeed(&mut self, leg: &mut Leg) -> RelayRecord {
         let media = &mut leg.media;
         let Some(next) = media.successor.take() else { return media.relay.clone() };
@@ -175,7 +176,7 @@ impl Core {
         (media.local, media.origin) = (next.local, next.origin);
         (media.stream, media.failures, media.told) = (StreamState::default(), 0, None);
         media.successors_refused = 0;
-        // Of the relay before.
+        // This request went to the old relay.
         media.asking.take().map(|ticket| self.tickets.remove(&ticket));
         let (from_id, to) = (from.id.clone(), media.relay.id.clone());
         self.note(Note::MediaHandedOver { leg: leg.id, from: from_id, to });

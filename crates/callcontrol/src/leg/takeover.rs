@@ -1,11 +1,15 @@
-//! Adopting legs of lost nodes.
+//! Adopts the legs of lost nodes.
 //!
-//! First the relay is told (with the higher epoch, which fences the lost owner; a relay that does
-//! not answer is given up for ours), then the peer is asked by a re-INVITE with our Contact, a CSeq
-//! and an SDP version that the lost owner cannot have used. What the peer answers settles it: 2xx
-//! kept; 481 gone; 491 later; 403, 488 and the like: the call stands, and is never ended because a
-//! takeover failed; no answer: tried again until the session timer runs out, or, from a peer that sends no audio either, for
-//! half a minute.
+//! First the relay gets the higher epoch, which fences the lost owner. If that relay does not answer, the leg
+//! moves to ours. Then the peer gets a re-INVITE with our Contact, and with a CSeq and SDP version that the
+//! lost owner cannot have used. The response decides:
+//!
+//! - 2xx: the call is kept.
+//! - 481: the call is gone.
+//! - 491: retry later.
+//! - 403, 488 and similar: the call stays. A refused takeover never ends a call.
+//! - No response: retry until the session timer expires, or for half a minute if the peer also sends no
+//!   audio.
 
 use tandem_cluster::{
     command::LegEnd,
@@ -32,7 +36,7 @@ use crate::{
 };
 
 impl Core {
-    /// Makes a leg of another node's life ours.
+    /// Adopts a leg from another node or an earlier epoch.
     pub(crate) fn adopt(&mut self, now: Now, leg: &mut Leg) {
         self.note(Note::TakeoverBegan { leg: leg.id, epoch: leg.epoch });
         leg.stage = Stage::Established;
@@ -52,7 +56,7 @@ impl Core {
         }
     }
 
-    /// A leg as its row describes it, with nothing of ours on the wire.
+    /// Builds a leg from its row, without sending anything.
     pub(crate) fn adopted_leg(&mut self, now: Now, view: LegView) -> Leg {
         let sip = self.adopted_sip(now, &view);
         let media = self.adopted_media(now, &view);
@@ -136,8 +140,8 @@ impl Core {
         media
     }
 
-    /// The log doubts a caller of ours whom their agent has left unheard: they are asked as after a
-    /// takeover, once for each doubt.
+    /// The log doubts one of our callers because their agent hung up unnoticed. We ask the caller as in a
+    /// takeover, once per doubt.
     pub(crate) fn ask_if_doubted(&mut self, now: Now, leg: &mut Leg) {
         let doubted = leg.doubted_since();
         if doubted.is_none() || !leg.is_established() {
@@ -147,7 +151,7 @@ impl Core {
             leg.doubted = doubted;
             self.set_timer(leg.id, TimerKind::Heard, now.instant + HEARD_AFTER);
         }
-        // What a takeover under way brings may be older than the doubt: asked when that is over.
+        // A takeover in progress may return a result that predates the doubt, so ask after it.
         if doubted != leg.asked && leg.takeover.is_none() {
             leg.asked = doubted;
             leg.takeover = Some(Takeover::begin(now, Cause::Doubted));
@@ -155,7 +159,7 @@ impl Core {
         }
     }
 
-    /// A caller in doubt whose signalling has settled nothing, and whose audio goes on: they are there.
+    /// Confirms a doubted caller whose signalling is inconclusive but whose audio still arrives.
     pub(crate) fn confirm_if_heard(&mut self, leg: &mut Leg) {
         let flows = leg.media.flow == Flow::Flows;
         if flows && leg.is_established() && leg.doubted_since().is_some() {
@@ -163,7 +167,7 @@ impl Core {
         }
     }
 
-    /// The relay knows us: now the peer.
+    /// Sends the takeover's re-INVITE, once the relay knows the new owner.
     pub(crate) fn ask_peer(&mut self, now: Now, leg: &mut Leg) {
         let (peer, id) = (leg.sip.peer.ip(), leg.id);
         let Some(takeover) = leg.takeover.as_mut() else { return };
@@ -179,7 +183,7 @@ impl Core {
         }
         self.reinvite(now, leg, Why::Takeover);
         if leg.sip.reinvite.is_none() {
-            // An exchange of the peer's is under way, or no numbers are left: later.
+            // The peer's exchange is in progress, or no numbers are left. Retry later.
             self.end_turn(leg);
             self.ask_peer_later(now, leg, TAKEOVER_AGAIN);
         }
@@ -207,7 +211,7 @@ impl Core {
         }
     }
 
-    /// The peer has settled a takeover, or has not.
+    /// Handles the result of a takeover's re-INVITE.
     pub(crate) fn takeover_settled(
         &mut self,
         now: Now,
@@ -244,8 +248,9 @@ impl Core {
                 self.note(Note::TakeoverLost { leg: leg.id, status });
                 self.hang_up(now, leg, LegEnd::PeerSilent);
             }
-            // With the node, its city may be gone, and the phones there: whoever talked with one of them hears silence, and
-            // keeps their place. Or a caller has left while nobody could be told, as one who leaves at any other time.
+            // The node's whole city may be down, including its phones. A caller whose agent was there hears
+            // silence, and keeps their place. A silent caller may have hung up unnoticed, and counts like any
+            // other caller who leaves.
             Settled::Unknown if is_silent => {
                 self.note(Note::TakeoverLost { leg: leg.id, status });
                 self.hang_up(now, leg, LegEnd::PeerSilent);
@@ -266,7 +271,7 @@ impl Core {
     }
 }
 
-/// For how long a takeover is tried: until the session would have run out.
+/// How long a takeover is retried: until the session would have expired.
 fn patience(leg: &Leg) -> std::time::Duration {
     leg.sip.timer.as_ref().map_or(TAKEOVER_GIVE_UP, |timer| {
         std::time::Duration::from_secs(u64::from(timer.interval_s))

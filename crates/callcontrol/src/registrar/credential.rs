@@ -1,4 +1,4 @@
-//! What an agent's phone proves itself with, sealed under the cluster's key.
+//! The credentials of an agent's phone, sealed with the cluster key.
 
 use hmac::{Hmac, KeyInit, Mac};
 use tandem_cluster::{

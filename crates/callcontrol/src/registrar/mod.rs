@@ -1,12 +1,11 @@
 //! The registrar for agents' phones (RFC 3261 section 10, digest by RFC 7616 and 8760).
 //!
-//! Nonces are stateless under a key that all nodes share, so that a phone may answer a challenge at
-//! another node. A binding is replicated when it changes, and again after half of its replicated
-//! lifetime; refreshes in between cost the log nothing and need no quorum. The edge that a phone
-//! registers through watches it, and takes the binding back when the refreshes stay away or its
-//! connection closes, unless the phone has registered through another edge by then.
+//! Nonces are stateless and use a key that all nodes share, so a phone can answer a challenge at another
+//! node. A binding is replicated when it changes and again after half of its replicated lifetime. Refreshes
+//! in between need no log entry and no quorum. The node that a phone registers through removes the binding
+//! when refreshes stop or the connection closes, unless the phone has since registered through another node.
 //!
-//! Credentials are in `credential`, what a REGISTER changes in `plan`, the watched phones in `watch`.
+//! `credential` has the credentials, `plan` the changes of a REGISTER, and `watch` the expiry of phones.
 
 mod credential;
 mod plan;
@@ -400,7 +399,7 @@ impl Registrar {
         core.output(Output::Propose { ticket, command, within: REGISTER_WITHIN });
     }
 
-    /// This life is over: the phones are watched by whoever they register with next.
+    /// This epoch is over: the phones are watched by whoever they register with next.
     pub(crate) fn forget_all(&mut self, core: &mut Core, now: Now) {
         for open in std::mem::take(&mut self.open).into_values() {
             core.answer_unavailable(now, open.server_tx);

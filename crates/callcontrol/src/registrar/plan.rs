@@ -1,4 +1,4 @@
-//! What a REGISTER changes, and what it is granted (RFC 3261 section 10.3): all of it or nothing.
+//! Computes the changes and expiry times for a REGISTER (RFC 3261 section 10.3). All changes apply, or none.
 
 use std::{collections::BTreeSet, time::Duration};
 

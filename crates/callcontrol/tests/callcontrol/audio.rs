@@ -1,4 +1,4 @@
-//! Audio from elsewhere than a description says: what relays are told to take, and what the log says.
+//! Audio that comes from another address than the SDP names: what relays accept, and what is logged.
 
 use tandem_callcontrol::io::{MediaEvent, Note};
 use tandem_cluster::leg::Endpoint;

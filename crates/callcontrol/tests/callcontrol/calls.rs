@@ -1,4 +1,4 @@
-//! Calls without faults: from the door to the hang-up.
+//! Calls without faults: from admission to the hang-up.
 
 use tandem_callcontrol::io::Source;
 

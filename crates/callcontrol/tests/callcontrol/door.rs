@@ -1,4 +1,4 @@
-//! Callers at the door: what is admitted, how, and what is refused with which status.
+//! Admission: which callers are admitted, and which status the others get.
 
 use tandem_callcontrol::io::Note;
 use tandem_routing::{

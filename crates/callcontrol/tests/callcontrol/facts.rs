@@ -1,4 +1,4 @@
-//! Without a quorum: facts are answered at once and told later, each once; decisions wait.
+//! Without a quorum, SIP requests are answered at once and reported later, exactly once; decisions wait.
 
 use tandem_callcontrol::io::Note;
 

@@ -1,6 +1,5 @@
-//! Call control in a deterministic world: real replicated machine, real SIP bytes, scripted user
-//! agents and relays, virtual time. Each file is one part of a leg's life; `simulation` draws
-//! everything by chance.
+//! Call control in a deterministic world: the real replicated machine, real SIP bytes, scripted user agents
+//! and relays, and virtual time. Each file covers one stage of a leg; `simulation` runs random histories.
 #![allow(unreachable_pub, reason = "tests")]
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 

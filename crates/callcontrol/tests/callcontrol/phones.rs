@@ -1,4 +1,4 @@
-//! Agents' phones that do not do what one hopes.
+//! Agents' phones that fail or misbehave.
 
 use tandem_callcontrol::io::Note;
 use tandem_routing::entity::{NotReadyReason, WorkState};

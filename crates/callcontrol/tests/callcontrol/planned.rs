@@ -1,4 +1,4 @@
-//! Planned work: relays that are stopped in order, nodes that are emptied. Nobody is unheard at any moment.
+//! Planned maintenance: relays stop in order and nodes drain, without any gap in the audio.
 
 use std::net::SocketAddr;
 

@@ -1,4 +1,4 @@
-//! What nobody hears while nodes, links or cities are lost: peers that hang up, fall silent, or are lost with them.
+//! Peers that hang up, fall silent or disappear unnoticed while nodes, links or cities are down.
 
 use tandem_routing::{
     command::Command as QueueCommand,

@@ -50,7 +50,7 @@ impl Machine {
         Ok(Reply::Done)
     }
 
-    /// The oldest binding gives way when an agent has as many as they may.
+    /// Removes the oldest binding when the agent has the maximum number.
     fn make_room(&mut self, agent: AgentId, events: &mut Vec<Event>) {
         let bindings = self.bindings_of(agent);
         if bindings.len() >= BINDINGS_PER_AGENT_MAX
@@ -84,7 +84,7 @@ impl Machine {
         all.iter().for_each(|uri| self.remove_binding_row(agent, uri, events));
     }
 
-    /// An agent was removed: neither their phones nor their secret stay behind.
+    /// Removes the bindings and the secret of a removed agent.
     pub(crate) fn forget_agent(&mut self, agent: AgentId, events: &mut Vec<Event>) {
         self.remove_bindings(agent, events);
         self.credentials.remove(&agent);
@@ -130,8 +130,7 @@ impl Machine {
         Ok(Reply::Done)
     }
 
-    /// The phone that is called for an agent: their newest binding that some living node can
-    /// reach.
+    /// The phone to call for an agent: their newest binding that a running node can reach.
     pub(crate) fn phone_of(&self, agent: AgentId) -> Option<PhoneTarget> {
         self.bindings_of(agent)
             .into_iter()

@@ -1,7 +1,7 @@
-//! Callbacks: who can call out, the caller's leg that we begin, and what becomes of it.
+//! Callbacks: which nodes have an outbound trunk, and the outgoing leg to the caller.
 //!
-//! The promise and its place are the queue's (`crates/routing/src/apply/callback.rs`). Here an agent's answer
-//! makes a leg towards the caller, by a trunk of the agent's site where there is one.
+//! The queue keeps the promise and the caller's place (`crates/routing/src/apply/callback.rs`). When an agent
+//! answers, this module creates a leg to the caller, through a trunk at the agent's site if there is one.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -48,14 +48,14 @@ impl Machine {
         Ok(Reply::Done)
     }
 
-    /// The trunk by which a life can call out, if it lives and has one.
+    /// The outbound trunk of this owner, if its epoch is current and it has one.
     #[must_use]
     pub fn outbound_trunk(&self, owner: Owner) -> Option<&Endpoint> {
         let row = self.outbound_trunks.get(&owner.node).filter(|row| row.epoch == owner.epoch)?;
         self.is_current_epoch(owner).then_some(&row.trunk)
     }
 
-    /// True while some node can call out.
+    /// True while some running node has an outbound trunk.
     #[must_use]
     pub fn can_call_out(&self) -> bool {
         let owner = |row: &OutboundTrunk| Owner { node: row.node, epoch: row.epoch };
@@ -71,14 +71,14 @@ impl Machine {
     ) -> Outcome {
         let leg = self.owned(proposer, fact)?.clone();
         if self.callback_key(&leg) != Some(fact.fact) {
-            // It was another key, or means nothing any more.
+            // A different key, or the key no longer applies.
             return Ok(Reply::Done);
         }
         self.promise_callback(leg.contact, None, events)
     }
 
-    /// Promises a callback, if somebody could keep the promise. A contact that is not there is refused as such,
-    /// whatever could be done for one that is.
+    /// Promises a callback if some node can call out. An unknown contact is rejected as unknown, even when no
+    /// node can.
     pub(crate) fn promise_callback(
         &mut self,
         contact: ContactId,
@@ -91,7 +91,7 @@ impl Machine {
         self.run_queue(&QueueCommand::CallBack { contact, to }, events)
     }
 
-    /// The key by which the caller of a leg asks to be called back, while they wait.
+    /// The key that a waiting caller presses to ask for a callback.
     pub(crate) fn callback_key(&self, leg: &Leg) -> Option<char> {
         if leg.role != LegRole::Caller || leg.phase != LegPhase::Active {
             return None;
@@ -101,14 +101,14 @@ impl Machine {
         (!contact.caller.is_withheld()).then_some(key)
     }
 
-    /// The leg of a contact's caller: not one that is being ended, for they may have called again.
+    /// The leg of a contact's caller. Skips a leg that is ending, because the caller may have called again.
     pub(crate) fn callers_leg(&self, contact: ContactId) -> Option<&Leg> {
         self.legs_of(contact).find(|leg| {
             leg.role == LegRole::Caller && !matches!(leg.phase, LegPhase::Ending { .. })
         })
     }
 
-    /// The offer by which an agent took a contact whose caller is being called.
+    /// The offer that the agent accepted, while the contact's caller is being called back.
     pub(crate) fn being_called_for(&self, contact: ContactId) -> Option<OfferNumber> {
         match self.queue.contacts().get(&contact)?.state {
             ContactState::Calling { offer, .. } => Some(offer),
@@ -116,7 +116,8 @@ impl Machine {
         }
     }
 
-    /// An agent has taken a callback: the node of their leg calls the caller, or the nearest that can.
+    /// Calls the caller after an agent accepted a callback: from the node of the agent's leg, or else from
+    /// the nearest node with an outbound trunk.
     pub(crate) fn call_out(
         &mut self,
         id: ContactId,
@@ -181,7 +182,7 @@ impl Machine {
         Some((owner, socket(self.outbound_trunk(owner)?)?))
     }
 
-    /// What the owner of a leg should do that is to reach a caller.
+    /// The goal of a leg that calls a caller back.
     pub(crate) fn call_goal(&self, leg: &Leg) -> Option<Goal> {
         let contact = self.queue.contacts().get(&leg.contact)?;
         let ContactState::Calling { offer, .. } = contact.state else { return None };
@@ -196,7 +197,7 @@ impl Machine {
         })))
     }
 
-    /// Somebody whom we called has answered. They talk with the agent if that one waits for them still.
+    /// The caller answered our callback. Connects them if the agent is still waiting.
     pub(crate) fn caller_answered(
         &mut self,
         leg: &Leg,
@@ -227,7 +228,7 @@ impl Machine {
         Ok(Reply::AnsweredTooLate)
     }
 
-    /// Somebody whom we called did not answer. Nothing follows from a call that was given up before.
+    /// The caller did not answer our callback. Does nothing if the attempt was already given up.
     pub(crate) fn caller_not_reached(
         &mut self,
         leg: &Leg,
@@ -245,7 +246,7 @@ impl Machine {
         legs.into_iter().for_each(|leg| self.end_leg(leg, cause));
     }
 
-    /// The caller has called by themselves: their phone need not ring.
+    /// The caller called in again, so our call to them is cancelled.
     pub(crate) fn stop_calling(&mut self, contact: ContactId) {
         let ours = |leg: &&Leg| leg.role == LegRole::Caller && leg.phase == LegPhase::Inviting;
         let legs: Vec<LegId> = self.legs_of(contact).filter(ours).map(|leg| leg.id).collect();

@@ -1,4 +1,4 @@
-//! Changes of the configuration as a whole, and the count of those that are made one at a time.
+//! Applies a whole configuration atomically, and counts single changes as versions.
 
 use tandem_routing::command::{Command as QueueCommand, Event};
 
@@ -11,7 +11,7 @@ use crate::{
 };
 
 impl Machine {
-    /// Carries all changes out, or none.
+    /// Applies all changes or none.
     pub(crate) fn apply_configuration(
         &mut self,
         apply: &ApplyConfiguration,
@@ -26,7 +26,7 @@ impl Machine {
         let before = events.len();
         let carried_out = self.queue.apply_all(self.group, &apply.changes, events);
         if let Err((change, rejection)) = carried_out {
-            // Those before it were carried out: they are taken back. Nothing but the queue has changed.
+            // Undo the earlier changes. Only the queue has changed so far.
             self.queue.undo();
             events.truncate(before);
             let change = u32::try_from(change).unwrap_or(u32::MAX);
@@ -48,7 +48,7 @@ impl Machine {
         Ok(Reply::ConfigurationApplied { version, changes })
     }
 
-    /// Agents who are there and are to be removed.
+    /// The existing agents that these changes remove.
     fn leavers(&self, changes: &[QueueCommand]) -> Vec<AgentId> {
         let leaver = |change: &QueueCommand| match change {
             QueueCommand::RemoveAgent { tenant, agent } => {
@@ -59,13 +59,13 @@ impl Machine {
         changes.iter().filter_map(leaver).collect()
     }
 
-    /// Keeps the document of a tenant's latest version, if it has none.
+    /// Stores the document for a tenant's latest version, if that version has none.
     fn keep_document(&mut self, version: u64, tenant: TenantId, document: Option<&Document>) {
         let Some(document) = document else { return };
-        // What others changed since then is not in it.
+        // The document lacks any changes made since that version.
         let Some(latest) = self.configuration_of(tenant).next_back().map(|row| row.first) else {
             if self.configuration.is_empty() {
-                // Nothing was configured since versions are counted.
+                // No version has been recorded yet.
                 self.add_version(version, tenant, Made::Found, Some(document.clone()));
             }
             return;
@@ -77,7 +77,7 @@ impl Machine {
         });
     }
 
-    /// Counts a change that was made by itself. Several in a row are one row of the history.
+    /// Counts a single change as a version. Consecutive single changes share one history row.
     pub(crate) fn configured_singly(&mut self, tenant: TenantId, what: String) {
         let version = self.configuration_version() + 1;
         let now = self.queue.now();
@@ -123,8 +123,8 @@ impl Machine {
         self.configuration.iter().next_back()
     }
 
-    /// The versions of a tenant's configuration that are kept, the oldest first. Sites, which are
-    /// everybody's, count with those of the tenant that every cluster has.
+    /// The stored versions of a tenant's configuration, oldest first. Sites belong to all tenants and count
+    /// under the default tenant.
     pub fn configuration_of(
         &self,
         tenant: TenantId,
@@ -141,8 +141,8 @@ impl Machine {
         self.latest_version().map_or(0, |row| row.last)
     }
 
-    /// True for hours that are there already and are only to be known for longer: the leader does that by
-    /// itself, and nobody has configured anything.
+    /// True when the command only extends existing opening hours into the future. The leader does that
+    /// automatically, so it is no configuration change.
     pub(crate) fn only_goes_on(&self, command: &QueueCommand) -> bool {
         let QueueCommand::PutCalendar { tenant, calendar } = command else { return false };
         self.queue.calendars().iter().any(|known| {
@@ -152,9 +152,9 @@ impl Machine {
         })
     }
 
-    /// Counts what a command that went to the queue by itself has changed.
+    /// Counts the configuration changes of a single queue command.
     pub(crate) fn count_configured(&mut self, command: &QueueCommand, events: &[Event]) {
-        // A command that configures steps no plan, and the other way round.
+        // A command either configures or steps a plan, never both.
         if let Some(what) = crate::configuration::subject(command) {
             self.configured_singly(owner(command), what);
         }

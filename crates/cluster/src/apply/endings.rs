@@ -1,4 +1,4 @@
-//! The end of a leg, as its owner found it on the wire: what that means for the contact.
+//! What the end of a leg, as reported by its owner, means for the contact.
 
 use tandem_routing::{
     AgentPhone, CallerLeg,
@@ -14,7 +14,7 @@ use crate::{
 };
 
 impl Machine {
-    /// A leg is over on the wire: what that means depends on whose it was and who ended it.
+    /// A leg has ended on the wire. The effect depends on the leg's role and on who ended it.
     pub(crate) fn leg_ended(
         &mut self,
         proposer: Owner,
@@ -49,15 +49,15 @@ impl Machine {
             (LegEnd::PeerGone, _) => EndReason::CallerGone,
             (LegEnd::PeerSilent, _) => EndReason::LegLost,
             (LegEnd::TurnedAway, _) => EndReason::TurnedAway,
-            // Only an agent can have heard nobody.
+            // `HeardNobody` applies only to agents.
             (LegEnd::Done | LegEnd::Failed | LegEnd::HeardNobody, _) => EndReason::Failed,
         };
         self.end_contact(contact, reason, events);
     }
 
-    /// An agent who hangs up ends the contact; an agent whose leg was lost gives the caller back
-    /// to the queue. One who hung up while nobody heard it (the phone knows no such call) is not to
-    /// blame, and neither is their phone; the caller may have done the same, and is asked first.
+    /// An agent who hangs up ends the contact; a lost agent leg returns the caller to the queue. If the agent
+    /// hung up unnoticed (the phone no longer knows the call), neither agent nor phone is penalized. The
+    /// caller may have hung up too, so we ask the caller's phone first.
     fn agent_gone(
         &mut self,
         contact: ContactId,
@@ -87,10 +87,9 @@ impl Machine {
         }
     }
 
-    /// The phone of the agent who talked with a caller knows the call no more. Nobody can tell whether
-    /// the agent hung up or both did: the conversation stands until the caller's phone has answered, for
-    /// `CONFIRM_HOLD_MS` at most, so that who left unheard is neither offered to somebody else nor
-    /// counted as one who gave up waiting.
+    /// The agent's phone no longer knows the call, and we cannot tell whether the caller hung up too. The
+    /// conversation stays until the caller's phone responds, for at most `CONFIRM_HOLD_MS`. That way a caller
+    /// who has left is neither offered to another agent nor counted as abandoned.
     fn ask_deserted(&mut self, contact: ContactId, events: &mut Vec<Event>) {
         let Some(caller) = self.callers_leg(contact).map(|leg| leg.id) else {
             return self.requeue(contact, AgentPhone::Answers, events);
@@ -99,8 +98,8 @@ impl Machine {
         self.update_leg(caller, |leg| leg.control = Control::Deserted { since });
     }
 
-    /// A deserted caller has not answered in time: the agent is free again, and the caller waits, to be
-    /// offered once they have answered.
+    /// The deserted caller did not respond in time. The agent is freed, and the caller waits unconfirmed
+    /// until they respond.
     pub(crate) fn deserted_for_long(&mut self, caller: LegId, events: &mut Vec<Event>) {
         let Some((contact, control)) = self.legs.get(&caller).map(|leg| (leg.contact, leg.control))
         else {

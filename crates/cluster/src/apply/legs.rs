@@ -1,5 +1,4 @@
-//! Legs: admission of a call, facts from their owners, and what follows in legs from what happened
-//! in the queue.
+//! Legs: admits calls, applies their owners' reports, and updates legs after events in the queue.
 
 use tandem_routing::{
     AgentPhone, Hold,
@@ -71,7 +70,7 @@ impl Machine {
 
     pub(crate) fn leg_ringing(&mut self, proposer: Owner, fact: &LegFact<Ringing>) -> Outcome {
         check_dialog(&fact.fact.dialog)?;
-        // A late one must not make an answered dialog an early one again.
+        // A late report must not turn an answered dialog back into an early one.
         match self.owned(proposer, fact)?.phase {
             LegPhase::Inviting | LegPhase::Ending { from: EndingFrom::Inviting, .. } => {}
             LegPhase::Active | LegPhase::Ending { .. } => {
@@ -82,8 +81,8 @@ impl Machine {
         Ok(Reply::Done)
     }
 
-    /// The agent's phone was answered. Only a committed accept of the current offer connects (R4);
-    /// the dialog is kept in any case, so that it can be ended.
+    /// The agent's phone answered. Only a committed accept of the current offer connects (R4). The dialog is
+    /// stored either way, so that it can be ended.
     pub(crate) fn leg_answered(
         &mut self,
         proposer: Owner,
@@ -98,7 +97,7 @@ impl Machine {
             return self.caller_answered(&leg, answered, events);
         }
         let (id, contact, phase) = (leg.id, leg.contact, leg.phase.clone());
-        // R4: a phone takes only the offer that it rang for.
+        // R4: a phone can accept only the offer that it rang for.
         if !matches!(leg.role, LegRole::Agent { offer, .. } if offer == answered.offer) {
             return Err(Rejection::LegPhaseMustFit { leg: id });
         }
@@ -158,7 +157,7 @@ impl Machine {
         Ok(Reply::Done)
     }
 
-    /// Declines an offer if it still stands.
+    /// Declines an offer if it is still current.
     pub(super) fn decline(
         &mut self,
         offer: OfferNumber,
@@ -227,7 +226,7 @@ impl Machine {
         Ok(())
     }
 
-    /// An agent's phone that takes no audio from the caller has them on hold (RFC 3264 section 8.4).
+    /// An agent's phone that receives no audio has the caller on hold (RFC 3264 section 8.4).
     fn hold_or_resume(
         &mut self,
         contact: ContactId,
@@ -248,9 +247,8 @@ impl Machine {
 
     // --- what follows from the queue's events ------------------------------------------------------
 
-    /// Makes the legs follow what happened in the queue from event `from` on. Runs inside the same
-    /// command, so that an offer and its leg come in one entry. Each event is composed once: its
-    /// effect on legs is repeatable.
+    /// Updates the legs for the queue's events from `from` on. This runs inside the same command, so an offer
+    /// and its leg appear in one entry. Each event is composed once, and its effect on legs is repeatable.
     pub(crate) fn compose(&mut self, from: usize, events: &mut Vec<Event>) {
         let mut next = from;
         while let Some(event) = events.get(next).cloned() {
@@ -304,12 +302,12 @@ impl Machine {
             return;
         };
         if call.channel != Channel::Voice {
-            // No phone rings: the agent answers by whatever they use.
+            // A written contact rings no phone; the agent answers through the API.
             return;
         }
         let (tenant, site, name) = (row.tenant, row.site, row.name.clone());
         if call.callback.is_some() && !self.can_call_out() {
-            // Nobody is rung for a caller who cannot be called.
+            // Do not ring an agent for a caller whom no node can call.
             return self.queue.unreached(contact, Unreached::NotCalled, events);
         }
         let (caller, called) = (call.caller.clone(), call.called.clone());
@@ -341,8 +339,8 @@ impl Machine {
         });
     }
 
-    /// No node can ring the agent's phone. If that is because its connection died with a node, the
-    /// agent is not to blame: they stay ready, and are asked again when the phone registers.
+    /// No node can ring the agent's phone. If its connection died with a node, the agent stays ready and gets
+    /// offers again once the phone registers.
     fn withdraw(
         &mut self,
         offer: OfferNumber,
@@ -402,7 +400,7 @@ impl Machine {
         legs.into_iter().for_each(|leg| self.end_leg(leg, cause));
     }
 
-    /// Tells the owner to end a leg, if it does not do so already.
+    /// Tells the owner to end a leg, unless it is ending already.
     pub(crate) fn end_leg(&mut self, id: LegId, cause: EndCause) {
         self.update_leg(id, |leg| {
             let from = match leg.phase {
@@ -445,8 +443,8 @@ impl Machine {
     }
 }
 
-/// Takes over what was told of a dialog. What is reserved stays reserved, in whatever order reports
-/// come: one that got lost for a while may come after a later one.
+/// Stores a reported dialog. Reservations never shrink, because a delayed report can arrive after a newer
+/// one.
 pub(crate) fn renew(known: &mut Records, told: &DialogRecord) {
     let mut now = told.clone();
     if let Some(before) = known.dialog() {

@@ -1,4 +1,4 @@
-//! Nodes: admission, lives, versions, digests; and commands that go straight to the queue.
+//! Nodes: admission, epochs, machine versions and digests. Also the commands that go straight to the queue.
 
 use std::collections::BTreeMap;
 
@@ -29,11 +29,11 @@ impl Machine {
         Ok(Reply::Done)
     }
 
-    /// Whether a node could be admitted now; changes nothing. `leaves` is somebody who will have been removed by then: a
-    /// name is free again with its bearer's removal.
+    /// Checks whether a node could be admitted now, and changes nothing. `leaves` is a node that will be
+    /// removed first, which frees its name.
     ///
     /// # Errors
-    /// The [`Rejection`] with which it would be refused.
+    /// The [`Rejection`] that the admission would get.
     pub fn may_admit(&self, admit: &AdmitNode, leaves: Option<NodeId>) -> Result<(), Rejection> {
         let known = self.nodes.get(&admit.node);
         if let Some(row) = known.filter(|row| !has_lost_its_disk(row)) {
@@ -77,8 +77,8 @@ impl Machine {
             boot: crate::ids::BootId(0),
             state: NodeState::Admitted,
             verdict: Verdict::Trusted,
-            // Until it registers; never a figure of the program that applies this, of which there may
-            // be two in a cluster.
+            // A placeholder until the node registers. It must not come from this program, because nodes may
+            // run different versions.
             supports: self.header().machine_version,
             cluster_address: admit.cluster_address.clone(),
             api_address: admit.cluster_address.clone(),
@@ -105,7 +105,7 @@ impl Machine {
         check_count(register.leg_ids)?;
         self.claim_relay(register)?;
         let again = row.boot == register.boot && row.state == NodeState::Up;
-        // A late copy would end the life that the node has now, while its lease runs.
+        // A delayed duplicate would end the node's current epoch while its lease is still valid.
         if !again && register.boot.follows() < row.epoch {
             return Err(Rejection::LifeMustBeTheLast { node: id, epoch: row.epoch });
         }
@@ -133,8 +133,8 @@ impl Machine {
         Ok(Reply::Registered { epoch, first_leg })
     }
 
-    /// A relay's name belongs to one member; that of a node which was removed, or whose cluster was founded anew
-    /// without it, is given up to the one who uses it next.
+    /// A relay's name belongs to one member. It becomes free when that node is removed or the cluster is
+    /// refounded without it.
     fn claim_relay(&mut self, register: &RegisterNode) -> Result<(), Rejection> {
         let Some(relay) = &register.relay else { return Ok(()) };
         let holder = self.index.node_by_relay.get(&relay.id).and_then(|id| self.nodes.get(id));
@@ -151,7 +151,7 @@ impl Machine {
         }
     }
 
-    /// Declares a life over; declaring it twice, or after the next one began, changes nothing.
+    /// Ends a node's epoch. Does nothing if the epoch has ended already or a newer one has begun.
     pub(crate) fn node_lost(&mut self, node: NodeId, epoch: Epoch) -> Outcome {
         let since = self.queue.now();
         self.end_epoch(node, epoch, NodeState::Lost { since })
@@ -172,8 +172,7 @@ impl Machine {
         Ok(Reply::Done)
     }
 
-    /// Takes a node out for ever (D1). Its life is over before: what it owned is being taken over, and
-    /// goes on to be.
+    /// Removes a node permanently (D1). Its epoch ends first, and the takeover of its legs continues.
     pub(crate) fn remove_node(&mut self, node: NodeId) -> Outcome {
         let row = self.nodes.get(&node).ok_or(Rejection::NodeMustBeMember(node))?;
         if row.state == NodeState::Up {
@@ -188,7 +187,7 @@ impl Machine {
         Ok(Reply::Done)
     }
 
-    /// Saying it twice changes nothing: it drains since the first time.
+    /// Repeating the command keeps the original start of the drain.
     pub(crate) fn set_duty(&mut self, node: NodeId, duty: DutySpec) -> Outcome {
         let row = self.nodes.get(&node).ok_or(Rejection::NodeMustBeMember(node))?;
         if !row.is_member() {
@@ -203,7 +202,7 @@ impl Machine {
         Ok(Reply::Done)
     }
 
-    /// Every member counts, also those that are down: they come back with the program that they have.
+    /// Members that are down count too, because they return with the program that they have.
     pub(crate) fn raise_version(&mut self, to: u16) -> Outcome {
         let behind = self.nodes.iter().find(|row| row.is_member() && row.supports < to);
         if let Some(row) = behind {
@@ -221,7 +220,7 @@ impl Machine {
         Ok(Reply::Done)
     }
 
-    /// Compares the nodes' digests after one index: the majority of the members wins (R7).
+    /// Compares the nodes' digests at one index. The majority of the members wins (R7).
     pub(crate) fn report_digest(&mut self, node: NodeId, index: u64, digest: Digest) -> Outcome {
         let mut row = self
             .checkpoints
@@ -293,7 +292,7 @@ impl Machine {
         Ok(Reply::Queue(reply))
     }
 
-    /// Deadlines: the queue's, then the cluster's own, as many as the entry has steps left.
+    /// Handles due deadlines, first the queue's and then the cluster's, within the entry's remaining steps.
     pub(crate) fn expire_due(&mut self, events: &mut Vec<Event>) -> Outcome {
         let done = self.run_queue(&QueueCommand::ExpireDue, events);
         while let Some((at, expiry)) = self.index.expiries.first().cloned() {
@@ -319,12 +318,12 @@ impl Machine {
     }
 }
 
-/// Its cluster was founded anew, without what it had promised on another disk.
+/// True when the cluster was refounded without this node's old disk and the promises on it.
 fn has_lost_its_disk(row: &Node) -> bool {
     row.is_member() && row.disk == DiskId::NONE
 }
 
-/// A number lives and dies with its disk, and with its place in the cluster (D1, R7).
+/// A node id is valid only with its original disk, and only while it is a member (D1, R7).
 fn check_may_return(row: &Node, given: DiskId) -> Result<(), Rejection> {
     if !row.is_member() {
         return Err(Rejection::NodeMustNotBeRemoved(row.id));

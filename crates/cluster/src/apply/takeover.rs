@@ -1,8 +1,7 @@
-//! Takeover: legs and connections of lives that are over get a living owner.
+//! Takeover: gives the legs and connections of ended epochs to running nodes.
 //!
-//! Whether there is something to take over follows from the rows alone (a leg whose owner's life is
-//! not current), so no list of it is kept; one entry does at most `TAKEOVER_WORK_MAX` steps and
-//! the next goes on.
+//! A leg needs a takeover when its owner's epoch is not current, so no separate list is kept. One entry does
+//! at most `TAKEOVER_WORK_MAX` steps, and the next entry continues.
 
 use tandem_routing::{
     command::Event,
@@ -20,7 +19,7 @@ use crate::{
 };
 
 impl Machine {
-    /// True when this life is the current one of its node, and trusted.
+    /// True when this is the node's current epoch, and the node is up and trusted.
     #[must_use]
     pub fn is_current_epoch(&self, owner: Owner) -> bool {
         self.nodes.get(&owner.node).is_some_and(|row| row.epoch == owner.epoch && row.is_up())
@@ -32,7 +31,7 @@ impl Machine {
                 || self.index.connections.keys().any(|edge| !self.is_current_epoch(*edge)))
     }
 
-    /// Does what the entry has left of takeover work; appends the queue's events.
+    /// Does takeover work within the entry's remaining steps, and appends the queue's events.
     pub(crate) fn take_over(&mut self, events: &mut Vec<Event>) {
         if !self.has_orphans() {
             return;
@@ -49,7 +48,7 @@ impl Machine {
         }
     }
 
-    /// The owner, which is being emptied, gives a leg away.
+    /// A draining owner hands a leg to another node.
     pub(crate) fn hand_over_leg(
         &mut self,
         proposer: Owner,
@@ -81,12 +80,11 @@ impl Machine {
         self.update_leg(leg.id, |row| {
             row.owner = owner;
             row.epoch.0 += 1;
-            // A deserted caller is asked by the new owner, for as long as by the old one.
+            // A deserted caller keeps the same deadline under the new owner.
             if !matches!(row.control, Control::Deserted { .. }) {
                 row.control = Control::Recovering { since };
             }
-            // The new owner's numbers lie behind everything that the old one can have used, and are
-            // reserved by this very entry.
+            // This entry reserves numbers for the new owner, above any that the old owner can have used.
             if let Some(mut dialog) = row.dialog() {
                 dialog.local_cseq_reserved = dialog.local_cseq_reserved.saturating_add(CSEQ_BLOCK);
                 dialog.sdp_version_reserved =
@@ -95,16 +93,16 @@ impl Machine {
             }
         });
         match (leg.role, &leg.phase) {
-            // The phone may still ring for the lost node: somebody else is asked, and this one
-            // must show a sign of life.
+            // The phone may still be ringing for the lost node. Offer the contact to someone else, and make
+            // this phone prove that it is reachable.
             (LegRole::Agent { offer, agent }, LegPhase::Inviting) => {
                 self.queue.offer_owner_lost(offer, events);
                 self.queue.set_device(agent, DeviceState::Recovering, events);
             }
-            // A waiting caller is not offered until their leg answered (no ghost callers); a
-            // conversation goes on.
+            // A waiting caller is not offered until their leg is confirmed, so no agent gets a ghost call. A
+            // conversation continues.
             (LegRole::Caller, LegPhase::Active) => self.queue.unconfirm(leg.contact, events),
-            // Their phone may ring still: they are called again after a while, and not at once by another node.
+            // The caller's phone may still be ringing, so retry after a pause, not at once from another node.
             (LegRole::Caller, LegPhase::Inviting) => {
                 self.queue.unreached(leg.contact, Unreached::OwnerLost, events);
             }
@@ -118,8 +116,8 @@ impl Machine {
         bindings.first().cloned()
     }
 
-    /// A phone whose connection died with its node is out of reach until it registers anew; its
-    /// agent stays logged in.
+    /// A phone whose connection died with its node is unreachable until it registers again. Its agent stays
+    /// logged in.
     fn drop_connection(&mut self, agent: AgentId, uri: &str, events: &mut Vec<Event>) {
         self.remove_binding_row(agent, uri, events);
         if self.bindings_of(agent).is_empty() {
@@ -127,13 +125,13 @@ impl Machine {
         }
     }
 
-    /// The living node that takes a leg of this site: at the site itself, else in its region, else
-    /// anywhere; the one with the fewest legs, then the lower number. One that is being emptied only when there is no other.
+    /// Picks the running node for a leg of this site: at the site, else in its region, else anywhere. Ties go
+    /// to the fewest legs, then the lower id. A draining node is the last resort.
     pub(crate) fn pick_node(&self, site: SiteId) -> Option<Owner> {
         self.pick_node_that(site, |_| true)
     }
 
-    /// The same of those that are fit for something.
+    /// Like [`Self::pick_node`], among the nodes that pass a filter.
     pub(crate) fn pick_node_that(
         &self,
         site: SiteId,

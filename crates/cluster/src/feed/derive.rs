@@ -1,4 +1,4 @@
-//! Records from what a command did: out of its events, and of rows as they were before it and are after it.
+//! Derives feed records from a command's events and from the rows before and after it.
 
 use std::collections::BTreeMap;
 

@@ -1,13 +1,13 @@
-//! The feed: what happened in the queue, as consumers read it, derived from the log by index (invariant T1).
+//! The feed: the queue's events for consumers, derived from the log by index (invariant T1).
 //!
-//! A record says everything by itself: names instead of ids, durations instead of moments, so that nobody
-//! needs rows that have changed since. Records are made while an entry is applied (`derive`), on every node
-//! alike, encoded once, and stored as rows of the history under (index, position). Each row names the entry
-//! with records before it and counts records from the beginning of the cluster, so that whoever reads rows
-//! (`reader`) knows for certain that none is missing.
+//! A record is self-contained. It has names instead of ids and durations instead of timestamps, so no
+//! consumer needs rows that have changed since. Every node derives the same records while it applies an entry
+//! (`derive`), encodes them once, and stores them as history rows under (index, position). Each row names the
+//! previous entry with records and counts all records since the cluster began, so `reader` can detect any
+//! gap.
 //!
-//! What does not live here: the stream to consumers (`node/src/api/events.rs`), retention
-//! (`node/src/cluster/retention.rs`), forms for people and programs (`node/src/cli`).
+//! The node has the stream to consumers (`node/src/api/events.rs`), retention, and the output formats
+//! (`node/src/cli`).
 
 mod derive;
 mod reader;

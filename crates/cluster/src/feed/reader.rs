@@ -1,4 +1,4 @@
-//! Reading the feed without a gap or a repetition, whatever part of it a node has.
+//! Reads the feed without gaps or duplicates, whichever part of it a node has.
 
 use super::{FeedHead, FeedRow, feed_key, read_feed_key};
 use crate::ids::GroupId;

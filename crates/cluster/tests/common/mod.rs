@@ -1,4 +1,4 @@
-//! A cluster of lives around one machine: proposes commands with proper envelopes.
+//! A test cluster around one machine, which proposes commands in proper envelopes.
 #![allow(dead_code, unreachable_pub, reason = "shared by several test files")]
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 

@@ -1,11 +1,11 @@
-//! Waiting in several queues at once: a contact keeps its place in its own queue and has one in others, by the
-//! rules of its own ([`crate::rules::Also`]). The first agent of any of them takes it.
+//! Waiting in several queues at once. A contact keeps its place in its own queue and gets a place in
+//! additional queues, as its own queue's rules say ([`crate::rules::Also`]). The first free agent of any of
+//! them takes it.
 //!
-//! What a further queue makes of a contact is what it would make of one of its own that came at the same time:
-//! its requirement, its timed rules, its weight. Ringing, what becomes of an agent who does not answer, and the
-//! strategy are those of the queue that the offer is made through; whoever answers takes the contact over into
-//! that queue, as an overflow does, so that wrap-up and figures are its own. Overflow, the longest wait and
-//! opening hours go by the contact's own queue.
+//! An additional queue applies its requirement, timed rules and weight as if the contact had arrived there at
+//! the same time. The queue that makes the offer decides the strategy, the ring time and what happens to an
+//! agent who does not answer. An answer moves the contact into that queue, like an overflow, so wrap-up and
+//! statistics belong to it. Overflow, the maximum wait and opening hours follow the contact's own queue.
 
 use crate::{
     command::Event,

@@ -1,4 +1,4 @@
-//! Names to ids: requirements and rules as people write them, bound to what there is.
+//! Resolves the names in requirements and rules to ids.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! People's time: the anchor, calendars, and what happens when a queue closes.
+//! Wall time: the clock anchor, calendars, and what happens when a queue closes.
 
 use std::sync::Arc;
 

@@ -1,9 +1,8 @@
-//! Callbacks: promised, begun when an agent has taken the contact, reached or not, and over when the caller
-//! calls by themselves.
+//! Callbacks: the promise, the attempts to reach the caller, and cancellation when the caller calls in again.
 //!
-//! A contact that is to be called back is offered as any other. When its agent answers it is
-//! [`ContactState::Calling`], and `crates/cluster` has the caller invited; what comes of that is told to
-//! [`State::reached`] or [`State::unreached`]. A call that came to nothing costs it a pause, not its place.
+//! A callback contact is offered like any other. When its agent answers, it becomes [`ContactState::Calling`]
+//! and `crates/cluster` calls the caller. The result arrives through [`State::reached`] or
+//! [`State::unreached`]. After a failed attempt the contact pauses but keeps its place.
 
 use crate::{
     command::{Event, Rejection, Reply, check},

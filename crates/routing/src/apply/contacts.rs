@@ -1,4 +1,4 @@
-//! Contacts: admission, offers taken or not, ends, and the loss of an owner.
+//! Contacts: admission, accepted and declined offers, and the end of a contact.
 
 use crate::{
     command::{DeclineCause, Enqueue, Event, OfferEnd, Rejection, Reply, check},

@@ -1,5 +1,5 @@
-//! What a contact loses: the node of its leg, of its offer, or the agent whom it had. Called by the composition in
-//! `crates/cluster`, where legs live.
+//! What happens to a contact that loses its leg's node, its offer's node, or its agent. `crates/cluster`,
+//! which holds the legs, calls these functions.
 
 use crate::{
     command::{Event, OfferEnd},

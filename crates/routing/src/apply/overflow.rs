@@ -1,4 +1,4 @@
-//! Leaving a queue on a rule: for another queue, with the time of arrival, or away.
+//! Overflow: a rule moves a contact to another queue, where it keeps its arrival time, or turns it away.
 
 use super::contacts::widen_at;
 use crate::{

@@ -1,5 +1,5 @@
-//! Rebalance plans: weights of sites and queues of agents change together, step by step, and waiting
-//! contacts move along; everything can be undone.
+//! Rebalance plans change site weights and agents' queues together, step by step, and move the waiting
+//! contacts accordingly. Every plan can be undone.
 
 use std::{collections::BTreeSet, sync::Arc};
 

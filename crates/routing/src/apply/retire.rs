@@ -1,7 +1,8 @@
-//! Taking a queue out: who waits goes where it was said, numbers follow, agents forget it; then it is gone.
+//! Retiring a queue: its waiting contacts and numbers move to the destination, agents lose it, and then it is
+//! removed.
 //!
-//! Done by the work list, in phases ([`Retiring`]), so that no entry does too much. From the first moment on
-//! nothing new comes in ([`State::queue_to_use`]), and callers go straight on to the destination.
+//! The work list does this in phases ([`Retiring`]), so that no entry does too much. From the start, nothing
+//! new can refer to the queue ([`State::queue_to_use`]) and new callers go straight to the destination.
 
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
-//! Taking a skill out: whoever asks for it asks for another one from then on, or for less; then it is gone.
+//! Removing a skill: requirements replace it with another skill or drop it, and then it is removed.
 //!
-//! Done by the work list, in phases ([`Forgetting`]), so that no entry does too much. Agents learn the other skill
-//! first and forget the old one last: at no time can fewer of them serve. From the first moment on nothing new
-//! may name it ([`State::check_skill_stays`]).
+//! The work list does this in phases ([`Forgetting`]), so that no entry does too much. Agents get the new
+//! skill first and lose the old one last, so the number of qualified agents never falls. From the start,
+//! nothing new may name the skill ([`State::check_skill_stays`]).
 
 use std::sync::Arc;
 

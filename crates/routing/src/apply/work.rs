@@ -1,8 +1,8 @@
-//! Time and bulk work: deadlines that are due, and the replicated work list. Together they do at most
-//! as many steps as the running entry has left; the rest stays due or on the list.
+//! Due deadlines and the replicated work list. Together they use at most the steps that the current entry has
+//! left; the rest waits for the next entry.
 //!
-//! Who was freed by all that is brought together at the end, in one sweep: else each of a thousand callers
-//! whose hold ends at the same moment would cost one.
+//! One sweep at the end matches everyone whom this work freed. Otherwise a thousand holds that end together
+//! would cost a thousand sweeps.
 
 use super::rebalance::spreads;
 use crate::{

@@ -1,5 +1,5 @@
-//! Contacts in writing: what agents say about those that they are offered or have. There is no phone that
-//! would say it for them.
+//! Written contacts (chat, e-mail, task). No phone signals for them, so agents accept, decline and end them
+//! by command.
 
 use crate::{
     apply::{AgentPhone, CallerLeg},

@@ -1,7 +1,7 @@
-//! Opening hours, and the anchor that ties ClusterTime to the clocks of people.
+//! Opening hours, and the anchor that ties ClusterTime to wall time.
 //!
-//! Hours enter the log as intervals of UTC: whoever proposes a calendar has compiled time zones, weekdays and
-//! holidays before, so that no node's time-zone data decides anything.
+//! Hours enter the log as UTC intervals. The proposer resolves time zones, weekdays and holidays first, so no
+//! decision depends on a node's time-zone data.
 
 use serde::{Deserialize, Serialize};
 

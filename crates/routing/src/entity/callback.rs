@@ -1,5 +1,5 @@
-//! Callbacks: a contact whose caller hung up on our word that they are called back. It stands in line as it
-//! did, without a leg.
+//! Callbacks: the caller hung up after we promised to call back. The contact keeps its place in line without
+//! a leg.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! Channels, and how much of each an agent takes at once.
+//! Channels, and how many contacts of each an agent takes at once.
 
 use std::{fmt, str::FromStr};
 
@@ -166,32 +166,31 @@ impl Most {
     }
 }
 
-/// What may come while somebody has a contact of a channel, besides more of the same.
+/// For each channel, the other channels that may interrupt an agent who has a contact of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct InterruptibleBy([Channels; Channel::COUNT]);
 
 impl InterruptibleBy {
-    /// Beside contacts of this channel.
+    /// The channels that may interrupt this one.
     #[must_use]
     pub const fn of(self, channel: Channel) -> Channels {
         self.0[channel as usize]
     }
 
-    /// Sets what may come beside contacts of this channel. More of the same is a matter of [`Most`].
+    /// Sets the channels that may interrupt this one. [`Most`] limits contacts of the same channel.
     pub fn set(&mut self, channel: Channel, others: Channels) {
         self.0[channel as usize] = others.iter().filter(|other| *other != channel).collect();
     }
 }
 
-/// How many contacts of each channel an agent has at once, and what may come beside what.
+/// How many contacts of each channel an agent has at once, and which channels may interrupt which.
 ///
 /// One rule: *an agent is offered a contact while they have fewer of its channel than their capacity, and while
-/// its channel may come beside each other one that they have contacts of.*
+/// its channel may interrupt every other channel that they have contacts of.*
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Capacity {
     /// How many of each.
     pub most: Most,
-    /// What beside what.
     pub interruptible_by: InterruptibleBy,
 }
 
@@ -202,7 +201,7 @@ impl Capacity {
         self.most.of(channel)
     }
 
-    /// What may come while they have a contact of this channel, besides more of the same.
+    /// The other channels that may interrupt a contact of this one.
     #[must_use]
     pub const fn interruptible_by(&self, channel: Channel) -> Channels {
         self.interruptible_by.of(channel)

@@ -1,5 +1,5 @@
-//! What the coming machine version changes in a stored row, for tests of an upgrade: a contact's row ends with a mark.
-//! It stands for a new field, in the table that may have the most rows.
+//! For upgrade tests: a simulated next machine version appends a mark to each contact row. The mark
+//! represents a new field in the table that can have the most rows.
 
 use std::fmt::Debug;
 

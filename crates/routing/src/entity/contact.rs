@@ -1,4 +1,4 @@
-//! Contacts: one thing waiting for an agent, or talking with one.
+//! Contacts: a call, chat, e-mail or task that waits for an agent or is being served.
 
 use std::{borrow::Cow, sync::Arc};
 

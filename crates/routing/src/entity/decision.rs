@@ -1,4 +1,4 @@
-//! What is kept of a choice, so that it can be explained later.
+//! The record of a routing decision, kept so that it can be explained later.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,9 +1,9 @@
-//! What is counted per quarter of an hour: exactly once, because it is counted where it is decided
-//! (invariant T1).
+//! Statistics per quarter of an hour. The code that decides an event also counts it, so it counts exactly
+//! once (invariant T1).
 //!
-//! A fact counts in the interval in which it was decided, an agent's time in those in which it passed. Rates and means
-//! are made from these sums when somebody asks ([`QueueInterval::service_level_ppm`] and its neighbours),
-//! so that intervals can be added up.
+//! An event counts in the interval in which it was decided; an agent's time counts in the intervals in which
+//! it passed. Rows hold only sums, so intervals can be added up. Rates and means are computed on request (for
+//! example [`QueueInterval::service_level_ppm`]).
 
 use serde::{Deserialize, Serialize};
 

@@ -1,7 +1,7 @@
-//! The entities of the queue, one replicated row each, with their states.
+//! The entities of the queue and their states, one replicated row each.
 //!
-//! Only data and what follows from one row alone; what relates rows to each other is in `state`,
-//! `index` and `apply`.
+//! This module holds data and the logic of a single row. `state`, `index` and `apply` relate rows to each
+//! other.
 
 mod agent;
 mod calendar;

@@ -1,4 +1,4 @@
-//! What an agent has in writing, beside the call that their work state speaks of.
+//! An agent's written contacts (chat, e-mail, task). The work state covers only their call.
 
 use serde::{Deserialize, Serialize};
 

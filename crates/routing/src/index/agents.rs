@@ -1,4 +1,4 @@
-//! Agents come, change and go: their seats, and the boards that they stand on.
+//! Updates seats and boards when an agent is added, changed or removed.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,6 @@ use crate::{
 };
 
 impl Index {
-    /// Takes an agent in.
     pub(crate) fn add_agent(&mut self, agent: &Agent) {
         self.change_load(None, Some(&IndexedAgent::of(agent)));
         self.agent_by_name.insert((agent.tenant, agent.name.clone()), agent.id);
@@ -57,7 +56,7 @@ impl Index {
         }
     }
 
-    /// Follows a change of an agent's states; what they are able to do has not changed.
+    /// Updates the index after an agent's state changed. Their skills and queues must be the same as before.
     pub(crate) fn change_agent(&mut self, before: &IndexedAgent, agent: &Agent) {
         let after = IndexedAgent::of(agent);
         self.change_load(Some(before), Some(&after));
@@ -84,7 +83,7 @@ impl Index {
         }
     }
 
-    /// The orders that the queues of an agent ask for, each once.
+    /// The distinct orders that an agent's queues use.
     pub(super) fn orders_of(&self, agent: &Agent) -> Vec<Order> {
         let strategy = |queue: &QueueId| {
             self.lines_by_queue

@@ -1,9 +1,8 @@
-//! The ready agents of all sites in one order.
+//! The ready agents of all sites, sorted in one order.
 //!
-//! A sorted sequence of leaves of up to 64 agents each, as the leaves of a B-tree, with the agents' levels
-//! as [`Planes`]: the first agent who passes a filter is found 64 at a time and in order, whoever stands
-//! before them. Taking an agent out leaves an empty slot; its key stays as a mark of the order until the
-//! slot is used again.
+//! A board is a sorted sequence of leaves, like the leaves of a B-tree. Each leaf holds up to 64 agents and
+//! their levels as [`Planes`], so a search for the first agent who passes a filter tests 64 agents at a time.
+//! Removing an agent leaves an empty slot, which keeps its key until it is reused.
 
 use super::{
     filter::{Filter, Slots},
@@ -19,7 +18,7 @@ use crate::{
 pub(crate) type ReadyKey = (u64, ClusterTime, AgentId);
 
 const SLOTS: usize = 64;
-/// Two neighbours that together hold no more agents than this become one leaf.
+/// Two neighbouring leaves merge when they hold at most this many agents together.
 const MERGED: u32 = 24;
 
 #[derive(Debug, Clone, Default)]
@@ -30,22 +29,22 @@ pub(crate) struct Board {
 
 #[derive(Debug, Clone)]
 struct Leaf {
-    /// Keys in their order, those of empty slots too.
+    /// Sorted keys, including those of empty slots.
     keys: Vec<ReadyKey>,
-    /// The slots of agents who are there.
+    /// The occupied slots.
     live: u64,
     planes: Planes,
 }
 
-/// Where agents are looked for, and who is not looked at.
+/// The sites to search, and the agents to skip.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Scope<'a> {
     pub(crate) sites: Sites<'a>,
-    /// Who passes one of these is held for somebody else.
+    /// Agents who match one of these are held for another contact.
     pub(crate) held: &'a [Hold<'a>],
 }
 
-/// Whom a contact holds that is being confirmed: who meets this, at these sites.
+/// The agents held for a contact that is being confirmed: those who pass the filter at these sites.
 pub(crate) type Hold<'a> = (&'a Filter, Sites<'a>);
 
 /// Some sites, by their columns.
@@ -56,7 +55,7 @@ pub(crate) enum Sites<'a> {
 }
 
 impl Sites<'_> {
-    /// The slots of agents who sit there.
+    /// The slots of the agents at these sites.
     fn pass(self, planes: &Planes) -> u64 {
         match self {
             Self::AllBut(shut) => {
@@ -67,7 +66,7 @@ impl Sites<'_> {
     }
 }
 
-/// Which agents count as the better fit, where the skills that are asked for decide.
+/// Whether higher or lower skill levels are the better fit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Fit {
     Highest,
@@ -88,7 +87,6 @@ impl Board {
         self.leaves.iter().flat_map(|leaf| slots(leaf.live).map(|slot| leaf.keys[slot as usize]))
     }
 
-    /// Takes an agent in, with their levels.
     pub(crate) fn insert(&mut self, key: ReadyKey, levels: &[(Column, u8)]) {
         self.len += 1;
         let last = self.leaves.len().saturating_sub(1);
@@ -100,7 +98,7 @@ impl Board {
         if leaf.insert(key, levels) {
             return;
         }
-        // No slot is free. Who comes last (the rule where the longest idle is asked) begins a leaf.
+        // The leaf is full. A key that sorts last, as is usual with longest-idle, starts a new leaf.
         if at == last && leaf.keys.last().is_some_and(|last| *last < key) {
             self.leaves.push(Leaf::of(key, levels));
             return;
@@ -113,7 +111,7 @@ impl Board {
         self.leaves.insert(at + 1, upper);
     }
 
-    /// Takes an agent out; `levels` tells those of anybody.
+    /// Removes an agent. `levels` looks up the levels of any agent.
     pub(crate) fn remove<'a>(
         &mut self,
         key: &ReadyKey,
@@ -170,8 +168,8 @@ impl Board {
         None
     }
 
-    /// The best fit among those who pass a filter, and come after `after` in this order: the fit, then the
-    /// order of the board. The rank of the key says the fit.
+    /// The best-fitting agent after `after` who passes a filter. Ties follow the order of the board. The rank
+    /// in the returned key encodes the fit.
     pub(crate) fn best_fit(
         &self,
         filter: &Filter,
@@ -275,7 +273,7 @@ impl Leaf {
         }
         let free = !self.live;
         if self.keys.get(at) == Some(&key) && free >> at & 1 == 1 {
-            // They are back where they stood.
+            // The agent returns to their old slot.
             self.fill(at, levels);
             return true;
         }
@@ -343,7 +341,7 @@ fn slots(mut mask: u64) -> impl Iterator<Item = u32> {
     })
 }
 
-/// Binary digits of sums: a queue and a number may ask for [`REQUIREMENT_TERMS_MAX`] skills each.
+/// Binary digits of sums. A queue and a number may each require [`REQUIREMENT_TERMS_MAX`] skills.
 type Sums = [u64; 10];
 
 const _: () = assert!(2 * REQUIREMENT_TERMS_MAX * (LEVEL_MAX as usize) < 1 << 10);

@@ -1,4 +1,4 @@
-//! Boards against a sorted set, and what they find against looking at everybody.
+//! Compares boards with a sorted set, and their searches with a full scan.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! The ready agents in each order that queues ask for.
+//! One board of ready agents for each order that some queue uses.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ impl Boards {
         self.orders.iter().map(|(order, board)| (*order, board))
     }
 
-    /// Puts an agent among the ready.
+    /// Adds an agent to the boards of their orders.
     pub(crate) fn show(&mut self, agent: &Agent, seat: &mut Seat) {
         for order in &seat.orders {
             let key = order.key(agent);
@@ -32,7 +32,7 @@ impl Boards {
         }
     }
 
-    /// Takes an agent from among the ready, if they are there.
+    /// Removes an agent from all boards, if present.
     pub(crate) fn hide(&mut self, agent: AgentId, seat: &mut Seat, seats: &Seats) {
         // The agent's own seat may be out of the table while it changes.
         let levels = |other: AgentId| match seats.get(other.0) {

@@ -1,4 +1,4 @@
-//! The agents who take contacts of one channel: where they sit, and who of them is ready.
+//! The agents who take one channel: their seats, and which of them are ready.
 
 use super::{
     boards::Boards,
@@ -33,12 +33,11 @@ impl ChannelAgents {
             .unwrap_or(0)
     }
 
-    /// True when somebody who passes is at work at a site.
+    /// True when an agent who passes the filter is at work at the site.
     pub(crate) fn is_staffed(&self, filter: &Filter, site: SiteId) -> bool {
         self.seats_by_site.get(site.0).is_some_and(|site_seats| site_seats.is_staffed(filter))
     }
 
-    /// True when this agent passes.
     pub(crate) fn passes(&self, filter: &Filter, agent: AgentId) -> bool {
         let Some(seat) = self.seats.get(agent.0) else { return false };
         self.seats_by_site
@@ -46,7 +45,7 @@ impl ChannelAgents {
             .is_some_and(|site_seats| site_seats.passes(filter, seat))
     }
 
-    /// Follows a change of what an agent does.
+    /// Updates the boards and staffing after an agent's state changed.
     pub(crate) fn follow(&mut self, agent: &Agent, channel: Channel) {
         self.with_seat(agent.id, |seat, site_seats, boards, seats| {
             boards.hide(agent.id, seat, seats);
@@ -57,7 +56,7 @@ impl ChannelAgents {
         });
     }
 
-    /// Hands an agent's seat, the floor that it is on, and the boards to a change.
+    /// Calls `change` with an agent's seat, their site's seats and the boards.
     pub(crate) fn with_seat(
         &mut self,
         agent: AgentId,

@@ -1,4 +1,4 @@
-//! Queues come and go, and with them the classes of equal requirements.
+//! Updates the index when queues change, and manages the classes of contacts with equal requirements.
 
 use std::collections::BTreeSet;
 
@@ -28,7 +28,7 @@ impl Index {
             return;
         }
         queue_lines.strategy = queue.rules.strategy;
-        // Its agents stand in another order now.
+        // The queue's agents now sort in a different order.
         let agents: BTreeSet<AgentId> = self.agents_of_queue(queue.id).collect();
         for agent in agents.into_iter().filter_map(agent) {
             let orders = self.orders_of(agent);
@@ -66,7 +66,7 @@ impl Index {
         self.named.contains_key(&agent)
     }
 
-    /// A row that names these agents comes, or goes.
+    /// Counts references to these agents when a row that names them is added or removed.
     pub(crate) fn name_agents(&mut self, agents: impl IntoIterator<Item = AgentId>, change: i32) {
         for agent in agents {
             let count = self.named.entry(agent).or_default();
@@ -81,7 +81,7 @@ impl Index {
         self.usage.entry(tenant).or_default()
     }
 
-    /// The class of a contact, which has one more user now; made when there is none.
+    /// Adds a user to the contact's class, and creates the class if needed.
     pub(super) fn use_class(&mut self, indexed: &IndexedContact) -> ClassId {
         let kind = || (indexed.lane, indexed.requirement.clone());
         if let Some(id) = self.class_id_of(indexed)
@@ -120,7 +120,7 @@ impl Index {
         id
     }
 
-    /// Makes the class of a contact that is on its way in, so that it can be asked who may serve it.
+    /// Creates the class of a contact before it is admitted, so that rules can ask who may serve it.
     pub(crate) fn prepare_class(&mut self, contact: &Contact) {
         let indexed = IndexedContact::of(contact);
         for indexed in std::iter::once(&indexed).chain(&indexed.also) {

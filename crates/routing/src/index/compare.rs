@@ -1,4 +1,4 @@
-//! What two indexes of the same rows must agree on, whatever history they have.
+//! Compares two indexes of the same rows, ignoring what depends on their history.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,7 @@ use crate::{
     time::ClusterTime,
 };
 
-/// What two indexes of the same rows must agree on, whatever history they have.
+/// The parts of an index that do not depend on its history.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Comparable<'a> {
     sites: &'a BTreeMap<Name, SiteId>,

@@ -1,4 +1,4 @@
-//! Contacts come, change and go: their places in lines, and what is counted of them.
+//! Updates lines and counts when a contact is added, changed or removed.
 
 use super::{
     Index,
@@ -13,7 +13,7 @@ impl Index {
         self.add_contact_without_deadlines(indexed);
     }
 
-    /// The same for who adds many, and their deadlines all at once.
+    /// For bulk loading, where the caller adds all deadlines at once.
     pub(crate) fn add_contact_without_deadlines(&mut self, indexed: &IndexedContact) {
         self.use_of(indexed.tenant).contacts += 1;
         self.waited_for.extend(indexed.alone.map(|agent| (agent, indexed.id)));
@@ -24,7 +24,7 @@ impl Index {
         }
     }
 
-    /// Takes a contact into one of its queues.
+    /// Adds a contact to one of its queues.
     fn enter(&mut self, indexed: &IndexedContact) {
         let id = self.use_class(indexed);
         self.count(indexed, 1);
@@ -61,7 +61,6 @@ impl Index {
         self.exit(indexed);
     }
 
-    /// Follows a change of a contact.
     pub(crate) fn change_contact(&mut self, before: &IndexedContact, after: &IndexedContact) {
         if !before.is_like(after) {
             self.remove_contact(before);

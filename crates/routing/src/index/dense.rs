@@ -1,9 +1,9 @@
-//! A map from small numbers, in pages: what is asked for on every change is found at once.
+//! A paged map with small integer keys and constant-time look-up.
 
 /// Values of one page.
 const PAGE: usize = 64;
 
-/// Values by numbers that are given out one after the other. Pages without values are not kept.
+/// A map for consecutive integer keys. Empty pages are freed.
 #[derive(Debug, Clone)]
 pub(crate) struct Dense<T> {
     pages: Vec<Option<Box<[Option<T>; PAGE]>>>,
@@ -37,7 +37,7 @@ impl<T> Dense<T> {
         }
     }
 
-    /// The value of a number, which has one then.
+    /// The value for a key; inserts the default if there is none.
     pub(crate) fn or_default(&mut self, key: u32) -> &mut T
     where
         T: Default,
@@ -65,7 +65,7 @@ impl<T> Dense<T> {
         value
     }
 
-    /// All, in the order of their numbers.
+    /// All entries in key order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (u32, &T)> {
         let keys = (0_u32..).zip(self.pages.iter().flat_map(|page| {
             (0..PAGE).map(move |at| page.as_ref().and_then(|values| values[at].as_ref()))

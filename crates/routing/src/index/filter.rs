@@ -9,10 +9,10 @@ use crate::{
     requirement::BoundRequirement,
 };
 
-/// The level in a queue's column of who is asked at once; of each reserve level it is one less.
+/// The level of a regular member in a queue's column. Each reserve level is one lower.
 pub(crate) const MEMBER: u8 = 15;
 
-/// What agents have at a level.
+/// Something that an agent has at a level.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Attribute {
     /// They serve this queue, at [`MEMBER`] less their reserve level.
@@ -20,11 +20,11 @@ pub(crate) enum Attribute {
     Skill(SkillId),
     /// They have an attribute with this value.
     Pair(Name, Name),
-    /// They sit there.
+    /// They work at this site.
     Site(SiteId),
 }
 
-/// Which column stands for what. Columns are given out as they are asked for and kept.
+/// Maps attributes to columns. A column is assigned on first use and never freed.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Columns {
     of: BTreeMap<Attribute, Column>,
@@ -50,24 +50,24 @@ impl Columns {
         column
     }
 
-    /// The column of an attribute that somebody was given or asked for.
+    /// The column of an attribute, if it has been used.
     pub(crate) fn find(&self, attribute: Attribute) -> Option<Column> {
         self.of.get(&attribute).copied()
     }
 
-    /// What a column stands for; looks at all of them.
+    /// The attribute of a column. Scans all columns.
     pub(crate) fn what(&self, column: Column) -> Option<Attribute> {
         self.of.iter().find(|(_, other)| **other == column).map(|(attribute, _)| attribute.clone())
     }
 }
 
-/// Serving a queue and meeting a requirement.
+/// Tests that an agent serves a queue and meets a requirement.
 #[derive(Debug, Clone)]
 pub(crate) struct Filter {
     queue: Column,
     member_min: u8,
     test: Test,
-    /// Columns of the skills that are asked for, for what counts as fit.
+    /// The columns of the required skills, from which the fit is computed.
     pub(crate) asked: Vec<Column>,
 }
 
@@ -84,12 +84,12 @@ enum Test {
 #[derive(Clone, Copy)]
 pub(crate) struct Slots<'a, F> {
     pub(crate) planes: &'a Planes,
-    /// The slots that an agent has.
+    /// Returns the slots of an agent.
     pub(crate) find: F,
 }
 
 impl Filter {
-    /// For contacts of a queue that ask this, at a stage where so many reserve levels are asked.
+    /// The filter for a queue's contacts with this requirement, up to this reserve level.
     pub(crate) fn new(
         queue: QueueId,
         reserve: u8,
@@ -106,7 +106,7 @@ impl Filter {
         }
     }
 
-    /// The slots that pass; a slot of nobody passes never.
+    /// The slots that pass. An empty slot never passes.
     pub(crate) fn pass<F: Fn(AgentId) -> u64 + Copy>(&self, slots: Slots<'_, F>) -> u64 {
         match slots.planes.at_least(self.queue, self.member_min) {
             0 => 0,

@@ -1,4 +1,4 @@
-//! What the indexes follow of a contact or an agent: small, so that it can be taken before a change and compared
+//! The indexed fields of a contact and of an agent. They are small enough to copy before a change and compare
 //! after it.
 
 use super::{
@@ -12,8 +12,8 @@ use crate::{
     time::ClusterTime,
 };
 
-/// Kinds of deadlines that a contact may have, in the order of [`IndexedContact::deadlines`]: all but the last only while
-/// it waits.
+/// The kinds of a contact's deadlines, in the order of [`IndexedContact::deadlines`]. All but the last apply
+/// only while it waits.
 const KINDS: [fn(ContactId) -> Deadline; 6] = [
     Deadline::Widen,
     Deadline::WaitMax,
@@ -29,16 +29,16 @@ pub(crate) struct IndexedContact {
     pub(crate) id: ContactId,
     pub(crate) tenant: TenantId,
     pub(crate) queue: QueueId,
-    /// Who is asked for it, before any requirement.
+    /// The channel and reserve level that limit its candidates before the requirement does.
     pub(crate) lane: Lane,
     pub(crate) requirement: SharedRequirement,
     pub(crate) waits: bool,
     pub(crate) serving: SiteId,
-    /// The agent for whom alone it waits.
+    /// The agent that it waits for exclusively.
     pub(crate) alone: Option<AgentId>,
     pub(crate) place: Option<Place>,
     deadlines: [Option<ClusterTime>; KINDS.len()],
-    /// As its further queues see it.
+    /// The same contact as its additional queues see it.
     pub(crate) also: Vec<Self>,
 }
 
@@ -78,7 +78,7 @@ impl IndexedContact {
         }
     }
 
-    /// True when both are of one class, and of no further queue.
+    /// True when both have the same class and no additional queues.
     pub(crate) fn is_like(&self, other: &Self) -> bool {
         self.queue == other.queue
             && self.lane == other.lane
@@ -92,7 +92,6 @@ impl IndexedContact {
         each.filter_map(|(at, kind)| Some(((*at)?, kind(self.id))))
     }
 
-    /// Deadlines that it has and the other one has not.
     pub(crate) fn deadlines_not_in(
         &self,
         other: &Self,
@@ -103,7 +102,7 @@ impl IndexedContact {
     }
 }
 
-/// What an agent is doing, as far as it decides where they stand.
+/// The parts of an agent's state that the index depends on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct IndexedAgent {
     pub(crate) site: SiteId,
@@ -114,7 +113,7 @@ pub(crate) struct IndexedAgent {
     pub(crate) at_work: bool,
     /// Contacts and offers that they have.
     pub(crate) engaged: u32,
-    /// Of what they can be offered a contact, as far as their row tells.
+    /// The channels on which they can get an offer, judging by their row alone.
     pub(crate) takes: Channels,
     /// When their work state ends by itself.
     pub(crate) ends_at: Option<ClusterTime>,

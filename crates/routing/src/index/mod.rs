@@ -1,10 +1,9 @@
-//! Indexes over the rows: derived, never stored, rebuilt from the rows at any time.
+//! Indexes over the rows. They are derived, never stored, and can be rebuilt at any time.
 //!
-//! They make the cost of a decision grow with the number of sites and of lines, and with a 64th of the
-//! candidates at worst, never with the number of contacts. Ready agents of a site stand in one [`board`] for
-//! each order that queues ask for; contacts of a queue with equal requirements form one class, and stand in
-//! the lines of its [`queue_lines`]; a requirement is tested against 64 agents at once ([`planes`], [`filter`]).
-//! What is decided with them is in `matching`.
+//! With them the cost of a decision grows with the number of sites and lines, and at worst with a 64th of the
+//! candidates, but never with the number of contacts. Ready agents are on one [`board`] for each order that
+//! queues use. A queue's contacts with equal requirements form a class and wait in its [`queue_lines`]. A
+//! requirement is tested against 64 agents at once ([`planes`], [`filter`]). `matching` makes the decisions.
 
 mod agents;
 pub(crate) mod board;
@@ -46,7 +45,6 @@ use crate::{
     time::ClusterTime,
 };
 
-/// What a deadline is for.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Deadline {
     Offer(OfferNumber),
@@ -76,7 +74,6 @@ pub(crate) struct SiteLoad {
     pub(crate) engaged: u32,
 }
 
-/// All indexes.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Index {
     pub(crate) site_by_name: BTreeMap<Name, SiteId>,
@@ -85,7 +82,7 @@ pub(crate) struct Index {
     pub(crate) agent_by_name: BTreeMap<(TenantId, Name), AgentId>,
     pub(crate) calendar_by_name: BTreeMap<(TenantId, Name), CalendarId>,
     pub(crate) tenant_by_name: BTreeMap<Name, TenantId>,
-    /// What agents of each site do. No empty ones are kept.
+    /// The load of each site. Empty entries are removed.
     loads: Dense<SiteLoad>,
     /// What each tenant has.
     pub(crate) usage: BTreeMap<TenantId, Usage>,
@@ -93,31 +90,31 @@ pub(crate) struct Index {
     columns: Columns,
     /// The agents who take contacts of each channel.
     agents_by_channel: [ChannelAgents; Channel::COUNT],
-    /// Sites whose agents are offered nothing for now.
+    /// Sites whose agents currently get no offers.
     shut: Vec<Column>,
     lines_by_queue: Dense<QueueLines>,
     classes: Vec<Option<Class>>,
     free_classes: Vec<ClassId>,
     /// Classes in use.
     class_count: usize,
-    /// Classes that nobody uses, kept for the next contact of their kind, the longest unused first.
+    /// Unused classes, cached for the next matching contact, longest unused first.
     idle_classes: BTreeSet<(u64, ClassId)>,
     idle_count: u64,
-    /// The class of the contact that was touched last: a command asks for it again and again.
+    /// Caches the class of the last contact touched, because one command looks it up many times.
     latest_class: Option<(QueueId, ClassKey, ClassId)>,
     /// Contacts for which agents are held.
     confirming: usize,
-    /// Lines of contacts that wait for one agent alone. No empty sets are kept.
+    /// Lines of contacts that wait exclusively for one agent. Empty sets are removed.
     private: BTreeMap<AgentId, BTreeSet<(LineKind, WaitKey, ClassId)>>,
     /// Waiting contacts by queue and the site that they prefer. No zeros are kept.
     waiting_at: BTreeMap<(QueueId, SiteId), u32>,
-    /// Live contacts that have a place in a queue beside their own. No zeros are kept.
+    /// Per queue, the live contacts of other queues that also wait in it. Zeros are removed.
     joined: BTreeMap<QueueId, u32>,
     /// How often queues and numbers name each agent. No zeros are kept.
     named: BTreeMap<AgentId, u32>,
-    /// All contacts that wait for one agent alone, also those who stand in no line.
+    /// All contacts that wait exclusively for one agent, including those that are in no line.
     waited_for: BTreeSet<(AgentId, ContactId)>,
-    /// Contacts to be called back, by the number that was called and the one to call.
+    /// Callback contacts, by the dialled number and the number to call back.
     pub(crate) callbacks: BTreeMap<(Name, CallerNumber), ContactId>,
 }
 
@@ -177,7 +174,7 @@ impl Index {
         self.lines_by_queue.get(queue.0).map_or(0, |queue_lines| queue_lines.len)
     }
 
-    /// Contacts with a place in the line of a queue that prefer a site.
+    /// The number of a queue's waiting contacts that prefer a site.
     pub(crate) fn waiting_at(&self, queue: QueueId, site: SiteId) -> u32 {
         self.waiting_at.get(&(queue, site)).copied().unwrap_or(0)
     }
@@ -186,7 +183,7 @@ impl Index {
         &self.agents_by_channel[channel as usize]
     }
 
-    /// Agents at work who serve a queue, by the channel that has most of them.
+    /// The number of agents at work who serve a queue, on the channel that has the most.
     pub(crate) fn staff_of(&self, queue: QueueId) -> u32 {
         let each = self
             .agents_by_channel
@@ -265,7 +262,7 @@ impl Index {
         sites.map(|(site, _)| SiteId(site))
     }
 
-    /// The first of every line of a queue, in their order.
+    /// The heads of a queue's lines, in order.
     pub(crate) fn heads(&self, queue: QueueId, line_kind: LineKind) -> impl Iterator<Item = &Head> {
         self.lines_by_queue
             .get(queue.0)
@@ -273,7 +270,7 @@ impl Index {
             .flat_map(move |queue_lines| queue_lines.heads(line_kind))
     }
 
-    /// Lines that somebody stands in, those of one's own included.
+    /// The number of non-empty lines, including those for single agents.
     pub(crate) fn line_count(&self) -> usize {
         let lines: usize = self
             .lines_by_queue
@@ -283,7 +280,7 @@ impl Index {
         lines + self.private.len()
     }
 
-    /// True when somebody waits and somebody is ready, whether they fit or not.
+    /// True when some contact waits and some agent is ready, whether or not they fit.
     pub(crate) fn anybody_on_both_sides(&self) -> bool {
         self.boards().next().is_some()
             && (!self.private.is_empty() || self.all_heads(LineKind::Waiting).next().is_some())
@@ -293,22 +290,21 @@ impl Index {
         self.agents_by_channel.iter().flat_map(|channel_agents| channel_agents.boards.iter())
     }
 
-    /// Ready agents; who stands in several orders is counted for each.
+    /// The number of ready agents. An agent counts once per board.
     pub(crate) fn ready_count(&self) -> usize {
         self.boards().map(|(_, board)| board.len()).sum()
     }
 
-    /// Ready agents.
     pub(crate) fn ready_agents(&self) -> BTreeSet<AgentId> {
         self.boards().flat_map(|(_, board)| board.iter()).map(|(.., agent)| agent).collect()
     }
 
-    /// The first of every line of all queues, in no order.
+    /// The heads of all lines of all queues, unordered.
     pub(crate) fn all_heads(&self, line_kind: LineKind) -> impl Iterator<Item = &Head> {
         self.lines_by_queue.values().flat_map(move |queue_lines| queue_lines.heads(line_kind))
     }
 
-    /// Contacts that wait for this agent alone, in their order.
+    /// The contacts in this agent's own line, in order.
     pub(crate) fn private(
         &self,
         agent: AgentId,
@@ -318,21 +314,21 @@ impl Index {
         all.filter(move |(at, ..)| *at == line_kind).map(|(_, key, class)| (*key, *class))
     }
 
-    /// Agents for whom contacts wait alone, each once.
+    /// The distinct agents that contacts wait for exclusively.
     pub(crate) fn waited_for(&self) -> impl Iterator<Item = AgentId> {
         let mut last = None;
         let agents = self.waited_for.iter().map(|(agent, _)| *agent);
         agents.filter(move |agent| last.replace(*agent) != Some(*agent))
     }
 
-    /// Contacts that wait for this agent alone.
+    /// The contacts that wait exclusively for this agent.
     pub(crate) fn waiting_for(&self, agent: AgentId) -> impl Iterator<Item = ContactId> {
         let from = (agent, ContactId::default());
         let all = self.waited_for.range(from..).take_while(move |(other, _)| *other == agent);
         all.map(|(_, contact)| *contact)
     }
 
-    /// The first of a queue who waits or is being confirmed, whoever may serve them. Looks at every line.
+    /// The first contact of a queue that waits or is being confirmed. Scans every line.
     pub(crate) fn first_of_queue(&self, queue: QueueId) -> Option<WaitKey> {
         let queue_lines = self.lines_by_queue.get(queue.0)?;
         let both = [LineKind::Waiting, LineKind::Confirming];
@@ -342,8 +338,8 @@ impl Index {
         heads.map(|head| head.key).chain(private.map(|(_, key, _)| *key)).min()
     }
 
-    /// How many stand in the lines of a queue before a place, counted up to `most`. Those who wait for one
-    /// agent alone stand in no line of the queue.
+    /// Counts the contacts ahead of `key` in a queue, up to `most`. Contacts that wait exclusively for one
+    /// agent do not count.
     pub(crate) fn waiting_before(&self, queue: QueueId, key: WaitKey, most: usize) -> usize {
         let classes = self
             .lines_by_queue
@@ -360,7 +356,7 @@ impl Index {
         self.joined.contains_key(&queue)
     }
 
-    /// Agents for whom alone contacts stand in a line.
+    /// The agents whose own line is not empty.
     pub(crate) fn agents_waited_for(&self) -> impl Iterator<Item = AgentId> {
         self.private.keys().copied()
     }
@@ -380,8 +376,8 @@ impl Index {
         self.channel_agents(class.channel()).is_staffed(&class.filter, site)
     }
 
-    /// Of the ready agents who may serve a class, the first in the order of its queue, within a scope and after
-    /// `after`.
+    /// The first ready agent after `after`, in the queue's order, who may serve the class and is within the
+    /// scope.
     pub(crate) fn first_ready(
         &self,
         class: &Class,
@@ -403,18 +399,18 @@ impl Index {
         Sites::AllBut(&self.shut)
     }
 
-    /// A site alone; `None`: nobody who takes this channel has ever worked there.
+    /// One site only; `None` if no agent of this channel has ever worked there.
     pub(crate) fn only(&self, site: SiteId, channel: Channel) -> Option<Sites<'_>> {
         self.channel_agents(channel).seats_by_site.get(site.0)?.column.map(Sites::Only)
     }
 
-    /// Notes that agents of a site may be offered something.
+    /// Allows offers to the agents of a site.
     pub(crate) fn open_site(&mut self, site: SiteId) {
         let column = self.columns.of(Attribute::Site(site));
         self.shut.retain(|other| *other != column);
     }
 
-    /// Notes that agents of a site are offered nothing.
+    /// Stops offers to the agents of a site.
     pub(crate) fn shut_site(&mut self, site: SiteId) {
         let column = self.columns.of(Attribute::Site(site));
         if !self.shut.contains(&column) {
@@ -422,7 +418,7 @@ impl Index {
         }
     }
 
-    /// Who serves a queue; looks at all agents.
+    /// The agents who serve a queue. Scans all agents.
     pub(crate) fn agents_of_queue(&self, queue: QueueId) -> impl Iterator<Item = AgentId> {
         let column = self.columns.find(Attribute::Queue(queue));
         let serves = move |seat: &Seat| seat.levels.iter().any(|(at, _)| Some(*at) == column);
@@ -447,7 +443,7 @@ impl Index {
         plan.next_at.map(|at| (at, Deadline::Plan(plan.id)))
     }
 
-    /// When a calendar closes, as far as anybody has said what time it is.
+    /// When a calendar closes; `None` until the log has a wall-time anchor.
     pub(crate) fn calendar_deadline(
         calendar: &Calendar,
         wall: Option<WallAnchor>,

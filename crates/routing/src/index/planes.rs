@@ -1,19 +1,19 @@
-//! Levels of 64 agents as bits, so that one requirement is tested against all of them at once.
+//! Stores the levels of 64 agents as bits, so that a requirement is tested against all of them at once.
 //!
-//! A *column* is one thing that agents have at a level (a skill, a place in a queue); the level of each of
-//! 64 slots stands in four words, one per binary digit (bit-slicing: O'Neil and Quass, SIGMOD 1997). Level
-//! 0 is "has it not". Which agent has which slot is the caller's business.
+//! A *column* is something that agents have at a level, such as a skill or membership of a queue. Four words,
+//! one per binary digit, hold the levels of 64 slots (bit-slicing: O'Neil and Quass, SIGMOD 1997). Level 0
+//! means that the agent lacks it. The caller assigns agents to slots.
 
-/// Number of a column within this process; never leaves it and never breaks a tie.
+/// A column number. It is local to this process and must never break a tie.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Column {
-    /// Many agents have it, and it is asked for all the time.
+    /// Many agents have it, and filters test it often.
     Common(u32),
-    /// Few have it: there may be as many of these as agents, so that nothing is kept where it is not set.
+    /// Few agents have it. There can be one such column per agent, so it takes memory only where it is set.
     Rare(u32),
 }
 
-/// Columns of one page: a page is there only if one of its columns was ever set.
+/// Columns per page. A page is allocated when one of its columns is first set.
 const PAGE: usize = 8;
 
 type Digits = [u64; 4];
@@ -22,7 +22,7 @@ type Digits = [u64; 4];
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Planes {
     pages: Vec<Option<Box<[Digits; PAGE]>>>,
-    /// Rare columns that somebody here has, by their numbers.
+    /// The rare columns that are set in these slots, by number.
     rare: Vec<(u32, Digits)>,
 }
 
@@ -54,7 +54,6 @@ impl Planes {
         *eight |= (level >> 3 & 1) << slot;
     }
 
-    /// Takes a slot's level in a column away.
     pub(crate) fn clear(&mut self, column: Column, slot: u32) {
         match column {
             Column::Common(column) => {
@@ -113,7 +112,7 @@ impl Planes {
         self.each_word(|word| *word = *word & kept | (*word & moved) >> 1);
     }
 
-    /// Takes the upper 32 slots out, as the lower 32 of another value.
+    /// Removes the upper 32 slots and returns them as the lower 32 of a new value.
     pub(crate) fn split_off(&mut self) -> Self {
         let mut upper = self.clone();
         upper.each_word(|word| *word >>= 32);

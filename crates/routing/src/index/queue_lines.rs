@@ -1,8 +1,8 @@
 //! The waiting contacts of one queue.
 //!
-//! Contacts with equal requirements form one *class*; those of a class that may be served anywhere stand
-//! in one line, those that only one site may serve for now in another. The first of every line is kept in
-//! one order, so that an agent looks at lines and not at contacts.
+//! Contacts with equal requirements form a *class*. A class has one line for contacts that any site may
+//! serve, and one per site for contacts that are kept for that site. The heads of all lines are kept sorted,
+//! so matching an agent scans lines, not contacts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,11 +14,12 @@ use crate::{
     strategy::Strategy,
 };
 
-/// Number of a class within this process; never leaves it and never breaks a tie.
+/// A class number. It is local to this process and must never break a tie.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ClassId(pub(crate) u32);
 
-/// Who is asked for a contact, whatever it requires: those who take its channel, up to a reserve level.
+/// Limits a contact's candidates regardless of its requirement: agents who take its channel, up to a reserve
+/// level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Lane {
     pub(crate) reserve: u8,
@@ -31,7 +32,7 @@ impl Lane {
     }
 }
 
-/// What makes contacts of one queue equal.
+/// Contacts of one queue with the same key form one class.
 pub(crate) type ClassKey = (Lane, SharedRequirement);
 
 /// Contacts of one queue with equal requirements.
@@ -44,9 +45,9 @@ pub(crate) struct Class {
     pub(crate) waiting: Line,
     /// Contacts that are being confirmed, for which agents are held.
     pub(crate) confirming: Line,
-    /// Live contacts.
+    /// The number of live contacts.
     pub(crate) uses: u32,
-    /// When it had no live contact any more, by a counter.
+    /// The value of a counter when the class lost its last contact.
     pub(crate) idle: u64,
 }
 
@@ -59,7 +60,7 @@ pub(crate) struct Line {
     site: BTreeMap<SiteId, BTreeSet<WaitKey>>,
 }
 
-/// Where a contact stands in a line.
+/// A contact's position in a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Place {
     pub(crate) line_kind: LineKind,
@@ -73,11 +74,10 @@ pub(crate) enum KeptFor {
     Anybody,
     /// Agents of this site, while there are any.
     Site(SiteId),
-    /// This agent alone. Such contacts stand in no line of a class, but in the agent's own.
+    /// Only this agent. Such contacts are in the agent's own line, not in a class's line.
     Agent(AgentId),
 }
 
-/// Which kind of line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum LineKind {
     Waiting,
@@ -85,7 +85,7 @@ pub(crate) enum LineKind {
 }
 
 impl Place {
-    /// Where a contact stands, if it stands in a line.
+    /// A contact's position, if it is in a line.
     pub(crate) fn of(contact: &Contact) -> Option<Self> {
         let line_kind = LineKind::of(contact)?;
         let kept_for = match (contact.preferred, contact.widen_at) {
@@ -96,7 +96,7 @@ impl Place {
         Some(Self { line_kind, kept_for, key: contact.wait_key() })
     }
 
-    /// Where a contact stands that is seen from a further queue: not while it waits for one agent alone.
+    /// A contact's position in an additional queue; none while it waits exclusively for one agent.
     pub(crate) fn elsewhere(contact: &Contact) -> Option<Self> {
         Self::of(contact).filter(|place| !matches!(place.kept_for, KeptFor::Agent(_)))
     }
@@ -112,7 +112,7 @@ impl LineKind {
     }
 }
 
-/// The first of a line.
+/// The first contact of a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Head {
     pub(crate) key: WaitKey,
@@ -122,13 +122,12 @@ pub(crate) struct Head {
     pub(crate) kept_for: KeptFor,
 }
 
-/// One queue.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct QueueLines {
     pub(crate) strategy: Strategy,
     pub(crate) classes: BTreeMap<ClassKey, ClassId>,
-    /// Classes by where a requirement lies in memory: most contacts share theirs with their number's row, and
-    /// need not compare it. Those that stand here stay where they are.
+    /// Classes by the address of a requirement. Most contacts share their number's requirement, so this saves
+    /// comparing it. Each entry keeps its requirement alive, so the address stays valid.
     pub(crate) known: BTreeMap<(usize, Lane), (SharedRequirement, ClassId)>,
     /// Contacts with a place in the line.
     pub(crate) len: u32,
@@ -136,7 +135,7 @@ pub(crate) struct QueueLines {
     confirming: BTreeSet<Head>,
 }
 
-/// Requirements whose place is remembered, of one queue.
+/// The most entries in a queue's `known`.
 const KNOWN_MAX: usize = 4_096;
 
 impl QueueLines {
@@ -198,7 +197,6 @@ impl QueueLines {
 }
 
 impl Class {
-    /// Of what its contacts are.
     pub(crate) fn channel(&self) -> Channel {
         self.kind.0.channel
     }
@@ -226,13 +224,13 @@ impl Line {
         }
     }
 
-    /// How many stand in this line before a place, whoever may serve them.
+    /// The contacts of this line that are ahead of `key`, whichever site may serve them.
     pub(crate) fn before(&self, key: WaitKey) -> impl Iterator<Item = &WaitKey> {
         let lines = [&self.any].into_iter().chain(self.site.values());
         lines.flat_map(move |line| line.range(..key))
     }
 
-    /// The contact behind this one in the line of the same restriction.
+    /// The next contact after `key` with the same restriction.
     pub(crate) fn next(&self, kept_for: KeptFor, key: WaitKey) -> Option<WaitKey> {
         use std::ops::Bound::{Excluded, Unbounded};
         let set = match kept_for {

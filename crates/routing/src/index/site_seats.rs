@@ -1,4 +1,4 @@
-//! The agents of one site by seats, and the orders that queues ask for.
+//! The seats of one site's agents, and the orders in which queues choose among ready agents.
 
 use super::{
     board::ReadyKey,
@@ -12,17 +12,16 @@ use crate::{
     strategy::Strategy,
 };
 
-/// An order among ready agents that some queue asks for. Queues whose agents stand in the same order
-/// share it.
+/// A sort order of ready agents. Queues that sort their agents alike share one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Order {
-    /// The longest idle first; also where the fit decides, which no order holds.
+    /// Longest idle first. Skill-fit strategies use it too, because the fit depends on the contact.
     Idle,
     Contacts,
     TalkTime,
     Occupancy,
     Chance,
-    /// Whose last offer of this queue is the oldest.
+    /// The agent whose last offer from this queue is oldest goes first.
     Turns(QueueId),
     /// By tiers of this queue.
     Tiers(QueueId),
@@ -58,35 +57,35 @@ impl Order {
     }
 }
 
-/// Where an agent sits, and what they have.
+/// An agent's slot at their site, and their levels.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Seat {
     pub(crate) site: SiteId,
     number: u32,
     pub(crate) levels: Box<[(Column, u8)]>,
-    /// Orders in which they stand while they are ready.
+    /// The boards that they are on while ready.
     pub(crate) orders: Vec<Order>,
-    /// Where they stand in each of those orders; empty while they are not ready.
+    /// Their key on each of those boards; empty while they are not ready.
     pub(crate) ready_keys: Vec<ReadyKey>,
 }
 
-/// Seats of all sites.
+/// The seats of all sites, by agent id.
 pub(crate) type Seats = Dense<Seat>;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct SiteSeats {
-    /// That of the site; there with its first agent.
+    /// The site's column; set when its first agent is added.
     pub(crate) column: Option<Column>,
     blocks: Vec<Block>,
-    /// Seats that were given back.
+    /// Freed seat numbers.
     free: Vec<u32>,
-    /// Seats that were ever given.
+    /// The number of seats ever allocated.
     given: u32,
 }
 
 #[derive(Debug, Clone, Default)]
 struct Block {
-    /// Who is at work.
+    /// The slots of agents at work.
     staffed: u64,
     planes: Planes,
     agents: Vec<AgentId>,
@@ -103,7 +102,6 @@ impl Block {
 }
 
 impl SiteSeats {
-    /// Gives an agent a seat.
     pub(crate) fn seat(
         &mut self,
         agent: &Agent,
@@ -132,7 +130,7 @@ impl SiteSeats {
         seat
     }
 
-    /// Takes an agent's seat away; they must not be ready.
+    /// Frees a seat. The agent must not be on a board.
     pub(crate) fn clear(&mut self, seat: &Seat) {
         if let Some((block, slot)) = self.block(seat) {
             block.staffed &= !(1 << slot);
@@ -151,20 +149,19 @@ impl SiteSeats {
         }
     }
 
-    /// True when somebody who passes is at work.
+    /// True when an agent who passes the filter is at work.
     pub(crate) fn is_staffed(&self, filter: &Filter) -> bool {
         self.blocks
             .iter()
             .any(|block| block.staffed != 0 && block.staffed & block.pass(filter) != 0)
     }
 
-    /// Agents who are at work and have something at a level, in this column.
+    /// The number of agents at work who have any level in this column.
     pub(crate) fn staff_of(&self, column: Column) -> u32 {
         let staff = |block: &Block| (block.staffed & block.planes.at_least(column, 1)).count_ones();
         self.blocks.iter().map(staff).sum()
     }
 
-    /// True when the agent of this seat passes.
     pub(crate) fn passes(&self, filter: &Filter, seat: &Seat) -> bool {
         let block = self.blocks.get(seat.number as usize / 64);
         block.is_some_and(|block| block.pass(filter) >> (seat.number % 64) & 1 == 1)

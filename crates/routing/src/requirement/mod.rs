@@ -1,9 +1,9 @@
 //! Requirements: what an agent must meet to be offered a contact.
 //!
-//! A boolean expression over skills with levels, attributes, sites and named agents. People write it as
-//! text (`spanish >= 7 and (billing or team = red) and not site:lon`, read in `parse`); in the state it stands
-//! with ids and in one canonical form, so that equal requirements form one class. Evaluation against an
-//! agent is here; which agent is chosen among those that meet it is in `matching`.
+//! A requirement is a boolean expression over skills with levels, attributes, sites and named agents. `parse`
+//! reads it from text (`spanish >= 7 and (billing or team = red) and not site:lon`). The state stores it with
+//! ids in a canonical form, so that equal requirements form one class. This module evaluates it for one
+//! agent; `matching` chooses among the agents who meet it.
 
 mod parse;
 

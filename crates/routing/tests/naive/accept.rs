@@ -1,7 +1,7 @@
-//! Whether a command must be carried out or refused, as the judge sees it: rule by rule, by looking at all rows.
+//! Decides whether a command must be accepted or rejected, rule by rule, by scanning all rows.
 //!
-//! Ranges of plain values are checked by the table that there is for them (`command::check`), and how many rows a
-//! cluster may have is not judged: no history comes near it.
+//! `command::check` has its own table test for value ranges. Limits on row counts are not checked, because no
+//! history comes near them.
 
 use super::Judge;
 use tandem_routing::{

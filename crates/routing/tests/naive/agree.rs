@@ -1,4 +1,4 @@
-//! Comparing with the state under test, and the sums that are compared.
+//! Compares the model, including its statistics, with the state under test.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Waiting in several queues, as the judge sees it.
+//! The model of waiting in several queues.
 
 use super::{Judge, choice::follow_row};
 use tandem_routing::{

@@ -1,4 +1,4 @@
-//! People's time, and lists of callers, as the judge sees them.
+//! The model of wall time and of caller lists.
 
 use super::Judge;
 use tandem_routing::{

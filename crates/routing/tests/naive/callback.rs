@@ -1,4 +1,4 @@
-//! Callbacks, as the judge sees them: by looking at all contacts.
+//! The model of callbacks.
 
 use super::{Judge, choice::follow_row};
 use tandem_routing::{

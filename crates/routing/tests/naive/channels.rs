@@ -1,4 +1,4 @@
-//! Contacts in writing and how many an agent has, as the judge sees it.
+//! The model of written contacts and capacity.
 
 use super::{Judge, Who};
 use tandem_routing::{

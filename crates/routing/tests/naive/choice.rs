@@ -1,4 +1,4 @@
-//! The one rule: who is brought together with whom, and in which order.
+//! The matching rule: which contact gets which agent, and in which order.
 
 use std::collections::BTreeSet;
 

@@ -1,14 +1,13 @@
-//! The slow, obvious judge of the queue.
+//! A slow, simple model of the queue.
 //!
-//! The same commands over plain maps, without indexes, work lists or budgets: after each change one
-//! rule is applied until it applies no more (*the waiting contact that goes first, among those that
-//! some available agent may take, is offered to its best agent*; nobody takes a contact past one that
-//! is being confirmed and that they could take). It must agree with
-//! [`tandem_routing::state::State`] on every history; the property tests here and the simulation in `chaos`
-//! compare the two. Configuration is copied from the state under test; every decision is made anew.
+//! It applies the same commands to plain maps, without indexes, work lists or budgets. After each change it
+//! repeats one rule until nothing matches: *the first waiting contact that some available agent may take is
+//! offered to its best agent*. No agent skips a contact that is being confirmed and that they could take. The
+//! model must agree with [`tandem_routing::state::State`] on every history. It copies the configuration from
+//! the state under test and makes every decision itself.
 //!
-//! Here is what follows which command; the one rule is in `choice`, what commands do to people in `people`, to
-//! sites in `sites`, when time passes in `expire`, leaving a queue in `overflow`, the comparison in `agree`.
+//! This file dispatches commands. `choice` has the matching rule, `people` agents and contacts, `sites`
+//! sites, `expire` deadlines, `overflow` overflow, and `agree` the comparison.
 
 mod accept;
 mod agree;

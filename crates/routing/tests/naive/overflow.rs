@@ -1,4 +1,4 @@
-//! Overflow, as the judge sees it.
+//! The model of overflow.
 
 use super::{
     Judge,

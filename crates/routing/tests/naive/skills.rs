@@ -1,4 +1,4 @@
-//! A skill that is removed, as the judge sees it: everything at once.
+//! The model of removing a skill, in one step.
 
 use super::Judge;
 use tandem_routing::{

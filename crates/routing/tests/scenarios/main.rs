@@ -1,9 +1,9 @@
-//! Scenarios in readable text: what is done, and what the queue makes of it, line by line.
+//! Scenarios in readable text: commands and the queue's reactions, line by line.
 //!
-//! A line that begins with `>` is done; the lines behind it are what happened, rewritten by `UPDATE=1`.
-//! `script` reads the lines, `center` does them (and the judge beside it), `histories` draws lines by chance,
-//! this file compares. The files
-//! are in `crates/routing/scenarios`; `docs/routing-scenarios.md` lists them.
+//! A line that begins with `>` is a command. The lines after it are the expected result, and `UPDATE=1`
+//! rewrites them. `script` parses the lines, `center` runs them against the state and the naive model,
+//! `histories` generates random ones, and this file compares. The files are in `crates/routing/scenarios`;
+//! `docs/routing-scenarios.md` lists them.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 #![expect(clippy::disallowed_methods, reason = "scenarios are files; only this test reads them")]
 

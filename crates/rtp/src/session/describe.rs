@@ -1,7 +1,7 @@
-//! Taking over the owner's wishes: epochs, revisions, and what a change does to the stream.
+//! Applies the owner's session description: epochs, revisions, and the effect of a change on the stream.
 //!
-//! A higher epoch takes a running session over without touching the audio: the same ports, the same
-//! stream, the same learned address. A lower one is refused (invariant S2).
+//! A higher epoch takes over a running session without disturbing the audio: ports, stream and learned
+//! address stay. A lower epoch is refused (invariant S2).
 
 use std::sync::Arc;
 

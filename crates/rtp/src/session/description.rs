@@ -1,4 +1,4 @@
-//! What an owner says about a session: the control protocol's `Session`, with its rules in types.
+//! The owner's description of a session: the control protocol's `Session`, as validated types.
 
 use std::net::IpAddr;
 

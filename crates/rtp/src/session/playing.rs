@@ -1,5 +1,5 @@
-//! What the relay plays to a phone by itself: music, beep, silence, what it goes on with until a new
-//! peer is heard, and the silence that fills in for a peer that is not heard.
+//! Audio that the relay generates itself: music, the beep, what it keeps playing until a new peer is heard,
+//! and silence that fills gaps.
 
 use std::net::SocketAddr;
 

@@ -1,7 +1,7 @@
-//! Longer packets for peers that ask for them (`a=ptime`): the stream's frames of 20 ms, packed anew.
+//! Repacks the stream's 20 ms frames for peers that ask for longer packets (`a=ptime`).
 //!
-//! Frames keep their numbers; a packet has that of the frame that it begins with, in its own measure. So a relay that takes over
-//! still begins above everything that was sent (invariant M1), whatever the length.
+//! Frames keep their numbers, and a packet's number is derived from its first frame. So a relay that takes
+//! over still starts above every number sent (invariant M1), whatever the packet length.
 
 use crate::limits::{FRAME_MS, FRAME_SAMPLES, PACKET_MS_MAX, SAMPLES_PER_MS};
 

@@ -1,10 +1,9 @@
-//! A peer's packets inside the stream: re-cut to 20 ms, renumbered, placed in the stream's time.
+//! Places a peer's packets in the stream: re-cut to 20 ms, renumbered and retimed.
 //!
-//! A [`PeerRun`] ties the peer's timestamps to the stream. The peer's time is divided into slots of
-//! 20 ms, and each slot has one number, so that what the peer's network lost stays missing and what
-//! it swapped is sorted back. The tie is made anew when the peer begins anew (another SSRC, a jump
-//! of its clock, a step back), and its numbers move on where packets took numbers without taking
-//! time (telephone-events, filled-in silence) or time without packets (silence suppression).
+//! A [`PeerRun`] maps the peer's timestamps to the stream. It divides the peer's time into 20 ms slots with
+//! one number each, so lost packets leave gaps and reordered packets keep their order. The mapping restarts
+//! when the peer does (a new SSRC, a clock jump, a step back). Numbers shift when packets take no time
+//! (telephone-events, filled-in silence) or time passes without packets (silence suppression).
 
 use super::{Marker, NumberRefused, OutgoingStream, PushRefused};
 use crate::{

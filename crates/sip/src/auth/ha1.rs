@@ -1,4 +1,4 @@
-//! [`Ha1`]: what is kept of a password.
+//! [`Ha1`]: the hash that is stored instead of a password.
 
 use super::Algorithm;
 use crate::prng::{hex, unhex};

@@ -1,6 +1,5 @@
-//! Nonces that need no memory: time and random bytes under a key of the cluster (RFC 7616 section 5.4
-//! describes the idea). Any node checks the nonces of any other, so a phone that moves to another node
-//! keeps its nonce.
+//! Stateless nonces: a timestamp and random bytes, authenticated with a cluster key (RFC 7616 section 5.4).
+//! Any node can check another's nonces, so a phone keeps its nonce when it changes nodes.
 
 use crate::prng::{Prng, hex, unhex};
 use hmac::{Hmac, KeyInit, Mac};

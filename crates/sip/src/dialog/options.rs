@@ -1,4 +1,4 @@
-//! Extensions that a request requires, and how far it may still travel.
+//! Checks of Require and Max-Forwards.
 
 use crate::limits::MAX_FORWARDS_INITIAL;
 use crate::message::{HeaderError, HeaderName, Method, Request, Response, StatusCode};

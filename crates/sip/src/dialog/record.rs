@@ -1,4 +1,4 @@
-//! [`DialogRecord`]: what is replicated of a dialog, so that another node can go on with it.
+//! [`DialogRecord`]: the replicated part of a dialog, from which another node can continue it.
 
 use super::state::{DialogId, DialogRole, DialogStage};
 use crate::limits::{CSEQ_MAX, ROUTES_MAX};

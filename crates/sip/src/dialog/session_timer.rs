@@ -1,8 +1,8 @@
-//! Session timers: RFC 4028. A session that nobody refreshes ends, so that a lost BYE leaves no call
-//! open for ever.
+//! Session timers (RFC 4028). A session that nobody refreshes ends, so a lost BYE cannot leave a call open
+//! for ever.
 //!
-//! Negotiation as values: what came in and our wishes give the headers to send and the [`SessionTimer`]
-//! that holds from then on. Roles are those of one request: who sends the next refresh is the UAC of it.
+//! The received headers and our policy determine the headers to send and the resulting [`SessionTimer`].
+//! Roles refer to a single request: the side that sends the next refresh is its UAC.
 
 use crate::limits::SESSION_INTERVAL_S_MIN;
 use crate::message::{

@@ -1,4 +1,4 @@
-//! Via: the way that a request came and its response goes (RFC 3261 sections 18.2, 20.42; RFC 3581).
+//! Via: the path of a request and of its response (RFC 3261 sections 18.2, 20.42; RFC 3581).
 
 use super::host::{Blanks, scan_port};
 use super::{Host, Params, SyntaxError};

@@ -1,4 +1,4 @@
-//! Writes the part of a message behind its first line.
+//! Writes a message's headers and body.
 
 use super::{CSeq, CallId, Headers, NameAddr, Via};
 

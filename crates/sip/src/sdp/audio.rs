@@ -1,4 +1,4 @@
-//! [`AudioMedia`]: what matters of an audio stream.
+//! [`AudioMedia`]: the fields of an audio stream that we use.
 
 use crate::limits::{SDP_CRYPTO_MAX, SDP_FORMATS_MAX};
 use crate::meter::tick;

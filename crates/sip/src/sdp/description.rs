@@ -1,9 +1,9 @@
-//! [`RemoteDescription`]: bytes of a peer to its streams.
+//! [`RemoteDescription`]: parses a peer's SDP into its streams.
 //!
-//! What `sdp-types` 0.3.1 refuses as a whole although only a line that we never read is odd, is taken
-//! out before: every line but `v=`, `c=`, `m=` and `a=`, and attributes that are not UTF-8. Runs of
-//! blanks in `m=` lines become one. Line breaks may be CRLF or LF (RFC 8866 section 5 asks readers to
-//! accept both). Blanks at the end of a line go, and so does the NUL that some devices send with their string.
+//! `sdp-types` rejects a whole description for one odd line, even a line that we never read. So a filter
+//! first drops all lines except `v=`, `c=`, `m=` and `a=`, and attributes that are not UTF-8. It collapses
+//! blanks in `m=` lines and strips trailing blanks and the NUL that some devices append. Line breaks may be
+//! CRLF or LF (RFC 8866 section 5).
 
 use super::audio::AudioMedia;
 use crate::limits::{SDP_BYTES_MAX, SDP_LINES_MAX, SDP_MEDIA_MAX};

@@ -1,4 +1,4 @@
-//! Requests of ours: client transactions, ACK, CANCEL, and the gate that holds them back.
+//! Our requests: client transactions, ACK, CANCEL, and the gate that holds them back.
 
 use super::build::{ack_for_failure, build_cancel};
 use super::client::{self, Client};

@@ -1,4 +1,4 @@
-//! By what a message finds its transaction: RFC 3261 sections 17.1.3 and 17.2.3.
+//! The keys that match a message to its transaction (RFC 3261 sections 17.1.3 and 17.2.3).
 
 use crate::message::{CallId, Method, Request, Response, Via};
 use crate::text::SipText;

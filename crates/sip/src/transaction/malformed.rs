@@ -1,5 +1,4 @@
-//! Answers to requests that are no SIP messages (RFC 3261 section 21.4.1): without a transaction, from
-//! the headers that could be read.
+//! Answers malformed requests statelessly, from the headers that could be parsed (RFC 3261 section 21.4.1).
 
 use super::flow::{Flow, ReplyRoute, SymmetricResponses, mark_source};
 use crate::message::{NameAddr, ParseError, Salvage, Via};

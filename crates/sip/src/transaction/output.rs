@@ -1,4 +1,4 @@
-//! What goes in and out of the layer beside messages: identifiers, events, transmissions, errors.
+//! The layer's inputs and outputs other than messages: identifiers, events, transmissions, errors.
 
 use super::flow::{Flow, ReplyRoute};
 use crate::message::{Request, Response};

@@ -1,4 +1,4 @@
-//! Requests of others: server transactions, retransmissions, ACK, CANCEL, merged requests.
+//! Incoming requests: server transactions, retransmissions, ACK, CANCEL, merged requests.
 
 use super::flow::{Flow, ReplyRoute, mark_source};
 use super::invite_server::{self, InviteServer};

@@ -1,4 +1,4 @@
-//! A center that a scenario drives: the state, its judge beside it, and names for what happened.
+//! The center that a scenario drives: the state, the naive model, and names for contacts.
 
 mod said;
 
