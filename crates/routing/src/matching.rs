@@ -38,8 +38,8 @@ use crate::{
     time::Millis,
 };
 
-/// Looking at an agent means passing the lines of all their queues; so many are passed in the time in which
-/// one line finds out that nobody is there for it.
+/// Checking an agent scans the lines of all their queues. Scanning this many lines costs as much as one
+/// line's failed search for an agent.
 const LINES_PASSED_MEANWHILE: usize = 32;
 
 impl State {
@@ -54,8 +54,8 @@ impl State {
         }
     }
 
-    /// The best available agent for a waiting contact: of the queue where it stands furthest in front, if
-    /// there is one.
+    /// The best available agent for a waiting contact, from the queue in which it is furthest ahead and that
+    /// has one.
     fn best_agent_of_any_queue(&self, contact: &Contact) -> Option<Chosen> {
         if contact.also.is_empty() {
             return self.best_agent(contact);
@@ -65,7 +65,7 @@ impl State {
         views.iter().find_map(|view| self.best_agent(view))
     }
 
-    /// True when an agent is free for a contact that is on its way in; its classes must have been prepared.
+    /// True when an agent is free for a contact that is being admitted. Its classes must have been prepared.
     pub(crate) fn is_somebody_ready_for(&self, contact: &Contact) -> bool {
         self.best_agent_of_any_queue(contact).is_some()
     }
@@ -77,7 +77,7 @@ impl State {
             return;
         }
         if let Some((key, queue)) = self.first_contact(agent) {
-            // Nobody else who is ready may serve it, or it would not wait.
+            // No other ready agent may serve it, or it would not be waiting.
             let contact = key.contact();
             let row = self.contacts.get(&contact);
             let alone = row.is_some_and(|row| row.preferred.is_some());
@@ -88,19 +88,17 @@ impl State {
         }
     }
 
-    /// True when more than one side became free at once: then the sweep decides, in the order of
-    /// the waiting, and nobody is matched past it.
+    /// True when a sweep is pending. The sweep then matches in waiting order, and no single match may
+    /// overtake it.
     pub(crate) fn rematch_is_due(&self) -> bool {
         self.work.iter().any(|work| work.item == WorkItem::Rematch)
     }
 
-    /// Brings together what can be brought together, in the order of the waiting; at most `budget`
-    /// offers. Returns how many were made.
+    /// Makes up to `budget` offers in waiting order, and returns how many.
     ///
-    /// An offer only takes an agent away, so that a line whose first finds nobody has nobody for those
-    /// behind it either, until something else changes: every line is looked at once, and once more for
-    /// each offer out of it. Where few agents are ready and there are many lines, it is the agents who are
-    /// looked at.
+    /// An offer only removes agents, so if the head of a line finds no agent, the rest of that line finds
+    /// none either. Each line is therefore checked once, plus once per offer from it. With few ready agents
+    /// and many lines, the sweep goes through the agents instead.
     pub(crate) fn rematch(&mut self, budget: usize, events: &mut Vec<Event>) -> usize {
         let (lines, agents) = (self.index.line_count(), self.index.ready_count());
         if agents * (1 + lines / LINES_PASSED_MEANWHILE) < lines {
@@ -109,7 +107,7 @@ impl State {
         self.rematch_by_lines(budget, events)
     }
 
-    /// The contact that goes first is the first of the first ones of all agents.
+    /// Finds each agent's first contact and offers the earliest of those.
     fn rematch_by_agents(&mut self, budget: usize, events: &mut Vec<Event>) -> usize {
         let ready = self.index.ready_agents();
         let first = |state: &Self, agent: AgentId| {
@@ -125,7 +123,7 @@ impl State {
             let id = key.contact();
             let waits =
                 self.contacts.get(&id).filter(|contact| contact.state == ContactState::Queued);
-            // Who was first has been offered to another one meanwhile: somebody behind them may be.
+            // This agent's first contact went to another agent, so look for their next one.
             if let Some(chosen) = waits.and_then(|contact| self.best_agent(&contact.seen_in(queue)))
             {
                 self.make_offer(id, chosen, Occasion::Sweep, events);
@@ -141,7 +139,7 @@ impl State {
 
     fn rematch_by_lines(&mut self, budget: usize, events: &mut Vec<Event>) -> usize {
         let mut heads: BTreeSet<Head> = self.index.all_heads(LineKind::Waiting).copied().collect();
-        // Who waits for one agent alone: an own line each, of those who may be served by them.
+        // Contacts that wait exclusively for one agent form a line per agent.
         for agent in self.index.agents_waited_for() {
             heads.extend(self.first_private(agent, LineKind::Waiting));
         }
@@ -152,14 +150,14 @@ impl State {
             let line = self.index.class(class).map(|class| class.line(LineKind::Waiting));
             let Some(contact) = self.contacts.get(&id) else { continue };
             if contact.state != ContactState::Queued {
-                // It went by another of its queues.
+                // The contact was offered through another of its queues.
                 let next = line.and_then(|line| line.next(kept_for, key));
                 heads.extend(next.map(|key| Head { key, ..head }));
                 continue;
             }
             let Some(chosen) = self.best_agent(&contact.seen_in(queue)) else {
                 if let KeptFor::Agent(agent) = kept_for {
-                    // They may have got a call since, and take something else beside it.
+                    // The agent may have got a call since, and still have room for another channel.
                     let next = self.first_private(agent, LineKind::Waiting);
                     heads.extend(next.filter(|next| next.key > key));
                 }
@@ -169,7 +167,7 @@ impl State {
             let next = next.and_then(|line| line.next(kept_for, key));
             heads.extend(next.map(|key| Head { key, ..head }));
             self.make_offer(id, chosen, Occasion::Sweep, events);
-            // The agent of a line of one's own is gone with the offer, or takes more.
+            // After the offer, the agent of this private line is either busy or can take more.
             if let KeptFor::Agent(agent) = kept_for {
                 heads.extend(self.first_private(agent, LineKind::Waiting));
             }
@@ -181,7 +179,7 @@ impl State {
         made
     }
 
-    /// The first of those who wait for this agent alone and may be served by them now.
+    /// The first contact that waits exclusively for this agent and that they may serve now.
     fn first_private(&self, agent: AgentId, line_kind: LineKind) -> Option<Head> {
         let mut waiting = self.index.private(agent, line_kind).peekable();
         waiting.peek()?;
@@ -198,8 +196,7 @@ impl State {
             })
     }
 
-    /// To be called when a contact holds nobody any more: those who are free are matched anew. Takes the contact as
-    /// it was while it held them.
+    /// Rematches the agents whom a contact no longer holds. Pass the contact as it was while it held them.
     pub(crate) fn let_go(&mut self, held_for: &Contact) {
         if self.rematch_is_due() {
             return;
@@ -207,13 +204,13 @@ impl State {
         if !held_for.holds_agents() {
             return;
         }
-        // Who has it now was kept from everything else, and may take something beside it.
+        // The agent who has it now was held back from everything else, and may have room for more.
         let now = self.contacts.get(&held_for.id);
         if now.is_some_and(|row| row.current_offers().any(|(_, agent)| self.takes_more(agent))) {
             self.add_work(WorkItem::Rematch);
             return;
         }
-        // Who is still held against the first of all who wait is so against everybody.
+        // An agent who is still held against the first waiting contact is held against all.
         let waiting = self.index.all_heads(LineKind::Waiting).map(|head| head.key);
         let alone = self.index.agents_waited_for();
         let alone = alone.filter_map(|agent| self.first_private(agent, LineKind::Waiting));
@@ -230,17 +227,17 @@ impl State {
         }
     }
 
-    /// To be called when agents of a site may have come to work there: contacts that are kept for
-    /// that site hold nobody elsewhere any more.
+    /// Call this when agents may have started work at a site. Contacts that are kept for that site stop
+    /// holding agents elsewhere.
     pub(crate) fn site_is_staffed(&mut self) {
         if self.index.is_confirming() {
             self.add_work(WorkItem::Rematch);
         }
     }
 
-    /// The best available agent for a waiting contact as a queue sees it, by its queue's choice of site, then its strategy,
-    /// then the longest idle, then the lower id. Not one whose phone dropped it or who did not take it before, if
-    /// there is another.
+    /// The best available agent for a waiting contact in one queue: by site preference, then strategy, then
+    /// longest idle, then lower id. An agent who dropped or declined the contact is chosen only if there is
+    /// no other.
     fn best_agent(&self, contact: &Contact) -> Option<Chosen> {
         if let Some(preferred) = contact.preferred {
             let row = self.agents.get(&preferred.agent)?;
@@ -266,8 +263,8 @@ impl State {
         Some(Chosen { key, queue: contact.queue, choice: Choice::LastResort, next })
     }
 
-    /// The best available agent for a waiting contact, and who would be it without them: of its preferred site if
-    /// its queue has one, else of those that may serve it.
+    /// The best available agent for a waiting contact, and the runner-up. Searches its preferred site if it
+    /// has one, else all sites that may serve it.
     fn best_two_of(
         &self,
         contact: &Contact,
@@ -276,7 +273,7 @@ impl State {
         let class = self.index.class_of(contact)?;
         let queue = self.queues.get(&contact.queue)?;
         let key = contact.wait_key();
-        // Calls alone hold agents. Who could take none does not wait for one.
+        // Only calls hold agents. An agent who could not take a call is not held for one.
         let is_call = contact.channel == Channel::Voice;
         let held = if is_call { self.holds_before(key) } else { Vec::new() };
         let is_held = |agent: AgentId| {
@@ -315,7 +312,7 @@ impl State {
         best.map(|(best, choice)| (best, choice, None))
     }
 
-    /// Whom contacts hold that are being confirmed and come before this place.
+    /// The holds of the contacts that are being confirmed ahead of this key.
     fn holds_before(&self, key: WaitKey) -> Vec<Hold<'_>> {
         if !self.index.is_confirming() {
             return Vec::new();
@@ -335,7 +332,7 @@ impl State {
             .collect()
     }
 
-    /// True when a contact that waits for this agent alone is being confirmed and comes before this place.
+    /// True when a contact ahead of this key is being confirmed and waits exclusively for this agent.
     fn is_held_alone(&self, agent: AgentId, key: WaitKey) -> bool {
         self.index.is_confirming()
             && self.first_private(agent, LineKind::Confirming).is_some_and(|ahead| ahead.key < key)
@@ -364,15 +361,14 @@ impl State {
             && class.is_some_and(|class| !self.may_serve(class, site, contact.serving))
     }
 
-    /// The contact that goes first among those an agent may serve (R5), and by which of its queues; none
-    /// while the agent is held for one that is ahead of it.
+    /// The first contact that an agent may serve (R5), and through which queue. `None` while the agent is
+    /// held for an earlier one.
     fn first_contact(&self, agent: &Agent) -> Option<(WaitKey, QueueId)> {
         self.first_head(agent, LineKind::Waiting, None)
             .filter(|(key, _)| self.held_for(agent, *key).is_none())
     }
 
-    /// The first in the lines of all queues that an agent serves who may be served by them, and comes
-    /// before `before`.
+    /// The first contact ahead of `before` that the agent may serve, across all their queues.
     fn first_head(
         &self,
         agent: &Agent,
@@ -408,14 +404,14 @@ impl State {
         found
     }
 
-    /// True when agents at `site` may be offered contacts that are restricted to `restricted` for now: their
-    /// own site's, and those of a site that does not keep them.
+    /// True when agents at `site` may serve contacts that are kept for `restricted`: it is their own site, or
+    /// that site cannot keep them.
     fn may_serve(&self, class: &Class, site: SiteId, restricted: SiteId) -> bool {
         site == restricted || !self.keeps(class, restricted)
     }
 
-    /// True when contacts of a class can be kept for a site: one that nobody serves, or that takes no contacts,
-    /// keeps none (a contact never waits for agents who are not there).
+    /// True when a site can keep contacts of a class. A site that is unstaffed or takes no contacts keeps
+    /// none, so a contact never waits for absent agents.
     fn keeps(&self, class: &Class, site: SiteId) -> bool {
         self.site_takes_contacts(site) && self.index.is_staffed(class, site)
     }
@@ -465,12 +461,12 @@ impl State {
         }
     }
 
-    /// Makes further offers of a contact, to whoever would be asked next, one after the other.
+    /// Also offers a contact to the next best agents, for ring-all.
     fn ring_others(&mut self, id: ContactId, dropped_by: Option<AgentId>, events: &mut Vec<Event>) {
         for _ in 1..RING_ALL_MAX {
             let Some(contact) = self.contacts.get(&id) else { return };
             let wanted = |agent: AgentId| {
-                // Who takes several contacts is still among the ready.
+                // An agent who can take several contacts is still on the board.
                 dropped_by != Some(agent) && contact.current_offers().all(|(_, to)| to != agent)
             };
             let queue = contact.offered_in();
@@ -480,7 +476,7 @@ impl State {
         }
     }
 
-    /// Makes an offer through a queue; who has it is not ready any more.
+    /// Offers a contact to an agent through a queue.
     fn offer_to(
         &mut self,
         contact: ContactId,
@@ -524,8 +520,8 @@ impl State {
         events.push(Event::AgentChanged(agent));
     }
 
-    /// To be called when an agent has one contact more. What they may have beside it was kept from them,
-    /// perhaps, for somebody who is being confirmed and whom they cannot take any more.
+    /// Call this when an agent gets a contact. They may have been held for a call that they can no longer
+    /// take, and are now free for other channels.
     pub(crate) fn has_one_more(&mut self, agent: AgentId) {
         if self.index.is_confirming() && self.takes_more(agent) {
             self.add_work(WorkItem::Rematch);
@@ -536,9 +532,8 @@ impl State {
         self.agents.get(&agent).is_some_and(|row| !row.takes().is_empty())
     }
 
-    /// Ends an offer that was not accepted: the contact keeps its place (and waits again, unless other
-    /// phones ring for it still), the agent becomes ready
-    /// again or not ready with a reason. Does not match either of them again.
+    /// Ends an offer that was not accepted. The contact keeps its place and waits again, unless other phones
+    /// still ring for it. The agent becomes ready, or not ready with a reason. Neither is rematched here.
     pub(crate) fn end_offer(
         &mut self,
         number: OfferNumber,
@@ -576,8 +571,8 @@ impl State {
         Some(offer)
     }
 
-    /// To be called when an agent leaves: contacts that wait for them alone wait for anybody, and those that
-    /// were kept for their site may go elsewhere.
+    /// Call this when an agent leaves. Contacts that waited exclusively for them now wait for anybody, and
+    /// contacts that were kept for their site may go elsewhere.
     pub(crate) fn agent_leaves(&mut self, id: AgentId) {
         if self.index.waiting_for(id).next().is_some() {
             self.add_work(WorkItem::SetFree { agent: id });
@@ -587,12 +582,12 @@ impl State {
         self.add_work(WorkItem::Rematch);
     }
 
-    /// To be called when somebody may serve less than before: contacts of these queues leave that have a
-    /// rule for it, if nobody is left who could serve them.
+    /// Call this when these queues may have lost staff. Contacts that nobody can serve any more overflow, if
+    /// their queue has a rule for that.
     pub(crate) fn check_staff_of(&mut self, queues: impl IntoIterator<Item = QueueId>) {
         let unstaffed = |rule: &Overflow<_>| rule.when == Trigger::Unstaffed;
         let queues: Vec<QueueId> = queues.into_iter().collect();
-        // Who leaves one of them may come into the next.
+        // A contact that leaves one of these queues may enter the next.
         if queues.iter().all(|queue| self.index.class_count_of(*queue) == 0) {
             return;
         }
@@ -605,8 +600,8 @@ impl State {
         }
     }
 
-    /// Puts an agent whose offer or contact is over into their next state: what they asked for in
-    /// the meantime, else `then`, else ready.
+    /// Moves an agent to their next state after an offer or contact: the state they requested meanwhile, else
+    /// `then`, else ready.
     pub(crate) fn free_agent(
         &mut self,
         id: AgentId,
@@ -641,7 +636,7 @@ struct Chosen {
     /// By which of the contact's queues.
     queue: QueueId,
     choice: Choice,
-    /// Who would have been chosen without them.
+    /// The runner-up.
     next: Option<ReadyKey>,
 }
 

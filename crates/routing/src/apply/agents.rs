@@ -80,7 +80,7 @@ impl State {
         if agent.login == LoginState::LoggedOut {
             return Err(Rejection::AgentMustBeLoggedIn(name.clone()));
         }
-        // After-contact work is over with it, whatever else is at hand.
+        // This ends wrap-up, even if the agent has written contacts.
         let engaged = agent.is_engaged() && agent.work.ends_at().is_none();
         let id = agent.id;
         if engaged {
@@ -90,7 +90,7 @@ impl State {
             };
             self.update_agent(id, |row| row.next_not_ready = next);
             events.push(Event::AgentChanged(id));
-            // Who wants more beside what they have may get it at once.
+            // An agent with room for more may get another contact at once.
             self.match_agent(id, events);
             return Ok(Reply::AfterContact);
         }
@@ -129,7 +129,7 @@ impl State {
             return Err(Rejection::AgentMustBeLoggedIn(name.clone()));
         }
         let (id, work) = (agent.id, agent.work.clone());
-        // Not ready in between, so that what they are set free from is not given to them again.
+        // Go through not-ready, so that the agent does not get the same contact again.
         let waiting = match work {
             WorkState::Offered(number) => {
                 self.end_offer(number, OfferEnd::Withdrawn, events).map(|offer| offer.contact)
@@ -149,7 +149,7 @@ impl State {
             self.put_into(id, to, events);
         }
         match waiting {
-            // Both may be free: somebody may be ahead of the contact, and others free for it.
+            // Sweep, because another contact may be ahead of this one and other agents may be free for it.
             Some(_) => self.add_work(WorkItem::Rematch),
             None => self.match_agent(id, events),
         }
@@ -175,8 +175,7 @@ impl State {
         events.push(Event::AgentChanged(id));
     }
 
-    /// Takes over what is known of an agent's phone (from bindings and takeovers, in
-    /// `crates/cluster`).
+    /// Sets the state of an agent's phone, which `crates/cluster` learns from bindings and takeovers.
     pub fn set_device(&mut self, id: AgentId, device: DeviceState, events: &mut Vec<Event>) {
         if self.agents.get(&id).is_none_or(|agent| agent.device == device) {
             return;
@@ -188,7 +187,7 @@ impl State {
         }
         events.push(Event::AgentChanged(id));
         self.match_agent(id, events);
-        // An offer that fills a site sets those free who were kept for it.
+        // An offer that fills a site releases the contacts that were kept for it.
         self.run_work(events);
     }
 

@@ -18,7 +18,7 @@ use crate::{
 };
 
 impl State {
-    /// Changes a contact of this queue, and what follows for its places in others.
+    /// Changes a waiting contact, and updates its places in additional queues.
     pub(super) fn change_waiting(
         &mut self,
         id: ContactId,
@@ -44,14 +44,14 @@ impl State {
         self.remove_when_left(&before);
     }
 
-    /// Follows a change of what a contact's further queues are, or of one of them.
+    /// Updates a contact after its additional queues, or their rules, changed.
     pub(super) fn follow_also_of(&mut self, id: ContactId) {
         let Some(queue) = self.contacts.get(&id).map(|row| row.queue) else { return };
         self.change_waiting(id, queue, |_, _| ());
     }
 
-    /// Gives a contact its places in further queues: those it has, where it may stay, and new ones whose time has
-    /// come and where there is room.
+    /// Updates a contact's places in additional queues: keeps those that still apply, and adds those that are
+    /// due and have room.
     pub(super) fn follow_also(&self, contact: &mut Contact, queue: &Queue) {
         if queue.rules.also.is_empty() && contact.also.is_empty() || !contact.is_waiting() {
             return;
@@ -67,7 +67,7 @@ impl State {
             }
             let (mut entry, mut next) = contact.entry_in(other, contact.waited(now));
             if !self.has_room_for_class(contact, &entry) {
-                // Who is there stays as they are until there is room.
+                // An existing place stays unchanged until there is room.
                 let Some(old) = had.iter().find(|entry| entry.queue == other.id) else { continue };
                 entry = old.clone();
                 next = Some(now + Millis(OFFER_BACKSTOP_MS));
@@ -92,7 +92,7 @@ impl State {
         with_it.elsewhere().all(|seen| self.check_class(&seen).is_ok())
     }
 
-    /// An agent of a further queue has answered: the contact is that queue's from now on.
+    /// Moves a contact to the additional queue whose agent answered it.
     pub(super) fn answer_elsewhere(
         &mut self,
         id: ContactId,
@@ -113,7 +113,7 @@ impl State {
         self.remove_when_empty(from);
     }
 
-    /// To be called when a contact may have left further queues: one that is on its way out may be empty now.
+    /// Call this when a contact may have left additional queues. A retiring one may now be empty.
     pub(super) fn remove_when_left(&mut self, before: &Contact) {
         for entry in &before.also {
             self.remove_when_empty(entry.queue);

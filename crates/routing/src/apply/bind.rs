@@ -19,8 +19,8 @@ impl State {
         Ok(site.id)
     }
 
-    /// Checks that all that these requirements speak of is there, and that there is room for new skills.
-    /// Binding them cannot fail afterwards.
+    /// Checks that every name in these requirements exists and that there is room for new skills. After that,
+    /// binding cannot fail.
     pub(super) fn check_words<'a>(
         &self,
         tenant: TenantId,
@@ -45,8 +45,7 @@ impl State {
         }
     }
 
-    /// The requirement with ids; skills that are named for the first time are created, and noted in `new`.
-    /// Its words must have been checked.
+    /// Resolves a checked requirement to ids. Creates unknown skills and adds them to `new`.
     pub(super) fn bind(
         &mut self,
         tenant: TenantId,
@@ -54,13 +53,13 @@ impl State {
         new: &mut Vec<Name>,
     ) -> SharedRequirement {
         let bound = requirement.translate(&mut Binding { state: self, tenant, new });
-        // Every name was checked or created; a requirement that nobody meets is the safe reading of the
-        // impossible case.
+        // Unreachable, because every name was checked or created. A requirement that nobody meets is the safe
+        // fallback.
         let nobody = |_| BoundRequirement::Any(Vec::new());
         bound.unwrap_or_else(nobody).canonical().into()
     }
 
-    /// The requirement with ids, if all that it speaks of is there; changes nothing.
+    /// Resolves a requirement to ids if all its names exist. Changes nothing.
     pub(super) fn find(
         &self,
         tenant: TenantId,
@@ -91,7 +90,7 @@ impl State {
         }
     }
 
-    /// The queues that rules send contacts to, or let them wait in as well; all must be there.
+    /// The queues that the rules overflow to or add. All must exist.
     pub(super) fn overflow_queues(
         &self,
         tenant: TenantId,

@@ -15,14 +15,14 @@ use crate::{
 };
 
 impl State {
-    /// UTC as the log knows it; `None` before anybody said what time it is.
+    /// UTC according to the log; `None` until it has a wall-time anchor.
     #[must_use]
     pub fn utc(&self) -> Option<UtcMillis> {
         self.counters.wall.map(|anchor| anchor.utc_at(self.counters.now))
     }
 
-    /// Whether a queue takes contacts by its opening hours. One without hours always does, and so does each
-    /// as long as nobody has said what time it is.
+    /// Whether a queue is within its opening hours. A queue without hours is always open, and so is every
+    /// queue until the log has a wall-time anchor.
     #[must_use]
     pub fn is_open(&self, queue: &Queue) -> bool {
         let hours = queue.rules.hours.as_ref();
@@ -31,7 +31,7 @@ impl State {
         calendar.is_open(utc)
     }
 
-    /// Follows a clock. Deadlines that speak of UTC move along.
+    /// Anchors wall time, and moves the deadlines that depend on UTC.
     pub(super) fn anchor_wall(&mut self, clock: UtcMillis) -> Reply {
         let now = self.counters.now;
         let before = self.counters.wall;
@@ -109,8 +109,8 @@ impl State {
         id.copied().ok_or_else(|| Rejection::CalendarMustExist(name.clone()))
     }
 
-    /// A calendar closes, or its hours count from now on: it may be closed already. Whatever was missed
-    /// because time made a step is done at once.
+    /// Starts following a calendar's hours, which may already be closed. A closing that a clock step skipped
+    /// takes effect at once.
     pub(super) fn begin_hours(&mut self, id: CalendarId) {
         let Some(utc) = self.utc() else { return };
         let Some(mut calendar) = self.calendars.get(&id).cloned() else { return };
@@ -126,28 +126,28 @@ impl State {
         queues.into_iter().for_each(|queue| self.close_if_due(queue));
     }
 
-    /// Lets those who wait in a closed queue leave, if that is its rule.
+    /// Makes waiting contacts leave a closed queue, if its rules say so.
     pub(super) fn close_if_due(&mut self, id: QueueId) {
         let Some(queue) = self.queues.get(&id) else { return };
         if self.queue_len(id) > 0 && self.has_closed_for_all(queue) {
             self.add_work(WorkItem::Close { queue: id, next: ContactId::default() });
-            // Nobody is brought together before all have left.
+            // Match only after all have left.
             self.add_work(WorkItem::Rematch);
         }
     }
 
-    /// True when a queue is closed, and who waits leaves it then.
+    /// True when a queue is closed and its rules make waiting contacts leave.
     pub(super) fn has_closed_for_all(&self, queue: &Queue) -> bool {
         let hours = queue.rules.hours.as_ref();
         hours.is_some_and(|hours| hours.at_close == AtClose::Leave) && !self.is_open(queue)
     }
 
-    /// Lets a contact leave a queue that has closed: by the first rule for it that applies; else it is over.
-    /// True when it went.
+    /// Moves a contact out of a closed queue by the first overflow rule that applies, or else ends it. True
+    /// when it left.
     pub(super) fn leave_closed(&mut self, id: ContactId, events: &mut Vec<Event>) -> bool {
         let Some(contact) = self.contacts.get(&id).cloned() else { return false };
         let Some(queue) = self.queues.get(&contact.queue) else { return false };
-        // The hours may have changed since it was said that all leave.
+        // The hours may have changed since this work was scheduled.
         if !self.has_closed_for_all(queue) {
             return false;
         }

@@ -31,7 +31,7 @@ impl State {
         let (before, to) = (contact.clone(), to.unwrap_or(&contact.caller).clone());
         check::callback_number(&to)?;
         if let Some(number) = self.numbers.get(&contact.called) {
-            // Whom a list refuses as a caller is not called either.
+            // A number on a refuse list gets no callback either.
             self.priority_of(number, &to)?;
         }
         let key = (contact.called.clone(), to.clone());
@@ -43,7 +43,7 @@ impl State {
         self.change_waiting(id, before.queue, |row, queue| {
             row.callback = Some(Box::new(Callback { to, asked: now, tries: 0 }));
             if row.state == ContactState::Unconfirmed {
-                // There is no leg any more that could be in doubt.
+                // A callback has no leg that could be unconfirmed.
                 (row.state, row.hold_until) = (ContactState::Queued, None);
             }
             row.wait_until = row.patience(queue);
@@ -55,7 +55,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// The contact that is to be called back at this number, and whose caller had called that one.
+    /// The callback contact for this dialled number and this number to call back.
     #[must_use]
     pub fn callback_of(&self, called: &Name, caller: &CallerNumber) -> Option<&Contact> {
         if self.index.callbacks.is_empty() {
@@ -65,8 +65,8 @@ impl State {
         self.contacts.get(id)
     }
 
-    /// Who was to be called back has called: they have their place, and with it the agent who was about to have
-    /// them called.
+    /// A caller with a pending callback has called again. They get their old place, and the agent who was
+    /// about to call them.
     pub(super) fn caller_returns(
         &mut self,
         id: ContactId,
@@ -87,7 +87,7 @@ impl State {
             self.forget_callback(id);
             let now = self.counters.now;
             self.update_contact(id, |row| {
-                // They have waited off the line: the time until they would leave begins now.
+                // They waited off the line, so their maximum wait starts now.
                 row.entered = now;
                 if matches!(row.state, ContactState::Resting { .. }) {
                     row.state = ContactState::Queued;
@@ -134,7 +134,7 @@ impl State {
         self.forget_callback(id);
         self.update_contact(id, |row| {
             row.state = ContactState::Connected { agent, offer, since };
-            // They hung on no line until now.
+            // They were not waiting on the line until now.
             row.entered = since;
         });
         self.remember(id, agent);
@@ -148,7 +148,7 @@ impl State {
         events.push(Event::ContactConnected { contact: id, agent, offer });
     }
 
-    /// The next step of a callback is due: another try, or the end of one that nobody reported.
+    /// A callback's deadline is due: try again, or end an attempt whose result was never reported.
     pub(super) fn callback_due(&mut self, id: ContactId, events: &mut Vec<Event>) {
         match self.contacts.get(&id).map(|row| row.state) {
             Some(ContactState::Resting { .. }) => {
@@ -162,7 +162,7 @@ impl State {
         }
     }
 
-    /// A call to somebody came to nothing; who could be brought together with whom is for the sweep.
+    /// Handles a failed callback attempt, and leaves matching to the sweep.
     pub(super) fn call_failed(&mut self, id: ContactId, why: Unreached, events: &mut Vec<Event>) {
         let Some(contact) = self.contacts.get(&id) else { return };
         let Some(queue) = self.queues.get(&contact.queue) else { return };
@@ -200,13 +200,13 @@ impl State {
             self.finish(agent, id, then, (queue_id, wrap_up_max));
             events.push(Event::AgentChanged(agent));
         }
-        // The queue may have closed in the meantime, or be on its way out.
+        // The queue may have closed or begun retiring in the meantime.
         self.overflow_if_due(id, events);
     }
 
     // --- what became of the call: called by the composition in crates/cluster -----------------------
 
-    /// The caller has answered: agent and caller talk. False when nobody waits for that any more.
+    /// Connects agent and caller after the caller answered. False when the attempt is no longer current.
     pub fn reached(&mut self, id: ContactId, events: &mut Vec<Event>) -> bool {
         let waited_for = self.is_calling(id);
         if waited_for {
@@ -216,8 +216,8 @@ impl State {
         waited_for
     }
 
-    /// The caller was not reached, or could not be called: the agent is free again, and the contact keeps its
-    /// place for another try after the pause that its queue says, or ends.
+    /// The caller was not reached or could not be called. The agent is freed. The contact either ends or
+    /// keeps its place for another try after the queue's pause.
     pub fn unreached(&mut self, id: ContactId, why: Unreached, events: &mut Vec<Event>) {
         self.call_failed(id, why, events);
         self.run_work(events);

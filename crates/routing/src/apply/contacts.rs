@@ -54,7 +54,7 @@ impl State {
         let mut contact = self.new_contact(id, enqueue, &number, ingress);
         contact.channel = channel;
         contact.priority = priority;
-        // Wherever the rules send the caller now, and sent them then.
+        // Keyed by the number's queue, regardless of where overflow sends the caller now or sent them then.
         let place = (number.queue, contact.caller.clone());
         if let Some(reserved) = self.reservations.get(&place) {
             contact.arrival = reserved.arrival;
@@ -122,8 +122,8 @@ impl State {
         }
     }
 
-    /// The agent whom a new contact waits for alone: the one that its number asks for, else the one that
-    /// the caller talked with last; if that agent is at work and may serve it.
+    /// The agent that a new contact waits for exclusively: the one its number names, else the caller's last
+    /// agent. That agent must be at work and able to serve it.
     fn preferred(&self, contact: &Contact, number: &Number, queue: &Queue) -> Option<Preferred> {
         let last = queue.rules.last_agent.filter(|_| !contact.caller.is_withheld());
         let last = last.and_then(|rule| {
@@ -185,7 +185,7 @@ impl State {
                 Some(row.wait_key())
             }
         };
-        // Before itself is where it is.
+        // Placing a contact before itself changes nothing.
         let Some(next) = next.filter(|next| next.contact() != id) else { return Ok(Reply::Done) };
         let place = next.effective_arrival_ms.saturating_sub(1);
         self.reorder(id, |row| row.placed = Some(place))
@@ -196,7 +196,7 @@ impl State {
         if contact.is_waiting() { Ok(contact) } else { Err(Rejection::ContactMustBeWaiting(id)) }
     }
 
-    /// Changes what a waiting contact's place follows from.
+    /// Changes the fields that determine a waiting contact's place.
     fn reorder(
         &mut self,
         id: ContactId,
@@ -214,7 +214,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// A contact that is like no other may not make too many classes.
+    /// Rejects a contact whose new class would exceed the limit.
     pub(super) fn check_class(&self, contact: &Contact) -> Result<(), Rejection> {
         if self.index.has_class_of(contact) {
             return Ok(());
@@ -239,7 +239,7 @@ impl State {
         site
     }
 
-    /// The contact's own site, unless another one has so much less load that it is worth the way.
+    /// The contact's own site, unless another site's load is lower by more than the hysteresis.
     fn balanced(&mut self, contact: &Contact, queue: &Queue) -> SiteId {
         self.index.prepare_class(contact);
         let home = contact.ingress;
@@ -259,7 +259,7 @@ impl State {
         let less =
             |(part, whole): (u64, u64), (other, of): (u64, u64)| (part * of).cmp(&(other * whole));
         let mut sites = self.sites_for(contact);
-        // Somebody is at work at all of them, or at none.
+        // Either all of these sites are staffed, or none is.
         sites.retain(|(site, _)| load(*site).1 > 0);
         let best = sites.iter().map(|(site, _)| *site);
         let best = best.min_by(|a, b| less(load(*a), load(*b)).then(a.cmp(b)));
@@ -280,8 +280,8 @@ impl State {
         best
     }
 
-    /// The site that is furthest below its share of the contacts of this one's queue; the lower id among
-    /// equals. Shares follow the weights of the sites that may be chosen for it.
+    /// The site that is furthest below its share of this queue's contacts; ties go to the lower id. Shares
+    /// follow the weights of the eligible sites.
     fn share(&self, contact: &Contact) -> Option<SiteId> {
         let queue = self.queues.get(&contact.queue)?;
         let load = |site: SiteId| u128::from(queue.assigned.get(&site).copied().unwrap_or(0)) + 1;
@@ -357,7 +357,7 @@ impl State {
             events.push(Event::ContactConnected { contact: id, agent, offer: number });
         }
         events.push(Event::AgentChanged(agent));
-        // Whose phones rang beside theirs is free again.
+        // Free the other agents whose phones rang.
         let others = others.into_iter().filter(|other| *other != number);
         let mut freed = false;
         for other in others {
@@ -417,7 +417,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Ends a contact; the agent that it had, who is not given another one yet.
+    /// Ends a contact and returns its agent, without rematching them.
     pub(super) fn end_without_match(
         &mut self,
         id: ContactId,
@@ -466,8 +466,8 @@ impl State {
         Ok(freed)
     }
 
-    /// Takes all offers of a contact back; the agent that it had, unless there were several: then the
-    /// sweep gives each what goes first.
+    /// Withdraws all offers of a contact, and returns the agent if there was only one. Several agents are
+    /// left to the sweep.
     pub(super) fn end_offers(&mut self, id: ContactId, events: &mut Vec<Event>) -> Option<AgentId> {
         let offers: Vec<_> = self.contacts.get(&id)?.current_offers().collect();
         for (offer, _) in &offers {
@@ -482,7 +482,7 @@ impl State {
         }
     }
 
-    /// An agent has a contact no more; says what the wrap-up that begins with it follows.
+    /// Takes a contact from an agent, and records the queue of the wrap-up that follows.
     pub(super) fn finish(
         &mut self,
         agent: AgentId,
@@ -490,7 +490,7 @@ impl State {
         then: Option<WorkState>,
         (queue, wrap_up_max): (QueueId, Millis),
     ) {
-        // Beside a contact in writing it may be that of another one, which goes on.
+        // An agent with written contacts may already be in wrap-up for another one, which continues.
         let goes_on = self.wraps_up(agent);
         self.free_agent(agent, contact, then, Idle::BeginsNow);
         if !goes_on {
@@ -502,7 +502,7 @@ impl State {
         self.agents.get(&agent).is_some_and(|row| matches!(row.work, WorkState::WrapUp(_)))
     }
 
-    /// Says what the wrap-up that just began follows, and until when it may be extended.
+    /// Records the queue of the wrap-up that just began, and how far it may be extended.
     fn note_wrap_up(&mut self, agent: AgentId, queue: QueueId, wrap_up_max: Millis) {
         let ends_by = (wrap_up_max.0 > 0).then(|| self.counters.now + wrap_up_max);
         if self.wraps_up(agent) {
@@ -510,7 +510,7 @@ impl State {
         }
     }
 
-    /// Remembers since when a caller had waited whose leg was lost by us.
+    /// Reserves the place of a caller whose leg we lost.
     fn reserve_place(&mut self, contact: &Contact) {
         if contact.caller.is_withheld()
             || !contact.is_waiting()
@@ -520,7 +520,7 @@ impl State {
         }
         self.put_reservation(Reservation {
             tenant: contact.tenant,
-            // Where they will come in when they call again.
+            // The queue that they will enter when they call again.
             queue: contact.visited.first().copied().unwrap_or(contact.queue),
             caller: contact.caller.clone(),
             arrival: contact.arrival,

@@ -11,14 +11,13 @@ use crate::{
 };
 
 impl State {
-    /// The owner of a contact's caller leg was lost: a waiting contact keeps its place and is not
-    /// offered until it is confirmed; an offer of it is withdrawn without blame. Agents who could serve
-    /// it are held for it for [`CONFIRM_HOLD_MS`]; a contact that is unconfirmed already holds nobody
-    /// for longer. A conversation goes on.
+    /// The owner of a caller's leg was lost. A waiting contact keeps its place but is not offered until it is
+    /// confirmed, and a current offer is withdrawn without penalty. Agents who could serve it are held for
+    /// [`CONFIRM_HOLD_MS`]; unconfirming it again does not extend the hold. A conversation continues.
     pub fn unconfirm(&mut self, id: ContactId, events: &mut Vec<Event>) {
         let has_leg = |row: &&Contact| row.channel == Channel::Voice;
         let Some(contact) = self.contacts.get(&id).filter(has_leg) else { return };
-        // Who is to be called back has no leg that could be in doubt.
+        // A callback has no leg that could be unconfirmed.
         let freed = match contact.state {
             _ if contact.callback.is_some() => return,
             ContactState::Queued => None,
@@ -54,9 +53,8 @@ impl State {
         self.run_work(events);
     }
 
-    /// The node that made an agent's phone ring was lost: the offer ends without blame, the phone
-    /// must show a sign of life before it is used again, and the contact goes to another agent at
-    /// once.
+    /// The node that rang an agent's phone was lost. The offer ends without penalty and the contact goes to
+    /// another agent at once. The phone must prove that it is reachable before it is used again.
     pub fn offer_owner_lost(&mut self, number: OfferNumber, events: &mut Vec<Event>) {
         let contact = self.offers.get(&number).and_then(|offer| self.contacts.get(&offer.contact));
         if contact.is_none_or(|contact| contact.channel != Channel::Voice) {
@@ -68,14 +66,14 @@ impl State {
         if self.take_step() {
             self.match_contact(offer.contact, events);
         } else {
-            // One after another may turn out to be out of reach; the sweep goes on from here.
+            // The next agent may be unreachable too, so the sweep continues from here.
             self.add_work(WorkItem::Rematch);
         }
         self.run_work(events);
     }
 
-    /// An agent puts the caller with whom they talk on hold, or comes back to them: a part of the handling time
-    /// that is counted by itself, where it ends (invariant T1). Anything else changes nothing.
+    /// An agent holds or resumes their caller. Hold time is counted separately within handling time, when the
+    /// hold ends (invariant T1). Does nothing in any other state.
     pub fn set_hold(&mut self, id: ContactId, hold: Hold) {
         let Some(contact) = self.contacts.get(&id) else { return };
         let now = self.counters.now;
@@ -92,11 +90,10 @@ impl State {
         }
     }
 
-    /// The leg of the agent who talked with a contact is lost for good: the caller goes back to
-    /// their place in the line (R11). A caller whose own leg is in doubt is not offered until it is
-    /// confirmed. An agent whose phone does not answer is not ready because their device failed; one
-    /// whose phone says that the call is over has after-contact work as after any contact, and gets
-    /// this caller again only if nobody else is free.
+    /// An agent's leg was lost during a conversation, so the caller returns to their place in line (R11). A
+    /// caller whose own leg is in doubt is not offered until confirmed. If the phone does not respond, the
+    /// agent becomes not ready with a device failure. If the phone says that the call is over, the agent gets
+    /// normal wrap-up, and gets this caller again only if nobody else is free.
     pub fn requeue(
         &mut self,
         id: ContactId,
@@ -111,7 +108,7 @@ impl State {
         }
     }
 
-    /// Takes a contact from the agent who has it back into the line; brings nobody together.
+    /// Returns a contact from its agent to the line, without matching.
     pub(super) fn take_back(
         &mut self,
         id: ContactId,
@@ -141,8 +138,8 @@ impl State {
             row.last_offer = None;
             row.on_hold = None;
             row.left_by = (phone == AgentPhone::Answers).then_some(agent);
-            // The conversation was not waiting: what is asked goes on from where it stood, and the time until
-            // the caller would leave begins anew.
+            // Talk time is not waiting time: timed rules resume where they stopped, and the maximum wait
+            // restarts.
             row.talked += now.since(since);
             row.entered = now;
         });
@@ -156,18 +153,18 @@ impl State {
         events.push(Event::ContactRequeued { contact: id, agent });
         events.push(Event::AgentChanged(agent));
         if self.agents.get(&agent).is_some_and(|row| self.is_available(row)) {
-            // Both are free: somebody may be ahead of the caller.
+            // Sweep, because another contact may be ahead of the caller.
             self.add_work(WorkItem::Rematch);
         }
-        // The queue may have closed in the meantime, or be on its way out.
+        // The queue may have closed or begun retiring in the meantime.
         self.overflow_if_due(id, events);
     }
 }
 
-/// Whether a caller's leg is known to live.
+/// Whether a caller's leg is known to be alive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CallerLeg {
-    /// Its owner has the caller's word.
+    /// The caller has confirmed it to its owner.
     Held,
     /// It was taken over and has not answered yet.
     InDoubt,
@@ -187,7 +184,7 @@ pub enum Hold {
 /// What an agent's phone shows after it lost a conversation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AgentPhone {
-    /// It answered that it knows no such call: the agent hung up unheard.
+    /// It no longer knows the call: the agent hung up unnoticed.
     Answers,
     /// It does not answer, or signalling or media failed.
     Failed,

@@ -56,12 +56,12 @@ impl State {
         })
     }
 
-    /// Carries several commands out as one, under one ordinal: contacts and agents are brought together
-    /// when all are done, never by what holds only between two of them.
+    /// Applies several commands as one, under one ordinal. Matching runs after the last one, never on an
+    /// intermediate state.
     ///
     /// # Errors
-    /// The first that is refused, counted from 0, with its [`Rejection`]. Those before it *have* changed the
-    /// state then: the caller undoes the command ([`State::undo`]).
+    /// The index of the first rejected command, with its [`Rejection`]. The commands before it *have* changed
+    /// the state, so the caller must call [`State::undo`].
     pub fn apply_all(
         &mut self,
         group: GroupId,

@@ -13,8 +13,8 @@ use crate::{
 };
 
 impl State {
-    /// The queue that takes a contact that comes, by the rules of the one that its number leads to; the
-    /// contact follows it.
+    /// The queue that a new contact enters, after the overflow rules of its number's queue. Updates the
+    /// contact to match.
     pub(super) fn queue_for(
         &mut self,
         contact: &mut Contact,
@@ -63,7 +63,7 @@ impl State {
             Trigger::Length(length) => self.queue_len(queue.id) >= length,
             Trigger::ExpectedWait(most) => {
                 self.index.prepare_class(contact);
-                // Who serves the queue may lack what this one asks for.
+                // The queue's agents may not meet this contact's requirement.
                 let can_wait =
                     !self.goes_by(BREAK_SINCE) || self.index.is_anybody_there_for(contact);
                 let expected = self.expected_wait(queue).filter(|_| can_wait);
@@ -79,14 +79,15 @@ impl State {
         }
     }
 
-    /// True unless the contact has been there, or the queue has no room, is closed or gone.
+    /// Whether a contact can overflow to a target: not if it has been there, or if that queue is full, closed
+    /// or gone.
     pub(super) fn may_go(&self, contact: &Contact, to: &Target<QueueId>) -> bool {
         self.way(contact, to) == Way::Free
     }
 
     fn way(&self, contact: &Contact, to: &Target<QueueId>) -> Way {
         let Target::Queue(to) = to else {
-            // Who is to be called back hangs on no line, and is not sent away from one.
+            // A callback occupies no line, so it is never turned away.
             return if contact.callback.is_some() { Way::None } else { Way::Free };
         };
         let knows = *to == contact.queue
@@ -123,9 +124,8 @@ impl State {
         events.push(Event::ContactOverflowed { contact, from, to });
     }
 
-    /// Lets a contact go whose time in the queue is over, for whom nobody is at work, or whose queue has closed
-    /// or is on its way out: by the first rule that applies. True when it went. One that cannot go for now is asked
-    /// again in a while.
+    /// Overflows a contact by the first rule that applies: it waited too long, its queue is unstaffed, closed
+    /// or retiring. True when it left. A blocked contact is retried later.
     pub(super) fn overflow_if_due(&mut self, id: ContactId, events: &mut Vec<Event>) -> bool {
         let Some(contact) = self.contacts.get(&id).cloned() else { return false };
         let Some(queue) = self.queues.get(&contact.queue) else { return false };
@@ -139,7 +139,7 @@ impl State {
             return self.leave_closed(id, events);
         }
         let waited = self.counters.now.since(contact.entered);
-        // One queue a moment: else it would depend on the order of the work how far somebody goes.
+        // At most one hop per instant. Otherwise the order of the work would decide how far a contact goes.
         let goes_on = !contact.has_just_come_over(self.counters.now);
         let due = queue.rules.overflow.iter().filter(|rule| match rule.when {
             Trigger::Waited(after) => after <= waited,
@@ -161,14 +161,14 @@ impl State {
         blocked && self.overflow_later(id)
     }
 
-    /// Lets a contact go for which nobody is at work, if a rule speaks of that.
+    /// Overflows a contact that no agent at work can serve, if its queue has a rule for that.
     pub(super) fn overflow_unstaffed(&mut self, id: ContactId, events: &mut Vec<Event>) {
         if self.is_left_alone(id) {
             self.overflow_if_due(id, events);
         }
     }
 
-    /// True when nobody is at work for a contact, and a rule of its queue speaks of that.
+    /// True when no agent at work can serve a contact, and its queue has a rule for that.
     fn is_left_alone(&self, id: ContactId) -> bool {
         let Some(contact) = self.contacts.get(&id) else { return false };
         let Some(queue) = self.queues.get(&contact.queue) else { return false };
@@ -176,15 +176,15 @@ impl State {
             && !self.index.is_anybody_there_for(contact)
     }
 
-    /// To be called when a contact has come into a queue. Where nobody is at work for it, and a rule speaks of
-    /// that, it is asked again in a while: it could not go on at once.
+    /// Call this when a contact has entered a queue. If the queue is unstaffed and has a rule for that,
+    /// schedules a retry, because the contact could not move on at once.
     pub(super) fn watch_staff(&mut self, id: ContactId) {
         if self.is_left_alone(id) {
             self.overflow_later(id);
         }
     }
 
-    /// True when the contact is gone from its queue: not while a phone rings for it; it is asked again then.
+    /// True when the contact left its queue. It stays while a phone rings for it, and is retried later.
     pub(super) fn overflow(
         &mut self,
         contact: &Contact,
@@ -236,7 +236,7 @@ impl State {
         true
     }
 
-    /// Asks again in a while whether the contact may go; it is not gone now.
+    /// Schedules a retry of the overflow; the contact stays for now.
     pub(super) fn overflow_later(&mut self, id: ContactId) -> bool {
         let again = self.counters.now + Millis(OFFER_BACKSTOP_MS);
         self.update_contact(id, |row| {

@@ -107,8 +107,8 @@ impl State {
         Ok(Reply::PlanTakenBack { plan: id, left_sites: sites, left_agents: agents })
     }
 
-    /// Takes out of a plan what was changed since it did its part: that is somebody else's now, and undoing
-    /// the plan leaves it. The sites and agents that this is about.
+    /// Drops from a plan whatever somebody changed after the plan did, so that undoing leaves it alone.
+    /// Returns the affected sites and agents.
     fn keep_what_stands(&self, plan: &mut Plan) -> (Vec<Name>, Vec<Name>) {
         let (mut sites, mut agents) = (Vec::new(), Vec::new());
         let standing = |change: &WeightChange| {
@@ -194,8 +194,8 @@ impl State {
         }
     }
 
-    /// Where a waiting contact of a queue that spreads by weight should be served: another site if its own
-    /// has more of the queue's waiting than its share, and the other one less.
+    /// The site for a waiting contact of a weighted queue. It moves if its own site has more than its share
+    /// of the waiting contacts and another has less.
     pub(super) fn respread(&self, contact: &Contact, queue: &Queue) -> SiteId {
         let sites = self.sites_for(contact);
         let here = contact.serving;
@@ -218,8 +218,8 @@ impl State {
             .map_or(here, |(site, _)| *site)
     }
 
-    /// Sites that may be chosen for a contact, with their weights: those that take contacts and where
-    /// somebody who may serve it is logged in; if there is no such site, those that take contacts.
+    /// The eligible sites for a contact, with their weights: those that take contacts and have a qualified
+    /// agent logged in. If there are none, all that take contacts.
     pub(super) fn sites_for(&self, contact: &Contact) -> Vec<(SiteId, u16)> {
         let open = self.sites.iter().filter(|site| site.takes_contacts());
         let open: Vec<(SiteId, u16)> = open.map(|site| (site.id, site.weight)).collect();

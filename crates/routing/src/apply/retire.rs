@@ -17,7 +17,7 @@ use crate::{
 };
 
 impl State {
-    /// The queue of this name, if something may be made to lead to it.
+    /// The queue of this name, if new references to it are allowed.
     pub(super) fn queue_to_use(&self, tenant: TenantId, name: &Name) -> Result<&Queue, Rejection> {
         let queue = self.queue_named(tenant, name);
         let queue = queue.ok_or_else(|| Rejection::QueueMustExist(name.clone()))?;
@@ -42,7 +42,7 @@ impl State {
         if let Some(number) = self.numbers.iter().find(|number| number.queue == queue) {
             return Err(Rejection::QueueMustBeUnused(name.clone(), number.number.clone()));
         }
-        // One that is on its way out itself forgets this one.
+        // A queue that is itself retiring does not count as a reference.
         let leads_here = |row: &&Queue| {
             let overflows = row.rules.overflow.iter().any(|rule| rule.to == Target::Queue(queue));
             let waits = row.rules.also.iter().any(|also| also.queue == queue);
@@ -55,8 +55,8 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Removes a queue with whatever is in it or leads to it; who waits goes to `to`, with their times of
-    /// arrival. Conversations go on to their end; the queue's row stays for so long.
+    /// Retires a queue with its contacts and references. Waiting contacts move to `to` and keep their arrival
+    /// times. The queue's row stays until its last conversation ends.
     pub(super) fn retire_queue(
         &mut self,
         tenant: TenantId,
@@ -158,7 +158,8 @@ impl State {
         (done.max(1), Some(WorkItem::Retire { queue: id, phase: next }))
     }
 
-    /// Lets a number lead to where those who wait go; without such a place nothing answers there any more.
+    /// Points a number at the destination of the waiting contacts. Without a destination the number stops
+    /// answering.
     fn lead_elsewhere(&mut self, number: &Number, to: &Target<QueueId>) {
         match to {
             Target::Queue(to) => {
@@ -170,8 +171,8 @@ impl State {
         }
     }
 
-    /// Takes the rules out of a queue by which its contacts go to one that is on its way out. Another one
-    /// on its way there goes where that one goes.
+    /// Removes a queue's rules that lead to a retiring queue. A queue that is itself retiring into it
+    /// inherits its destination.
     fn forget_target(&mut self, queue: QueueId, target: QueueId, instead: &Target<QueueId>) {
         let leads = |to: &Target<QueueId>| *to == Target::Queue(target);
         let Some(row) = self.queues.get(&queue) else { return };
@@ -201,7 +202,7 @@ impl State {
         }
     }
 
-    /// Removes a queue that is on its way out, once nobody is in it.
+    /// Removes a retiring queue once it is empty.
     pub(crate) fn remove_when_empty(&mut self, id: QueueId) {
         let retirement = self.queues.get(&id).and_then(|row| row.retiring.as_ref());
         let cleared = retirement.is_some_and(|row| row.progress == Progress::Cleared);
@@ -211,7 +212,7 @@ impl State {
     }
 }
 
-/// The first `budget` of them, and the one behind.
+/// The first `budget` rows, and the next one.
 fn split<T>(mut rows: Vec<T>, budget: usize) -> (Vec<T>, Option<T>) {
     let more = if rows.len() > budget { rows.pop() } else { None };
     (rows, more)

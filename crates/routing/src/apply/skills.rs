@@ -16,11 +16,11 @@ use crate::{
     state::State,
 };
 
-/// Places that a refusal names.
+/// How many uses of a skill a rejection lists.
 const PLACES_TOLD: usize = 5;
 
 impl State {
-    /// Removes a skill, with all that asks for it as `users` says.
+    /// Removes a skill. `users` says what happens to its uses.
     pub(super) fn remove_skill(
         &mut self,
         tenant: TenantId,
@@ -41,7 +41,7 @@ impl State {
             }
             SkillUsers::Replace(other) => Some(self.known_skill(tenant, other)?),
         };
-        // Each class that asks for it may be there twice until all contacts have followed.
+        // Each class that requires the skill may exist twice until all contacts are updated.
         let twice = |classes: usize| (2 * classes).saturating_sub(1);
         check::room("requirement classes", twice(self.index.class_count()), CLASSES_MAX)?;
         for queue in self.queues.iter() {
@@ -57,7 +57,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// The skill of this name, if it is not on its way out.
+    /// The skill of this name, unless it is being removed.
     fn known_skill(&self, tenant: TenantId, name: &Name) -> Result<SkillId, Rejection> {
         let id = self.index.skill_by_name.get(&(tenant, name.clone())).copied();
         let id = id.ok_or_else(|| Rejection::SkillMustExist(name.clone()))?;
@@ -65,7 +65,7 @@ impl State {
         Ok(id)
     }
 
-    /// Refuses a skill that is on its way out.
+    /// Rejects a skill that is being removed.
     pub(super) fn check_skill_stays(&self, id: SkillId, name: &Name) -> Result<(), Rejection> {
         let goes = |item: &WorkItem| matches!(item, WorkItem::Forget { skill, .. } if *skill == id);
         match self.work.iter().any(|work| goes(&work.item)) {
@@ -126,7 +126,7 @@ impl State {
                     });
                     let learns =
                         self.agents.get(agent).filter(|row| row.skills.contains_key(&skill));
-                    // Some callers want nobody who can do that.
+                    // Some requirements exclude agents with this skill.
                     let queues = learns.map(|row| row.queues.clone()).unwrap_or_default();
                     self.check_staff_of(queues.iter().copied());
                 }
@@ -195,7 +195,7 @@ impl State {
                         row.requirement = asked;
                         row.also = also;
                     });
-                    // Of "this or that" only that may be left, which nobody can.
+                    // Of "a or b" only b may remain, which nobody may have.
                     self.check_staff_of([queue]);
                 }
                 let rest = more.map(Forgetting::Contacts);
@@ -218,7 +218,7 @@ impl State {
         (done.max(1), Some(WorkItem::Forget { skill, instead, phase: next }))
     }
 
-    /// Changes what an agent can who has a skill at this level.
+    /// Changes the skills of an agent who has the removed skill at this level.
     fn change_skills(
         &mut self,
         agent: AgentId,
@@ -231,7 +231,7 @@ impl State {
     }
 }
 
-/// The keys of the first `budget` rows, and of the one behind.
+/// The keys of the first `budget` rows, and of the next one.
 fn some<'a, R: 'a, K>(
     rows: impl Iterator<Item = &'a R>,
     budget: usize,

@@ -61,7 +61,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Drops up to `budget` rows of a tenant who was removed. Skills that agents of others have for it stay.
+    /// Drops up to `budget` rows of a removed tenant. Its skills stay if other tenants' agents have them.
     pub(super) fn forget_tenant(
         &mut self,
         tenant: TenantId,
@@ -94,7 +94,7 @@ impl State {
         self.tenant_named(name).ok_or_else(|| Rejection::TenantMustExist(name.clone()))
     }
 
-    /// Room for one more of what a tenant has.
+    /// Checks that a tenant's quota allows one more.
     pub(super) fn quota(
         &self,
         tenant: TenantId,
@@ -162,7 +162,7 @@ impl State {
         !caller.is_withheld() && ends.into_iter().any(found)
     }
 
-    /// What the lists of a called number make of a caller: the priority, or that they are refused.
+    /// Applies a number's caller lists: returns the caller's priority, or refuses them.
     pub(super) fn priority_of(
         &self,
         number: &Number,

@@ -24,9 +24,9 @@ impl State {
             state.index.deadlines.first().is_some_and(|(at, _)| *at <= state.counters.now)
         };
         while is_due(self) && self.take_step() {
-            // Out before it is dealt with: what follows from it may be due at the same time again.
+            // Remove it first, because handling it may set the same deadline again.
             let Some((_, deadline)) = self.index.deadlines.pop_first() else { break };
-            // Nobody is brought together before all that is due is done.
+            // Match only after all due deadlines are handled.
             if !matches!(deadline, Deadline::Reservation(..) | Deadline::LastAgent(..)) {
                 self.add_work(WorkItem::Rematch);
             }
@@ -88,8 +88,8 @@ impl State {
         }
     }
 
-    /// Lets a waiting contact take over what follows from its queue and the time; not while there is no room for
-    /// one more class of requirements: then it is asked again in a while.
+    /// Applies a queue's timed rules to a waiting contact. Retries later if there is no room for another
+    /// class.
     pub(super) fn follow_in_time(
         &mut self,
         id: ContactId,
@@ -119,7 +119,7 @@ impl State {
         self.match_agent(id, events);
     }
 
-    /// It took too long to confirm this contact: it keeps its place, and nobody else waits for it.
+    /// Confirming this contact took too long. It keeps its place but stops holding agents.
     fn end_hold(&mut self, id: ContactId) {
         let Some(held_for) = self.contacts.get(&id).cloned() else { return };
         self.update_contact(id, |row| row.hold_until = None);
@@ -130,7 +130,7 @@ impl State {
         let Some(contact) = self.contacts.get(&id) else { return };
         let rings = matches!(contact.state, ContactState::Offered { .. });
         if rings {
-            // A phone rings for it: it ends only if that comes to nothing.
+            // A phone is ringing for it, so it ends only if that offer fails.
             let again = self.counters.now + Millis(OFFER_BACKSTOP_MS);
             self.update_contact(id, |row| row.wait_until = Some(again));
             return;
@@ -141,14 +141,14 @@ impl State {
         }
     }
 
-    /// Does as many steps of the work list as the entry has left. Bringing together comes last, and it comes in
-    /// every entry: nobody waits beside a free agent because a long list is not done yet.
+    /// Runs the work list within the entry's remaining steps. Matching comes last but runs in every entry, so
+    /// a long list never keeps a contact from a free agent.
     pub(super) fn run_work(&mut self, events: &mut Vec<Event>) {
         if self.prepare(events) == Prepared::Something {
             self.add_work(WorkItem::Rematch);
         }
-        // A site that becomes full ends the sweep and asks for another one: who was kept for it may go
-        // elsewhere now.
+        // A site that fills up ends the sweep and requests another, because contacts kept for it may now go
+        // elsewhere.
         while self.rematch_is_due() && self.steps_left() > 0 {
             let item = self.work.iter().find(|work| work.item == WorkItem::Rematch);
             let Some(number) = item.map(|work| work.number) else { return };
@@ -162,16 +162,16 @@ impl State {
         }
     }
 
-    /// Does the work that comes before bringing together.
+    /// Does the work that precedes matching.
     fn prepare(&mut self, events: &mut Vec<Event>) -> Prepared {
         let mut prepared = Prepared::Nothing;
         loop {
-            // Who waits takes new rules over before anybody leaves by them.
+            // Waiting contacts get the new rules before any of them overflows.
             let follows = |work: &&Work| matches!(work.item, WorkItem::Follow { .. });
             let next = self.work.iter().find(follows);
             let next = next.or_else(|| self.work.iter().find(|w| w.item != WorkItem::Rematch));
             let Some(work) = next.cloned() else { break };
-            // Some steps are for those who can be brought together.
+            // Reserve some steps for matching.
             let kept = if self.index.anybody_on_both_sides() { APPLY_WORK_MAX / 4 } else { 0 };
             let left = self.steps_left().saturating_sub(kept);
             if left == 0 {
@@ -252,8 +252,8 @@ impl State {
         (some.len().max(1), rest)
     }
 
-    /// Visits up to `budget` contacts from `next` on, of those that are concerned. Passing over others costs little,
-    /// and counts as little.
+    /// Visits up to `budget` affected contacts from `next` on. Skipping other contacts is cheap, and counts
+    /// as a fraction of a step.
     fn sweep(
         &mut self,
         next: ContactId,
@@ -312,7 +312,7 @@ impl State {
     }
 }
 
-/// So many contacts that a sweep has nothing to do with are passed over in the time of one step.
+/// Skipping this many unaffected contacts costs one step.
 const PASSED_PER_STEP: usize = 16;
 
 /// Whether anything may have changed for those who wait.

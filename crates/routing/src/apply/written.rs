@@ -46,11 +46,11 @@ impl State {
         }
     }
 
-    /// Takes from an agent what they have in writing: all of it waits again, each where it stood.
+    /// Takes all written contacts from an agent. Each returns to its old place in line.
     pub(super) fn take_all_from(&mut self, id: AgentId, events: &mut Vec<Event>) {
         let hand = self.agents.get(&id).map(|row| row.hand.clone()).unwrap_or_default();
         if !hand.is_empty() {
-            // Nobody is brought together before the agent is what they are to be.
+            // Match only after the agent has reached their new state.
             self.add_work(WorkItem::Rematch);
         }
         for item in hand {
