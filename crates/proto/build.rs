@@ -19,7 +19,8 @@ const FILES: &[&str] = &[
 
 fn main() -> Result<(), Box<dyn Error>> {
     let root = Path::new(&env::var("CARGO_MANIFEST_DIR")?).join("proto");
-    println!("cargo:rerun-if-changed={}", root.display());
+    // Relative, so that the copy with planted bugs can reuse this build.
+    println!("cargo:rerun-if-changed=proto");
     // Where the shells' build scripts find the same files (DEP_TANDEM_PROTO_ROOT).
     println!("cargo:root={}", root.display());
 

@@ -1,7 +1,9 @@
 //! Switches planted bugs on and off. In the patched copy of the sources this file becomes
 //! `tandem_routing::planted`, followed by a call of `planted_bugs!` that lists all bugs.
 
-use std::cell::Cell;
+use std::{cell::Cell, sync::OnceLock};
+
+static ON_FOR_PROCESS: OnceLock<Planted> = OnceLock::new();
 
 thread_local! {
     /// A simulation or a scenario runs on one thread, so tests with different bugs can run in parallel.
@@ -41,8 +43,13 @@ impl Planted {
         On(())
     }
 
+    /// For a real node, which applies entries on several threads.
+    pub fn switch_on_for_process(self) {
+        ON_FOR_PROCESS.get_or_init(|| self);
+    }
+
     pub fn is_on(self) -> bool {
-        ON.get() == Some(self)
+        ON.get() == Some(self) || ON_FOR_PROCESS.get() == Some(&self)
     }
 }
 

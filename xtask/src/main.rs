@@ -129,9 +129,10 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
 /// Builds every program, with one set of features: what one command built, another need not build again.
 pub(crate) const PROGRAMS: &[&str] = &["build", "--workspace", "--bins"];
 
-/// The node as a coming version would be, to which tests upgrade a cluster.
+/// The node as a coming version would be, to which tests upgrade a cluster. It is built from the copy with
+/// planted bugs, because a test of the alerts needs one.
 pub(crate) const NEXT_PROGRAM: &[&str] =
-    &["build", "--workspace", "--bin", "tandem-next", "--features", "tandem-node/next"];
+    &["build", "--workspace", "--bin", "tandem-next", "--features", "tandem-node/planted"];
 
 fn demo(consent: Consent, rest: &[&str]) -> Result<(), Failure> {
     setup::run(consent, setup::For::Programs)?;

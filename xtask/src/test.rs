@@ -61,7 +61,7 @@ const STEPS: &[Step] = &[
         what: "the programs that tests start",
         run: |_| {
             run::cargo(&[crate::PROGRAMS, &["--quiet"]].concat())?;
-            run::cargo(&[crate::NEXT_PROGRAM, &["--quiet"]].concat())
+            run::check(planted::cargo(crate::NEXT_PROGRAM)?.arg("--quiet"))
         },
         speed: Speed::Quick,
         builds: None,

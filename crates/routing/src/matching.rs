@@ -445,7 +445,7 @@ impl State {
             occasion,
             choice: chosen.choice,
             strategy,
-            line_kind: rival(chosen.key),
+            standing: rival(chosen.key),
             next: chosen.next.map(rival),
             stage,
             queue_len: self.queue_len(queue),

@@ -12,14 +12,12 @@ use tandem_cluster::{
     machine::{Hooks, MACHINE_VERSION},
     node::Header,
 };
-use tandem_routing::{planted::Planted, state::State};
+use tandem_routing::state::State;
 
 /// Says whether the change waits.
 const GATE: &str = "TANDEM_NEXT_GATE";
 /// Names a file: as long as it is there, call control stands still.
 const STILL: &str = "TANDEM_NEXT_STILL";
-/// Names a fault of `crates/routing/src/planted.rs`.
-const PLANTED: &str = "TANDEM_NEXT_PLANTED";
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 /// Waits while call control is told to stand still.
@@ -32,6 +30,8 @@ pub(crate) async fn stand_still() {
 
 /// The change, as something that is done after each entry.
 pub(super) fn behaviour() -> Hooks {
+    #[cfg(feature = "planted")]
+    plant();
     let forgotten = std::env::var_os(GATE).is_some_and(|gate| gate == "forgotten");
     let tamper = move |_: u64, header: &Header, queue: &mut State| {
         if forgotten || header.machine_version >= MACHINE_VERSION {
@@ -41,8 +41,12 @@ pub(super) fn behaviour() -> Hooks {
     Hooks { before_command: None, tamper: Some(Box::new(tamper)) }
 }
 
-/// The fault that this process was told to have.
-pub(super) fn planted() -> Option<Planted> {
-    let name = std::env::var(PLANTED).ok()?;
-    Planted::ALL.iter().copied().find(|fault| format!("{fault:?}") == name)
+/// Switches on the bug of `tests/planted` that `TANDEM_NEXT_PLANTED` names.
+#[cfg(feature = "planted")]
+fn plant() {
+    let name = std::env::var("TANDEM_NEXT_PLANTED").unwrap_or_default();
+    let mut all = tandem_routing::planted::Planted::ALL.iter();
+    if let Some(bug) = all.find(|bug| format!("{bug:?}") == name) {
+        bug.switch_on_for_process();
+    }
 }

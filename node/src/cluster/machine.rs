@@ -91,7 +91,7 @@ fn behaves(machine: Machine) -> Machine {
 
 #[cfg(feature = "next")]
 fn behaves(machine: Machine) -> Machine {
-    machine.with_hooks(super::coming::behaviour()).with_planted(super::coming::planted())
+    machine.with_hooks(super::coming::behaviour())
 }
 
 fn row_change(change: RowChange) -> store::RowChange {

@@ -25,10 +25,7 @@ const CHANGES: usize = 600;
 /// The test's own build of it: xtask makes it beside the others.
 fn next() -> &'static str {
     let built = programs().join(NEXT).is_file();
-    assert!(
-        built,
-        "{NEXT} is not built: run `cargo build --workspace --bin {NEXT} --features tandem-node/next`"
-    );
+    assert!(built, "{NEXT} is not built: run `cargo xtask test --only build`");
     NEXT
 }
 

@@ -8,8 +8,7 @@ use super::rebalance::spreads;
 use crate::{
     command::{Event, OfferEnd, Rejection, Reply},
     entity::{
-        Agent, Contact, ContactState, EndReason, LoginState, Queue, Respread, Work, WorkItem,
-        WorkState,
+        Contact, ContactState, EndReason, LoginState, Queue, Respread, Work, WorkItem, WorkState,
     },
     ids::{AgentId, ContactId, QueueId},
     index::Deadline,

@@ -27,7 +27,7 @@ fn requirement(requirement: &NamedRequirement) -> Result<(), Rejection> {
     requirement.check().map_err(|e| Rejection::BadRequirement(e.to_string()))
 }
 
-pub(crate) fn queue(spec: &QueueSpec) -> Result<(), Rejection> {
+pub fn queue(spec: &QueueSpec) -> Result<(), Rejection> {
     requirement(&spec.requirement)?;
     within("weight", spec.weight, 0, QUEUE_WEIGHT_MAX)?;
     within("length_max", spec.length_max, 1, QUEUE_LENGTH_MAX)?;
@@ -37,7 +37,7 @@ pub(crate) fn queue(spec: &QueueSpec) -> Result<(), Rejection> {
     within("wait_max_ms", spec.wait_max.0, 0, 86_400_000)
 }
 
-pub(crate) fn queue_rules(rules: &NamedQueueRules) -> Result<(), Rejection> {
+pub fn queue_rules(rules: &NamedQueueRules) -> Result<(), Rejection> {
     within("steps", rules.steps.len() as u64, 0, STEPS_MAX as u64)?;
     for step in &rules.steps {
         requirement(&step.requirement)?;
@@ -115,7 +115,7 @@ fn rising(field: &str, times: impl Iterator<Item = Millis>) -> Result<(), Reject
     Ok(())
 }
 
-pub(crate) fn number(spec: &NumberSpec) -> Result<(), Rejection> {
+pub fn number(spec: &NumberSpec) -> Result<(), Rejection> {
     requirement(&spec.requirement)?;
     priority(spec.priority)
 }
@@ -124,7 +124,7 @@ pub(crate) fn priority(priority: u8) -> Result<(), Rejection> {
     within("priority", priority, 0, PRIORITY_MAX)
 }
 
-pub(crate) fn number_rules(rules: &NumberRules) -> Result<(), Rejection> {
+pub fn number_rules(rules: &NumberRules) -> Result<(), Rejection> {
     if let Some((_, patience)) = &rules.prefers {
         within("patience_ms", patience.0, 1, 3_600_000)?;
     }
@@ -135,7 +135,7 @@ pub(crate) fn number_rules(rules: &NumberRules) -> Result<(), Rejection> {
     })
 }
 
-pub(crate) fn calendar(spec: &CalendarSpec) -> Result<(), Rejection> {
+pub fn calendar(spec: &CalendarSpec) -> Result<(), Rejection> {
     within("spans of opening hours", spec.open.len() as u64, 0, CALENDAR_SPANS_MAX as u64)?;
     let source = spec.source.len() as u64;
     within("length of the source", source, 0, CALENDAR_SOURCE_LEN_MAX as u64)?;
@@ -150,7 +150,7 @@ pub(crate) fn calendar(spec: &CalendarSpec) -> Result<(), Rejection> {
     Ok(())
 }
 
-pub(crate) fn list(spec: &ListSpec) -> Result<(), Rejection> {
+pub fn list(spec: &ListSpec) -> Result<(), Rejection> {
     let changes = spec.add.len() + spec.remove.len();
     within("callers of one change", changes as u64, 1, LIST_CHANGES_MAX as u64)?;
     if spec.add.keys().any(CallerNumber::is_withheld) {
@@ -159,7 +159,7 @@ pub(crate) fn list(spec: &ListSpec) -> Result<(), Rejection> {
     Ok(())
 }
 
-pub(crate) fn agent_rules(rules: &AgentRules) -> Result<(), Rejection> {
+pub fn agent_rules(rules: &AgentRules) -> Result<(), Rejection> {
     rules.tiers.values().try_for_each(|tier_of_queue| tier(*tier_of_queue))?;
     for level in rules.reserves.values() {
         within("reserve level", u64::from(*level), 1, RESERVE_LEVELS_MAX as u64)?;
@@ -179,7 +179,7 @@ fn levels(skills: &BTreeMap<Name, u8>) -> Result<(), Rejection> {
     skills.values().try_for_each(|level| within("level", *level, 1, LEVEL_MAX))
 }
 
-pub(crate) fn agent(spec: &AgentSpec) -> Result<(), Rejection> {
+pub fn agent(spec: &AgentSpec) -> Result<(), Rejection> {
     levels(&spec.skills)?;
     skills_of_agent(spec.skills.len())?;
     queues_of_agent(spec.queues.len())
@@ -198,7 +198,7 @@ pub(crate) fn queues_of_agent(count: usize) -> Result<(), Rejection> {
     within("queues", count as u64, 0, QUEUES_PER_AGENT_MAX as u64)
 }
 
-pub(crate) fn plan(plan: &PlanSpec) -> Result<(), Rejection> {
+pub fn plan(plan: &PlanSpec) -> Result<(), Rejection> {
     plan.weights.values().try_for_each(|weight| site_weight(*weight))?;
     within("agents of a plan", plan.agents.len() as u64, 0, PLAN_AGENTS_MAX as u64)?;
     within("steps", plan.steps, 1, PLAN_STEPS_MAX)?;

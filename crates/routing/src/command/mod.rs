@@ -5,7 +5,7 @@ mod event;
 mod rejection;
 mod spec;
 
-pub(crate) mod check;
+pub mod check;
 
 use serde::{Deserialize, Serialize};
 
