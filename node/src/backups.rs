@@ -14,13 +14,13 @@ use std::{
 use jiff::{Timestamp, civil::DateTime, tz::TimeZone};
 
 use crate::{
-    cluster::{core::Core, member::Membership},
-    telemetry::metrics::{BACKUP_FAILURES, BACKUP_INTERVAL, BACKUP_LAST},
+    cluster::{consensus::Core, server::Membership},
+    metrics::{BACKUP_FAILURES, BACKUP_INTERVAL, BACKUP_LAST},
 };
 
 const NAME: &str = "scheduled-%Y-%m-%dT%H-%M-%SZ";
 /// The clock is looked at so often: it may be set.
-const LOOK_EVERY: Duration = Duration::from_secs(60);
+const CHECK_EVERY: Duration = Duration::from_secs(60);
 /// Pause after a backup that failed, if the interval is not shorter.
 const AGAIN_AFTER: Duration = Duration::from_secs(300);
 /// A node that has just started waits so long at most for a majority.
@@ -44,7 +44,7 @@ pub(crate) async fn keep(membership: Arc<Membership>) {
     BACKUP_LAST.gauge(&[]).set(0);
     loop {
         let pause = match turn(&core, &folder, interval, keep).await {
-            Ok(until_due) => until_due.min(LOOK_EVERY),
+            Ok(until_due) => until_due.min(CHECK_EVERY),
             Err(error) => {
                 BACKUP_FAILURES.count(&[]);
                 tracing::error!(

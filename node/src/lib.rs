@@ -16,6 +16,7 @@ pub mod exit;
 mod incoming;
 pub mod keys;
 mod lines;
+pub mod metrics;
 pub mod phones;
 pub mod relay;
 pub mod run;

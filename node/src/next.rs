@@ -1,5 +1,5 @@
 //! The program `tandem` as a coming version would be: it supports the machine version after this one's, whose one
-//! change is in `cluster/coming.rs`. Tests upgrade a cluster to it node by node; nobody is given it.
+//! change is in `cluster/replica/next_version.rs`. Tests upgrade a cluster to it node by node; nobody is given it.
 
 use std::process::ExitCode;
 

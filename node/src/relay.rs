@@ -21,9 +21,9 @@ use tonic::Code;
 
 use crate::{
     cluster::{
-        core::Core,
-        life::LifeWatch,
-        peers::{Peers, Purpose},
+        consensus::Core,
+        liveness::RegistrationWatch,
+        transport::{Peers, Purpose},
     },
     config::{Config, StartRelay},
     exit::Exit,
@@ -36,7 +36,7 @@ const PROGRAM: &str = "tandem-relay";
 /// How long a relay may take until it answers.
 const READY_WITHIN: Duration = Duration::from_secs(10);
 /// How often a relay that is not our child is looked at.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const CHECK_EVERY: Duration = Duration::from_millis(50);
 /// First pause before a relay that ended is started again; doubles up to the next one.
 const AGAIN: Duration = Duration::from_millis(50);
 const AGAIN_MAX: Duration = Duration::from_secs(5);
@@ -75,7 +75,7 @@ pub async fn start(config: Arc<Config>, file: PathBuf, peers: &Peers) -> Result<
                 status.message()
             )));
         }
-        tokio::time::sleep(LOOK_EVERY / 2).await;
+        tokio::time::sleep(CHECK_EVERY / 2).await;
     }
     tokio::spawn(keep(config, file, peers.clone(), running));
     Ok(())
@@ -131,9 +131,9 @@ async fn keep(config: Arc<Config>, file: PathBuf, peers: Peers, mut running: Run
 /// of them: a relay that starts refuses too, and one that ended is seen otherwise.
 async fn until_silent(config: &Config, peers: &Peers) {
     let mut unanswered = 0;
-    let mut looks = ticks::every(WITNESS_EVERY);
+    let mut checks = ticks::every(WITNESS_EVERY);
     while unanswered < UNANSWERED_MAX {
-        looks.tick().await;
+        checks.tick().await;
         unanswered = match describe(config, peers).await {
             Err(status) if status.code() == Code::DeadlineExceeded => unanswered + 1,
             _ => 0,
@@ -202,7 +202,7 @@ impl Running {
                 if let Some(how) = self.has_ended() {
                     return how;
                 }
-                tokio::time::sleep(LOOK_EVERY).await;
+                tokio::time::sleep(CHECK_EVERY).await;
             },
         }
     }
@@ -252,15 +252,19 @@ struct Watched {
 }
 
 /// Keeps the relay watching this process, under its current life.
-pub async fn keep_witness(core: Arc<Core>, config: Arc<Config>, mut lives: LifeWatch) {
+pub async fn keep_witness(
+    core: Arc<Core>,
+    config: Arc<Config>,
+    mut registrations: RegistrationWatch,
+) {
     let mut watched: Option<Watched> = None;
-    let mut looks = ticks::every(WITNESS_EVERY);
+    let mut checks = ticks::every(WITNESS_EVERY);
     loop {
         tokio::select! {
-            _ = looks.tick() => {}
-            changed = lives.changed() => if changed.is_err() { return },
+            _ = checks.tick() => {}
+            changed = registrations.changed() => if changed.is_err() { return },
         }
-        let Some(grant) = *lives.borrow_and_update() else { continue };
+        let Some(grant) = *registrations.borrow_and_update() else { continue };
         let Ok(relay) = describe(&config, &core.peers).await else { continue };
         let attest_to = attest_to(&core);
         let wanted = Watched { incarnation: relay.incarnation, epoch: grant.epoch.0, attest_to };

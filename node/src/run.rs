@@ -24,8 +24,9 @@ use crate::{
     api::{Api, DOCUMENTS_MESSAGE_BYTES_MAX},
     backups,
     cluster::{
-        life, member::Membership, network::MESSAGE_BYTES_MAX, peer_service::PeerService,
-        peers::Peers, server::RaftService, way_out,
+        server::{Membership, PeerService, RaftService},
+        tasks::{outbound_trunk, registration},
+        transport::{MESSAGE_BYTES_MAX, Peers},
     },
     config::{self, Config, DigestAlgorithm, SipConfig, StartRelay, TrunkIdentity},
     edge::{Driver, Sockets},
@@ -146,7 +147,7 @@ where
     let ended = tokio::select! {
         () = stop.asked() => {
             if let Some(core) = membership.core() {
-                life::stop(&core).await;
+                registration::stop(&core).await;
             }
             Ok(())
         }
@@ -154,7 +155,7 @@ where
         exit = first(&mut failed) => Err(exit),
     };
     if let Some(core) = membership.core() {
-        life::close(&core).await;
+        registration::close(&core).await;
     }
     ended
 }
@@ -176,10 +177,10 @@ async fn serve_calls(
 ) {
     let core = membership.until_member().await;
     let trunk = config.sip.trunk.iter().find_map(|trunk| trunk.calls_to);
-    tokio::spawn(way_out::keep(Arc::clone(&core), trunk, membership.lives()));
-    let witness = relay::keep_witness(Arc::clone(&core), config, membership.lives());
+    tokio::spawn(outbound_trunk::keep(Arc::clone(&core), trunk, membership.registrations()));
+    let witness = relay::keep_witness(Arc::clone(&core), config, membership.registrations());
     tokio::spawn(witness);
-    Driver::new(core, settings, sockets).run(membership.lives()).await;
+    Driver::new(core, settings, sockets).run(membership.registrations()).await;
 }
 
 fn serve_peers(
@@ -257,10 +258,10 @@ async fn keep_health(membership: Arc<Membership>, health: tonic_health::server::
     use tonic_health::ServingStatus;
     health.set_service_status("", ServingStatus::NotServing).await;
     let core = membership.until_member().await;
-    let mut looks = ticks::every(Duration::from_millis(200));
+    let mut checks = ticks::every(Duration::from_millis(200));
     let mut before = ServingStatus::NotServing;
     loop {
-        looks.tick().await;
+        checks.tick().await;
         let now =
             if core.lease.is_held() { ServingStatus::Serving } else { ServingStatus::NotServing };
         if std::mem::discriminant(&now) != std::mem::discriminant(&before) {

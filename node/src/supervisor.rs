@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 
 use sd_notify::NotifyState;
 
-use crate::cluster::member::Membership;
+use crate::cluster::server::Membership;
 
 /// Pause between two looks.
 const PAUSE: Duration = Duration::from_millis(100);

@@ -12,7 +12,7 @@ use tandem_routing::command::{
 use tonic::Status;
 
 use super::Api;
-use crate::cluster::proposer::{ProposeError, Then};
+use crate::cluster::consensus::{ProposeError, Then};
 
 impl Api {
     /// Proposes a command to the queue.

@@ -32,12 +32,16 @@ use super::{
 };
 use crate::{
     cluster::{
-        core::Core,
-        door::{self, Answer, Takes},
-        draining, followers,
-        identity::from_leader,
-        leadership, removal,
-        roles::{self, Role},
+        consensus::Core,
+        members::{
+            draining, leadership, removal,
+            roles::{self, Role},
+        },
+        status::{
+            followers,
+            takes_calls::{self, Answer, Takes},
+        },
+        transport::{from_leader, micros},
     },
     rpc::cluster_server::Cluster,
 };
@@ -60,7 +64,7 @@ impl Cluster for Api {
         let role = Role::from_api(asked.role)?;
         let leaves = (asked.replaces > 0).then_some(NodeId(asked.replaces));
         let (who, voters) = match asked.dry_run {
-            true => self.membership.foresee(&asked.address, leaves).await?,
+            true => self.membership.preview_join(&asked.address, leaves).await?,
             false => self.membership.admit(&asked.address, role, leaves).await?,
         };
         Ok(Response::new(JoinReply {
@@ -125,9 +129,9 @@ impl Cluster for Api {
         let is_asked = |node: &&Node| node.life == "up" || node.id == core.member.node.0;
         let asked = reply.nodes.iter().filter(is_asked).map(|node| NodeId(node.id)).collect();
         // Who takes calls stands in no log: it is asked whatever the consistency.
-        let doors = door::ask(&core, self.membership.config(), asked);
-        let (known, doors) = tokio::join!(known, doors);
-        add_doors(doors, &mut reply);
+        let answers = takes_calls::ask(&core, self.membership.config(), asked);
+        let (known, answers) = tokio::join!(known, answers);
+        add_takes_calls(answers, &mut reply);
         add_followers(known.unwrap_or_else(|| followers::known(&core)), &mut reply);
         reply.quorum = Some(Quorum {
             cut_off: !core.lease.is_held(),
@@ -137,7 +141,7 @@ impl Cluster for Api {
         reply.elections = Some(api::Elections {
             min_ms: core.elections.min_ms,
             max_ms: core.elections.max_ms,
-            farthest_us: core.distances.farthest().map_or(0, followers::us),
+            farthest_us: core.round_trips.farthest().map_or(0, micros),
         });
         Ok(Response::new(StatusReply {
             cluster: core.member.cluster.to_string(),
@@ -333,7 +337,7 @@ fn add_followers(known: Vec<wire::Follower>, reply: &mut StatusReply) {
 }
 
 /// Who takes callers in.
-fn add_doors(mut answers: BTreeMap<NodeId, Answer>, reply: &mut StatusReply) {
+fn add_takes_calls(mut answers: BTreeMap<NodeId, Answer>, reply: &mut StatusReply) {
     for node in &mut reply.nodes {
         let answer = answers.remove(&NodeId(node.id));
         let Answer { takes, why } = match answer.unwrap_or(Answer::new(Takes::No, "not-up")) {

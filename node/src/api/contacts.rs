@@ -35,7 +35,10 @@ use super::{
     survey::{Cursor, Found, Look, PAGE_BYTES_MAX, PAGE_ROWS_MAX, Page, Seen},
     tenancy::{no_contact, refused},
 };
-use crate::{cluster::core::Core, rpc::contacts_server::Contacts, trace};
+use crate::{
+    cluster::{consensus::Core, status::traces},
+    rpc::contacts_server::Contacts,
+};
 
 /// Contacts in one answer, when nothing else is asked for.
 const LIMIT: usize = 1_000;
@@ -147,7 +150,7 @@ impl Contacts for Api {
         };
         let (_, contact) = self.look(&asked.tenant, 0, shown).await?;
         let core = self.core()?;
-        let legs = trace::collect::everywhere(&core, id, core.clock.now().since(time.0).0);
+        let legs = traces::everywhere(&core, id, core.clock.now().since(time.0).0);
         let (mut reply, story) = tokio::join!(legs, story::of(&core, id, time));
         let mut story = story?;
         story.events.iter_mut().for_each(|event| event.caller.clear());

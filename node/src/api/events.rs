@@ -31,7 +31,7 @@ use super::{
     name, records,
     tenancy::refused,
 };
-use crate::{cluster::core::Core, rpc::events_server::Events};
+use crate::{cluster::consensus::Core, rpc::events_server::Events};
 
 /// Consumers of one node at a time.
 pub(super) const CONSUMERS_MAX: usize = 32;

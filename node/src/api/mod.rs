@@ -51,8 +51,8 @@ use tonic::{Request, Status};
 
 use crate::{
     cluster::{
-        core::{Core, ReadError},
-        member::{Membership, no_member},
+        consensus::{Core, ReadError},
+        server::{Membership, no_member},
     },
     tls::require_role,
 };

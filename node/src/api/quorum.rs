@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use tandem_proto::api::v1::{Node, Quorum};
 
-use crate::cluster::roles::may_decide;
+use crate::cluster::members::roles::may_decide;
 
 fn votes(node: &Node) -> bool {
     matches!(node.role.as_str(), "leader" | "voter")

@@ -12,7 +12,7 @@ use tandem_routing::time::ClusterTime;
 use tonic::Status;
 
 use super::records;
-use crate::cluster::core::Core;
+use crate::cluster::consensus::Core;
 
 /// The log's only group.
 const GROUP: GroupId = GroupId(0);

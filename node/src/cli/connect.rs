@@ -14,7 +14,7 @@ use tonic::{
 
 use super::Connection;
 use crate::{
-    cluster::member::NO_MEMBER,
+    cluster::server::NO_MEMBER,
     tls::{Tls, TlsError},
 };
 

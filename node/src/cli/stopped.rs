@@ -16,7 +16,7 @@ use super::{
     output::{self, duration},
 };
 use crate::{
-    cluster::{machine::Replica, refound::refound},
+    cluster::{replica::Replica, server::refound},
     config::{self, Config},
 };
 

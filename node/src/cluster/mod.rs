@@ -1,54 +1,31 @@
-//! Consensus: the shell around openraft, the store and the replicated machine.
+//! The cluster side of a node: Raft, the store and the replicated state machine.
+//!
+//! A command takes this path:
 //!
 //! ```text
-//!  proposer ──▶ (leader's) batcher ──▶ openraft ──▶ store ──▶ machine ──▶ observer ──▶ edge, life
+//!  proposer ──▶ (leader's) batcher ──▶ openraft ──▶ store ──▶ machine ──▶ observer ──▶ edge, tasks
 //! ```
 //!
-//! What a command means is in `crates/cluster`; how entries reach the disk, in `raft-store`.
+//! Each part imports only parts in the rows below its own. A house test refuses import cycles.
+//!
+//! ```text
+//!  server
+//!  tasks      status
+//!  members
+//!  storage
+//!  consensus
+//!  transport
+//!  replica    liveness
+//! ```
+//!
+//! `crates/cluster` defines what a command means, and `raft-store` how entries reach the disk.
 
-mod acknowledged;
-mod attempt;
-pub mod awake;
-pub mod batcher;
-mod beats;
-pub mod clock;
-pub mod clocks;
-mod codec;
-#[cfg(feature = "next")]
-pub(crate) mod coming;
-pub mod core;
-pub mod distance;
-pub mod door;
-pub(crate) mod draining;
-mod ended;
-pub mod fitness;
-pub mod followers;
-mod history;
-mod horizon;
-pub mod identity;
-mod interruptions;
-mod joining;
-pub mod leader;
-pub(crate) mod leadership;
-pub mod lease;
-pub mod life;
-mod looks;
-pub mod machine;
-pub mod member;
-pub mod network;
-pub mod observer;
-mod pace;
-pub mod peer_service;
-pub mod peers;
-pub mod proposer;
-pub mod pulse;
-pub mod quorum;
-pub(crate) mod refound;
-pub(crate) mod removal;
-mod reserved;
-mod retention;
-pub(crate) mod roles;
-mod scrub;
+pub mod consensus;
+pub mod liveness;
+pub(crate) mod members;
+pub mod replica;
 pub mod server;
-mod snapshots;
-pub mod way_out;
+pub(crate) mod status;
+mod storage;
+pub(crate) mod tasks;
+pub mod transport;

@@ -12,7 +12,7 @@ use std::{net::SocketAddr, path::PathBuf, time::Duration};
 use serde::{Deserialize, Serialize};
 use tandem_media_relay::config::{RelayConfig, TelemetryConfig, TlsConfig};
 use tandem_routing::name::Name;
-use tonic::transport::Endpoint;
+use tonic::transport::{Endpoint, Uri};
 
 pub use load::{ConfigError, TABLES, load, parse};
 pub use sip::{DigestAlgorithm, SipConfig, TrunkConfig, TrunkIdentity};
@@ -108,7 +108,7 @@ pub struct ClusterConfig {
     #[serde(default = "defaults::heartbeat_ms")]
     pub heartbeat_ms: u64,
     /// Shortest wait before an election, in milliseconds; more than twice the heartbeat. `None`: by the distance
-    /// between the nodes ([`Elections`](crate::cluster::distance::Elections)).
+    /// between the nodes ([`Elections`](crate::cluster::consensus::Elections)).
     pub election_min_ms: Option<u64>,
     /// Longest wait before an election, in milliseconds. A leader's loss is noticed after this
     /// plus one random wait between the two.
@@ -246,7 +246,7 @@ impl Config {
     /// When its address cannot be used.
     pub fn collector(&self) -> Result<Option<Endpoint>, InvalidSetting> {
         let text = self.telemetry.otlp_endpoint.as_deref().filter(|text| !text.is_empty());
-        text.map(crate::telemetry::otlp::endpoint).transpose().map_err(|problem| InvalidSetting {
+        text.map(otlp_endpoint).transpose().map_err(|problem| InvalidSetting {
             table: "telemetry",
             key: "otlp_endpoint",
             problem: problem.to_owned(),
@@ -382,5 +382,19 @@ mod defaults {
     pub(super) fn level() -> String {
         // An election has a dozen lines of openraft's own; ours say who leads.
         "info,openraft=warn".into()
+    }
+}
+
+/// Reads the setting `otlp_endpoint`; the error says what is wrong with it without repeating it, since people put passwords there.
+fn otlp_endpoint(text: &str) -> Result<Endpoint, &'static str> {
+    let uri: Uri = text.parse().map_err(|_| "it is no URL")?;
+    match (uri.scheme_str(), uri.authority(), uri.path()) {
+        (_, Some(authority), _) if authority.as_str().contains('@') => Err("it has a user's name"),
+        (Some("http"), Some(_), "" | "/") => Ok(Endpoint::from(uri)),
+        (Some("http"), ..) => Err("it has a path, as OTLP over HTTP would; this is OTLP over gRPC"),
+        (Some("https"), ..) => {
+            Err("TLS is not spoken here: let a collector on this host forward the traces")
+        }
+        _ => Err("it does not begin with http://"),
     }
 }

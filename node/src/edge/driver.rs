@@ -26,11 +26,9 @@ use tokio::sync::mpsc;
 use super::{INBOX_MAX, Inbox, Sockets, lease, meter::Meter, notes::Notes, relays::Relays};
 use crate::{
     cluster::{
-        awake::{Moment, Sleeps},
-        core::Core,
-        life::{self, LEG_IDS},
-        observer::ChangedLegs,
-        proposer::ProposeError,
+        consensus::{Core, ProposeError},
+        liveness::{LEG_IDS, Moment, Registration, RegistrationWatch, SleepDetector},
+        replica::ChangedLegs,
     },
     phones, ticks,
 };
@@ -39,7 +37,7 @@ use crate::{
 const INPUTS_PER_TURN: usize = 64;
 
 /// It turns at least so often, which shows that it is alive.
-const BEAT_EVERY: Duration = Duration::from_millis(200);
+const TURN_EVERY: Duration = Duration::from_millis(200);
 
 /// See the module.
 #[derive(Debug)]
@@ -52,7 +50,7 @@ pub struct Driver {
     inbox: Inbox,
     inputs: mpsc::Receiver<Input>,
     /// The current life, as call control knows it.
-    life: Option<Owner>,
+    owner: Option<Owner>,
     /// Legs that call control was told about and that are still in the log, whoever has them now.
     told: BTreeSet<LegId>,
     site_state: Option<SiteState>,
@@ -61,7 +59,7 @@ pub struct Driver {
     relay: Name,
     notes: Notes,
     meter: Meter,
-    sleeps: Sleeps,
+    sleeps: SleepDetector,
 }
 
 impl Driver {
@@ -82,37 +80,37 @@ impl Driver {
             relays,
             inbox,
             inputs,
-            life: None,
+            owner: None,
             told: BTreeSet::new(),
             site_state: None,
             duties: Duties::default(),
-            sleeps: Sleeps::after(Moment::now()),
+            sleeps: SleepDetector::after(Moment::now()),
         }
     }
 
     /// Serves until the process ends.
-    pub async fn run(mut self, mut lives: life::LifeWatch) {
+    pub async fn run(mut self, mut registrations: RegistrationWatch) {
         self.sockets.udp.start(&self.inbox);
         self.sockets.tcp.start(&self.inbox);
         let observed = Arc::clone(&self.core.observed);
         let mut leases = self.core.lease.subscribe();
         let mut applied = observed.applied.subscribe();
         let mut inputs = Vec::with_capacity(INPUTS_PER_TURN);
-        lives.mark_changed();
-        let mut beats = ticks::every(BEAT_EVERY);
+        registrations.mark_changed();
+        let mut idle_ticks = ticks::every(TURN_EVERY);
         loop {
             #[cfg(feature = "next")]
-            crate::cluster::coming::stand_still().await;
-            self.core.pulse.beat();
+            crate::cluster::replica::stand_still().await;
+            self.core.call_progress.advance();
             let wake = self.control.poll_timeout().map(tokio::time::Instant::from_std);
             tokio::select! {
-                _ = beats.tick() => {
+                _ = idle_ticks.tick() => {
                     self.meter.load(&self.control);
-                    self.core.door.is_full(self.control.leg_count() >= LEGS_MAX);
+                    self.core.intake.set_full(self.control.leg_count() >= LEGS_MAX);
                 }
-                Ok(()) = lives.changed() => {
-                    let grant = *lives.borrow_and_update();
-                    self.life_changed(grant);
+                Ok(()) = registrations.changed() => {
+                    let grant = *registrations.borrow_and_update();
+                    self.registration_changed(grant);
                 }
                 Ok(()) = leases.changed() => self.lease_renewed(),
                 () = observed.legs.notified() => {
@@ -126,9 +124,9 @@ impl Driver {
                         return;
                     }
                     for input in inputs.drain(..) {
-                        let runs_anew = self.notice_relay(&input);
+                        let restarted = self.notice_relay(&input);
                         self.feed(input);
-                        if runs_anew {
+                        if restarted {
                             self.site_changed();
                         }
                     }
@@ -154,13 +152,13 @@ impl Driver {
             _ => return false,
         };
         if *relay == self.relay {
-            self.core.door.is_helped(others > 0);
+            self.core.intake.set_helped(others > 0);
         }
-        let runs_anew = matches!(input, Input::RelayRestarted { .. });
-        if runs_anew {
+        let restarted = matches!(input, Input::RelayRestarted { .. });
+        if restarted {
             self.duties.relay_restarted(relay);
         }
-        runs_anew
+        restarted
     }
 
     fn notice_sleep(&mut self) {
@@ -184,9 +182,9 @@ impl Driver {
 
     // --- the log ------------------------------------------------------------------------------------
 
-    fn life_changed(&mut self, grant: Option<life::Grant>) {
+    fn registration_changed(&mut self, grant: Option<Registration>) {
         let node = self.core.member.node;
-        self.life = grant.map(|grant| Owner { node, epoch: grant.epoch });
+        self.owner = grant.map(|grant| Owner { node, epoch: grant.epoch });
         self.feed(Input::Incarnation(grant.map(|grant| Grant {
             epoch: grant.epoch,
             first_leg: grant.first_leg,
@@ -204,7 +202,7 @@ impl Driver {
     }
 
     fn legs_changed(&mut self, changed: &ChangedLegs) {
-        let Some(owner) = self.life else { return };
+        let Some(owner) = self.owner else { return };
         let told = &self.told;
         let views = self.core.store.read(|replica, _| {
             let machine = &replica.0;
@@ -326,7 +324,7 @@ fn no_outcome(error: ProposeError) -> NoOutcome {
         ProposeError::NotDone
         | ProposeError::Overloaded
         | ProposeError::TooLarge
-        | ProposeError::NoLife => NoOutcome::NotDone,
+        | ProposeError::NotRegistered => NoOutcome::NotDone,
     }
 }
 

@@ -2,14 +2,15 @@
 
 use tandem_callcontrol::io::Input;
 
-use crate::cluster::{
-    awake::{Moment, Sleeps},
-    lease::LeaseWatch,
-};
+use crate::cluster::liveness::{LeaseWatch, Moment, SleepDetector};
 
 /// What is to be told before anything else: after a sleep no lease from before it counts.
-pub(super) fn after_sleep(sleeps: &mut Sleeps, now: Moment, lease: &LeaseWatch) -> Vec<Input> {
-    let Some(slept) = sleeps.look(now) else { return Vec::new() };
+pub(super) fn after_sleep(
+    sleeps: &mut SleepDetector,
+    now: Moment,
+    lease: &LeaseWatch,
+) -> Vec<Input> {
+    let Some(slept) = sleeps.check(now) else { return Vec::new() };
     tracing::warn!(?slept, "this machine slept");
     // One that was asked for since it woke up does.
     [Input::Slept].into_iter().chain(current(now, lease)).collect()
@@ -44,7 +45,7 @@ mod tests {
     use tandem_sip::{auth::WallSeconds, prng::Prng};
 
     use super::*;
-    use crate::cluster::awake::Clocks;
+    use crate::cluster::liveness::ClockSource;
 
     const EPOCH: Epoch = Epoch(1);
     /// Virtual time goes on in such steps.
@@ -55,7 +56,7 @@ mod tests {
     const ANSWERS_AFTER: Duration = Duration::from_millis(30);
 
     /// A machine's clocks, which go on when they are told to; and the process, which may be paused before a reading.
-    struct Played {
+    struct FakeClocks {
         start: Instant,
         awake: Cell<Duration>,
         asleep: Cell<Duration>,
@@ -63,7 +64,7 @@ mod tests {
         pause: Cell<Option<(u32, Duration)>>,
     }
 
-    impl Played {
+    impl FakeClocks {
         fn passes(&self, time: Duration) {
             self.awake.set(self.awake.get() + time);
         }
@@ -82,7 +83,7 @@ mod tests {
         }
     }
 
-    impl Clocks for Played {
+    impl ClockSource for FakeClocks {
         fn instant(&self) -> Instant {
             self.reads();
             self.start + self.awake.get()
@@ -96,10 +97,10 @@ mod tests {
 
     /// A node that renews its lease and serves calls, in virtual time.
     struct Node {
-        clocks: Played,
+        clocks: FakeClocks,
         length: Duration,
         lease: LeaseWatch,
-        sleeps: Sleeps,
+        sleeps: SleepDetector,
         control: CallControl,
         /// Whether call control may act.
         acts: bool,
@@ -114,14 +115,14 @@ mod tests {
 
     impl Node {
         fn new(length: Duration) -> Self {
-            let clocks = Played {
+            let clocks = FakeClocks {
                 start: Instant::now(),
                 awake: Cell::default(),
                 asleep: Cell::default(),
                 pause: Cell::default(),
             };
             let mut node = Self {
-                sleeps: Sleeps::after(Moment::read(&clocks)),
+                sleeps: SleepDetector::after(Moment::read(&clocks)),
                 clocks,
                 length,
                 lease: LeaseWatch::default(),

@@ -14,8 +14,8 @@ use tandem_sip::{
 };
 
 use crate::{
-    cluster::observer::Observed,
-    telemetry::metrics as m,
+    cluster::replica::Observed,
+    metrics as m,
     trace::{Direction, Sip, What},
 };
 

@@ -11,7 +11,7 @@ use tandem_media_relay::journal;
 use tandem_routing::name::Name;
 
 use super::repeated::Repeated;
-use crate::cluster::core::Core;
+use crate::cluster::consensus::Core;
 
 /// Logs notes, and knows of those before.
 #[derive(Debug)]
@@ -28,8 +28,8 @@ impl Notes {
 
     pub(super) fn log(&mut self, note: &Note) {
         match note {
-            Note::Released => self.core.door.opens(),
-            Note::Held => self.core.door.closes(),
+            Note::Released => self.core.intake.open(),
+            Note::Held => self.core.intake.close(),
             _ => {}
         }
         if matches!(note, Note::Held) && !self.had_a_lease {

@@ -25,11 +25,9 @@ use tonic::{Status, transport::Channel};
 use super::{Inbox, convert};
 use crate::{
     cluster::{
-        clock::Clock,
-        core::Core,
-        machine::Replica,
-        observer::Observed,
-        peers::{Peers, Purpose},
+        consensus::Core,
+        replica::{Clock, Observed, Replica},
+        transport::{Peers, Purpose},
     },
     rpc::relay_client::RelayClient,
     trace::What,
@@ -45,7 +43,7 @@ const CALL_WITHIN: Duration = Duration::from_millis(500);
 const FIRST_CALL_WITHIN: Duration = Duration::from_millis(1_000);
 /// A relay whose node is down and that does not answer for so long is asked for its sessions again, and left if it does not
 /// answer then.
-const AWAY_MAX: Duration = Duration::from_secs(3);
+const OUTAGE_MAX: Duration = Duration::from_secs(3);
 /// First pause before the events are asked for again; doubles up to the next one.
 const EVENTS_AGAIN: Duration = Duration::from_millis(50);
 const EVENTS_AGAIN_MAX: Duration = Duration::from_secs(2);
@@ -304,7 +302,7 @@ async fn remove(shared: &Shared, removals: Vec<(Ticket, LegId, LegEpoch)>) {
 
 /// Since when a relay whose node is down cannot be reached. Calls that it has ask it for nothing, and would be silent for good.
 #[derive(Debug, Default)]
-struct Away {
+struct Outage {
     since: Option<Instant>,
     /// The log has said so.
     is_told: bool,
@@ -333,7 +331,7 @@ impl Silence {
     }
 }
 
-impl Away {
+impl Outage {
     fn ends(&mut self) {
         *self = Self::default();
     }
@@ -341,7 +339,7 @@ impl Away {
     /// True as soon as its process is known to have ended, and each time that it has been away for that long.
     fn is_too_long(&mut self, now: Instant, silence: Silence) -> bool {
         let ended = self.since.is_none() && silence == Silence::Refused;
-        let due = ended || now - *self.since.get_or_insert(now) >= AWAY_MAX;
+        let due = ended || now - *self.since.get_or_insert(now) >= OUTAGE_MAX;
         if due {
             self.since = Some(now);
         }
@@ -352,12 +350,12 @@ impl Away {
 /// Follows a relay's events for as long as the client lives.
 async fn listen(shared: Shared) {
     let mut pause = EVENTS_AGAIN;
-    let mut away = Away::default();
+    let mut outage = Outage::default();
     loop {
         let request = wire::EventsRequest { node: shared.node.0, process: shared.process };
         match shared.within(shared.client().events(request)).await {
             Ok(mut events) => {
-                away.ends();
+                outage.ends();
                 while let Ok(Some(event)) = events.message().await {
                     pause = EVENTS_AGAIN;
                     match &event.event {
@@ -376,8 +374,8 @@ async fn listen(shared: Shared) {
             Err(status) => {
                 tracing::trace!(relay = %shared.relay, %status, "no events of a relay");
                 let silence = Silence::of(&status);
-                if !shared.has_its_node() && away.is_too_long(Instant::now(), silence) {
-                    if !std::mem::replace(&mut away.is_told, true) {
+                if !shared.has_its_node() && outage.is_too_long(Instant::now(), silence) {
+                    if !std::mem::replace(&mut outage.is_told, true) {
                         tracing::warn!(relay = %shared.relay, "a relay cannot be reached: its calls are moved");
                     }
                     shared.tell(Input::RelayRestarted { relay: shared.relay.clone() }).await;
@@ -396,16 +394,16 @@ mod tests {
     // Goal: a relay whose process has ended is noticed at once, one that is silent after a while; both again and again, and not
     // before when it was there in between.
     #[test]
-    fn a_relay_is_away() {
+    fn an_outage_of_a_relay_is_noticed() {
         let begun = Instant::now();
         for (silence, at_once) in [(Silence::Unexplained, false), (Silence::Refused, true)] {
-            let mut away = Away::default();
+            let mut outage = Outage::default();
             for from in [0, 30] {
                 let seconds =
                     [0, 2, 3, 4, 5, 6].map(|second| begun + Duration::from_secs(from + second));
-                let noticed = seconds.map(|now| away.is_too_long(now, silence));
+                let noticed = seconds.map(|now| outage.is_too_long(now, silence));
                 assert_eq!(noticed, [at_once, false, true, false, false, true]);
-                away.ends();
+                outage.ends();
             }
         }
     }

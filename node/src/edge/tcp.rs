@@ -123,8 +123,8 @@ impl TcpEdge {
         drop(open);
         // An empty queue takes one message.
         outbox.try_send(outgoing).map_err(|_| NotSent)?;
-        let way = Way { id, local: flow.local, remote };
-        tokio::spawn(connect(way, waiting, Arc::clone(&self.table), inbox.clone()));
+        let route = Route { id, local: flow.local, remote };
+        tokio::spawn(connect(route, waiting, Arc::clone(&self.table), inbox.clone()));
         Ok(())
     }
 }
@@ -153,13 +153,13 @@ impl Table {
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Way {
+struct Route {
     id: ConnectionId,
     local: SocketAddr,
     remote: SocketAddr,
 }
 
-impl Way {
+impl Route {
     fn flow(self) -> Flow {
         let connection = Some(self.id);
         Flow { transport: Transport::Tcp, local: self.local, remote: self.remote, connection }
@@ -192,29 +192,34 @@ async fn accept(listener: TcpListener, table: Arc<Table>, inbox: Inbox) {
         }
         let (id, _, waiting) = table.add(&mut open, remote);
         drop(open);
-        let way = Way { id, local, remote };
-        tokio::spawn(run(stream, way, waiting, Arc::clone(&table), inbox.clone()));
+        let route = Route { id, local, remote };
+        tokio::spawn(run(stream, route, waiting, Arc::clone(&table), inbox.clone()));
     }
 }
 
-async fn connect(way: Way, mut waiting: mpsc::Receiver<Outgoing>, table: Arc<Table>, inbox: Inbox) {
-    let made = tokio::time::timeout(CONNECT_WITHIN, open_to(way)).await;
+async fn connect(
+    route: Route,
+    mut waiting: mpsc::Receiver<Outgoing>,
+    table: Arc<Table>,
+    inbox: Inbox,
+) {
+    let made = tokio::time::timeout(CONNECT_WITHIN, open_to(route)).await;
     match made {
-        Ok(Ok(stream)) => run(stream, way, waiting, table, inbox).await,
+        Ok(Ok(stream)) => run(stream, route, waiting, table, inbox).await,
         Ok(Err(_)) | Err(_) => {
-            table.remove(way.id);
+            table.remove(route.id);
             waiting.close();
             fail(&mut waiting, None, &inbox).await;
-            inbox.send(Input::ConnectionClosed(way.id)).await.ok();
+            inbox.send(Input::ConnectionClosed(route.id)).await.ok();
         }
     }
 }
 
-async fn open_to(way: Way) -> io::Result<TcpStream> {
-    let socket = if way.remote.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
+async fn open_to(route: Route) -> io::Result<TcpStream> {
+    let socket = if route.remote.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
     // The peer sees the address that our Via and Contact name.
-    socket.bind(SocketAddr::new(way.local.ip(), 0))?;
-    socket.connect(way.remote).await
+    socket.bind(SocketAddr::new(route.local.ip(), 0))?;
+    socket.connect(route.remote).await
 }
 
 /// Tells call control about messages that were not sent.
@@ -234,7 +239,7 @@ async fn fail(
 
 async fn run(
     stream: TcpStream,
-    way: Way,
+    route: Route,
     waiting: mpsc::Receiver<Outgoing>,
     table: Arc<Table>,
     inbox: Inbox,
@@ -248,22 +253,22 @@ async fn run(
     let (reading, writing) = stream.into_split();
     let (pongs, pong) = mpsc::channel(1);
     tokio::select! {
-        () = read(reading, way, &inbox, pongs) => {}
+        () = read(reading, route, &inbox, pongs) => {}
         () = write(writing, waiting, pong, &inbox) => {}
     }
-    table.remove(way.id);
-    inbox.send(Input::ConnectionClosed(way.id)).await.ok();
+    table.remove(route.id);
+    inbox.send(Input::ConnectionClosed(route.id)).await.ok();
 }
 
 /// Until when a peer must say more. Keep-alives are no messages.
 #[derive(Debug, Clone, Copy)]
-struct Patience {
+struct ReadDeadline {
     messages: u64,
     /// When the connection, or the message that is not whole yet, began.
     begun: Instant,
 }
 
-impl Patience {
+impl ReadDeadline {
     /// With so many bytes of a message that is not whole yet.
     fn ends(&self, now: Instant, pending_bytes: usize) -> Instant {
         if self.messages > 0 && pending_bytes == 0 {
@@ -288,24 +293,24 @@ impl Patience {
 }
 
 /// Reads until the connection or its framing ends.
-async fn read(mut stream: OwnedReadHalf, way: Way, inbox: &Inbox, pongs: mpsc::Sender<()>) {
+async fn read(mut stream: OwnedReadHalf, route: Route, inbox: &Inbox, pongs: mpsc::Sender<()>) {
     let mut framer = StreamFramer::new(KeepAliveRole::AnswersPings);
     let mut buffer = vec![0; READ_BYTES];
-    let mut patience = Patience { messages: 0, begun: Instant::now() };
+    let mut deadline = ReadDeadline { messages: 0, begun: Instant::now() };
     loop {
-        let ends = patience.ends(Instant::now(), framer.pending_bytes());
+        let ends = deadline.ends(Instant::now(), framer.pending_bytes());
         let len = match tokio::time::timeout_at(ends, stream.read(&mut buffer)).await {
             Ok(Ok(len)) if len > 0 => len,
             _ => return,
         };
-        patience.heard(Instant::now(), framer.pending_bytes());
+        deadline.heard(Instant::now(), framer.pending_bytes());
         framer.push(buffer.get(..len).unwrap_or_default());
         loop {
-            let source = way.flow();
+            let source = route.flow();
             let (input, goes_on) = match framer.next_item() {
                 Ok(None) => break,
                 Ok(Some(StreamItem::Message(message))) => {
-                    patience.had_message(Instant::now());
+                    deadline.had_message(Instant::now());
                     (Input::Received { source, message }, true)
                 }
                 Ok(Some(StreamItem::Malformed(failure))) => {
@@ -364,17 +369,17 @@ mod tests {
     // Goal: who connects and says nothing is let go soon, whatever trickles in, as is who does not end a message; a phone that
     // has spoken once may be silent for as long as a registration lasts.
     #[test]
-    fn who_says_nothing_is_let_go() {
+    fn a_silent_connection_is_closed() {
         let begun = Instant::now();
         let at = |seconds| begun + Duration::from_secs(seconds);
-        let mut patience = Patience { messages: 0, begun };
-        patience.heard(at(29), 0);
-        assert_eq!(patience.ends(at(29), 3), begun + REST_WITHIN, "the first message");
-        patience.had_message(at(29));
-        assert_eq!(patience.ends(at(29), 4), at(29) + REST_WITHIN, "part of the next came with it");
-        assert_eq!(patience.ends(at(100), 0), at(100) + IDLE_MAX);
-        patience.heard(at(200), 0);
-        patience.heard(at(229), 5);
-        assert_eq!(patience.ends(at(229), 6), at(200) + REST_WITHIN, "the rest of one");
+        let mut deadline = ReadDeadline { messages: 0, begun };
+        deadline.heard(at(29), 0);
+        assert_eq!(deadline.ends(at(29), 3), begun + REST_WITHIN, "the first message");
+        deadline.had_message(at(29));
+        assert_eq!(deadline.ends(at(29), 4), at(29) + REST_WITHIN, "part of the next came with it");
+        assert_eq!(deadline.ends(at(100), 0), at(100) + IDLE_MAX);
+        deadline.heard(at(200), 0);
+        deadline.heard(at(229), 5);
+        assert_eq!(deadline.ends(at(229), 6), at(200) + REST_WITHIN, "the rest of one");
     }
 }

@@ -15,7 +15,7 @@ use tokio::{net::UdpSocket, sync::mpsc::error::TrySendError};
 use super::Inbox;
 use crate::{
     exit::{Exit, port_error},
-    telemetry::metrics::SIP_DROPPED,
+    metrics::SIP_DROPPED,
 };
 
 /// Bytes that the kernel keeps for us while we are busy; it may grant less.

@@ -23,13 +23,14 @@ use tandem_routing::{
     time::ClusterTime,
 };
 
-use super::{metrics as m, own::Position, totals::Totals};
+use super::{own::Position, totals::Totals};
 use crate::{
     api::{
         read::{Counts, end_reason},
         survey::{Cursor, Look},
     },
-    cluster::{awake::Moment, core::Core},
+    cluster::{consensus::Core, liveness::Moment},
+    metrics as m,
 };
 
 /// A node that has heard no leader for longer is not current,

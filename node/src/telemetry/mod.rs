@@ -4,14 +4,11 @@
 
 mod center;
 pub mod log;
-pub mod metrics;
 pub(crate) mod otlp;
 mod own;
 mod probe;
 mod reference;
-mod timing;
 mod totals;
 
 pub(crate) use probe::Probe;
 pub use reference::reference;
-pub(crate) use timing::Timing;

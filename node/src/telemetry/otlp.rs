@@ -15,13 +15,13 @@ use sha2::{Digest, Sha256};
 use tandem_cluster::ids::{ContactId, LegId};
 use tandem_proto::api::v1::TraceStep;
 use tokio::sync::mpsc;
-use tonic::transport::{Endpoint, Uri};
+use tonic::transport::Endpoint;
 
-use super::metrics::SPANS;
 use crate::{
     api::read::end_reason,
-    cluster::{core::Core, member::Membership},
-    trace::{EndedContact, Finished, collect, utc_us},
+    cluster::{consensus::Core, server::Membership, status::traces, transport::micros},
+    metrics::SPANS,
+    trace::{EndedContact, Finished, utc_us},
 };
 
 /// Spans that may wait for the collector.
@@ -33,26 +33,13 @@ const SETTLES: Duration = Duration::from_secs(1);
 /// How long the collector may take.
 const EXPORT_WITHIN: Duration = Duration::from_secs(5);
 
-/// Reads the setting `otlp_endpoint`; the error says what is wrong with it without repeating it, since people put passwords there.
-pub(crate) fn endpoint(text: &str) -> Result<Endpoint, &'static str> {
-    let uri: Uri = text.parse().map_err(|_| "it is no URL")?;
-    match (uri.scheme_str(), uri.authority(), uri.path()) {
-        (_, Some(authority), _) if authority.as_str().contains('@') => Err("it has a user's name"),
-        (Some("http"), Some(_), "" | "/") => Ok(Endpoint::from(uri).connect_timeout(EXPORT_WITHIN)),
-        (Some("http"), ..) => Err("it has a path, as OTLP over HTTP would; this is OTLP over gRPC"),
-        (Some("https"), ..) => {
-            Err("TLS is not spoken here: let a collector on this host forward the traces")
-        }
-        _ => Err("it does not begin with http://"),
-    }
-}
-
 /// Sends spans until the process ends.
 pub(crate) async fn export(membership: Arc<Membership>, collector: Endpoint) {
     let core = membership.until_member().await;
     let (sender, mut waiting) = mpsc::channel(WAITING_MAX);
     core.observed.traces.tell(sender);
-    let mut client = TraceServiceClient::new(collector.connect_lazy());
+    let mut client =
+        TraceServiceClient::new(collector.connect_timeout(EXPORT_WITHIN).connect_lazy());
     let node = &membership.config().node;
     let resource = Resource {
         attributes: vec![
@@ -130,7 +117,7 @@ fn contact_span(core: &Core, contact: &EndedContact, ago: Duration) -> Span {
     });
     let now_us = utc_us();
     let began_us = now_us.saturating_sub(core.clock.now().since(contact.admitted).0 * 1_000);
-    let ended_us = now_us.saturating_sub(crate::cluster::followers::us(ago));
+    let ended_us = now_us.saturating_sub(micros(ago));
     Span {
         trace_id,
         span_id,
@@ -150,7 +137,7 @@ fn contact_span(core: &Core, contact: &EndedContact, ago: Duration) -> Span {
 fn leg_span(core: &Core, leg: LegId) -> Option<Span> {
     let trace = core.observed.traces.of_leg(leg)?;
     let (trace_id, parent_span_id) = ids(core, trace.contact);
-    let (steps, media) = collect::shown(core, &trace);
+    let (steps, media) = traces::shown(core, &trace);
     let (first, last) = (steps.first()?, steps.last()?);
     let (name, kind) = match first.agent.as_str() {
         "" => ("caller leg", span::SpanKind::Server),

@@ -6,10 +6,10 @@ use openraft::type_config::async_runtime::watch::WatchReceiver;
 use tandem_media_relay::telemetry::Page;
 use tandem_raft_store::LogId;
 
-use super::metrics as m;
 use crate::{
-    cluster::{core::Core, followers},
+    cluster::{consensus::Core, status::followers, transport::micros},
     config::Config,
+    metrics as m,
 };
 
 /// Makes the series exist that alerts ask for before they have counted anything: a rate sees no step from nothing to 1.
@@ -117,8 +117,8 @@ fn disk(core: &Core, page: &mut Page) {
     page.number(&m::DISK_SYNCS, &[], counters.syncs);
     page.number(&m::DISK_WRITTEN, &[], counters.entry_bytes);
     page.number(&m::DISK_QUEUED, &[], counters.queue_bytes);
-    let fitness = core.fitness.of(core.member.node).unwrap_or_default();
-    page.micros(&m::DISK_SYNC, &[], followers::us(fitness.sync).max(counters.sync_us_pending));
+    let fitness = core.health.of(core.member.node).unwrap_or_default();
+    page.micros(&m::DISK_SYNC, &[], micros(fitness.sync).max(counters.sync_us_pending));
     if let Some(room) = fitness.room {
         page.number(&m::DISK_FREE, &[], room.free);
         page.number(&m::DISK_SIZE, &[], room.total);

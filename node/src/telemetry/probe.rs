@@ -13,14 +13,15 @@ use tandem_media_relay::{
 };
 use tokio::runtime::Handle;
 
-use super::{center::Center, metrics, own};
+use super::{center::Center, own};
 use crate::{
     cluster::{
-        door::{self, Answer, Takes},
-        member::Membership,
+        server::Membership,
+        status::takes_calls::{self, Answer, Takes},
     },
     config::Config,
     exit::Exit,
+    metrics,
 };
 
 /// How long the node's threads may take to answer.
@@ -98,22 +99,23 @@ impl Probe {
         answer.ok()?.ok()
     }
 
-    fn door(&self) -> Answer {
+    fn takes_calls(&self) -> Answer {
         let refuses = |why| Answer::new(Takes::No, why);
         let Some(membership) = self.0.membership.get() else { return refuses("starting") };
         let Some(core) = membership.core() else { return refuses("no-member") };
         let config = Arc::clone(membership.config());
-        self.ask(async move { door::own(&core, &config).await }).unwrap_or(refuses("stalled"))
+        self.ask(async move { takes_calls::own(&core, &config).await })
+            .unwrap_or(refuses("stalled"))
     }
 }
 
 impl Source for Probe {
     fn read(&self, page: &mut Page) {
         page.set(&CERTIFICATE_EXPIRY, &[], self.0.certificate_ends_s as f64);
-        let door = self.door();
-        page.flag(&metrics::ACCEPTS_CALLS, &[], door.takes == Takes::Yes);
+        let takes_calls = self.takes_calls();
+        page.flag(&metrics::ACCEPTS_CALLS, &[], takes_calls.takes == Takes::Yes);
         for (reason, _) in REFUSALS {
-            page.flag(&metrics::REFUSING, &[reason], door.why == reason);
+            page.flag(&metrics::REFUSING, &[reason], takes_calls.why == reason);
         }
         let core = self.0.membership.get().and_then(|membership| membership.core());
         let is_current = core.is_some_and(|core| {
@@ -131,7 +133,7 @@ impl Source for Probe {
     }
 
     fn ready(&self) -> Health {
-        match self.door() {
+        match self.takes_calls() {
             Answer { takes: Takes::Yes, why } if why.is_empty() => {
                 Ok("the node accepts calls".to_owned())
             }

@@ -2,7 +2,7 @@
 
 use tandem_media_relay::telemetry::{Group, Kind, Metric, Scope, relay};
 
-use super::metrics;
+use crate::metrics;
 
 const INTRODUCTION: &str = "\
 # Metrics
@@ -14,7 +14,7 @@ Every metric of node and relay. [operating/monitoring.md](operating/monitoring.m
   maximum, after the rate: `max by (queue) (rate(tandem_queue_answered_total[5m]))`.
 - Counters begin at 0 when the process starts. The cluster's rise by exactly what `tandem stats` counts.
 
-This page is generated from `node/src/telemetry/metrics.rs` and `media-relay/src/telemetry`:
+This page is generated from `node/src/metrics.rs` and `media-relay/src/telemetry`:
 `UPDATE=1 cargo test -p tandem-node reference`.
 ";
 

@@ -3,7 +3,6 @@
 //! A step has no field that could hold a header, a body or a pressed key, so no number or password can get into a trace.
 //! Memory is bounded: `STEPS_MAX` for each leg that is open here, and for the last `trace_legs` that ended.
 
-pub(crate) mod collect;
 mod step;
 
 use std::{
@@ -28,10 +27,10 @@ use tokio::sync::mpsc;
 
 pub(crate) use step::{Direction, Session, Sip, What};
 
-use crate::telemetry::metrics::SPANS;
+use crate::metrics::SPANS;
 
 /// Steps of one leg; of a longer story the first half and the latest are kept.
-const STEPS_MAX: usize = 64;
+pub(crate) const STEPS_MAX: usize = 64;
 /// INVITEs that have no leg in the log yet, or never get one,
 const EARLY_MAX: usize = 4_096;
 /// and the steps of each.
@@ -44,23 +43,23 @@ pub(crate) fn utc_us() -> u64 {
 }
 
 #[derive(Debug, Clone)]
-struct Step {
-    utc_us: u64,
-    what: What,
+pub(crate) struct Step {
+    pub(crate) utc_us: u64,
+    pub(crate) what: What,
 }
 
 /// One leg's story at this node.
 #[derive(Debug, Clone)]
 pub(crate) struct LegTrace {
     pub(crate) contact: ContactId,
-    leg: LegId,
-    role: LegRole,
+    pub(crate) leg: LegId,
+    pub(crate) role: LegRole,
     /// `None` until we invite its phone.
     call: Option<CallKey>,
     ended: Option<Instant>,
-    steps: Vec<Step>,
+    pub(crate) steps: Vec<Step>,
     /// Steps that were taken out of the middle.
-    left_out: u32,
+    pub(crate) left_out: u32,
 }
 
 impl LegTrace {
@@ -73,7 +72,7 @@ impl LegTrace {
     }
 
     /// What its relay was last told.
-    fn session(&self) -> Option<&Session> {
+    pub(crate) fn session(&self) -> Option<&Session> {
         self.steps.iter().rev().find_map(|step| match &step.what {
             What::Session(session) => Some(&**session),
             _ => None,
@@ -241,7 +240,7 @@ impl Traces {
     }
 
     /// A contact's first legs, and since when nothing has been forgotten.
-    fn legs_of(&self, contact: ContactId, most: usize) -> (Vec<LegId>, Instant) {
+    pub(crate) fn legs_of(&self, contact: ContactId, most: usize) -> (Vec<LegId>, Instant) {
         let tables = self.tables.lock();
         let own = tables.by_contact.range((contact, LegId::default())..);
         let legs = own.take_while(|(of, _)| *of == contact).map(|(_, leg)| *leg);

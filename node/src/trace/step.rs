@@ -43,7 +43,7 @@ pub(crate) struct Sip {
 /// What a relay was told to do.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Session {
-    pub(super) relay: Name,
+    pub(crate) relay: Name,
     source: Source,
     codec: Codec,
     direction: MediaDirection,
@@ -114,7 +114,7 @@ impl What {
     }
 
     /// In the API's words; who, where and when are the caller's to fill in.
-    pub(super) fn shown(&self) -> TraceStep {
+    pub(crate) fn shown(&self) -> TraceStep {
         let step = |kind: &str, text: String, peer: Option<&Endpoint>| TraceStep {
             kind: kind.to_owned(),
             text,

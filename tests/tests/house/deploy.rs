@@ -10,7 +10,7 @@ use std::{
 
 use clap::Parser;
 use tandem_media_relay::limits::FILES_RESERVED;
-use tandem_node::{cli, cluster::distance::Elections, config::StartRelay, exit::Exit};
+use tandem_node::{cli, cluster::consensus::Elections, config::StartRelay, exit::Exit};
 
 use super::{files, root};
 

@@ -3,7 +3,7 @@
 use std::{fs, time::Duration};
 
 use tandem_chaos::center::{self, QueueSetup};
-use tandem_node::cluster::machine::Replica;
+use tandem_node::cluster::replica::Replica;
 use tandem_raft_store::{ClusterId, DiskId, Identity, NoObserver, Options, Start, Store};
 
 use crate::support::{Lab, NUMBER, QUEUE, agents};

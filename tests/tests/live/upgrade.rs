@@ -17,7 +17,7 @@ use crate::{
     support::{Center, Lab, PATIENCE_MS, Shift, programs},
 };
 
-/// The coming version's program (`node/src/cluster/coming.rs`).
+/// The coming version's program (`node/src/cluster/replica/next_version.rs`).
 const NEXT: &str = "tandem-next";
 /// More log entries than lie between two comparisons of the nodes' states.
 const CHANGES: usize = 600;

@@ -9,7 +9,7 @@ use openraft::{
     storage::{IOFlushed, RaftLogStorage, RaftSnapshotBuilder, RaftStateMachine},
     type_config::TypeConfigExt,
 };
-use tandem_node::cluster::machine::Replica;
+use tandem_node::cluster::replica::Replica;
 use tandem_raft_store::{
     ClusterId, DiskId, Entry, EntryData, Expected, Identity, LogStore, NoObserver, Options,
     Payload, Snapshot, Start, StateMachine, Store, StoreHandle, TypeConfig, log_id,

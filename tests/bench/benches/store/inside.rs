@@ -17,7 +17,7 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use tandem_cluster::command::Command;
-use tandem_node::cluster::{core::Core, member::Membership};
+use tandem_node::cluster::{consensus::Core, server::Membership};
 use tandem_routing::{
     command::{Command as QueueCommand, Readiness},
     ids::TenantId,

@@ -8,7 +8,7 @@ use tandem_chaos::{
     cluster::{CITIES, Loopback, Plan, Timing},
 };
 use tandem_node::{
-    cluster::machine::Replica,
+    cluster::replica::Replica,
     rpc::{contacts_client::ContactsClient, queues_client::QueuesClient},
 };
 use tandem_phone::{AnswerPolicy, Call, CallPlan, Caller, Vanish, World, WorldOptions};

@@ -1,0 +1,380 @@
+//! The leader's door to the log: whatever commands are waiting travel in one entry, with one reply
+//! each. No fixed delay: while few entries are in flight (near nodes: none) a command leaves as soon as nobody else
+//! is about to write; else commands gather.
+
+use std::{sync::Arc, time::Duration};
+
+use bytes::Bytes;
+use openraft::{
+    errors::{ClientWriteError, ForwardReason},
+    raft::{ClientWriteResult, responder::ProgressResponder},
+    type_config::async_runtime::watch::WatchReceiver,
+};
+use tandem_cluster::{
+    command::{Batch, Command, Envelope, Evidence, Room},
+    ids::{Epoch, GroupId, NodeId},
+};
+use tandem_raft_store::{EntryData, StoreHandle, TypeConfig};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
+
+use crate::cluster::{
+    liveness::LeaseTable,
+    replica::{Clock, Raft, Replica},
+    transport::RoundTrips,
+};
+
+/// Entries of commands in flight at a time, where the way to another node is long. Where all are near, it is one:
+/// nobody waits long for it, and fewer and larger entries cost less.
+const ENTRIES_IN_FLIGHT: u32 = 8;
+/// From so far away, there and back, a way is long.
+const FAR: Duration = Duration::from_millis(5);
+/// Before an entry is made, all other tasks of this node get their turn, until so many times in a row none of them
+/// brought a command,
+const QUIET_TURNS: u32 = 6;
+/// and at most so often.
+const TURNS_MAX: u32 = 64;
+/// While there is no room in flight: how often it is looked whether this node still leads a quorum.
+const CHECK_EVERY: Duration = Duration::from_millis(50);
+/// Groups of commands that may wait for an entry,
+const WAITING_MAX: usize = 4_096;
+/// and how large they may be together.
+const WAITING_KIB_MAX: u32 = 64 * 1_024;
+/// Commands that are handed over together; several groups fit one entry.
+pub const GROUP_MAX: usize = 256;
+
+/// One encoded outcome per command.
+type Outcomes = Vec<Bytes>;
+
+/// Why commands did not enter the log here.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum NotCommitted {
+    /// Another node leads; nothing was done.
+    #[error("another node leads")]
+    NotLeader(Option<NodeId>),
+    /// This node leads, and no quorum hears it; nothing was done.
+    #[error("no quorum hears this leader")]
+    NoQuorum,
+    /// Whether it was done is not known; the same numbers may be proposed again.
+    #[error("the outcome is not known yet")]
+    Unknown,
+    /// Too much is waiting already; nothing was done.
+    #[error("too many commands are waiting")]
+    Overloaded,
+    /// Raft has stopped on this node.
+    #[error("this node has stopped")]
+    Stopped,
+}
+
+struct Waiting {
+    envelopes: Vec<Envelope>,
+    reply: oneshot::Sender<Result<Outcomes, NotCommitted>>,
+    /// Given back when they are in an entry, or refused.
+    _memory: OwnedSemaphorePermit,
+}
+
+/// Hands commands to the log of this node.
+#[derive(Debug, Clone)]
+pub struct Batcher {
+    queue: mpsc::Sender<Waiting>,
+    /// What may wait, in KiB.
+    memory: Arc<Semaphore>,
+}
+
+impl Batcher {
+    /// Starts the task that makes entries; it ends with the last handle. A leader whom no quorum heard
+    /// for longer than `silence_max` takes nothing in.
+    #[must_use]
+    pub fn start(
+        raft: Raft,
+        clock: Arc<Clock>,
+        store: StoreHandle<Replica>,
+        lease_table: LeaseTable,
+        silence_max: Duration,
+        round_trips: RoundTrips,
+    ) -> Self {
+        let (queue, waiting) = mpsc::channel(WAITING_MAX);
+        tokio::spawn(
+            EntryWriter { raft, clock, store, lease_table, silence_max, round_trips }.run(waiting),
+        );
+        Self { queue, memory: Arc::new(Semaphore::new(WAITING_KIB_MAX as usize)) }
+    }
+
+    /// Puts commands (one [`Room::of_group`] of [`GROUP_MAX`]) into the log and waits for their outcomes.
+    ///
+    /// # Errors
+    /// [`NotCommitted`].
+    pub async fn commit(&self, envelopes: Vec<Envelope>) -> Result<Outcomes, NotCommitted> {
+        let mut room = Room::of_group(GROUP_MAX);
+        let all = room.bytes();
+        room.take_all(&envelopes).map_err(|_| NotCommitted::Overloaded)?;
+        let kib = u32::try_from((all - room.bytes()).div_ceil(1_024)).unwrap_or(u32::MAX);
+        let memory = Arc::clone(&self.memory).try_acquire_many_owned(kib);
+        let memory = memory.map_err(|_| NotCommitted::Overloaded)?;
+        let (reply, outcomes) = oneshot::channel();
+        self.queue.try_send(Waiting { envelopes, reply, _memory: memory }).map_err(|error| {
+            match error {
+                mpsc::error::TrySendError::Full(_) => NotCommitted::Overloaded,
+                mpsc::error::TrySendError::Closed(_) => NotCommitted::Stopped,
+            }
+        })?;
+        outcomes.await.unwrap_or(Err(NotCommitted::Unknown))
+    }
+}
+
+/// What makes entries.
+struct EntryWriter {
+    raft: Raft,
+    clock: Arc<Clock>,
+    store: StoreHandle<Replica>,
+    lease_table: LeaseTable,
+    silence_max: Duration,
+    round_trips: RoundTrips,
+}
+
+impl EntryWriter {
+    async fn run(self, mut waiting: mpsc::Receiver<Waiting>) {
+        let in_flight = Arc::new(Semaphore::new(ENTRIES_IN_FLIGHT as usize));
+        let mut left = None;
+        loop {
+            let first = match left.take() {
+                Some(first) => first,
+                None => match waiting.recv().await {
+                    Some(first) => first,
+                    None => return,
+                },
+            };
+            let room = self.room(&in_flight).await;
+            others_write(&waiting).await;
+            let (groups, over) = gather(first, &mut waiting);
+            left = over;
+            match room {
+                Ok(permit) => self.propose(groups, permit).await,
+                Err(error) => refuse(groups, error),
+            }
+        }
+    }
+
+    /// Waits for room in flight, as long as this node may take something in: without a quorum, what is
+    /// in flight never ends.
+    async fn room(&self, in_flight: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, NotCommitted> {
+        loop {
+            if !self.raft.is_leader() {
+                let leader = self.raft.current_leader().await.map(NodeId);
+                return Err(NotCommitted::NotLeader(leader));
+            }
+            if !self.is_heard() {
+                return Err(NotCommitted::NoQuorum);
+            }
+            let permit = Arc::clone(in_flight).acquire_many_owned(self.share_in_flight());
+            match tokio::time::timeout(CHECK_EVERY, permit).await {
+                Ok(Ok(permit)) => return Ok(permit),
+                // Nobody closes it.
+                Ok(Err(_)) => return Err(NotCommitted::Stopped),
+                Err(_) => {}
+            }
+        }
+    }
+
+    /// How much of the room in flight an entry takes.
+    fn share_in_flight(&self) -> u32 {
+        let is_near = self.round_trips.farthest().is_some_and(|round_trip| round_trip < FAR);
+        if is_near { ENTRIES_IN_FLIGHT } else { 1 }
+    }
+
+    /// Whether a quorum answered this leader lately. What a leader takes in without one may be carried out
+    /// long after everybody was told that it failed, when the others come back.
+    fn is_heard(&self) -> bool {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let mut voters = metrics.membership_config.membership().voter_ids();
+        let others = voters.any(|voter| voter != metrics.id);
+        match metrics.last_quorum_acked {
+            Some(acked) if others => openraft::Instant::elapsed(&*acked) <= self.silence_max,
+            // Alone, or a moment after its election.
+            _ => true,
+        }
+    }
+
+    async fn propose(&self, groups: Vec<Waiting>, permit: OwnedSemaphorePermit) {
+        let (envelopes, replies): (Vec<_>, Vec<_>) =
+            groups.into_iter().map(|group| (group.envelopes, group.reply)).unzip();
+        let counts: Vec<usize> = envelopes.iter().map(Vec::len).collect();
+        let mut envelopes: Vec<Envelope> = envelopes.into_iter().flatten().collect();
+        envelopes.iter_mut().for_each(|envelope| {
+            withdraw(&mut envelope.command, |node, epoch| self.lease_table.gave_up(node, epoch));
+        });
+        let batch = Batch {
+            // The version in force, not ours: an older follower must not stop over our entries.
+            machine_version: self.store.read(|replica, _| replica.0.header().machine_version),
+            group: GroupId(0),
+            time: self.clock.now(),
+            envelopes,
+        };
+        let data = match batch.encode().map(EntryData::new) {
+            Ok(Ok(data)) => data,
+            _ => {
+                tracing::error!(commands = batch.envelopes.len(), "a batch is over the limits");
+                answer(replies, Err(NotCommitted::Overloaded), &counts);
+                return;
+            }
+        };
+        let (responder, done) = ProgressResponder::complete_only();
+        if self.raft.client_write_ff(data, Some(responder)).await.is_err() {
+            answer(replies, Err(NotCommitted::Stopped), &counts);
+            return;
+        }
+        tokio::spawn(async move {
+            let result = match done.await {
+                Ok(result) => outcome(result),
+                Err(_) => Err(NotCommitted::Unknown),
+            };
+            answer(replies, result, &counts);
+            drop(permit);
+        });
+    }
+}
+
+/// Takes the effect from a verdict that a lease ran out, unless this leader gave it: a predecessor's may
+/// come late, and the lease may run again by then. Its number is used up by a life that never was, or
+/// it would be tried again and again.
+fn withdraw(command: &mut Command, gave_up: impl Fn(NodeId, Epoch) -> bool) {
+    if let Command::NodeLost { node, epoch, evidence: Evidence::LeaseExpired } = command
+        && !gave_up(*node, *epoch)
+    {
+        tracing::info!(%node, %epoch, "an earlier leader's verdict on a lease is withdrawn");
+        *epoch = Epoch(0);
+    }
+}
+
+/// Lets everybody write who is ready to. Those who were answered by the entry before write again at once, and would
+/// else always miss the next one: two halves of them would take turns, with twice as many entries. Where nobody comes
+/// this takes microseconds.
+async fn others_write<T>(waiting: &mpsc::Receiver<T>) {
+    let (mut before, mut quiet) = (waiting.len(), 0);
+    for _ in 0..TURNS_MAX {
+        tokio::task::yield_now().await;
+        let now = waiting.len();
+        quiet = if now == before { quiet + 1 } else { 0 };
+        before = now;
+        if quiet == QUIET_TURNS {
+            return;
+        }
+    }
+}
+
+/// Everything that waits now and fits one entry, and the group that did not fit any more.
+fn gather(
+    first: Waiting,
+    waiting: &mut mpsc::Receiver<Waiting>,
+) -> (Vec<Waiting>, Option<Waiting>) {
+    let mut room = Room::of_entry();
+    let mut groups = Vec::new();
+    let mut next = Some(first);
+    while let Some(group) = next {
+        // A group alone always fits an empty entry.
+        if room.take_all(&group.envelopes).is_err() && !groups.is_empty() {
+            return (groups, Some(group));
+        }
+        groups.push(group);
+        next = waiting.try_recv().ok();
+    }
+    (groups, None)
+}
+
+fn outcome(result: ClientWriteResult<TypeConfig>) -> Result<Outcomes, NotCommitted> {
+    match result {
+        Ok(response) => Ok(response.data.replies),
+        // openraft's own rule: it was refused at the door.
+        Err(ClientWriteError::ForwardToLeader(forward))
+            if forward.reason == ForwardReason::LeaseExpired =>
+        {
+            Err(NotCommitted::NoQuorum)
+        }
+        // The entry may have been written before the leadership was lost: not "not done".
+        Err(ClientWriteError::ForwardToLeader(_)) => Err(NotCommitted::Unknown),
+        Err(error) => {
+            tracing::error!(%error, "an entry of commands was refused");
+            Err(NotCommitted::Unknown)
+        }
+    }
+}
+
+fn answer(
+    replies: Vec<oneshot::Sender<Result<Outcomes, NotCommitted>>>,
+    result: Result<Outcomes, NotCommitted>,
+    counts: &[usize],
+) {
+    let mut outcomes = match result {
+        Ok(outcomes) => outcomes.into_iter(),
+        Err(error) => {
+            for reply in replies {
+                // Whoever asked may have given up.
+                reply.send(Err(error)).ok();
+            }
+            return;
+        }
+    };
+    for (reply, count) in replies.into_iter().zip(counts) {
+        let share: Outcomes = outcomes.by_ref().take(*count).collect();
+        let complete = share.len() == *count;
+        reply.send(if complete { Ok(share) } else { Err(NotCommitted::Unknown) }).ok();
+    }
+}
+
+fn refuse(groups: Vec<Waiting>, error: NotCommitted) {
+    for group in groups {
+        group.reply.send(Err(error)).ok();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: whoever was answered by one entry and writes again shares the next one; and one that writes without end
+    // does not keep the others waiting.
+    #[tokio::test]
+    async fn who_is_ready_to_write_travels_together() {
+        let (queue, waiting) = mpsc::channel(WAITING_MAX);
+        let answers: Vec<_> = (0..256)
+            .map(|_| {
+                let (answer, answered) = oneshot::channel::<()>();
+                let queue = queue.clone();
+                tokio::spawn(async move {
+                    answered.await.expect("an answer");
+                    queue.send(()).await
+                });
+                answer
+            })
+            .collect();
+        answers.into_iter().for_each(|answer| answer.send(()).expect("somebody waits"));
+        others_write(&waiting).await;
+        assert_eq!(waiting.len(), 256);
+        tokio::spawn(async move {
+            while queue.try_send(()).is_ok() {
+                tokio::task::yield_now().await;
+            }
+        });
+        others_write(&waiting).await;
+        assert!(waiting.len() < WAITING_MAX);
+    }
+
+    // Goal: only a verdict on a lease that this leader did not give is withdrawn.
+    #[test]
+    fn whose_verdict_counts() {
+        let lost = |epoch, evidence| Command::NodeLost { node: NodeId(2), epoch, evidence };
+        for (evidence, gave_up, counts) in [
+            (Evidence::LeaseExpired, true, true),
+            (Evidence::LeaseExpired, false, false),
+            (Evidence::Witness, false, true),
+        ] {
+            let mut command = lost(Epoch(4), evidence);
+            withdraw(&mut command, |node, epoch| {
+                assert_eq!((node, epoch), (NodeId(2), Epoch(4)));
+                gave_up
+            });
+            let epoch = if counts { Epoch(4) } else { Epoch(0) };
+            assert_eq!(command, lost(epoch, evidence), "{evidence:?} {gave_up}");
+        }
+    }
+}

@@ -1,0 +1,259 @@
+//! The running consensus of a member: Raft, store, and what is built on them.
+
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use openraft::type_config::async_runtime::watch::WatchReceiver;
+use parking_lot::Mutex;
+use tandem_cluster::{
+    command::{Command, Outcome},
+    ids::{DiskId, NodeId},
+    node::Node,
+};
+use tandem_raft_store::{NodeRecord, StoreHandle};
+use tonic::{Code, Request};
+
+use super::{
+    batcher::Batcher,
+    elections::Elections,
+    propose_error::ProposeError,
+    proposer::{Proposer, Then},
+    quorum::Quorum,
+};
+use crate::{
+    cluster::{
+        liveness::{HealthReports, Intake, LeaseTable, LeaseWatch, ProgressCounter},
+        replica::{Clock, Observed, Raft, Replica, WallClocks},
+        transport::{Member, Peers, Purpose, RoundTrips, SnapshotTransfers, named_leader},
+    },
+    config::ClusterConfig,
+    rpc::peer_client::PeerClient,
+};
+
+/// How long a read waits for this node to catch up with the quorum.
+const READ_WAIT: Duration = Duration::from_secs(3);
+
+/// How long one step of founding or joining may take.
+pub(crate) const STEP_WITHIN: Duration = Duration::from_secs(10);
+
+/// Everything a member runs.
+#[derive(Debug)]
+pub struct Core {
+    /// Who this is.
+    pub member: Member,
+    /// Timings.
+    pub config: ClusterConfig,
+    /// Raft itself.
+    pub raft: Raft,
+    /// The store's handle: reads and snapshots.
+    pub store: StoreHandle<Replica>,
+    /// Connections to the others.
+    pub peers: Peers,
+    /// ClusterTime here.
+    pub clock: Arc<Clock>,
+    /// What applied entries left to do.
+    pub observed: Arc<Observed>,
+    /// The log's door while this node leads.
+    pub batcher: Batcher,
+    /// This node's own commands.
+    pub proposer: Proposer,
+    /// Proof of leadership.
+    pub quorum: Quorum,
+    /// The same for leases that last.
+    pub renewals: Quorum,
+    /// This node's lease.
+    pub lease: LeaseWatch,
+    /// Whether calls are served.
+    pub call_progress: ProgressCounter,
+    /// Whether callers are taken in.
+    pub intake: Intake,
+    /// What time the other nodes have.
+    pub wall_clocks: WallClocks,
+    /// Counts installed snapshots. The installer locks it from before it records the gap in the history until the
+    /// snapshot is in force. The task that closes the gap locks it too, so it cannot close the gap of a newer snapshot.
+    pub installed: tokio::sync::Mutex<u64>,
+    /// How well nodes would lead.
+    pub health: HealthReports,
+    /// Held while the leader changes the membership.
+    pub membership: tokio::sync::Mutex<()>,
+    /// For how long elections wait, while Raft runs.
+    pub elections: Elections,
+    /// Snapshots on their way to the others, and to this node.
+    pub transfers: SnapshotTransfers,
+    /// How far away the others are.
+    pub round_trips: RoundTrips,
+    /// Whom the leader has heard, while this node leads.
+    pub lease_table: LeaseTable,
+    /// When this node last heard a leader.
+    pub leader_heard: Mutex<Instant>,
+}
+
+/// Why a reading cannot be given.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ReadError {
+    /// No leader proved its quorum in time.
+    #[error(
+        "no quorum confirmed this reading in time: this site may be cut off; ask for a local \
+         reading (--consistency local) to see what this node knows"
+    )]
+    NoQuorum,
+    /// This node lags.
+    #[error("this node has not caught up with the cluster yet; try again, or ask another node")]
+    Behind,
+    /// The log does not come here: it would wait without end.
+    #[error("the cluster does not know this node, or knows it with another disk; ask another node")]
+    NotMember,
+}
+
+impl Core {
+    /// The record of a node in the membership.
+    #[must_use]
+    pub fn record(&self, node: NodeId) -> Option<NodeRecord> {
+        let metrics = self.raft.server_metrics();
+        let view = metrics.borrow_watched();
+        view.membership_config.membership().get_node(&node.0).cloned()
+    }
+
+    /// Who votes; while that is being changed, who will.
+    #[must_use]
+    pub fn voters(&self) -> Vec<NodeId> {
+        let metrics = self.raft.server_metrics();
+        let view = metrics.borrow_watched();
+        let sets = view.membership_config.membership().get_joint_config();
+        sets.last().into_iter().flatten().map(|id| NodeId(*id)).collect()
+    }
+
+    /// The other members of the cluster.
+    #[must_use]
+    pub fn others(&self) -> Vec<NodeId> {
+        let metrics = self.raft.server_metrics();
+        let view = metrics.borrow_watched();
+        let nodes = view.membership_config.membership().nodes();
+        nodes.map(|(id, _)| NodeId(*id)).filter(|id| *id != self.member.node).collect()
+    }
+
+    /// How far the log is applied here; `None` when that is all of it, or a snapshot comes in its place.
+    pub(crate) fn applying(&self) -> Option<u64> {
+        if self.transfers.to(self.member.node).is_some() {
+            return None;
+        }
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let index = |id: &Option<tandem_raft_store::LogId>| id.map_or(0, |id| id.index);
+        let (committed, applied) =
+            (index(&metrics.cluster_committed), index(&metrics.last_applied));
+        (committed > applied).then_some(applied)
+    }
+
+    /// The leader that this node believes in.
+    #[must_use]
+    pub fn leader(&self) -> Option<NodeId> {
+        self.raft.server_metrics().borrow_watched().current_leader.map(NodeId)
+    }
+
+    /// A leader's message has come in.
+    pub fn hears_leader(&self) {
+        *self.leader_heard.lock() = Instant::now();
+    }
+
+    /// For how long no leader was heard; a leader hears itself while its quorum does.
+    #[must_use]
+    pub fn leader_silent_ms(&self) -> u64 {
+        let metrics = self.raft.metrics();
+        // Let go before Raft is asked again: whoever holds one reading and asks for another waits for a writer
+        // who waits for them.
+        let (alone, quorum) = {
+            let metrics = metrics.borrow_watched();
+            let mut voters = metrics.membership_config.membership().voter_ids();
+            (voters.all(|voter| voter == metrics.id), metrics.last_quorum_acked)
+        };
+        let silent = match quorum {
+            // Nobody else has to hear it, and openraft notes nothing then.
+            _ if alone && self.raft.is_leader() => Duration::ZERO,
+            Some(acked) if self.raft.is_leader() => openraft::Instant::elapsed(&*acked),
+            _ => self.leader_heard.lock().elapsed(),
+        };
+        u64::try_from(silent.as_millis()).unwrap_or(u64::MAX)
+    }
+
+    /// A client for another node's peer service, and its disk for the request's claim.
+    ///
+    /// # Errors
+    /// UNAVAILABLE when the node is not in the membership or has no usable address.
+    pub fn peer(
+        &self,
+        node: NodeId,
+    ) -> Result<(PeerClient<tonic::transport::Channel>, DiskId), tonic::Status> {
+        let record = self.record(node).ok_or_else(|| {
+            tonic::Status::unavailable(format!("{node} is not in the membership"))
+        })?;
+        let channel = self
+            .peers
+            .channel(record.raft_address(), Purpose::Command)
+            .map_err(|error| tonic::Status::unavailable(error.to_string()))?;
+        Ok((PeerClient::new(channel), DiskId(record.disk().0)))
+    }
+
+    /// A signed request to another node.
+    #[must_use]
+    pub fn signed<T>(&self, to: NodeId, disk: DiskId, message: T) -> Request<T> {
+        let mut request = Request::new(message);
+        self.member.sign(to, disk, request.metadata_mut());
+        request
+    }
+
+    /// Proposes a command of this node, which is pursued.
+    ///
+    /// # Errors
+    /// [`ProposeError`].
+    pub async fn propose(
+        &self,
+        command: Command,
+        within: Duration,
+    ) -> Result<Outcome, ProposeError> {
+        self.proposer.propose(command, None, within, Then::Pursue).await
+    }
+
+    /// Whether a node is up, as far as this one has applied the log.
+    #[must_use]
+    pub fn is_up(&self, node: NodeId) -> bool {
+        self.store.read(|replica, _| replica.0.nodes().get(&node).is_some_and(Node::is_up))
+    }
+
+    /// Waits until this node has applied everything that was committed before this call.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub async fn linearize(&self) -> Result<(), ReadError> {
+        let index = tokio::time::timeout(READ_WAIT, self.read_index())
+            .await
+            .map_err(|_| ReadError::NoQuorum)??;
+        self.raft
+            .wait(Some(READ_WAIT))
+            .applied_index_at_least(Some(index), "a linearizable read")
+            .await
+            .map(|_| ())
+            .map_err(|_| ReadError::Behind)
+    }
+
+    async fn read_index(&self) -> Result<u64, ReadError> {
+        let mut leader = self.leader();
+        // Who leads no more names who does.
+        for _ in 0..2 {
+            let Some(at) = leader else { break };
+            if at == self.member.node {
+                return self.quorum.prove().await.ok_or(ReadError::NoQuorum);
+            }
+            let Ok((mut client, disk)) = self.peer(at) else { break };
+            let request = self.signed(at, disk, tandem_proto::cluster::v1::ReadIndexRequest {});
+            match client.read_index(request).await {
+                Ok(reply) => return Ok(reply.into_inner().index),
+                Err(status) if status.code() == Code::NotFound => return Err(ReadError::NotMember),
+                Err(status) => leader = named_leader(&status).flatten(),
+            }
+        }
+        Err(ReadError::NoQuorum)
+    }
+}

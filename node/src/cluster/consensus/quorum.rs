@@ -1,0 +1,302 @@
+//! Proof that this node leads and a quorum hears it. Many ask, few proofs are made: each proof
+//! serves everybody who asked before it began.
+//!
+//! openraft's own proof (ReadIndex, Ongaro's thesis section 6.4) is not enough. It tells answers of its pipelined appends
+//! apart by their position in the log (`InflightAppendQueue::drain_acked` of 0.10.0-alpha.37): an answer from before this
+//! node was frozen also counts for an empty append that it sent after it woke up, and a leader that had been replaced
+//! meanwhile gave old readings as new ones. So the voters are asked as well whether they have promised anything to
+//! somebody else. That alone is proof, so openraft's lease is enough to ask it how far the log goes; without one it asks
+//! the others at the same time.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use futures_util::{StreamExt, stream::FuturesUnordered};
+use openraft::{
+    ReadPolicy,
+    network::{RPCOption, RaftNetworkFactory, RaftNetworkV2},
+    raft::VoteRequest,
+};
+use tandem_cluster::ids::NodeId;
+use tandem_raft_store::{LogId, Membership, NodeRecord, TypeConfig, Vote};
+use tokio::{
+    sync::{Semaphore, mpsc, oneshot},
+    time::sleep_until,
+};
+
+use crate::cluster::{replica::Raft, transport::Network};
+
+/// Callers that may wait for one proof.
+const WAITING_MAX: usize = 4_096;
+/// Questions to one voter that may be open at once: HTTP/2 bears 20 that a voter finds given up when it wakes up.
+const OPEN_MAX: usize = 8;
+
+/// Asks for proofs.
+#[derive(Debug, Clone)]
+pub struct Quorum {
+    ask: mpsc::Sender<oneshot::Sender<Option<u64>>>,
+}
+
+impl Quorum {
+    /// Starts the task that proves; `within` bounds one proof.
+    #[must_use]
+    pub fn start(raft: Raft, network: Network, within: Duration) -> Self {
+        let (ask, asked) = mpsc::channel(WAITING_MAX);
+        tokio::spawn(run(raft, network, within, asked));
+        Self { ask }
+    }
+
+    /// Proofs for who can wait for the next heartbeats: their answers prove as much, and cost nothing more. A quiet cluster
+    /// does little else than to renew leases.
+    #[must_use]
+    pub fn of_heartbeats(raft: Raft, network: Network, within: Duration) -> Self {
+        let (ask, asked) = mpsc::channel(WAITING_MAX);
+        tokio::spawn(follow_heartbeats(raft, network, within, asked));
+        Self { ask }
+    }
+
+    /// Proves, with a round trip that begins after this call, that this node leads. Returns the log
+    /// index that a linearizable read must have applied; `None` when it is not so.
+    pub async fn prove(&self) -> Option<u64> {
+        let (answer, answered) = oneshot::channel();
+        self.ask.try_send(answer).ok()?;
+        answered.await.ok().flatten()
+    }
+}
+
+async fn run(
+    raft: Raft,
+    network: Network,
+    within: Duration,
+    mut asked: mpsc::Receiver<oneshot::Sender<Option<u64>>>,
+) {
+    let mut voters = Voters { network, within, open: BTreeMap::new() };
+    while let Some(first) = asked.recv().await {
+        let mut waiting = vec![first];
+        while let Ok(next) = asked.try_recv() {
+            waiting.push(next);
+        }
+        let index = tokio::time::timeout(within, proof(&raft, &mut voters)).await.ok().flatten();
+        for answer in waiting {
+            // Whoever asked may have given up.
+            answer.send(index).ok();
+        }
+    }
+}
+
+async fn follow_heartbeats(
+    raft: Raft,
+    network: Network,
+    within: Duration,
+    mut asked: mpsc::Receiver<oneshot::Sender<Option<u64>>>,
+) {
+    let mut answers = network.answered().subscribe();
+    let mut waiting: Vec<(Instant, oneshot::Sender<Option<u64>>)> = Vec::new();
+    loop {
+        let overdue = waiting.first().map(|(since, _)| *since + within);
+        tokio::select! {
+            next = asked.recv(), if waiting.len() < WAITING_MAX => match next {
+                Some(next) => {
+                    if waiting.is_empty() {
+                        answers.mark_unchanged();
+                    }
+                    waiting.push((Instant::now(), next));
+                    // Only a later answer can prove anything to it; who does not lead says so at once.
+                    if raft.is_leader() {
+                        continue;
+                    }
+                }
+                None => return,
+            },
+            Ok(()) = answers.changed(), if overdue.is_some() => {}
+            () = sleep_until(overdue.unwrap_or_else(Instant::now).into()), if overdue.is_some() => {}
+        }
+        let this = network.this();
+        let leadership = leadership(&raft, this).await;
+        let until = leadership.as_ref().and_then(|leadership| {
+            let sent = network.answered().sent(&leadership.vote);
+            proven_until(leadership.members.get_joint_config(), this.0, &sent)
+        });
+        let is_proven = |since: Instant| until.is_some_and(|until| since < until);
+        let index = match waiting.iter().any(|(since, _)| is_proven(*since)) {
+            true => last_committed(&raft).await,
+            false => None,
+        };
+        for (since, answer) in std::mem::take(&mut waiting) {
+            if !is_proven(since) && leadership.is_some() && since.elapsed() < within {
+                waiting.push((since, answer));
+                continue;
+            }
+            // Whoever asked may have given up.
+            answer.send(index.filter(|_| is_proven(since))).ok();
+        }
+    }
+}
+
+/// The latest moment after which a majority still followed this node, by when the heartbeats were sent that each has
+/// answered.
+fn proven_until(
+    voters: &[BTreeSet<u64>],
+    this: u64,
+    sent: &BTreeMap<u64, Instant>,
+) -> Option<Instant> {
+    let now = Instant::now();
+    let moments = [now].into_iter().chain(sent.values().copied());
+    let is_proven = |at: &Instant| {
+        let later = sent.iter().filter(|(_, sent)| *sent >= at).map(|(node, _)| *node);
+        is_majority(voters, &later.chain([this]).collect())
+    };
+    moments.filter(is_proven).max()
+}
+
+/// This node as a leader.
+struct Leadership {
+    vote: Vote,
+    last: Option<LogId>,
+    members: Membership,
+}
+
+/// `None` when this node has promised to follow another one, or does not lead.
+async fn leadership(raft: &Raft, this: NodeId) -> Option<Leadership> {
+    let state = raft.with_raft_state(|state| Leadership {
+        vote: *state.vote_ref(),
+        last: state.log_ids.last().copied(),
+        members: state.membership_state.effective().membership().clone(),
+    });
+    let leadership = state.await.ok()?;
+    let vote = &leadership.vote;
+    (vote.committed && vote.leader_id.node_id == this.0).then_some(leadership)
+}
+
+async fn proof(raft: &Raft, voters: &mut Voters) -> Option<u64> {
+    // What this node has promised comes first: if another one leads before openraft is asked, openraft says so, and if
+    // one does later, the voters do.
+    let Leadership { vote, last, members } = leadership(raft, voters.network.this()).await?;
+    let (read, promised) = tokio::join!(
+        last_committed(raft),
+        voters.have_promised_nothing_later(VoteRequest::new(vote, last), &members)
+    );
+    read.filter(|_| promised)
+}
+
+/// What must be applied before a reading, if this node leads.
+async fn last_committed(raft: &Raft) -> Option<u64> {
+    for policy in [ReadPolicy::LeaseRead, ReadPolicy::ReadIndex] {
+        if let Ok((read, _applied)) = raft.get_read_log_id(policy).await {
+            return Some(read.log_id().index);
+        }
+    }
+    None
+}
+
+/// Who is asked.
+struct Voters {
+    network: Network,
+    within: Duration,
+    /// What may still be asked of each while earlier questions are open.
+    open: BTreeMap<u64, Arc<Semaphore>>,
+}
+
+impl Voters {
+    /// Whether a majority, asked now, has promised nothing to a later leader than this node: then none was elected before
+    /// they were asked. A pre-vote tells, and changes nothing at whoever answers.
+    async fn have_promised_nothing_later(
+        &mut self,
+        question: VoteRequest<TypeConfig>,
+        members: &Membership,
+    ) -> bool {
+        let voters = members.get_joint_config();
+        let this = self.network.this().0;
+        let is_asked = |id: &u64| *id != this && voters.iter().any(|set| set.contains(id));
+        self.open.retain(|id, _| is_asked(id));
+        let mut answers = FuturesUnordered::new();
+        for (id, record) in members.nodes().filter(|(id, _)| is_asked(id)) {
+            answers.push(self.ask(*id, record, question.clone()));
+        }
+        let mut with_us = BTreeSet::from([this]);
+        while !is_majority(voters, &with_us) {
+            match answers.next().await {
+                Some(Some((id, promised))) if promised <= question.vote => {
+                    with_us.insert(id);
+                }
+                Some(_) => {}
+                None => return false,
+            }
+        }
+        true
+    }
+
+    /// Asks one. A question that was sent is not taken back when the others are enough: HTTP/2 closes a connection on
+    /// which many calls were given up, and heartbeats travel on it.
+    fn ask(
+        &mut self,
+        id: u64,
+        record: &NodeRecord,
+        question: VoteRequest<TypeConfig>,
+    ) -> impl Future<Output = Option<(u64, Vote)>> + use<> {
+        let open = self.open.entry(id).or_insert_with(|| Arc::new(Semaphore::new(OPEN_MAX)));
+        let (open, record, within) = (Arc::clone(open), record.clone(), self.within);
+        let mut network = self.network.clone();
+        async move {
+            let turn = open.acquire_owned().await.ok()?;
+            let asking = tokio::spawn(async move {
+                let _turn = turn;
+                let mut client = network.new_heartbeat_client(id, &record).await;
+                client.pre_vote(question, RPCOption::new(within)).await
+            });
+            Some((id, asking.await.ok()?.ok()?.vote))
+        }
+    }
+}
+
+/// Whether these nodes are more than half of each set of voters. There are two while voters are being changed.
+fn is_majority(voters: &[BTreeSet<u64>], nodes: &BTreeSet<u64>) -> bool {
+    voters.iter().all(|set| set.intersection(nodes).count() > set.len() / 2)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: a majority's answers prove as much as the oldest of them, this node's own word included, and answers of those
+    // who do not vote prove nothing.
+    #[test]
+    fn heartbeats_prove() {
+        let now = Instant::now();
+        let ago = |ms| now.checked_sub(Duration::from_millis(ms)).unwrap();
+        let sets = |sets: &[&[u64]]| -> Vec<BTreeSet<u64>> {
+            sets.iter().map(|set| set.iter().copied().collect()).collect()
+        };
+        for (voters, sent, expected) in [
+            (&[&[1, 2, 3][..]][..], &[][..], None),
+            (&[&[1, 2, 3]], &[(2, 90), (3, 40)], Some(40)),
+            (&[&[1, 2, 3, 4, 5]], &[(2, 90), (3, 40), (9, 5)], Some(90)),
+            (&[&[1, 2, 3], &[1, 4, 5]], &[(2, 10), (3, 10)], None),
+            (&[&[1, 2, 3], &[1, 4, 5]], &[(2, 10), (4, 70)], Some(70)),
+        ] {
+            let sent = sent.iter().map(|(node, ms)| (*node, ago(*ms))).collect();
+            assert_eq!(proven_until(&sets(voters), 1, &sent), expected.map(ago), "{voters:?}");
+        }
+        assert!(proven_until(&sets(&[&[1]]), 1, &BTreeMap::new()) >= Some(now), "alone");
+    }
+
+    // Goal: half is not enough, and while voters are changed the old and the new ones must agree.
+    #[test]
+    fn majorities() {
+        for (voters, nodes, expected) in [
+            (&[&[1][..]][..], &[1][..], true),
+            (&[&[1, 2]], &[1], false),
+            (&[&[1, 2, 3]], &[1, 3], true),
+            (&[&[1, 2, 3]], &[1, 4, 5], false),
+            (&[&[1, 2, 3], &[3, 4, 5]], &[1, 2, 3], false),
+            (&[&[1, 2, 3], &[3, 4, 5]], &[1, 3, 4], true),
+        ] {
+            let voters: Vec<_> = voters.iter().map(|set| set.iter().copied().collect()).collect();
+            let nodes = nodes.iter().copied().collect();
+            assert_eq!(is_majority(&voters, &nodes), expected, "{voters:?} {nodes:?}");
+        }
+    }
+}

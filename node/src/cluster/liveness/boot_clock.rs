@@ -1,0 +1,140 @@
+//! Time that also passes while the machine sleeps.
+//!
+//! `Instant` stands still while a machine is suspended; the cluster's leases do not. So leases go by the one clock that
+//! counts the sleep: `CLOCK_BOOTTIME` (clock_gettime(2)). Where the two have to be compared, that one is read between two
+//! readings of the other: a process can be paused between any two readings, and a pause is no sleep.
+
+use std::time::{Duration, Instant};
+
+use rustix::time::{ClockId, clock_gettime};
+
+/// No machine wakes up so soon. It also covers processors whose clocks differ a little.
+const SLEEP_MIN: Duration = Duration::from_millis(20);
+
+/// The clocks that make a moment; tests have their own.
+pub trait ClockSource {
+    /// Stands still while the machine sleeps.
+    fn instant(&self) -> Instant;
+    /// Since the machine started, its sleep included.
+    fn uptime(&self) -> Duration;
+}
+
+/// Those of this machine.
+struct SystemClocks;
+
+impl ClockSource for SystemClocks {
+    fn instant(&self) -> Instant {
+        Instant::now()
+    }
+
+    fn uptime(&self) -> Duration {
+        let time = clock_gettime(ClockId::Boottime);
+        // It counts up from zero.
+        let seconds = u64::try_from(time.tv_sec).unwrap_or_default();
+        Duration::new(seconds, u32::try_from(time.tv_nsec).unwrap_or_default())
+    }
+}
+
+/// A moment by the clock that counts sleep, and the `Instant`s between which it was read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Moment {
+    before: Instant,
+    uptime: Duration,
+    after: Instant,
+}
+
+impl Moment {
+    /// This one.
+    #[must_use]
+    pub fn now() -> Self {
+        Self::read(&SystemClocks)
+    }
+
+    /// This one, by these clocks.
+    #[must_use]
+    pub fn read(clocks: &impl ClockSource) -> Self {
+        // Fields are evaluated in this order.
+        Self { before: clocks.instant(), uptime: clocks.uptime(), after: clocks.instant() }
+    }
+
+    /// The time since an earlier moment, sleep included.
+    #[must_use]
+    pub fn since(self, earlier: Self) -> Duration {
+        self.uptime.saturating_sub(earlier.uptime)
+    }
+
+    /// When so much time will have passed, if the machine does not sleep: rather too early than too late.
+    #[must_use]
+    pub fn instant_after(self, time: Duration) -> Instant {
+        self.before + time
+    }
+
+    /// How long the machine slept since an earlier moment, at least; `None` when it may have been awake all the time.
+    #[must_use]
+    pub fn slept_since(self, earlier: Self) -> Option<Duration> {
+        let awake_at_most = self.after.saturating_duration_since(earlier.before);
+        let slept = self.since(earlier).saturating_sub(awake_at_most);
+        (slept > SLEEP_MIN).then_some(slept)
+    }
+}
+
+/// Notices when the machine has slept.
+#[derive(Debug)]
+pub struct SleepDetector {
+    awake: Moment,
+}
+
+impl SleepDetector {
+    /// Those from this moment on.
+    #[must_use]
+    pub fn after(now: Moment) -> Self {
+        Self { awake: now }
+    }
+
+    /// How long the machine slept since the last look, if it did.
+    pub fn check(&mut self, now: Moment) -> Option<Duration> {
+        let slept = now.slept_since(self.awake);
+        // Behind a reading that was held up a sleep as long as that could not be told from it.
+        let was_held_up = now.after.saturating_duration_since(now.before) > SLEEP_MIN;
+        if slept.is_some() || !was_held_up {
+            self.awake = now;
+        }
+        slept
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: this machine's own clocks never make it seem to have slept while it is awake.
+    #[test]
+    fn who_is_awake_has_not_slept() {
+        let first = Moment::now();
+        let mut sleeps = SleepDetector::after(first);
+        for _ in 0..10_000 {
+            let now = Moment::now();
+            assert_eq!((now.slept_since(first), sleeps.check(now)), (None, None));
+        }
+    }
+
+    // Goal: a sleep is found out once, also behind a reading that was held up for longer than it lasted.
+    #[test]
+    fn sleeps_are_noticed() {
+        let (start, ms) = (Instant::now(), Duration::from_millis);
+        let moment = |before, uptime, after| Moment {
+            before: start + ms(before),
+            uptime: ms(uptime),
+            after: start + ms(after),
+        };
+        let mut sleeps = SleepDetector::after(moment(0, 1_000, 0));
+        for (now, slept) in [
+            (moment(50, 1_050, 50), None),
+            (moment(100, 1_600, 600), None),
+            (moment(650, 1_950, 650), Some(ms(300))),
+            (moment(700, 2_000, 700), None),
+        ] {
+            assert_eq!(sleeps.check(now), slept, "{now:?}");
+        }
+    }
+}

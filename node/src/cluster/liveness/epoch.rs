@@ -1,0 +1,19 @@
+//! This node's current registration. Each registration has a new epoch, which ends when the node stops or is declared lost.
+
+use tandem_cluster::ids::{Epoch, LegId};
+use tokio::sync::watch;
+
+/// Leg ids that a life begins with.
+pub const LEG_IDS: u32 = 4_096;
+
+/// A life that the log granted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Registration {
+    /// Its number.
+    pub epoch: Epoch,
+    /// First of [`LEG_IDS`] leg ids.
+    pub first_leg: LegId,
+}
+
+/// Follows this node's life; `None` while it has none.
+pub type RegistrationWatch = watch::Receiver<Option<Registration>>;

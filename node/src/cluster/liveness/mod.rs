@@ -1,0 +1,23 @@
+//! Whether a node may serve: its registration and lease, the leader's table of leases, the progress of call control,
+//! and health reports.
+//!
+//! This part only holds data and rules. The loops that feed them are in `tasks`.
+
+mod boot_clock;
+mod epoch;
+mod health;
+mod intake;
+mod lease;
+mod lease_table;
+mod progress;
+
+pub(super) use self::progress::{Progress, ProgressWatch};
+pub use self::{
+    boot_clock::{ClockSource, Moment, SleepDetector},
+    epoch::{LEG_IDS, Registration, RegistrationWatch},
+    health::{DiskSpace, Health, HealthReports},
+    intake::Intake,
+    lease::LeaseWatch,
+    lease_table::{LeaseDecision, LeaseTable},
+    progress::ProgressCounter,
+};

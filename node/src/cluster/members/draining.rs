@@ -1,0 +1,85 @@
+//! Emptying a node before maintenance: its calls go to other nodes, their audio to other relays.
+
+use std::{sync::Arc, time::Duration};
+
+use tandem_cluster::{
+    command::{Command, DutySpec},
+    ids::NodeId,
+    leg::Owner,
+    machine::Machine,
+    node::{Node, RelayRecord},
+};
+use tandem_proto::{api::v1 as api, relay::v1::DescribeRequest};
+use tonic::Status;
+
+use crate::{
+    cluster::{
+        consensus::{Core, Then, settle},
+        transport::Purpose,
+    },
+    rpc::relay_client::RelayClient,
+};
+
+/// How long the relay may take to say what it carries.
+const RELAY_WITHIN: Duration = Duration::from_secs(1);
+
+/// Empties a node, or lets it serve again, and says what it still has. May be repeated, to see how far it is.
+///
+/// # Errors
+/// NOT_FOUND when there is no such node, FAILED_PRECONDITION when it is not up or nobody else takes calls.
+pub(crate) async fn set(
+    core: &Arc<Core>,
+    node: NodeId,
+    duty: api::Duty,
+    within: Duration,
+) -> Result<api::DrainReply, Status> {
+    let wanted = match duty {
+        api::Duty::Serving => DutySpec::Serving,
+        api::Duty::Draining => DutySpec::Draining,
+        api::Duty::Unspecified => {
+            return Err(Status::invalid_argument("say whether the node is to drain or to serve"));
+        }
+    };
+    let drains = core.store.read(|replica, _| judge(&replica.0, node, wanted))?;
+    if drains != (wanted == DutySpec::Draining) {
+        let command = Command::SetDuty { node, duty: wanted };
+        settle(core.proposer.propose(command, None, within, Then::Forget).await)?;
+    }
+    let (legs, relay) = core.store.read(|replica, _| has(&replica.0, node));
+    let sessions = match relay {
+        Some(relay) => sessions_at(core, &relay).await,
+        None => Some(0),
+    };
+    Ok(api::DrainReply { node: node.0, duty: duty.into(), legs, sessions })
+}
+
+/// Whether the node drains now; an error when it may not do what is wanted.
+fn judge(machine: &Machine, node: NodeId, wanted: DutySpec) -> Result<bool, Status> {
+    let row = machine.nodes().get(&node).filter(|row| row.is_member()).ok_or_else(|| {
+        Status::not_found(format!("there is no {node}: `tandem cluster status` lists who is"))
+    })?;
+    let others = |row: &&Node| row.id != node && row.is_up() && !row.is_draining();
+    if wanted == DutySpec::Draining && machine.nodes().iter().find(others).is_none() {
+        return Err(Status::failed_precondition(format!(
+            "no other node takes calls now: {node} keeps its own. Bring another one back first (`tandem cluster status`)"
+        )));
+    }
+    if wanted == DutySpec::Draining && !row.is_up() {
+        return Err(Status::failed_precondition(format!("{node} is not up, and has no calls")));
+    }
+    Ok(row.is_draining())
+}
+
+fn has(machine: &Machine, node: NodeId) -> (u64, Option<RelayRecord>) {
+    let Some(row) = machine.nodes().get(&node) else { return (0, None) };
+    let legs = machine.legs_owned_by(Owner { node, epoch: row.epoch }).count();
+    (legs as u64, row.relay.clone())
+}
+
+/// Calls' ends whose audio a relay carries; `None` when it does not answer.
+async fn sessions_at(core: &Core, relay: &RelayRecord) -> Option<u64> {
+    let channel = core.peers.channel(&relay.control.to_string(), Purpose::Relay).ok()?;
+    let mut client = RelayClient::new(channel);
+    let asked = tokio::time::timeout(RELAY_WITHIN, client.describe(DescribeRequest {})).await;
+    Some(u64::from(asked.ok()?.ok()?.into_inner().sessions))
+}

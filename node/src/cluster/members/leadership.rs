@@ -1,0 +1,141 @@
+//! Who leads: leadership handed over, and taken when the leader has ended. Who votes is in `roles`.
+
+use std::sync::Arc;
+
+use openraft::{raft::TransferLeaderRequest, type_config::async_runtime::watch::WatchReceiver};
+use tandem_cluster::ids::NodeId;
+use tonic::Status;
+
+use crate::cluster::{
+    consensus::{Core, STEP_WITHIN},
+    liveness::Health,
+    transport::not_leader,
+};
+
+/// Entries that whoever takes leadership over may still have to receive.
+const LAG_MAX: u64 = 1_000;
+
+/// Hands leadership to another voter; asked of the leader. Nothing happens when it leads already.
+///
+/// # Errors
+/// FAILED_PRECONDITION when the node does not vote or is not up: it could not take over, and the cluster
+/// would be without a leader meanwhile.
+pub(crate) async fn hand_over(core: &Core, to: NodeId) -> Result<NodeId, Status> {
+    if !core.raft.is_leader() {
+        let leader = core.leader().filter(|leader| *leader != core.member.node);
+        return Err(not_leader(leader));
+    }
+    if to == core.member.node {
+        return Ok(to);
+    }
+    if !core.voters().contains(&to) {
+        return Err(Status::failed_precondition(format!("{to} is not a voter")));
+    }
+    if !core.is_up(to) {
+        return Err(Status::failed_precondition(format!(
+            "{to} is not up: it cannot lead; nothing was changed"
+        )));
+    }
+    core.raft
+        .trigger()
+        .transfer_leader(to.0)
+        .await
+        .map_err(|error| Status::unavailable(error.to_string()))?;
+    core.raft.wait(Some(STEP_WITHIN)).current_leader(to.0, "leadership transfer").await.map_err(
+        |_| {
+            // The leader may have stepped down for it by now.
+            Status::unknown(format!(
+                "{to} has not taken over leadership in time, and it is not known whether it will: its \
+                 log may be behind; look with `tandem cluster status`"
+            ))
+        },
+    )?;
+    Ok(to)
+}
+
+/// Whether this node leads and will not vote any more: the change was half done when it was elected. It hands over, or
+/// the cluster would count a leader whose vote does not count.
+pub(crate) fn must_leave(core: &Core) -> bool {
+    core.raft.is_leader() && !core.voters().contains(&core.member.node)
+}
+
+/// Hands leadership to whoever leads best after this node, if it leads.
+pub(crate) async fn leave(core: &Core) {
+    let Some(to) = successor(core) else { return };
+    match hand_over(core, to).await {
+        Ok(_) => tracing::info!(%to, "leadership is handed over"),
+        Err(status) => tracing::warn!(%to, %status, "leadership was not handed over"),
+    }
+}
+
+/// Who leads best after this node, if it leads now: the voter who is up and has most of the log.
+pub(crate) fn successor(core: &Core) -> Option<NodeId> {
+    able(core, |_| Some(()))
+}
+
+/// The other voter who is up, lags little and ranks highest, then has most of the log; `None` ranks nobody.
+fn able<R: Ord>(core: &Core, rank: impl Fn(NodeId) -> Option<R>) -> Option<NodeId> {
+    if !core.raft.is_leader() {
+        return None;
+    }
+    let (matched, last) = {
+        let metrics = core.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        (metrics.replication.clone()?, metrics.last_log_index)
+    };
+    let others = core.voters().into_iter().filter(|id| *id != core.member.node);
+    // While a successor catches up nobody leads.
+    let has = |id: NodeId| {
+        let has = matched.get(&id.0)?.as_ref()?.index;
+        (has + LAG_MAX >= last.unwrap_or_default()).then_some(has)
+    };
+    let able = others.filter(|id| core.is_up(*id));
+    able.filter_map(|id| Some((rank(id)?, has(id)?, id))).max().map(|(_, _, id)| id)
+}
+
+/// The voter who is up, leads better by what it said lately, and of those is preferred and has most of the log.
+pub(crate) fn healthier(core: &Core, leads_better: impl Fn(&Health) -> bool) -> Option<NodeId> {
+    able(core, |node| core.health.of(node).filter(&leads_better).map(|report| report.priority))
+}
+
+/// Stands for election at once if the node that led has ended, so that nobody waits until it has been silent for an
+/// election's time. To Raft it is as if that node had handed over to this one before it ended (Raft dissertation,
+/// 4.2.3): voters do not wait for its lease, and whoever has less of the log than they have is not elected. Then, as
+/// without a witness, the others' time runs out.
+pub(crate) async fn succeed(core: &Core, ended: NodeId) {
+    let vote = {
+        let metrics = core.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let is_voter =
+            metrics.membership_config.membership().voter_ids().any(|id| id == metrics.id);
+        (is_voter && metrics.current_leader == Some(ended.0)).then_some(metrics.vote)
+    };
+    let Some(vote) = vote else { return };
+    let handed_over = TransferLeaderRequest::new(vote, core.member.node.0, None);
+    match core.raft.handle_transfer_leader(handed_over).await {
+        Ok(Ok(())) => tracing::info!(%ended, "the leader has ended: this node stands for election"),
+        Ok(Err(reason)) => tracing::debug!(%ended, %reason, "no election at once"),
+        // Whoever watches over Raft ends this process.
+        Err(fatal) => tracing::debug!(%fatal, "no election: Raft has ended"),
+    }
+}
+
+/// Says in the log who leads, whenever that changes; ends with Raft.
+pub(crate) async fn tell_leaders(core: Arc<Core>) {
+    let mut changes = core.raft.server_metrics();
+    let mut told = None;
+    loop {
+        let leader = changes.borrow_watched().current_leader.map(NodeId);
+        if leader != told {
+            let term = core.raft.metrics().borrow_watched().current_term;
+            match leader {
+                Some(leader) => tracing::info!(%leader, term, "a node leads"),
+                None => tracing::info!(term, "no node leads"),
+            }
+            told = leader;
+        }
+        if changes.changed().await.is_err() {
+            return;
+        }
+    }
+}

@@ -1,0 +1,368 @@
+//! What members do for Raft: voters decide, learners have the whole state and do not vote. Both serve calls.
+//!
+//! The leader changes roles, and only in ways that leave it a quorum. Who leads is in `leadership`.
+
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use openraft::{
+    ChangeMembers, errors::ClientWriteError, type_config::async_runtime::watch::WatchReceiver,
+};
+use tandem_cluster::ids::NodeId;
+use tandem_proto::{api::v1 as api, cluster::v1 as wire};
+use tandem_raft_store::{LogId, NodeRecord, format::records::encode_node};
+use tokio::sync::MutexGuard;
+use tonic::Status;
+
+use crate::cluster::{
+    consensus::{Core, STEP_WITHIN},
+    storage::snapshots,
+    transport::{from_leader, not_leader},
+};
+
+/// How long a member may take to catch up before it votes.
+const CATCH_UP_WITHIN: Duration = Duration::from_secs(300);
+/// How long a change waits for its turn.
+const TURN_WITHIN: Duration = Duration::from_secs(5);
+
+/// What a member does for Raft.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Role {
+    /// Decides with the others.
+    Voter,
+    /// Has the whole state, and does not vote.
+    Learner,
+}
+
+impl Role {
+    /// The role that a request of the API names.
+    pub(crate) fn from_api(role: i32) -> Result<Self, Status> {
+        match api::Role::try_from(role) {
+            Ok(api::Role::Voter) => Ok(Self::Voter),
+            Ok(api::Role::Learner) => Ok(Self::Learner),
+            Err(_) => Err(unknown(role)),
+        }
+    }
+
+    pub(crate) fn from_wire(role: i32) -> Result<Self, Status> {
+        match wire::Role::try_from(role) {
+            Ok(wire::Role::Voter) => Ok(Self::Voter),
+            Ok(wire::Role::Learner) => Ok(Self::Learner),
+            Err(_) => Err(unknown(role)),
+        }
+    }
+
+    const fn to_wire(self) -> wire::Role {
+        match self {
+            Self::Voter => wire::Role::Voter,
+            Self::Learner => wire::Role::Learner,
+        }
+    }
+}
+
+fn unknown(role: i32) -> Status {
+    Status::invalid_argument(format!(
+        "role {role} is not known here: whoever asks is of a newer version"
+    ))
+}
+
+/// Asks the leader, which may be this node, to give a member its role; returns how many vote then. A newcomer's
+/// `record` comes along; of a member the membership has it.
+///
+/// # Errors
+/// See [`set`]; UNAVAILABLE also when no leader is known.
+pub(crate) async fn ask(
+    core: &Arc<Core>,
+    node: NodeId,
+    record: Option<&NodeRecord>,
+    role: Role,
+) -> Result<u64, Status> {
+    let leader = core.leader().ok_or_else(|| Status::unavailable("no leader is known now"))?;
+    if leader == core.member.node {
+        return set(core, node, record.cloned(), role).await;
+    }
+    let (mut client, disk) = core.peer(leader)?;
+    let message = wire::SetRoleRequest {
+        node: node.0,
+        record: record.map(encode_node).unwrap_or_default().into(),
+        role: role.to_wire().into(),
+    };
+    let reply = client.set_role(core.signed(leader, disk, message)).await;
+    Ok(reply.map_err(from_leader)?.into_inner().voters)
+}
+
+/// Gives a member its role; asked of the leader. May be repeated.
+///
+/// # Errors
+/// NOT_FOUND for who is no member, FAILED_PRECONDITION when the cluster would lose its quorum by it, UNAVAILABLE when
+/// it does not catch up, UNKNOWN when no quorum confirmed the change in time.
+pub(crate) async fn set(
+    core: &Arc<Core>,
+    node: NodeId,
+    newcomer: Option<NodeRecord>,
+    role: Role,
+) -> Result<u64, Status> {
+    if !core.raft.is_leader() {
+        let leader = core.leader().filter(|leader| *leader != core.member.node);
+        return Err(not_leader(leader));
+    }
+    let mut known = core.record(node);
+    if let Some((before, now)) = known.as_ref().zip(newcomer.as_ref())
+        && before.disk() == now.disk()
+        && before.raft_address() != now.raft_address()
+    {
+        move_to(core, node, now.clone()).await?;
+        known = newcomer.clone();
+    }
+    let votes = core.voters().contains(&node);
+    let mut caught_up = None;
+    match (role, &known) {
+        (_, None) => {
+            let record = newcomer.ok_or_else(|| {
+                Status::not_found(format!(
+                    "{node} is no member: `tandem cluster status` lists who is"
+                ))
+            })?;
+            snapshots::prepare_copy(core).await;
+            caught_up = Some(catch_up(core, node, record).await?);
+        }
+        (Role::Voter, Some(_)) if !votes && newcomer.is_none() && !core.is_up(node) => {
+            return Err(Status::failed_precondition(format!(
+                "{node} is not up: as a voter it would be missing at once; start it first"
+            )));
+        }
+        (Role::Voter, Some(record)) if !votes => {
+            caught_up = Some(catch_up(core, node, record.clone()).await?);
+        }
+        (Role::Learner, Some(_)) if votes && newcomer.is_some() => {
+            return Err(Status::failed_precondition(format!(
+                "{node} is a member and votes: `tandem cluster demote` takes its vote away"
+            )));
+        }
+        (_, Some(_)) => {}
+    }
+    change(core, node, move |core, voters| match (role, voters.contains(&node)) {
+        (Role::Voter, true) | (Role::Learner, false) => Ok(vec![]),
+        // Other changes may have come first: by now it may be out of reach.
+        (Role::Voter, false) if caught_up.is_none_or(|at| at.elapsed() > STEP_WITHIN) => Err(
+            Status::unavailable(format!("{node} has not caught up just now: repeat the command")),
+        ),
+        (Role::Voter, false) => Ok(vec![ChangeMembers::AddVoterIds([node.0].into())]),
+        (Role::Learner, true) => {
+            may_lose_its_vote(core, node, voters)?;
+            Ok(vec![ChangeMembers::RemoveVoters([node.0].into())])
+        }
+    })
+    .await
+}
+
+/// Tells the others where a member is reached from now on. Its disk has shown that it is the same one: what another node
+/// would get under this name, it would count as its own.
+async fn move_to(core: &Arc<Core>, node: NodeId, record: NodeRecord) -> Result<(), Status> {
+    tracing::info!(%node, address = record.raft_address(), "a member has moved");
+    let address = record.raft_address().to_owned();
+    let nodes = [(node.0, record)].into();
+    change(core, node, move |_, _| Ok(vec![ChangeMembers::SetNodes(nodes)])).await?;
+    core.peers.is_at(node, &address);
+    Ok(())
+}
+
+/// Steps of a change of the membership.
+pub(super) type Steps = Vec<ChangeMembers<u64, NodeRecord>>;
+
+/// Changes the membership, one change at a time, also when whoever asked has gone. `plan` is told who votes, when
+/// nothing is half done any more. Returns how many vote then.
+///
+/// # Errors
+/// What `plan` refuses; UNAVAILABLE when Raft does; UNKNOWN when no quorum confirmed it in time.
+pub(super) async fn change(
+    core: &Arc<Core>,
+    node: NodeId,
+    plan: impl FnOnce(&Core, &[NodeId]) -> Result<Steps, Status> + Send + 'static,
+) -> Result<u64, Status> {
+    let core = Arc::clone(core);
+    let work = async move {
+        let _alone = alone(&core).await?;
+        complete(&core).await?;
+        let voters = core.voters();
+        let mut count = voters.len();
+        for step in plan(&core, &voters)? {
+            count = take(&core, step).await?;
+        }
+        Ok(count as u64)
+    };
+    let not_known = |why: &str| {
+        Status::unknown(format!(
+            "{why}, and it is not known whether {node}'s place has changed: look with `tandem cluster status`"
+        ))
+    };
+    match tokio::time::timeout(STEP_WITHIN, tokio::spawn(work)).await {
+        Ok(Ok(done)) => done,
+        Ok(Err(error)) => Err(not_known(&error.to_string())),
+        Err(_) => Err(not_known("no quorum confirmed it in time")),
+    }
+}
+
+/// Waits until nobody else changes the membership. Not for ever: what is asked for now may be wrong later.
+async fn alone(core: &Core) -> Result<MutexGuard<'_, ()>, Status> {
+    tokio::time::timeout(TURN_WITHIN, core.membership.lock()).await.map_err(|_| {
+        Status::unavailable(
+            "the members are being changed, and no quorum has confirmed that yet: nothing else was done",
+        )
+    })
+}
+
+/// Takes one step, and tells what certainly was not done from what may have been; returns how many vote then.
+async fn take(core: &Core, step: ChangeMembers<u64, NodeRecord>) -> Result<usize, Status> {
+    let before = written(core);
+    let error = match core.raft.change_membership(step, true).await {
+        Ok(done) => {
+            let then = done.membership().as_ref().map(|then| then.voter_ids().count());
+            return Ok(then.unwrap_or_else(|| core.voters().len()));
+        }
+        Err(error) => error,
+    };
+    let is_refusal = matches!(
+        error.api_error(),
+        Some(ClientWriteError::ForwardToLeader(_) | ClientWriteError::ChangeMembershipError(_))
+    );
+    Err(match is_refusal && written(core) == before {
+        true => Status::unavailable(format!(
+            "the members cannot be changed now: {error}; repeat the command"
+        )),
+        false => Status::unknown(format!(
+            "the change of the members was interrupted, and the next leader ends it if it was begun ({error}): look \
+             with `tandem cluster status`"
+        )),
+    })
+}
+
+/// The entry with the membership in force.
+fn written(core: &Core) -> Option<LogId> {
+    *core.raft.server_metrics().borrow_watched().membership_config.log_id()
+}
+
+/// Whether a change of voters has been begun and not ended: majorities of the old and of the new voters are needed
+/// then (joint consensus). It stays so when the leader that began it is lost.
+pub(crate) fn is_half_done(core: &Core) -> bool {
+    let metrics = core.raft.server_metrics();
+    let view = metrics.borrow_watched();
+    view.membership_config.membership().get_joint_config().len() > 1
+}
+
+/// Ends a change that another leader has begun.
+pub(crate) async fn end_half_done(core: &Core) {
+    let ended = async {
+        let _alone = alone(core).await?;
+        complete(core).await
+    };
+    if let Err(status) = ended.await {
+        // The leader looks again.
+        tracing::info!(%status, "a change of the voters is half done still");
+    }
+}
+
+/// Makes the new voters the only ones, if a change is half done.
+async fn complete(core: &Core) -> Result<(), Status> {
+    if is_half_done(core) {
+        // openraft's own second step: no voter more, and the old set goes.
+        let voters = take(core, ChangeMembers::AddVoterIds([].into())).await?;
+        tracing::info!(voters, "a change of the voters that another leader had begun is done");
+    }
+    Ok(())
+}
+
+/// Refuses to take a vote away that the others need.
+fn may_lose_its_vote(core: &Core, node: NodeId, voters: &[NodeId]) -> Result<(), Status> {
+    if node == core.member.node && voters.len() > 1 {
+        return Err(Status::failed_precondition(format!(
+            "{node} leads: hand leadership over first (`tandem cluster transfer`)"
+        )));
+    }
+    may_be_missed(core, node, voters)
+}
+
+/// Refuses when the other voters could decide nothing without this one.
+pub(super) fn may_be_missed(core: &Core, node: NodeId, voters: &[NodeId]) -> Result<(), Status> {
+    let left = || voters.iter().filter(|voter| **voter != node);
+    let up = left().filter(|voter| core.is_up(**voter)).count();
+    may_decide(left().count() as u64, up as u64)
+        .map_err(|why| Status::failed_precondition(format!("{node} must vote: {why}")))
+}
+
+/// Why so many voters, of whom so many are up, could decide nothing.
+pub(crate) fn may_decide(voters: u64, up: u64) -> Result<(), String> {
+    let majority = voters / 2 + 1;
+    match (voters, up) {
+        (0, _) => Err("it is the only voter".to_owned()),
+        (_, up) if up < majority => Err(format!(
+            "without it {up} of {voters} voters would be up, and {majority} are needed; start the others, or remove \
+             who does not come back"
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// Makes a node a learner if it is none, and waits until it has everything that the log had then. An answer of this
+/// moment proves that it can be reached, too: a voter that cannot may cost the quorum. Returns when it was so.
+async fn catch_up(core: &Core, node: NodeId, record: NodeRecord) -> Result<Instant, Status> {
+    let failed = |what: &str, error: &dyn std::fmt::Display| {
+        Status::unavailable(format!("{node} {what}: {error}; repeat the command"))
+    };
+    let added = {
+        let _alone = alone(core).await?;
+        let adding = core.raft.add_learner(node.0, record, false);
+        let added = tokio::time::timeout(STEP_WITHIN, adding).await.map_err(|_| {
+            Status::unknown(format!(
+                "no quorum confirmed in time that {node} is a learner: repeat the command later"
+            ))
+        })?;
+        added.map_err(|error| failed("cannot be added as a learner", &error))?.log_id
+    };
+    let has = |metrics: &openraft::RaftMetrics<tandem_raft_store::TypeConfig>| {
+        let matched = metrics.replication.as_ref().and_then(|all| all.get(&node.0));
+        matched.and_then(Option::as_ref).is_some_and(|matched| matched.index >= added.index)
+    };
+    let waited = core.raft.wait(Some(CATCH_UP_WITHIN));
+    let metrics = waited
+        .metrics(|metrics| metrics.replication.is_none() || has(metrics), "a learner caught up")
+        .await
+        .map_err(|error| failed("did not catch up in time", &error))?;
+    match has(&metrics) {
+        true => Ok(Instant::now()),
+        false => Err(failed("did not catch up", &"another node leads now")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: nobody loses their vote whom the others need to decide anything.
+    #[test]
+    fn a_needed_vote_stays() {
+        for (voters, up, expected) in [
+            (0, 0, false),
+            (1, 1, true),
+            (1, 0, false),
+            (2, 1, false),
+            (2, 2, true),
+            (4, 3, true),
+            (4, 2, false),
+        ] {
+            assert_eq!(may_decide(voters, up).is_ok(), expected, "{up} of {voters}");
+        }
+    }
+
+    // Goal: a role that this version does not know is refused, and not taken for a vote.
+    #[test]
+    fn an_unknown_role_is_refused() {
+        for role in [Role::Voter, Role::Learner] {
+            assert_eq!(Role::from_wire(role.to_wire().into()).ok(), Some(role));
+        }
+        assert!(Role::from_wire(7).is_err() && Role::from_api(7).is_err());
+        assert_eq!(Role::from_api(api::Role::Learner.into()).ok(), Some(Role::Learner));
+    }
+}

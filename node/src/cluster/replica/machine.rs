@@ -1,0 +1,107 @@
+//! The replicated machine of `crates/cluster` behind the store's trait.
+
+use tandem_cluster::{
+    ids::GroupId,
+    loading::{LoadError, Loading},
+    machine::{Effect, Machine},
+};
+use tandem_raft_store as store;
+use tandem_routing::{
+    command::Event,
+    table::{RowChange, Was},
+};
+
+/// openraft with our types.
+pub type Raft = openraft::Raft<store::TypeConfig, store::StateMachine<Replica>>;
+
+/// The machine of this program, as the store applies it.
+#[derive(Debug)]
+pub struct Replica(pub Machine);
+
+/// What the shell hears of each entry.
+#[derive(Debug)]
+pub enum Notice {
+    /// Something to act on.
+    Effect(Effect),
+    /// Something that happened in the queue.
+    Event(Event),
+}
+
+/// An entry that this program cannot read stops the node: going on would diverge (invariant R7).
+#[derive(Debug, thiserror::Error)]
+#[error("log entry {index} cannot be applied: {reason}")]
+struct Unreadable {
+    index: u64,
+    reason: String,
+}
+
+impl store::Machine for Replica {
+    type Effect = Notice;
+    type LoadError = LoadError<store::RowsInterrupted>;
+
+    fn empty() -> Self {
+        Self(behaves(Machine::new(GroupId(0))))
+    }
+
+    fn load(rows: &mut dyn store::Rows) -> Result<Self, Self::LoadError> {
+        let mut loading = Loading::new(GroupId(0));
+        while let Some((key, value)) = rows.next().map_err(LoadError::Source)? {
+            loading.take(key, value)?;
+        }
+        loading.end().map(|machine| Self(behaves(machine)))
+    }
+
+    fn halves() -> Option<store::Halves<Self>> {
+        let join = |queue: Self, rest: Self| Self(Machine::join(queue.0, rest.0));
+        Some(store::Halves { middle: Machine::middle(GroupId(0)), join })
+    }
+
+    fn apply(&mut self, position: store::LogId, data: &[u8]) -> store::Applied<Notice> {
+        let index = position.index;
+        let applied = match self.0.apply(index, data) {
+            Ok(applied) => applied,
+            #[expect(clippy::panic, reason = "the store's contract: a panic here stops the node")]
+            Err(error) => panic!("{}", Unreadable { index, reason: error.to_string() }),
+        };
+        let effects = applied
+            .events
+            .into_iter()
+            .map(Notice::Event)
+            .chain(applied.effects.into_iter().map(Notice::Effect))
+            .collect();
+        let ranges = applied.outcomes.ranges().collect::<Vec<_>>();
+        let outcomes = bytes::Bytes::from(applied.outcomes.into_bytes());
+        store::Applied {
+            reply: store::EntryReply {
+                replies: ranges.into_iter().map(|range| outcomes.slice(range)).collect(),
+                note: bytes::Bytes::new(),
+            },
+            rows: applied.changes.into_iter().map(row_change).collect(),
+            history: applied.history.into_iter().chain(applied.feed).map(row_change).collect(),
+            effects,
+        }
+    }
+
+    fn digest(&self) -> [u8; 16] {
+        self.0.digest().0.to_be_bytes()
+    }
+}
+
+#[cfg(not(feature = "next"))]
+fn behaves(machine: Machine) -> Machine {
+    machine
+}
+
+#[cfg(feature = "next")]
+fn behaves(machine: Machine) -> Machine {
+    machine.with_hooks(super::next_version::behaviour())
+}
+
+fn row_change(change: RowChange) -> store::RowChange {
+    let key = change.key;
+    match (change.value, change.was) {
+        (Some(value), Was::Absent) => store::RowChange::Insert { key, value },
+        (Some(value), Was::Present) => store::RowChange::Put { key, value },
+        (None, _) => store::RowChange::Delete { key },
+    }
+}

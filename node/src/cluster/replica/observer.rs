@@ -1,0 +1,161 @@
+//! What applied entries leave to do on this node: kept in sets that cannot grow beyond the state
+//! they name, so that applying never waits for whoever acts.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Instant,
+};
+
+use parking_lot::Mutex;
+use tandem_cluster::{
+    ids::{Epoch, LegId, NodeId},
+    machine::Effect,
+};
+use tandem_raft_store::{ApplyObserver, LogId};
+use tandem_routing::{command::Event, digest::Digest, entity::EndReason};
+use tokio::sync::{Notify, watch};
+
+use super::machine::Notice;
+use crate::{metrics::BUGS, trace::Traces};
+
+/// Legs that changed since they were last taken.
+#[derive(Debug, Default, Clone, PartialEq, Eq)]
+pub struct ChangedLegs {
+    /// Everything may have changed: a snapshot was installed, or nobody has looked yet.
+    pub all: bool,
+    /// These changed.
+    pub legs: BTreeSet<LegId>,
+}
+
+/// Decisions that this process has applied, for metrics.
+#[derive(Debug, Clone)]
+pub(crate) struct Tally {
+    pub(crate) offers: u64,
+    /// Before the first: the start.
+    pub(crate) last_offer: Instant,
+    pub(crate) ended: BTreeMap<EndReason, u64>,
+}
+
+/// What was observed, for the tasks that act on it.
+#[derive(Debug)]
+pub struct Observed {
+    node: NodeId,
+    changed: Mutex<ChangedLegs>,
+    /// Wakes whoever takes the changed legs.
+    pub legs: Notify,
+    /// The last life of this node that ended.
+    pub epoch_ended: watch::Sender<Option<Epoch>>,
+    /// The digest to report next.
+    pub digest: watch::Sender<Option<(u64, Digest)>>,
+    /// The entry after which this node's digest was found to differ.
+    pub diverged: watch::Sender<Option<u64>>,
+    /// Entries applied so far; wakes the leader's duties.
+    pub applied: watch::Sender<u64>,
+    pub(crate) tally: Mutex<Tally>,
+    pub(crate) traces: Traces,
+}
+
+impl Observed {
+    /// Observes for this node.
+    #[must_use]
+    pub fn new(node: NodeId, traces: Traces) -> Self {
+        Self {
+            node,
+            changed: Mutex::new(ChangedLegs { all: true, legs: BTreeSet::new() }),
+            legs: Notify::new(),
+            epoch_ended: watch::Sender::new(None),
+            digest: watch::Sender::new(None),
+            diverged: watch::Sender::new(None),
+            applied: watch::Sender::new(0),
+            tally: Mutex::new(Tally {
+                offers: 0,
+                last_offer: Instant::now(),
+                ended: BTreeMap::new(),
+            }),
+            traces,
+        }
+    }
+
+    /// Takes the legs that changed.
+    #[must_use]
+    pub fn take_legs(&self) -> ChangedLegs {
+        std::mem::take(&mut self.changed.lock())
+    }
+
+    fn count(&self, event: &Event) {
+        tracing::trace!(?event, "queue");
+        match event {
+            Event::OfferMade { .. } => {
+                let mut tally = self.tally.lock();
+                tally.offers += 1;
+                tally.last_offer = Instant::now();
+            }
+            Event::ContactEnded { contact, reason } => {
+                *self.tally.lock().ended.entry(*reason).or_default() += 1;
+                self.traces.contact_ended(contact, *reason);
+            }
+            _ => {}
+        }
+    }
+
+    fn see(&self, effect: &Effect) {
+        match effect {
+            Effect::LegChanged(leg) => {
+                self.changed.lock().legs.insert(*leg);
+            }
+            Effect::EpochEnded { node, epoch } if *node == self.node => {
+                self.epoch_ended.send_replace(Some(*epoch));
+            }
+            Effect::EpochEnded { node, epoch } => {
+                tracing::info!(%node, %epoch, "a node's life is over: its legs are taken over");
+            }
+            Effect::DigestDue { index, digest } => {
+                self.digest.send_replace(Some((*index, *digest)));
+            }
+            Effect::Diverged { node, index } => {
+                tracing::error!(%node, index, "a node's state differs from the majority's");
+                if *node == self.node {
+                    self.diverged.send_replace(Some(*index));
+                }
+            }
+            Effect::Bug { incident, message } => {
+                BUGS.count(&[]);
+                tracing::error!(
+                    incident,
+                    message,
+                    "a command met a bug and was undone on every node; please report this"
+                );
+            }
+        }
+    }
+}
+
+/// The store's observer.
+#[derive(Debug)]
+pub struct Observer(pub Arc<Observed>);
+
+impl ApplyObserver<Notice> for Observer {
+    fn applied(&self, position: LogId, effects: Vec<Notice>) {
+        let mut legs = false;
+        for notice in &effects {
+            match notice {
+                Notice::Effect(effect) => {
+                    legs |= matches!(effect, Effect::LegChanged(_));
+                    self.0.see(effect);
+                }
+                Notice::Event(event) => self.0.count(event),
+            }
+        }
+        if legs {
+            self.0.legs.notify_one();
+        }
+        self.0.applied.send_replace(position.index);
+    }
+
+    fn replaced(&self, position: LogId) {
+        self.0.changed.lock().all = true;
+        self.0.legs.notify_one();
+        self.0.applied.send_replace(position.index);
+    }
+}

@@ -1,0 +1,497 @@
+//! From a new disk to a member of a cluster: founding, joining, opening what is there.
+//!
+//! A process starts with an empty data directory (then it waits for `init` or `join` and refuses to
+//! take part in Raft) or with a member's (then it goes on). Nothing is repaired or adopted in
+//! silence (invariants D1, D3).
+
+use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
+
+use openraft::SnapshotPolicy;
+use tandem_cluster::{
+    command::Command,
+    ids::{ClusterId, DiskId, NodeId},
+    machine::MACHINE_VERSION,
+};
+use tandem_proto::cluster::v1 as wire;
+use tandem_raft_store::{
+    self as store, DirectoryState, Expected, IdentityStage, NodeRecord, Opened, Options, Start,
+    Store, format::identity::IdentityRecord, survey,
+};
+use tokio::sync::watch;
+use tonic::Status;
+
+use super::{
+    records::{admission, node_record},
+    reserved::{self, RESERVED},
+};
+use crate::{
+    cluster::{
+        consensus::{
+            Batcher, Core, Elections, Proposer, Quorum, STEP_WITHIN, SavedRoundTrip,
+            heartbeat_answer_ms, settle,
+        },
+        liveness::{HealthReports, Intake, LeaseTable, LeaseWatch, ProgressCounter, Registration},
+        members::leadership::tell_leaders,
+        replica::{Clock, Observed, Observer, Raft, Replica, WallClocks},
+        storage::{history, retention, scrub, snapshots},
+        tasks::{health_check, leader, raft_exit, raft_timers, registration, round_trip_probe},
+        transport::{
+            Claim, Member, Network, Peers, RoundTrips, SnapshotTransfers, set_back, wrong_disk,
+        },
+    },
+    config::Config,
+    exit::Exit,
+};
+
+/// This process's place in a cluster, if it has one.
+#[derive(Debug)]
+pub struct Membership {
+    config: Arc<Config>,
+    pub(super) peers: Peers,
+    /// The disk that a new directory would get.
+    pub(super) new_disk: DiskId,
+    core: watch::Sender<Option<Arc<Core>>>,
+    /// One founding or joining at a time.
+    pub(super) changing: tokio::sync::Mutex<()>,
+    registrations: watch::Sender<Option<Registration>>,
+    exit: watch::Sender<Option<Exit>>,
+}
+
+impl Membership {
+    /// Looks at the data directory and goes on as the member that it belongs to, if any.
+    ///
+    /// # Errors
+    /// [`Exit`] for a directory that must not be used.
+    pub async fn begin(config: Arc<Config>, peers: Peers) -> Result<Arc<Self>, Exit> {
+        let found = survey(&config.node.data_dir);
+        let found = found.map_err(|error| Exit::Storage(error.to_string()))?;
+        let new_disk = reserved::disk(&config.node, &found)?;
+        let membership = Arc::new(Self {
+            new_disk,
+            core: watch::Sender::new(None),
+            changing: tokio::sync::Mutex::default(),
+            registrations: watch::Sender::new(None),
+            exit: watch::Sender::new(None),
+            config,
+            peers,
+        });
+        let dir = &membership.config.node.data_dir;
+        match found {
+            DirectoryState::Node(IdentityRecord { identity, stage: IdentityStage::Preparing })
+                if identity.cluster != RESERVED =>
+            {
+                tracing::warn!(
+                    dir = %dir.display(),
+                    "the data directory was being made when that was interrupted, and nothing was promised from it: repeat \
+                     the same `tandem cluster init` or `join`; for `recover` or `restore` stop this node first"
+                );
+            }
+            DirectoryState::Empty
+            | DirectoryState::Node(IdentityRecord { stage: IdentityStage::Preparing, .. }) => {
+                tracing::info!(
+                    dir = %dir.display(),
+                    "the data directory is new: waiting for `tandem cluster init` or `join`"
+                );
+            }
+            DirectoryState::Foreign { example } => {
+                return Err(Exit::Storage(foreign(dir, &example)));
+            }
+            DirectoryState::Node(record) => {
+                let node = membership.config.node.id;
+                let expected = Expected { cluster: record.identity.cluster, node };
+                membership.open(Start::Resume(expected), None).await?;
+            }
+        }
+        Ok(membership)
+    }
+
+    /// The running core; `None` while the disk is new.
+    #[must_use]
+    pub fn core(&self) -> Option<Arc<Core>> {
+        self.core.borrow().clone()
+    }
+
+    /// Waits until this node is a member.
+    pub async fn until_member(&self) -> Arc<Core> {
+        let mut core = self.core.subscribe();
+        loop {
+            if let Some(core) = core.borrow_and_update().clone() {
+                return core;
+            }
+            // The sender is `self`: this never fails.
+            core.changed().await.ok();
+        }
+    }
+
+    /// This node's settings.
+    #[must_use]
+    pub fn config(&self) -> &Arc<Config> {
+        &self.config
+    }
+
+    /// Follows this node's life.
+    #[must_use]
+    pub fn registrations(&self) -> watch::Receiver<Option<Registration>> {
+        self.registrations.subscribe()
+    }
+
+    /// Tells when the process must end.
+    #[must_use]
+    pub fn exits(&self) -> watch::Receiver<Option<Exit>> {
+        self.exit.subscribe()
+    }
+
+    /// Ends the process, unless something else has ended it already.
+    pub(crate) fn end(&self, reason: Exit) {
+        end(&self.exit, reason);
+    }
+
+    /// The refusal of a Raft call to a node with a new disk. If the caller believes that this node
+    /// is a member, the process ends: it was emptied or set back, and must not come back under its
+    /// old number. Nobody is a member before its store is made.
+    #[must_use]
+    pub fn refuse_newcomer(&self, claim: &Claim) -> Status {
+        let node = NodeId(self.config.node.id);
+        if claim.to == node && claim.to_disk != DiskId::NONE {
+            let status = if claim.to_disk == self.new_disk {
+                set_back(node)
+            } else {
+                wrong_disk(node, claim.to_disk, self.new_disk)
+            };
+            self.end(Exit::Identity(status.message().to_owned()));
+            return status;
+        }
+        Status::failed_precondition("this node's disk is new: it is no member of a cluster yet")
+    }
+
+    /// Who answers here.
+    #[must_use]
+    pub fn identify(&self) -> wire::IdentifyReply {
+        let node = &self.config.node;
+        let core = self.core();
+        let disk = core.as_ref().map_or(self.new_disk, |core| core.member.disk);
+        wire::IdentifyReply {
+            node: node.id,
+            name: node.name.clone(),
+            site: node.site.clone(),
+            region: node.region.clone(),
+            disk: disk.to_string(),
+            cluster: core.map(|core| core.member.cluster.to_string()).unwrap_or_default(),
+            cluster_address: self.config.cluster.listen.to_string(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+        }
+    }
+
+    /// Founds a cluster on this node, or ends a founding that was interrupted. As long as nobody has joined, asking again
+    /// changes nothing.
+    ///
+    /// # Errors
+    /// FAILED_PRECONDITION when this node is a member already; others when a step fails.
+    pub async fn found(self: &Arc<Self>) -> Result<ClusterId, Status> {
+        let this = Arc::clone(self);
+        to_its_end(async move { this.found_alone().await }).await
+    }
+
+    async fn found_alone(&self) -> Result<ClusterId, Status> {
+        let _one = self.changing.lock().await;
+        let core = match self.core() {
+            Some(core) if is_founder_alone(&core) => core,
+            Some(core) => {
+                return Err(Status::failed_precondition(format!(
+                    "this node is a member of {} already: a second cluster is founded on another \
+                     node with a new data directory",
+                    core.member.cluster
+                )));
+            }
+            None => self.create(reserved::cluster_founded_on(self.new_disk), None).await?,
+        };
+        self.begin_log(&core).await?;
+        let cluster = core.member.cluster;
+        if !core.store.read(|replica, _| replica.0.nodes().get(&core.member.node).is_some()) {
+            for command in [
+                Command::Initialise { cluster, machine_version: MACHINE_VERSION },
+                Command::AdmitNode(admission(&self.config, core.member.disk)?),
+            ] {
+                settle(core.proposer.propose_unregistered(command, STEP_WITHIN).await)?;
+            }
+        }
+        self.until_registered().await?;
+        tracing::info!(%cluster, "founded a cluster");
+        Ok(cluster)
+    }
+
+    /// Makes this node the only voter, unless its log has begun.
+    async fn begin_log(&self, core: &Core) -> Result<(), Status> {
+        let failed =
+            |error: String| Status::internal(format!("Raft cannot be initialised: {error}"));
+        let has_begun = core.raft.is_initialized().await;
+        if has_begun.map_err(|error| failed(error.to_string()))? {
+            return Ok(());
+        }
+        let record = self.own_record(core.member.disk)?;
+        let members = BTreeMap::from([(core.member.node.0, record)]);
+        core.raft.initialize(members).await.map_err(|error| failed(error.to_string()))
+    }
+
+    /// Waits until this node is registered: what is asked of it next needs its life.
+    async fn until_registered(&self) -> Result<(), Status> {
+        let mut registrations = self.registrations.subscribe();
+        let registered = registrations.wait_for(Option::is_some);
+        match tokio::time::timeout(STEP_WITHIN, registered).await {
+            Ok(Ok(_)) => Ok(()),
+            _ => Err(Status::unknown(
+                "this node is a member, and it is not known whether it will register: look with `tandem cluster status`",
+            )),
+        }
+    }
+
+    pub(super) async fn create(
+        &self,
+        cluster: ClusterId,
+        farthest: Option<Duration>,
+    ) -> Result<Arc<Core>, Status> {
+        let cluster = store::ClusterId(cluster.0);
+        let identity = reserved::identity(&self.config.node, cluster, self.new_disk.0);
+        self.open(Start::Create(identity), farthest)
+            .await
+            .map_err(|exit| Status::failed_precondition(exit.to_string()))
+    }
+
+    /// Opens the store and starts everything that a member runs. `farthest`: the round trip to the farthest voter, if
+    /// somebody has told.
+    async fn open(&self, start: Start, farthest: Option<Duration>) -> Result<Arc<Core>, Exit> {
+        let config = Arc::clone(&self.config);
+        let exit = self.exit.clone();
+        let options = Options::new(&config.node.data_dir, start, move |fatal| {
+            end(&exit, Exit::Storage(fatal.to_string()));
+        });
+        let traces = crate::trace::Traces::new(config.telemetry.trace_legs as usize);
+        let observed = Arc::new(Observed::new(NodeId(config.node.id), traces));
+        let observer = Observer(Arc::clone(&observed));
+        let opened: Opened<Replica> =
+            tokio::task::spawn_blocking(move || Store::open::<Replica>(&options, observer))
+                .await
+                .map_err(|error| Exit::Storage(error.to_string()))?
+                .map_err(|error| Exit::from_open(&error))?;
+        let core = self.start(opened, observed, farthest).await?;
+        self.core.send_replace(Some(Arc::clone(&core)));
+        self.run(&core);
+        Ok(core)
+    }
+
+    async fn start(
+        &self,
+        opened: Opened<Replica>,
+        observed: Arc<Observed>,
+        farthest: Option<Duration>,
+    ) -> Result<Arc<Core>, Exit> {
+        let identity = opened.handle.identity().clone();
+        let member = Member {
+            cluster: ClusterId(identity.cluster.0),
+            node: NodeId(identity.node),
+            disk: DiskId(identity.disk.0),
+        };
+        let timing = self.config.cluster.clone();
+        let farthest = farthest.or(SavedRoundTrip::read(&self.config.node.data_dir).farthest());
+        let elections = Elections::new(&timing, farthest);
+        tracing::info!(
+            min_ms = elections.min_ms,
+            max_ms = elections.max_ms,
+            round_trip_ms = farthest.map(|round_trip| round_trip.as_millis()),
+            "elections wait as the distance between the nodes asks"
+        );
+        let stall = Duration::from_millis(elections.max_ms);
+        let round_trips = RoundTrips::remembering(farthest);
+        let transfers = SnapshotTransfers::default();
+        let store = opened.handle.clone();
+        let network = Network::new(member, self.peers.clone(), stall, transfers.clone(), store);
+        let raft_config = Arc::new(raft_config(&timing, elections)?);
+        let raft =
+            Raft::new(member.node.0, raft_config, network.clone(), opened.log, opened.machine)
+                .await
+                .map_err(|error| Exit::Storage(format!("Raft cannot start: {error}")))?;
+        let clock = Arc::new(Clock::default());
+        clock.applied(opened.handle.read(|replica, _| replica.0.now()));
+        let lease_table = LeaseTable::default();
+        let store = opened.handle.clone();
+        // By then a majority that is cut off from this leader has another one.
+        let silence_max = 2 * stall;
+        let batcher = Batcher::start(
+            raft.clone(),
+            Arc::clone(&clock),
+            store,
+            lease_table.clone(),
+            silence_max,
+            round_trips.clone(),
+        );
+        let proposer = Proposer::start(
+            member,
+            raft.clone(),
+            batcher.clone(),
+            opened.handle.clone(),
+            self.peers.clone(),
+        );
+        let renewals = Quorum::of_heartbeats(raft.clone(), network.clone(), stall);
+        Ok(Arc::new(Core {
+            member,
+            renewals,
+            quorum: Quorum::start(raft.clone(), network, stall),
+            config: timing,
+            raft,
+            store: opened.handle,
+            peers: self.peers.clone(),
+            clock,
+            observed,
+            batcher,
+            proposer,
+            lease: LeaseWatch::default(),
+            call_progress: ProgressCounter::default(),
+            intake: Intake::default(),
+            wall_clocks: WallClocks::default(),
+            installed: tokio::sync::Mutex::default(),
+            health: HealthReports::default(),
+            membership: tokio::sync::Mutex::default(),
+            elections,
+            transfers,
+            round_trips,
+            lease_table,
+            leader_heard: parking_lot::Mutex::new(std::time::Instant::now()),
+        }))
+    }
+
+    /// The tasks of a member.
+    fn run(&self, core: &Arc<Core>) {
+        let core = || Arc::clone(core);
+        let kept_for = self.config.node.history_kept_for();
+        self.run_vital("the clock", keep_clock(core()));
+        self.run_vital("the heartbeat", raft_timers::run(core()));
+        self.run_vital("the leader's part", leader::run(core()));
+        tokio::spawn(tell_leaders(core()));
+        self.run_vital("what builds snapshots", snapshots::keep(core()));
+        let data_dir = self.config.node.data_dir.clone();
+        tokio::spawn(round_trip_probe::run(core(), data_dir.clone()));
+        tokio::spawn(health_check::run(core(), data_dir));
+        self.run_vital("the digests' reports", registration::report_digests(core()));
+        tokio::spawn(retention::keep(core().store.clone(), kept_for));
+        tokio::spawn(scrub::keep(core().store.clone()));
+        tokio::spawn(history::keep_whole(core(), kept_for));
+        let (raft, exit) = (core().raft.clone(), self.exit.clone());
+        self.run_vital("the watch over Raft", async move {
+            if let Some(reason) = raft_exit::until_ended(&raft).await {
+                end(&exit, reason);
+            }
+        });
+        let (exit, registrations) = (self.exit.clone(), self.registrations.clone());
+        let (core, config) = (core(), Arc::clone(&self.config));
+        self.run_vital("this node's life", async move {
+            if let Err(reason) = registration::run(core, config, registrations).await {
+                end(&exit, reason);
+            }
+        });
+    }
+
+    /// Runs a part without which this node would only seem to work: if it panics, the process ends, and others take
+    /// over at once.
+    pub fn run_vital(&self, part: &'static str, task: impl Future<Output = ()> + Send + 'static) {
+        let (exit, task) = (self.exit.clone(), tokio::spawn(task));
+        tokio::spawn(async move {
+            if let Err(error) = task.await
+                && error.is_panic()
+            {
+                end(
+                    &exit,
+                    Exit::Bug(format!(
+                        "{part} panicked, and without it this node would only seem to work: the process ends, others take \
+                     its calls over; start it again, and report this with its log"
+                    )),
+                );
+            }
+        });
+    }
+
+    fn own_record(&self, disk: DiskId) -> Result<NodeRecord, Status> {
+        node_record(&self.config.cluster.listen.to_string(), &self.config.node.name, disk)
+    }
+}
+
+/// Goes on when whoever asked has gone: half of a store would be neither a new disk nor a member's.
+pub(super) async fn to_its_end<T: Send + 'static>(
+    work: impl Future<Output = Result<T, Status>> + Send + 'static,
+) -> Result<T, Status> {
+    let done = tokio::spawn(work).await;
+    done.unwrap_or_else(|error| Err(Status::internal(format!("this broke off: {error}"))))
+}
+
+/// Whether this node's cluster was founded here, and nobody else has been in it. A newcomer that was adopted and has no log
+/// yet looks the same but for the cluster's number.
+fn is_founder_alone(core: &Core) -> bool {
+    let (this, voters) = (core.member.node, core.voters());
+    reserved::is_founded_on(core.member.cluster, core.member.disk)
+        && voters.iter().all(|voter| *voter == this)
+        && core.store.read(|replica, _| replica.0.nodes().iter().all(|node| node.id == this))
+}
+
+/// The first reason is the cause: what fails after it does so because of it.
+fn end(exit: &watch::Sender<Option<Exit>>, reason: Exit) {
+    exit.send_if_modified(|known| {
+        let first = known.is_none();
+        if first {
+            *known = Some(reason);
+        }
+        first
+    });
+}
+
+/// Keeps ClusterTime here in step with the log.
+async fn keep_clock(core: Arc<Core>) {
+    let mut applied = core.observed.applied.subscribe();
+    while applied.changed().await.is_ok() {
+        core.clock.applied(core.store.read(|replica, _| replica.0.now()));
+    }
+}
+
+fn raft_config(
+    timing: &crate::config::ClusterConfig,
+    elections: Elections,
+) -> Result<openraft::Config, Exit> {
+    openraft::Config {
+        cluster_name: "tandem".into(),
+        heartbeat_interval: heartbeat_answer_ms(elections.min_ms),
+        // `pace::keep` does, at its own pace.
+        enable_heartbeat: false,
+        election_timeout_min: elections.min_ms,
+        election_timeout_max: elections.max_ms,
+        enable_pre_vote: Some(true),
+        // A restored leader begins without an election, and what it reads as committed is what it
+        // had applied: entries that were acknowledged before would be missing from its answers
+        // until the next one commits. An election's first entry commits them.
+        enable_leader_restore: Some(false),
+        max_payload_entries: 1_024,
+        // `snapshots` says when.
+        snapshot_policy: SnapshotPolicy::Never,
+        max_in_snapshot_log_to_keep: timing.log_kept,
+        // Above the snapshot interval, so that a follower that lags a little is sent entries.
+        replication_lag_threshold: timing.snapshot_every + timing.log_kept,
+        ..openraft::Config::default()
+    }
+    .validate()
+    .map_err(|error| Exit::Config(format!("[cluster]: {error}")))
+}
+
+/// What a node says whose disk is new.
+pub(crate) const NO_MEMBER: &str = "this node's disk is new: let a member of the cluster take it in with `tandem cluster \
+                                    join`; only the very first node of all founds one, with `tandem cluster init`";
+
+/// The refusal of calls that need a member: another node may be one.
+#[must_use]
+pub fn no_member() -> Status {
+    Status::unavailable(NO_MEMBER)
+}
+
+fn foreign(dir: &Path, example: &str) -> String {
+    format!(
+        "the data directory {} holds {example:?} and is no Tandem node's: nothing was touched; give \
+         [node] data_dir an empty directory",
+        dir.display()
+    )
+}

@@ -1,0 +1,17 @@
+//! Puts the other parts together: opens the data directory, founds or joins a cluster, starts the tasks, and answers
+//! on the cluster port.
+
+mod joining;
+mod member;
+mod peer_service;
+mod raft_service;
+mod records;
+mod refound;
+mod reserved;
+
+pub(crate) use self::{member::NO_MEMBER, refound::refound};
+pub use self::{
+    member::{Membership, no_member},
+    peer_service::PeerService,
+    raft_service::RaftService,
+};

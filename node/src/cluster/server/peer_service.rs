@@ -1,0 +1,267 @@
+//! What other nodes and witnesses ask of this one, besides Raft.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use parking_lot::Mutex;
+use tandem_cluster::{
+    command::{Command, Envelope, Evidence},
+    ids::{Epoch, NodeId},
+};
+use tandem_media_relay::identity::Role;
+use tandem_proto::cluster::v1 as wire;
+use tandem_raft_store::format::records::decode_node;
+use tandem_routing::time::{ClusterTime, UtcMillis};
+use tonic::{Request, Response, Status};
+
+use super::{member::Membership, raft_service::check_caller};
+use crate::{
+    cluster::{
+        consensus::{Core, GROUP_MAX, NotCommitted},
+        liveness::Health,
+        members::{leadership, removal, roles},
+        status::{followers, takes_calls, traces},
+        storage::history,
+        tasks::registration,
+        transport::{Claim, codec, not_leader},
+    },
+    rpc::{attestation_server::Attestation, peer_server::Peer},
+    tls::{require_name, require_role},
+};
+
+/// How long a witness's report may take to enter the log.
+const ATTEST_WITHIN: Duration = Duration::from_secs(2);
+
+/// Answers peers and witnesses.
+#[derive(Debug, Clone)]
+pub struct PeerService {
+    membership: Arc<Membership>,
+    /// Lives whose end a witness has told: it tells again until the log has it.
+    exits: Arc<Mutex<BTreeMap<NodeId, Epoch>>>,
+}
+
+impl PeerService {
+    /// Serves for this node, before and after it becomes a member.
+    #[must_use]
+    pub fn new(membership: Arc<Membership>) -> Self {
+        Self { membership, exits: Arc::default() }
+    }
+
+    fn core<T>(&self, request: &Request<T>) -> Result<Arc<Core>, Status> {
+        require_role(request, &[Role::Node])?;
+        let claim = Claim::read(request.metadata())?;
+        let core = self.membership.core().ok_or_else(|| self.membership.refuse_newcomer(&claim))?;
+        core.member.accept(&claim)?;
+        check_caller(&core, &claim, request)?;
+        Ok(core)
+    }
+}
+
+#[tonic::async_trait]
+impl Peer for PeerService {
+    async fn propose(
+        &self,
+        request: Request<wire::ProposeRequest>,
+    ) -> Result<Response<wire::ProposeReply>, Status> {
+        let core = self.core(&request)?;
+        let from = Claim::read(request.metadata())?.from;
+        let encoded = request.into_inner().envelopes;
+        if encoded.len() > GROUP_MAX {
+            return Err(Status::invalid_argument(format!(
+                "{} commands in one message, at most {GROUP_MAX} are taken",
+                encoded.len()
+            )));
+        }
+        let envelopes: Vec<Envelope> = encoded
+            .iter()
+            .map(|bytes| Envelope::decode(bytes))
+            .collect::<Result<_, _>>()
+            .map_err(codec::malformed)?;
+        if let Some(foreign) = envelopes.iter().find(|envelope| envelope.node != from) {
+            return Err(Status::permission_denied(format!(
+                "{from} proposes in the name of {}",
+                foreign.node
+            )));
+        }
+        match core.batcher.commit(envelopes).await {
+            Ok(outcomes) => Ok(Response::new(wire::ProposeReply { outcomes })),
+            Err(NotCommitted::NotLeader(leader)) => Err(not_leader(leader)),
+            Err(error @ (NotCommitted::Overloaded | NotCommitted::NoQuorum)) => {
+                Err(Status::resource_exhausted(error.to_string()))
+            }
+            Err(error) => Err(Status::unknown(error.to_string())),
+        }
+    }
+
+    async fn lease(
+        &self,
+        request: Request<wire::LeaseRequest>,
+    ) -> Result<Response<wire::LeaseReply>, Status> {
+        let core = self.core(&request)?;
+        let asked = request.into_inner();
+        if let Some(fitness) = &asked.fitness {
+            core.health.note(NodeId(asked.node), Health::from_wire(fitness));
+        }
+        core.clock.heard(ClusterTime(asked.cluster_time_ms));
+        if asked.utc_ms > 0 {
+            core.wall_clocks.note(NodeId(asked.node), UtcMillis(asked.utc_ms));
+        }
+        let granted =
+            registration::lease(&core, NodeId(asked.node), Epoch(asked.node_epoch), asked.may_wait)
+                .await
+                .ok_or_else(|| {
+                    not_leader(core.leader().filter(|node| *node != core.member.node))
+                })?;
+        Ok(Response::new(wire::LeaseReply { granted, lease_ms: core.config.lease_ms }))
+    }
+
+    async fn read_index(
+        &self,
+        request: Request<wire::ReadIndexRequest>,
+    ) -> Result<Response<wire::ReadIndexReply>, Status> {
+        let core = self.core(&request)?;
+        let claim = Claim::read(request.metadata())?;
+        let known =
+            core.record(claim.from).is_some_and(|record| record.disk().0 == claim.from_disk.0);
+        // Of a leader only: anybody else may not have heard of a newcomer.
+        if core.raft.is_leader() && !known {
+            return Err(Status::not_found(format!("{} is no member with this disk", claim.from)));
+        }
+        let index = core.quorum.prove().await;
+        let index = index
+            .ok_or_else(|| not_leader(core.leader().filter(|node| *node != core.member.node)))?;
+        Ok(Response::new(wire::ReadIndexReply { index }))
+    }
+
+    async fn set_role(
+        &self,
+        request: Request<wire::SetRoleRequest>,
+    ) -> Result<Response<wire::SetRoleReply>, Status> {
+        let core = self.core(&request)?;
+        let asked = request.into_inner();
+        let newcomer = match asked.record.is_empty() {
+            true => None,
+            false => Some(decode_node(&asked.record).map_err(codec::malformed)?),
+        };
+        let role = roles::Role::from_wire(asked.role)?;
+        let voters = roles::set(&core, NodeId(asked.node), newcomer, role).await?;
+        Ok(Response::new(wire::SetRoleReply { voters }))
+    }
+
+    async fn followers(
+        &self,
+        request: Request<wire::FollowersRequest>,
+    ) -> Result<Response<wire::FollowersReply>, Status> {
+        let core = self.core(&request)?;
+        if !core.raft.is_leader() {
+            return Err(not_leader(core.leader().filter(|node| *node != core.member.node)));
+        }
+        Ok(Response::new(wire::FollowersReply { followers: followers::known(&core) }))
+    }
+
+    async fn remove_voter(
+        &self,
+        request: Request<wire::RemoveVoterRequest>,
+    ) -> Result<Response<wire::RemoveVoterReply>, Status> {
+        let core = self.core(&request)?;
+        let node = NodeId(request.into_inner().node);
+        let voters = removal::remove_voter(&core, node).await?;
+        Ok(Response::new(wire::RemoveVoterReply { voters }))
+    }
+
+    async fn hand_over(
+        &self,
+        request: Request<wire::HandOverRequest>,
+    ) -> Result<Response<wire::HandOverReply>, Status> {
+        let core = self.core(&request)?;
+        let leader = leadership::hand_over(&core, NodeId(request.into_inner().to)).await?;
+        Ok(Response::new(wire::HandOverReply { leader: leader.0 }))
+    }
+
+    async fn identify(
+        &self,
+        request: Request<wire::IdentifyRequest>,
+    ) -> Result<Response<wire::IdentifyReply>, Status> {
+        require_role(&request, &[Role::Node])?;
+        Ok(Response::new(self.membership.identify()))
+    }
+
+    async fn adopt(
+        &self,
+        request: Request<wire::AdoptRequest>,
+    ) -> Result<Response<wire::AdoptReply>, Status> {
+        require_role(&request, &[Role::Node])?;
+        self.membership.adopt(request.into_inner()).await?;
+        Ok(Response::new(wire::AdoptReply {}))
+    }
+
+    async fn history(
+        &self,
+        request: Request<wire::HistoryRequest>,
+    ) -> Result<Response<wire::HistoryReply>, Status> {
+        let core = self.core(&request)?;
+        history::page(&core, request.into_inner()).await.map(Response::new)
+    }
+
+    async fn takes_calls(
+        &self,
+        request: Request<wire::TakesCallsRequest>,
+    ) -> Result<Response<wire::TakesCallsReply>, Status> {
+        let core = self.core(&request)?;
+        let takes_calls::Answer { takes, why } =
+            takes_calls::own(&core, self.membership.config()).await;
+        let takes = takes == takes_calls::Takes::Yes;
+        Ok(Response::new(wire::TakesCallsReply { takes, why: why.into_owned() }))
+    }
+
+    async fn trace(
+        &self,
+        request: Request<wire::TraceRequest>,
+    ) -> Result<Response<wire::TraceReply>, Status> {
+        let core = self.core(&request)?;
+        let contact = request.get_ref().contact.parse();
+        let contact = contact.map_err(|_| Status::invalid_argument("that is no contact's id"))?;
+        Ok(Response::new(traces::here(&core, contact).await))
+    }
+}
+
+#[tonic::async_trait]
+impl Attestation for PeerService {
+    async fn node_exited(
+        &self,
+        request: Request<wire::NodeExitedRequest>,
+    ) -> Result<Response<wire::NodeExitedReply>, Status> {
+        require_role(&request, &[Role::Relay])?;
+        let (metadata, extensions, asked) = request.into_parts();
+        let certificate = Request::from_parts(metadata, extensions, ());
+        let (node, epoch) = (NodeId(asked.node), Epoch(asked.node_epoch));
+        let Some(core) = self.membership.core() else {
+            return Ok(Response::new(wire::NodeExitedReply { recorded: false }));
+        };
+        if node == core.member.node {
+            return Err(Status::invalid_argument(
+                "this node's own process answers: it has not exited",
+            ));
+        }
+        let (over, relay) = core.store.read(|replica, _| {
+            let row = replica.0.nodes().get(&node);
+            let over = row.is_some_and(|row| row.epoch > epoch || !row.is_up());
+            (over, row.and_then(|row| row.relay.as_ref()).map(|relay| relay.id.clone()))
+        });
+        // Only the relay that stands beside a node can see its process.
+        if let Some(relay) = relay {
+            require_name(&certificate, Role::Relay, relay.as_str())?;
+        }
+        // One that said goodbye before is no news.
+        let is_news = self.exits.lock().insert(node, epoch) != Some(epoch);
+        if is_news && !over {
+            let relay = asked.relay_id.as_str();
+            tracing::warn!(%node, %epoch, relay, "a witness saw a node's process exit");
+        }
+        let recorded = over || {
+            leadership::succeed(&core, node).await;
+            let lost = Command::NodeLost { node, epoch, evidence: Evidence::Witness };
+            matches!(core.propose(lost, ATTEST_WITHIN).await, Ok(Ok(_)))
+        };
+        Ok(Response::new(wire::NodeExitedReply { recorded }))
+    }
+}

@@ -1,0 +1,50 @@
+//! Another cluster, founded on the state that a directory holds: after a majority is lost for good, or from a backup.
+//!
+//! What does not live here: how the directory is read and written (`raft-store`), what changes in the state
+//! (`crates/cluster`), and the commands (`cli/stopped.rs`).
+
+use tandem_cluster::{
+    ids::{ClusterId, DiskId},
+    machine::Machine,
+    refounding::Calls,
+};
+use tandem_raft_store::{self as store, Identity, LogId, StoppedStore};
+
+use super::records::{admission, node_record};
+use crate::{cluster::replica::Replica, config::Config, entropy::random_u128};
+
+/// Creates the data directory of a node that begins a new cluster with this state. Returns the cluster, and where
+/// its log begins. Calls of a later state of the old cluster are hung up.
+///
+/// # Errors
+/// What happened, and what to do. The directory that was read is unchanged.
+pub(crate) fn refound(
+    stopped: StoppedStore<Replica>,
+    config: &Config,
+    calls: Calls,
+    later: Option<&Machine>,
+) -> Result<(ClusterId, LogId), String> {
+    let (cluster, disk) = (ClusterId(random_u128()), DiskId(random_u128()));
+    let founder = admission(config, disk).map_err(|status| status.message().to_owned())?;
+    let address = config.cluster.listen.to_string();
+    let record = node_record(&address, &config.node.name, disk);
+    let record = record.map_err(|status| status.message().to_owned())?;
+    let identity = Identity {
+        cluster: store::ClusterId(cluster.0),
+        node: config.node.id,
+        disk: store::DiskId(disk.0),
+        created_by: format!("tandem {}", env!("CARGO_PKG_VERSION")),
+    };
+    let (mut state, stopped) = stopped.take_machine();
+    if let Some(later) = later {
+        state.0.learn_calls(later);
+    }
+    let state = state.0.refounded(cluster, &founder, calls).map_err(|rejection| {
+        format!("node {} cannot found a cluster on this state: {rejection}", config.node.id)
+    })?;
+    let digest = state.digest().0.to_be_bytes();
+    let begins = stopped
+        .found(&config.node.data_dir, identity, record, digest, state.stored_rows())
+        .map_err(|error| error.to_string())?;
+    Ok((cluster, begins))
+}

@@ -1,0 +1,137 @@
+//! Whether callers who arrive at a node are taken in: here as call control has it, elsewhere as the others say when they
+//! are asked.
+
+use std::{borrow::Cow, collections::BTreeMap, time::Duration};
+
+use futures_util::future::join_all;
+use tandem_cluster::ids::NodeId;
+use tandem_proto::cluster::v1 as wire;
+use tandem_routing::entity::SiteState;
+use tonic::{Code, Status};
+
+use crate::{cluster::consensus::Core, config::Config, relay};
+
+/// How long another node may take to answer, beside the way there and back: who looks at the cluster waits for it.
+const ANSWERS_WITHIN: Duration = Duration::from_millis(600);
+/// How long its relay may take: as long as a caller would wait for it (`edge/relays.rs`).
+const RELAY_WITHIN: Duration = Duration::from_millis(500);
+
+/// Whether callers are taken in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Takes {
+    Yes,
+    No,
+    Unknown,
+}
+
+/// What a node says, or what is known without asking it. The reasons are those of the API.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Answer {
+    pub(crate) takes: Takes,
+    pub(crate) why: Cow<'static, str>,
+}
+
+impl Answer {
+    pub(crate) const fn new(takes: Takes, why: &'static str) -> Self {
+        Self { takes, why: Cow::Borrowed(why) }
+    }
+
+    fn of(asked: Result<wire::TakesCallsReply, Status>) -> Self {
+        match asked {
+            Ok(wire::TakesCallsReply { takes, why }) => {
+                Self { takes: if takes { Takes::Yes } else { Takes::No }, why: why.into() }
+            }
+            Err(status) if status.code() == Code::Unimplemented => {
+                Self::new(Takes::Unknown, "older-program")
+            }
+            Err(_) => Self::new(Takes::Unknown, "no-answer"),
+        }
+    }
+}
+
+/// Whether this node takes callers in: what call control asks before it does
+/// (`crates/callcontrol/src/leg/admission.rs`).
+pub(crate) async fn own(core: &Core, config: &Config) -> Answer {
+    let (site, drains) = core.store.read(|replica, _| {
+        let Some(row) = replica.0.nodes().get(&core.member.node) else { return (None, false) };
+        let site = replica.0.queue().sites().get(&row.site).map(|site| site.state);
+        (site, row.is_draining())
+    });
+    if !core.intake.is_open() || !core.lease.is_held() {
+        return Answer::new(Takes::No, "no-lease");
+    }
+    if site == Some(SiteState::Closed) {
+        return Answer::new(Takes::No, "site-closed");
+    }
+    if core.intake.is_full() {
+        return Answer::new(Takes::No, "full");
+    }
+    if drains {
+        return Answer::new(Takes::Yes, "draining");
+    }
+    let takes = Answer::new(
+        Takes::Yes,
+        if site == Some(SiteState::Draining) { "site-drained" } else { "" },
+    );
+    if core.intake.is_helped() {
+        return takes;
+    }
+    match tokio::time::timeout(RELAY_WITHIN, relay::describe(config, &core.peers)).await {
+        Ok(Ok(relay)) if relay.sessions < relay.sessions_max => takes,
+        Ok(Ok(_)) => Answer::new(Takes::No, "full"),
+        _ => Answer::new(Takes::No, "no-relay"),
+    }
+}
+
+/// Asks these nodes, all at once.
+pub(crate) async fn ask(
+    core: &Core,
+    config: &Config,
+    nodes: Vec<NodeId>,
+) -> BTreeMap<NodeId, Answer> {
+    let answers = nodes.into_iter().map(async |node| match node {
+        node if node == core.member.node => (node, own(core, config).await),
+        node => (node, other(core, node).await),
+    });
+    join_all(answers).await.into_iter().collect()
+}
+
+async fn other(core: &Core, node: NodeId) -> Answer {
+    let within = ANSWERS_WITHIN + core.round_trips.to(node).unwrap_or_default();
+    let open = core.intake.questions_to(node);
+    let asked = async {
+        let (mut client, disk) = core.peer(node)?;
+        let request = core.signed(node, disk, wire::TakesCallsRequest {});
+        let turn = open.acquire_owned().await;
+        // A question that was sent is not taken back: HTTP/2 closes a connection on which many calls were given up, and
+        // leases travel on it.
+        let asking = tokio::spawn(async move {
+            let _turn = turn;
+            client.takes_calls(request).await
+        });
+        let reply = asking.await.map_err(|error| Status::internal(error.to_string()))?;
+        Ok(reply?.into_inner())
+    };
+    let late = |_| Err(Status::deadline_exceeded("no answer in time"));
+    Answer::of(tokio::time::timeout(within, asked).await.unwrap_or_else(late))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: what a node says is told as it is, also reasons that only a newer program knows; one that cannot say it is no
+    // error.
+    #[test]
+    fn answers_are_told() {
+        let reply = |takes, why: &str| Ok(wire::TakesCallsReply { takes, why: why.to_owned() });
+        for (asked, takes, why) in [
+            (reply(true, ""), Takes::Yes, ""),
+            (reply(false, "too-hot"), Takes::No, "too-hot"),
+            (Err(Status::unimplemented("")), Takes::Unknown, "older-program"),
+            (Err(Status::unavailable("")), Takes::Unknown, "no-answer"),
+        ] {
+            assert_eq!(Answer::of(asked), Answer::new(takes, why));
+        }
+    }
+}

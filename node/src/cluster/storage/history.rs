@@ -1,0 +1,216 @@
+//! The history behind a snapshot: a node that catches up by one has the state, but not the events and ended
+//! contacts of the entries between. It asks the others for them.
+//!
+//! Before a snapshot is installed a row in the history itself says from when on something is missing, so that no
+//! crash can make a node forget it. The row goes when another node has given everything.
+
+use std::{sync::Arc, time::Duration};
+
+use tandem_cluster::{
+    feed::{RowHead, read_feed_key},
+    history::EndedContact,
+    ids::{DiskId, GroupId, NodeId},
+};
+use tandem_proto::cluster::v1 as wire;
+use tandem_raft_store::{Row, StoreError, StoreHandle};
+use tandem_routing::time::{ClusterTime, Millis};
+use tonic::Status;
+
+use crate::{
+    cluster::{consensus::Core, replica::Replica, transport::Purpose},
+    rpc::peer_client::PeerClient,
+};
+
+/// Where it stands from when on rows are missing: behind all groups.
+const GAP: &[u8] = b"\xff\xffgap";
+/// How often a node looks whether something is missing,
+const CHECK_EVERY: Duration = Duration::from_secs(2);
+/// and after several tries in vain.
+const CHECK_SELDOM: Duration = Duration::from_secs(600);
+/// Between two pages, so that those who give them and whoever takes them serve calls first.
+const PAUSE: Duration = Duration::from_millis(10);
+/// How long one page may take.
+const PAGE_WITHIN: Duration = Duration::from_secs(10);
+/// Rows that are read at once, and how often for one page: old ones are read and not sent.
+const ROWS_READ: usize = 500;
+const READS_PER_PAGE: usize = 20;
+/// Bytes of a page; its last row may go beyond. An answer of 4 MiB would be refused.
+const PAGE_BYTES: usize = 1024 * 1024;
+/// The log's only group.
+const GROUP: GroupId = GroupId(0);
+
+/// Whether a node has all that is kept.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Had {
+    Everything,
+    /// It misses something itself.
+    Part,
+}
+
+/// Notes that rows of all later entries may be missing; returns once that is on disk.
+pub(crate) async fn expect_gap(core: &Core) -> Result<(), StoreError> {
+    if gap(&core.store).await?.is_none() {
+        let since = core.store.read(|replica, _| replica.0.now());
+        let row = (GAP.to_vec(), since.0.to_be_bytes().to_vec());
+        core.store.history_import(vec![row]).await?;
+    }
+    Ok(())
+}
+
+/// From when on rows may be missing here.
+async fn gap(store: &StoreHandle<Replica>) -> Result<Option<ClusterTime>, StoreError> {
+    // The key is the only one that begins with its first bytes.
+    let page = read(store, GAP[..2].to_vec(), 1).await?;
+    let found = page.into_iter().find(|(key, _)| key == GAP);
+    // A value that cannot be read says that something is missing, and not since when.
+    let since = |value: Vec<u8>| value.try_into().map_or(0, u64::from_be_bytes);
+    Ok(found.map(|(_, value)| ClusterTime(since(value))))
+}
+
+async fn read(
+    store: &StoreHandle<Replica>,
+    after: Vec<u8>,
+    rows: usize,
+) -> Result<Vec<Row>, StoreError> {
+    let reading = store.clone();
+    let page = move || reading.history_page((!after.is_empty()).then_some(&after[..]), rows);
+    match tokio::task::spawn_blocking(page).await {
+        Ok(page) => page,
+        // It was cancelled with the whole runtime, or panicked: the store's own end.
+        Err(_) => Err(StoreError::Closed),
+    }
+}
+
+/// Answers another node with rows behind a key, of what happened since a moment.
+pub(crate) async fn page(
+    core: &Core,
+    asked: wire::HistoryRequest,
+) -> Result<wire::HistoryReply, Status> {
+    let applied = core.store.read(|_, applied| applied.map_or(0, |id| id.index));
+    if applied < asked.through {
+        return Err(Status::unavailable("this node has not applied what is asked for yet"));
+    }
+    let broken = |error: StoreError| Status::unavailable(format!("the history: {error}"));
+    core.store.settle_history().await.map_err(broken)?;
+    let is_whole = gap(&core.store).await.map_err(broken)?.is_none();
+    let mut reply = wire::HistoryReply { is_whole, last: asked.after, rows: Vec::new() };
+    let mut bytes = 0;
+    for _ in 0..READS_PER_PAGE {
+        let rows = read(&core.store, reply.last.to_vec(), ROWS_READ).await.map_err(broken)?;
+        if rows.is_empty() {
+            reply.last.clear();
+            return Ok(reply);
+        }
+        for (key, value) in rows {
+            reply.last = key.clone().into();
+            if key != GAP && happened(&key, &value).is_none_or(|at| at.0 >= asked.since_ms) {
+                bytes += key.len() + value.len();
+                reply.rows.push(wire::HistoryRow { key: key.into(), value: value.into() });
+            }
+            if bytes >= PAGE_BYTES {
+                return Ok(reply);
+            }
+        }
+    }
+    Ok(reply)
+}
+
+/// When a row was made; `None` when it cannot be read here, which is no reason to keep it from others.
+fn happened(key: &[u8], value: &[u8]) -> Option<ClusterTime> {
+    match read_feed_key(GROUP, key) {
+        Some(_) => RowHead::read(value).map(|head| head.time),
+        None => EndedContact::read(value).map(|contact| contact.ended),
+    }
+}
+
+/// Fetches what is missing, whenever something is, for as long as the store works.
+pub(crate) async fn keep_whole(core: Arc<Core>, kept_for: Duration) {
+    let kept_for = Millis(u64::try_from(kept_for.as_millis()).unwrap_or(u64::MAX));
+    let mut pause = CHECK_EVERY;
+    while core.store.fatal().is_none() {
+        tokio::time::sleep(pause).await;
+        pause = match fill(&core, kept_for).await {
+            Ok(Filled::Whole) => CHECK_EVERY,
+            Ok(Filled::NotYet) => (pause * 2).min(CHECK_SELDOM),
+            Err(error) => {
+                tracing::debug!(%error, "the history is not whole yet");
+                CHECK_SELDOM
+            }
+        };
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Filled {
+    /// Nothing is missing that anybody has.
+    Whole,
+    /// Somebody who may have it did not answer, or another snapshot came.
+    NotYet,
+}
+
+async fn fill(core: &Core, kept_for: Millis) -> Result<Filled, StoreError> {
+    let installed = *core.installed.lock().await;
+    let Some(since) = gap(&core.store).await? else { return Ok(Filled::Whole) };
+    if core.record(core.member.node).is_none() {
+        // Raft does not know the members yet.
+        return Ok(Filled::NotYet);
+    }
+    let now = core.store.read(|replica, _| replica.0.now());
+    // What would be dropped at once is not asked for.
+    let since = since.max(ClusterTime(now.0.saturating_sub(kept_for.0)));
+    let others = core.others();
+    let (mut answered, mut is_whole) = (0, false);
+    for node in &others {
+        match pull(core, *node, since).await {
+            Ok(Had::Part) => answered += 1,
+            Ok(Had::Everything) => {
+                is_whole = true;
+                break;
+            }
+            Err(error) => tracing::debug!(%node, %error, "a node did not give its history"),
+        }
+    }
+    let still = core.installed.lock().await;
+    if *still != installed || !is_whole && answered < others.len() {
+        return Ok(Filled::NotYet);
+    }
+    core.store.history_remove(GAP.to_vec(), [GAP, &[0]].concat()).await?;
+    if is_whole {
+        tracing::info!("the history is whole: events and ended contacts behind the snapshot came");
+    } else {
+        tracing::warn!("no node has all events and ended contacts: this one has what others had");
+    }
+    Ok(Filled::Whole)
+}
+
+/// Takes everything that one node has.
+async fn pull(core: &Core, node: NodeId, since: ClusterTime) -> Result<Had, Status> {
+    let through = core.store.read(|_, applied| applied.map_or(0, |id| id.index));
+    let mut after = bytes::Bytes::new();
+    let mut had = Had::Everything;
+    let record = core.record(node).ok_or_else(|| Status::unavailable("it is no member"))?;
+    // Not the way of commands and leases.
+    let channel = core.peers.channel(record.raft_address(), Purpose::Snapshot);
+    let channel = channel.map_err(|error| Status::unavailable(error.to_string()))?;
+    let (mut client, disk) = (PeerClient::new(channel), DiskId(record.disk().0));
+    loop {
+        let message = wire::HistoryRequest { after, since_ms: since.0, through };
+        let asking = client.history(core.signed(node, disk, message));
+        let reply = tokio::time::timeout(PAGE_WITHIN, asking).await;
+        let reply = reply.map_err(|_| Status::deadline_exceeded("no page in time"))??.into_inner();
+        let rows: Vec<Row> =
+            reply.rows.into_iter().map(|row| (row.key.into(), row.value.into())).collect();
+        if !rows.is_empty() {
+            let imported = core.store.history_import(rows).await;
+            imported.map_err(|error| Status::aborted(error.to_string()))?;
+        }
+        if !reply.is_whole {
+            had = Had::Part;
+        }
+        if reply.last.is_empty() {
+            return Ok(had);
+        }
+        after = reply.last;
+        tokio::time::sleep(PAUSE).await;
+    }
+}

@@ -1,0 +1,224 @@
+//! How long events and ended contacts are kept on this node.
+//!
+//! Not decided by the log: a consumer that asks for what is gone is told so (`tandem_cluster::feed`), and
+//! asks another node.
+
+use std::time::Duration;
+
+use tandem_cluster::{
+    feed::{FeedHead, RowHead, feed_key, read_feed_key},
+    history::EndedContact,
+    ids::{ContactId, GroupId, Ordinal},
+    machine::history_key,
+};
+use tandem_raft_store::{Row, StoreError, StoreHandle};
+use tandem_routing::time::{ClusterTime, Millis};
+
+use crate::cluster::replica::Replica;
+
+/// Events that a node keeps, before it drops the oldest.
+const EVENTS_KEPT: u64 = 4_000_000;
+/// Ended contacts that are read at once, and how often a look does so: callers do not end faster than that.
+const ENDED_PER_PAGE: usize = 1_000;
+const PAGES_PER_CHECK: usize = 20;
+/// How often a node looks for events whose time is over.
+const CHECK_EVERY: Duration = Duration::from_secs(30);
+/// The log's only group.
+const GROUP: GroupId = GroupId(0);
+
+/// Drops what is too old, for as long as the store works.
+pub(crate) async fn keep(store: StoreHandle<Replica>, kept_for: Duration) {
+    let kept_for = Millis(u64::try_from(kept_for.as_millis()).unwrap_or(u64::MAX));
+    let mut checks = tokio::time::interval(CHECK_EVERY);
+    let mut place = None;
+    loop {
+        checks.tick().await;
+        let done = async {
+            drop_events(&store, kept_for).await?;
+            drop_contacts(&store, kept_for, &mut place).await
+        };
+        if let Err(error) = done.await {
+            tracing::debug!(%error, "what is old is not dropped now");
+            if store.fatal().is_some() {
+                return;
+            }
+        }
+    }
+}
+
+async fn drop_events(store: &StoreHandle<Replica>, kept_for: Millis) -> Result<(), StoreError> {
+    let (head, now) = store.read(|replica, _| (replica.0.feed_head(), replica.0.now()));
+    let reader = store.clone();
+    let searching = tokio::task::spawn_blocking(move || {
+        search(head, (now, kept_for), |index| first_from(&reader, index))
+    });
+    // A panic is the store's own end.
+    let Ok(found) = searching.await else { return Ok(()) };
+    if let Some(cut) = found? {
+        tracing::debug!(before = cut, "old events are dropped");
+        store.history_remove(feed_key(GROUP, 0, 0), feed_key(GROUP, cut, 0)).await?;
+    }
+    Ok(())
+}
+
+/// Callers' numbers go with them: nobody may keep those for ever. Goes on behind `place` and, at the end, begins anew: a
+/// contact that lasted long has an early number, and holds up nobody who ended before it.
+async fn drop_contacts(
+    store: &StoreHandle<Replica>,
+    kept_for: Millis,
+    place: &mut Option<Vec<u8>>,
+) -> Result<(), StoreError> {
+    let now = store.read(|replica, _| replica.0.now());
+    let id = |ordinal| ContactId { group: GROUP, ordinal: Ordinal(ordinal) };
+    let (first, end) = (history_key(GROUP, id(0)), history_key(GROUP, id(u64::MAX)));
+    for _ in 0..PAGES_PER_CHECK {
+        let (reader, from) = (store.clone(), place.as_ref().unwrap_or(&first).clone());
+        let reading =
+            tokio::task::spawn_blocking(move || reader.history_page(Some(&from), ENDED_PER_PAGE));
+        // A panic is the store's own end.
+        let Ok(page) = reading.await else { return Ok(()) };
+        let mut page = page?;
+        page.retain(|(key, _)| *key < end);
+        let ended = |value: &[u8]| EndedContact::read(value).map(|row| row.ended);
+        let Some((last, _)) = page.last() else {
+            *place = None;
+            return Ok(());
+        };
+        for (from, to) in runs_of_old(&page, |at| now.since(at) >= kept_for, ended) {
+            store.history_remove(from.to_vec(), [to, &[0]].concat()).await?;
+        }
+        *place = Some(last.clone());
+    }
+    Ok(())
+}
+
+/// First and last of each run of contacts that ended too long ago. One that cannot be read goes with an old one behind it.
+fn runs_of_old(
+    page: &[Row],
+    is_old: impl Fn(ClusterTime) -> bool,
+    ended: impl Fn(&[u8]) -> Option<ClusterTime>,
+) -> Vec<(&[u8], &[u8])> {
+    let mut runs = Vec::new();
+    // Where the run began, and its last old one.
+    let mut run: (Option<&[u8]>, Option<&[u8]>) = (None, None);
+    for (key, value) in page {
+        match ended(value) {
+            Some(at) if is_old(at) => run = (run.0.or(Some(key)), Some(key)),
+            Some(_) => {
+                runs.extend(run.0.zip(run.1));
+                run = (None, None);
+            }
+            None => run.0 = run.0.or(Some(key)),
+        }
+    }
+    runs.extend(run.0.zip(run.1));
+    runs
+}
+
+/// The first row of the feed at this entry or behind it.
+fn first_from(
+    store: &StoreHandle<Replica>,
+    index: u64,
+) -> Result<Option<(u64, RowHead)>, StoreError> {
+    let mut before = feed_key(GROUP, index, 0);
+    before.truncate(before.len() - size_of::<u32>());
+    let page = store.history_page(Some(&before), 1)?;
+    Ok(page.into_iter().find_map(|(key, value)| {
+        let (index, _) = read_feed_key(GROUP, &key)?;
+        Some((index, RowHead::read(&value)?))
+    }))
+}
+
+/// The entry from which on rows are kept, if there are older ones; found by halving.
+fn search<E>(
+    head: FeedHead,
+    (now, kept_for): (ClusterTime, Millis),
+    first_from: impl Fn(u64) -> Result<Option<(u64, RowHead)>, E>,
+) -> Result<Option<u64>, E> {
+    let is_over = |row: &RowHead| {
+        row.first + u64::from(row.count) + EVENTS_KEPT <= head.records
+            || now.since(row.time) >= kept_for
+    };
+    match first_from(0)? {
+        Some((_, oldest)) if is_over(&oldest) => {}
+        _ => return Ok(None),
+    }
+    let (mut low, mut high) = (0, head.index + 1);
+    while low < high {
+        let middle = low + (high - low) / 2;
+        match first_from(middle)? {
+            Some((index, row)) if is_over(&row) => low = index + 1,
+            _ => high = middle,
+        }
+    }
+    Ok(Some(low))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{cell::Cell, convert::Infallible};
+
+    use super::*;
+
+    /// A feed with one event in every third entry, a second apart.
+    fn cut(events: u64, now: u64, checks: &Cell<u32>) -> Option<u64> {
+        let head = FeedHead { index: events * 3, records: events };
+        let found = search(head, (ClusterTime(now), Millis(30 * 86_400_000)), |from| {
+            checks.set(checks.get() + 1);
+            let index = from.max(1).next_multiple_of(3);
+            let number = index / 3 - 1;
+            let row = RowHead {
+                first: number,
+                previous: index - 3,
+                time: ClusterTime(number * 1_000),
+                utc: None,
+                count: 1,
+            };
+            Ok::<_, Infallible>((number < events).then_some((index, row)))
+        });
+        found.unwrap_or_default()
+    }
+
+    // Goal: what is beyond the count or too old goes, and nothing else, at few looks.
+    #[test]
+    fn what_goes() {
+        let month = 30 * 86_400_000;
+        let checks = Cell::new(0);
+        for (events, now, expected) in [
+            (0, 0, None),
+            (100, 100_000, None),
+            (EVENTS_KEPT, 0, None),
+            (EVENTS_KEPT + 1, 0, Some(4)),
+            (EVENTS_KEPT + 1_000, 0, Some(3_001)),
+            (100, month - 1, None),
+            (100, month, Some(4)),
+            (100, month + 50_000, Some(51 * 3 + 1)),
+            (100, 2 * month, Some(301)),
+        ] {
+            checks.set(0);
+            assert_eq!(cut(events, now, &checks), expected, "{events} events at {now}");
+            assert!(checks.get() <= 30, "{} looks", checks.get());
+        }
+    }
+
+    // Goal: every old contact goes, also behind young ones; one that cannot be read goes with an old one behind it, and
+    // alone it stays.
+    #[test]
+    fn old_contacts_go() {
+        for (ended, expected) in [
+            (&[][..], &[][..]),
+            (&[Some(1), Some(2), Some(9)], &[(0, 1)]),
+            (&[Some(1), None, Some(2), Some(9), Some(3)], &[(0, 2), (4, 4)]),
+            (&[Some(1), None, Some(9)], &[(0, 0)]),
+            (&[None, Some(9)], &[]),
+            (&[Some(9), None, Some(1)], &[(1, 2)]),
+        ] {
+            let row = |(key, at): (u8, &Option<u8>)| (vec![key], at.iter().copied().collect());
+            let page: Vec<Row> = (0..).zip(ended).map(row).collect();
+            let at = |value: &[u8]| value.first().map(|at| ClusterTime((*at).into()));
+            let runs = runs_of_old(&page, |at| at < ClusterTime(5), at);
+            let runs: Vec<_> = runs.into_iter().map(|(from, to)| (from[0], to[0])).collect();
+            assert_eq!(runs, expected, "{ended:?}");
+        }
+    }
+}

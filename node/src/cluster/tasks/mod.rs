@@ -1,0 +1,14 @@
+//! The loops that every member runs: registration and lease renewal, the leader's work, Raft's timers, and measurements.
+//!
+//! `server` starts them.
+
+mod calendars;
+pub(super) mod health_check;
+mod interruptions;
+pub(super) mod leader;
+pub(crate) mod outbound_trunk;
+pub(super) mod raft_exit;
+pub(super) mod raft_timers;
+pub(crate) mod registration;
+pub(super) mod round_trip_probe;
+mod wakeups;

@@ -1,0 +1,50 @@
+//! Tells the log by which trunk this node can call out. Whoever is to be called back is called by a node that has
+//! one.
+
+use std::{net::SocketAddr, sync::Arc, time::Duration};
+
+use tandem_cluster::{
+    command::Command,
+    leg::{Endpoint, Owner},
+};
+
+use crate::{
+    cluster::{consensus::Core, liveness::RegistrationWatch},
+    ticks,
+};
+
+/// How often a node looks whether the log knows.
+const CHECK_EVERY: Duration = Duration::from_millis(500);
+/// How long one try to tell it may take.
+const TELL_WITHIN: Duration = Duration::from_secs(5);
+
+/// Keeps the log knowing, through all lives of this node.
+pub(crate) async fn keep(
+    core: Arc<Core>,
+    trunk: Option<SocketAddr>,
+    registrations: RegistrationWatch,
+) {
+    let trunk = trunk.map(|at| Endpoint { address: at.ip().to_string(), port: at.port() });
+    let mut checks = ticks::every(CHECK_EVERY);
+    loop {
+        checks.tick().await;
+        let Some(registration) = *registrations.borrow() else { continue };
+        let command = Command::SetOutboundTrunk { trunk: trunk.clone() };
+        let owner = Owner { node: core.member.node, epoch: registration.epoch };
+        let is_told = core.store.read(|replica, _| {
+            let machine = &replica.0;
+            // An older cluster learns it once all members know the command.
+            machine.outbound_trunk(owner) == trunk.as_ref()
+                || machine.header().machine_version < command.since()
+                || !machine.is_current_epoch(owner)
+        });
+        if is_told {
+            continue;
+        }
+        match core.propose(command, TELL_WITHIN).await {
+            Ok(Ok(_)) => tracing::info!("the cluster knows by which trunk this node calls out"),
+            Ok(Err(rejection)) => tracing::warn!(%rejection, "the trunk to call out by is refused"),
+            Err(error) => tracing::debug!(%error, "the trunk to call out by is not told yet"),
+        }
+    }
+}

@@ -1,0 +1,396 @@
+//! The life of this process in the log: registration, renewal of the lease, and beginning anew
+//! after it was taken for dead.
+
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use tandem_cluster::{
+    command::{Command, RegisterNode, Rejection, Reply},
+    ids::{BootId, Epoch, NodeId},
+    leg::{Endpoint, Transport},
+    machine::MACHINE_VERSION,
+    node::{NodeState, RelayRecord, SipEndpoint},
+};
+use tandem_media_relay::journal;
+use tandem_proto::cluster::v1::LeaseRequest;
+use tokio::{sync::watch, task::JoinHandle};
+
+use crate::{
+    cluster::{
+        consensus::{Core, ReadError},
+        liveness::{Health, LEG_IDS, LeaseDecision, Moment, Progress, ProgressWatch, Registration},
+        members::leadership,
+        replica::{Replica, system_utc},
+    },
+    config::Config,
+    exit::Exit,
+    ticks,
+};
+
+/// How long one try to register may take.
+const REGISTER_WITHIN: Duration = Duration::from_secs(3);
+/// How often a node looks whether it can register: it has the log, and a newcomer's admission is in it.
+const RETRY_AFTER: Duration = Duration::from_millis(100);
+/// How often a lease is renewed while it lasts, and how often a node looks at itself in that time.
+const RENEWALS_PER_LEASE: u32 = 5;
+/// How long after the leader this node may apply its own goodbye.
+const STOP_APPLIED_WITHIN: Duration = Duration::from_millis(200);
+/// How long a leader that stops waits for the next one.
+const HAND_OVER_WITHIN: Duration = Duration::from_secs(1);
+/// How long a node waits for a last proposal when it stops.
+const STOP_WITHIN: Duration = Duration::from_secs(2);
+/// How long the store may take to close; a disk that hangs must not hold the process.
+const CLOSE_WITHIN: Duration = Duration::from_secs(5);
+
+/// Keeps a life going until the process ends.
+///
+/// # Errors
+/// [`Exit`] when this node may not go on: its disk is not the one on record, or its state diverged.
+pub(crate) async fn run(
+    core: Arc<Core>,
+    config: Arc<Config>,
+    registrations: watch::Sender<Option<Registration>>,
+) -> Result<(), Exit> {
+    // Across lives: call control that hangs outlives the one that was taken from it.
+    let mut calls = ProgressWatch::default();
+    loop {
+        until_calls_are_served(&core, &mut calls).await?;
+        let grant = register(&core, &config).await?;
+        tracing::info!(epoch = %grant.epoch, "registered with the cluster");
+        core.proposer.begin_epoch(grant.epoch);
+        registrations.send_replace(Some(grant));
+        renew_until_ended(&core, grant.epoch, &mut calls).await?;
+        if !journal::is_stopping() {
+            tracing::warn!(epoch = %grant.epoch, "this life is over: beginning anew");
+        }
+        core.lease.ended();
+        core.proposer.end_epoch();
+        registrations.send_replace(None);
+    }
+}
+
+/// A node that serves no calls does not register: it would be given others' callers again and again.
+async fn until_calls_are_served(core: &Core, calls: &mut ProgressWatch) -> Result<(), Exit> {
+    loop {
+        match calls.check(core.call_progress.turns()) {
+            Progress::Moving => return Ok(()),
+            Progress::Stalled => {
+                tokio::time::sleep(
+                    Duration::from_millis(core.config.lease_ms) / RENEWALS_PER_LEASE,
+                )
+                .await;
+            }
+            Progress::Dead => return Err(call_control_hangs()),
+        }
+    }
+}
+
+fn call_control_hangs() -> Exit {
+    Exit::Bug(
+        "the part that serves calls stands still, and others have taken its calls over; start this node again, and \
+         report this with its log"
+            .into(),
+    )
+}
+
+/// Says goodbye in order, so that nobody waits for the lease.
+pub(crate) async fn stop(core: &Core) {
+    journal::stops();
+    // An election would cost everybody a second.
+    if tokio::time::timeout(HAND_OVER_WITHIN, leadership::leave(core)).await.is_err() {
+        tracing::warn!("leadership was not taken over in time");
+    }
+    match core.propose(Command::StopNode, STOP_WITHIN).await {
+        Ok(Ok(_)) => tracing::info!("the cluster knows that this node stops"),
+        Ok(Err(rejection)) => tracing::warn!(%rejection, "the cluster refused the goodbye"),
+        // The end of the life ends its proposals, this one too; the entry tells.
+        Err(error) => match tokio::time::timeout(STOP_APPLIED_WITHIN, until_stopped(core)).await {
+            Ok(()) => tracing::info!("the cluster knows that this node stops"),
+            Err(_) => tracing::warn!(%error, "nobody heard the goodbye: the lease will run out"),
+        },
+    }
+}
+
+async fn until_stopped(core: &Core) {
+    while !is_recorded_as_stopped(core) {
+        tokio::time::sleep(STOP_APPLIED_WITHIN / 20).await;
+    }
+}
+
+fn is_recorded_as_stopped(core: &Core) -> bool {
+    let row = |replica: &Replica| replica.0.nodes().get(&core.member.node).map(|row| row.state);
+    matches!(core.store.read(|replica, _| row(replica)), Some(NodeState::Stopped { .. }))
+}
+
+/// Ends Raft and closes the store, whatever ended the node: what is still running when the process
+/// ends would meet RocksDB's static destructors.
+pub(crate) async fn close(core: &Core) {
+    let closing = async {
+        if let Err(error) = core.raft.shutdown().await {
+            tracing::warn!(%error, "Raft did not end in order");
+        }
+        if let Err(error) = core.store.close().await {
+            tracing::warn!(%error, "the store was not closed in order; the log has everything");
+        }
+    };
+    if tokio::time::timeout(CLOSE_WITHIN, closing).await.is_err() {
+        tracing::warn!("the store took too long to close; the log has everything");
+    }
+}
+
+async fn register(core: &Core, config: &Config) -> Result<Registration, Exit> {
+    let known = core.store.read(|replica, _| {
+        replica.0.nodes().get(&core.member.node).map_or(Epoch(0), |row| row.epoch)
+    });
+    let boot = |last| BootId::after(last, crate::entropy::random_u64());
+    let mut command = Command::RegisterNode(register_command(core, config, boot(known)));
+    let mut said = None;
+    loop {
+        // With the registration the cluster begins to give this node callers and agents: who still waits for the log
+        // would let them wait, too. Why a stranger is refused, the answer to the registration says.
+        let missing = match core.linearize().await {
+            Ok(()) | Err(ReadError::NotMember) => None,
+            Err(ReadError::Behind) => Some("the newest part of the log"),
+            Err(ReadError::NoQuorum) => Some("a quorum"),
+        };
+        if missing.is_some() {
+            if missing != said {
+                tracing::info!(missing, "cannot register with the cluster yet");
+                said = missing;
+            }
+            tokio::time::sleep(RETRY_AFTER).await;
+            continue;
+        }
+        let tried = core.proposer.propose_unregistered(command.clone(), REGISTER_WITHIN).await;
+        match tried {
+            Ok(Ok(Reply::Registered { epoch, first_leg })) => {
+                return Ok(Registration { epoch, first_leg });
+            }
+            Ok(Err(
+                rejection @ (Rejection::DiskMustMatch { .. } | Rejection::NodeMustNotBeRemoved(_)),
+            )) => return Err(Exit::Identity(rejection.to_string())),
+            Ok(Err(Rejection::NodeMustBeTrusted { index, .. })) => {
+                return Err(Exit::Diverged { index });
+            }
+            Ok(Err(rejection @ Rejection::NodeMustSupportVersion { .. })) => {
+                return Err(Exit::Config(rejection.to_string()));
+            }
+            Ok(Err(Rejection::LifeMustBeTheLast { epoch, .. })) => {
+                // This node's copy of the log is behind, or an earlier try got through unheard.
+                command = Command::RegisterNode(register_command(core, config, boot(epoch)));
+            }
+            Ok(Err(Rejection::NodeMustBeMember(_))) => {
+                // A newcomer's admission is on its way.
+                tracing::info!("not admitted yet: asking again");
+                tokio::time::sleep(RETRY_AFTER).await;
+            }
+            Ok(Err(rejection)) => {
+                tracing::error!(%rejection, "the cluster refuses this node's registration");
+                tokio::time::sleep(REGISTER_WITHIN).await;
+            }
+            Ok(Ok(other)) => {
+                tracing::error!(?other, "an unexpected reply to the registration");
+                tokio::time::sleep(REGISTER_WITHIN).await;
+            }
+            Err(error) => tracing::info!(%error, "no quorum to register with yet"),
+        }
+    }
+}
+
+fn register_command(core: &Core, config: &Config, boot: BootId) -> RegisterNode {
+    let endpoint =
+        |at: &std::net::SocketAddr| Endpoint { address: at.ip().to_string(), port: at.port() };
+    let udp = config.sip.udp.iter().map(|at| (Transport::Udp, at));
+    let tcp = config.sip.tcp.iter().map(|at| (Transport::Tcp, at));
+    let relay = config.relay.id.parse().ok().map(|id| RelayRecord {
+        id,
+        control: endpoint(&config.relay.control),
+        link: endpoint(&config.relay.link),
+    });
+    RegisterNode {
+        node: core.member.node,
+        disk: core.member.disk,
+        boot,
+        supports: MACHINE_VERSION,
+        cluster_address: endpoint(&config.cluster.listen),
+        api_address: endpoint(&config.api.listen),
+        sip: udp
+            .chain(tcp)
+            .map(|(transport, at)| SipEndpoint { transport, at: endpoint(at) })
+            .collect(),
+        relay,
+        leg_ids: LEG_IDS,
+    }
+}
+
+/// Renews the lease until the life is over.
+async fn renew_until_ended(
+    core: &Arc<Core>,
+    epoch: Epoch,
+    calls: &mut ProgressWatch,
+) -> Result<(), Exit> {
+    let mut ended = core.observed.epoch_ended.subscribe();
+    let mut diverged = core.observed.diverged.subscribe();
+    let mut fenced = core.proposer.fenced();
+    let length = Duration::from_millis(core.config.lease_ms);
+    let mut renewals = renewal_ticks(length);
+    let (told_tx, mut told) = watch::channel(length);
+    let told_tx = Arc::new(told_tx);
+    let (refused_tx, mut refused) = watch::channel(false);
+    let refused_tx = Arc::new(refused_tx);
+    let mut applying = ProgressWatch::default();
+    let mut leaving: Option<JoinHandle<()>> = None;
+    loop {
+        tokio::select! {
+            _ = renewals.tick() => {
+                match calls.check(core.call_progress.turns()) {
+                    Progress::Moving => {}
+                    Progress::Stalled => {
+                        tracing::error!("calls are not served: the lease is left to run out");
+                        // A leader takes nobody's callers from itself.
+                        if leaving.as_ref().is_none_or(JoinHandle::is_finished) {
+                            let core = Arc::clone(core);
+                            leaving = Some(tokio::spawn(async move { leadership::leave(&core).await }));
+                        }
+                        continue;
+                    }
+                    Progress::Dead => return Err(call_control_hangs()),
+                }
+                if applying.check(core.applying()) != Progress::Moving {
+                    tracing::error!(
+                        "what the cluster decides is not carried out here, perhaps because the disk hangs: the lease is \
+                         left to run out"
+                    );
+                    continue;
+                }
+                let (core, refused) = (Arc::clone(core), Arc::clone(&refused_tx));
+                let told = Arc::clone(&told_tx);
+                // Not awaited: a lost answer must not delay the next request.
+                tokio::spawn(async move {
+                    match renew(&core, epoch, length).await {
+                        Renewal::Refused => {
+                            refused.send_replace(true);
+                        }
+                        Renewal::Granted(by_leader) => {
+                            let shorter = length.min(by_leader);
+                            told.send_if_modified(|last| std::mem::replace(last, shorter) != shorter);
+                        }
+                        Renewal::Unanswered => {}
+                    }
+                });
+            }
+            Ok(()) = told.changed() => renewals = renewal_ticks(*told.borrow_and_update()),
+            _ = ended.wait_for(|last| last.is_some_and(|last| last >= epoch)) => return Ok(()),
+            _ = fenced.wait_for(|last| last.is_some_and(|last| last >= epoch)) => return Ok(()),
+            _ = refused.wait_for(|refused| *refused) => return Ok(()),
+            Ok(index) = until_diverged(&mut diverged) => return Err(Exit::Diverged { index }),
+        }
+    }
+}
+
+/// Of renewals.
+fn renewal_ticks(length: Duration) -> tokio::time::Interval {
+    ticks::every(length / RENEWALS_PER_LEASE)
+}
+
+async fn until_diverged(
+    diverged: &mut watch::Receiver<Option<u64>>,
+) -> Result<u64, watch::error::RecvError> {
+    Ok(diverged.wait_for(Option::is_some).await?.unwrap_or_default())
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Renewal {
+    /// For so long, as the leader counts.
+    Granted(Duration),
+    Refused,
+    Unanswered,
+}
+
+async fn renew(core: &Core, epoch: Epoch, length: Duration) -> Renewal {
+    let sent = Moment::now();
+    let until = core.lease.current().filter(|lease| lease.epoch == epoch);
+    let until = until.and_then(|lease| lease.until(sent));
+    let lasts =
+        until.is_some_and(|until| until.saturating_duration_since(Instant::now()) > length / 2);
+    let asked = tokio::time::timeout(length, ask(core, epoch, lasts)).await;
+    match asked {
+        Ok(Renewal::Granted(told)) => {
+            // While the settings are being changed the leader's may be shorter, and it goes by them.
+            core.lease.renewed(epoch, sent, length.min(told));
+            Renewal::Granted(told)
+        }
+        Ok(other) => other,
+        Err(_) => Renewal::Unanswered,
+    }
+}
+
+async fn ask(core: &Core, epoch: Epoch, may_wait: bool) -> Renewal {
+    let Some(leader) = core.leader() else { return Renewal::Unanswered };
+    if leader == core.member.node {
+        return grant(core, core.member.node, epoch, may_wait).await;
+    }
+    let Ok((mut client, disk)) = core.peer(leader) else { return Renewal::Unanswered };
+    let message = LeaseRequest {
+        node: core.member.node.0,
+        node_epoch: epoch.0,
+        fitness: core.health.of(core.member.node).map(Health::to_wire),
+        utc_ms: system_utc().0,
+        may_wait,
+        cluster_time_ms: core.clock.now().0,
+    };
+    match client.lease(core.signed(leader, disk, message)).await {
+        Ok(reply) if reply.get_ref().granted => {
+            Renewal::Granted(Duration::from_millis(reply.get_ref().lease_ms))
+        }
+        Ok(_) => Renewal::Refused,
+        Err(_) => Renewal::Unanswered,
+    }
+}
+
+/// The leader's side: grants the lease of a current life, after proving the quorum.
+pub(crate) async fn lease(core: &Core, node: NodeId, epoch: Epoch, may_wait: bool) -> Option<bool> {
+    match grant(core, node, epoch, may_wait).await {
+        Renewal::Granted(_) => Some(true),
+        Renewal::Refused => Some(false),
+        Renewal::Unanswered => None,
+    }
+}
+
+async fn grant(core: &Core, node: NodeId, epoch: Epoch, may_wait: bool) -> Renewal {
+    core.lease_table.asks(node, epoch);
+    let proofs = if may_wait { &core.renewals } else { &core.quorum };
+    let Some(index) = proofs.prove().await else { return Renewal::Unanswered };
+    // Judged by a state that is at least as new as the proof: a life that was ended by a committed
+    // entry is never prolonged.
+    let current = core.store.read(|replica, applied| {
+        let caught_up = applied.is_some_and(|applied| applied.index >= index);
+        let row = replica.0.nodes().get(&node).map(|row| (row.epoch, row.is_up()));
+        caught_up.then_some(row)
+    });
+    match current {
+        None => Renewal::Unanswered,
+        Some(Some((of, true))) if of == epoch => match core.lease_table.renew(node, epoch) {
+            LeaseDecision::Given => Renewal::Granted(Duration::from_millis(core.config.lease_ms)),
+            LeaseDecision::GivenUp => Renewal::Unanswered,
+        },
+        Some(Some((of, _))) if of < epoch => Renewal::Unanswered,
+        Some(_) => Renewal::Refused,
+    }
+}
+
+/// Reports this node's digests as they fall due (invariant R7).
+pub(crate) async fn report_digests(core: Arc<Core>) {
+    let mut due = core.observed.digest.subscribe();
+    while due.changed().await.is_ok() {
+        let Some((index, digest)) = *due.borrow_and_update() else { continue };
+        let command = Command::ReportDigest { index, digest };
+        match core.propose(command, Duration::from_secs(10)).await {
+            Ok(Ok(_)) => {}
+            Ok(Err(rejection)) => tracing::debug!(%rejection, "a digest report was refused"),
+            Err(error) => tracing::debug!(%error, "a digest was not reported"),
+        }
+    }
+}

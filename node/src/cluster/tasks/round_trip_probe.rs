@@ -1,0 +1,72 @@
+//! Measures the round trip to every member, also to those that this node seldom talks to: it may need their votes.
+//! Saves the longest one to a voter, and warns when the timeouts in force are too short for it.
+
+use std::{
+    path::PathBuf,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use tandem_cluster::ids::NodeId;
+
+use crate::{
+    cluster::{
+        consensus::{Core, SavedRoundTrip},
+        transport::round_trip,
+    },
+    ticks,
+};
+
+/// How often the ways are measured.
+const MEASURE_EVERY: Duration = Duration::from_secs(2);
+/// A way that is known well is measured once in so many turns.
+const STEADY_TURNS: u32 = 5;
+/// A node is too far away for the times in force when so many turns say so: one bad minute is no distance.
+const FAR_TURNS: u32 = 30;
+/// The log says so that often at most.
+const WARN_EVERY: Duration = Duration::from_secs(600);
+
+/// Measures the ways to all members while this node runs, remembers the longest, and says when the times in force do not
+/// suit it.
+pub(crate) async fn run(core: Arc<Core>, data_dir: PathBuf) {
+    let mut saved = SavedRoundTrip::read(&data_dir);
+    let (mut far_turns, mut warned) = (0_u32, None::<Instant>);
+    let mut turns = ticks::every(MEASURE_EVERY);
+    let mut turn = 0;
+    while core.store.fatal().is_none() {
+        turns.tick().await;
+        turn = (turn + 1) % STEADY_TURNS;
+        let is_due = |node: &NodeId| turn == 0 || !core.round_trips.is_steady(*node);
+        for node in core.others().into_iter().filter(is_due) {
+            let Ok((mut client, _)) = core.peer(node) else { continue };
+            // Of the first answer the connection may be a part.
+            let questions = if core.round_trips.to(node).is_some() { 1 } else { 2 };
+            for _ in 0..questions {
+                // Who does not answer has no distance.
+                let Some(took) = round_trip(&mut client).await else { break };
+                core.round_trips.measured(node, took);
+            }
+        }
+        let Some(farthest) = core.round_trips.update_farthest(&core.others(), &core.voters())
+        else {
+            continue;
+        };
+        if let Err(error) = saved.update(farthest).await {
+            tracing::warn!(%error, "how far away the nodes are is not written down beside the data");
+        }
+        let times = core.elections;
+        let Some(advice) = times.advice(&core.config, farthest) else {
+            far_turns = 0;
+            continue;
+        };
+        far_turns += 1;
+        if far_turns >= FAR_TURNS && warned.is_none_or(|at| at.elapsed() > WARN_EVERY) {
+            warned = Some(Instant::now());
+            tracing::warn!(
+                round_trip_ms = farthest.as_millis(),
+                election_min_ms = times.min_ms,
+                "a node is too far away for the times in force, and may count as lost while it is well: {advice}"
+            );
+        }
+    }
+}

@@ -1,0 +1,23 @@
+//! Calls to other nodes: the connection pool, the identity that each call carries, the client half of Raft, and
+//! round-trip times.
+//!
+//! The server half is in `server`.
+
+pub(super) mod acknowledged;
+pub(super) mod codec;
+mod heartbeat_stream;
+mod identity;
+mod network;
+mod peers;
+mod round_trips;
+mod snapshot_transfers;
+
+pub(crate) use self::{identity::from_leader, network::MESSAGE_BYTES_MAX, round_trips::micros};
+pub(super) use self::{identity::never_connected, round_trips::round_trip};
+pub use self::{
+    identity::{Claim, Member, named_leader, not_leader, set_back, wrong_disk},
+    network::Network,
+    peers::{Peers, Purpose},
+    round_trips::RoundTrips,
+    snapshot_transfers::SnapshotTransfers,
+};

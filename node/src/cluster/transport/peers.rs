@@ -1,0 +1,116 @@
+//! Connections to the other nodes: one HTTP/2 connection per address and purpose, made when first
+//! used and again after a loss.
+
+use std::{collections::BTreeMap, io, sync::Arc, time::Duration};
+
+use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
+use socket2::SockRef;
+use tandem_cluster::ids::NodeId;
+use tandem_media_relay::identity::Role;
+use tokio::net::TcpStream;
+use tonic::transport::{Channel, Endpoint, Error, Uri};
+use tower::service_fn;
+
+use crate::tls::Tls;
+
+/// Connections that are kept at a time; beyond that the oldest are dropped.
+const CONNECTIONS_MAX: usize = 1_024;
+/// What the other side has not acknowledged for so long ends the connection (`TCP_USER_TIMEOUT`, RFC 5482). TCP itself
+/// waits twice as long with each try: on a link that was cut for four seconds the log would stand still for up to four
+/// more. For the same reason the few packets of heartbeats and leases are sent again at an even pace
+/// (`TCP_THIN_LINEAR_TIMEOUTS`).
+const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(3);
+/// How long one try to connect may take: a round trip to the farthest node, 700 ms, and not TCP's second try.
+const CONNECT_WITHIN: Duration = Duration::from_secs(1);
+/// The same for TLS.
+const TLS_WITHIN: Duration = Duration::from_secs(3);
+
+/// What a connection is for: heavy traffic must not hold up heartbeats.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Purpose {
+    /// Log entries.
+    Replication,
+    /// Heartbeats and votes.
+    Heartbeat,
+    /// Snapshots.
+    Snapshot,
+    /// Forwarded commands, leases, joining.
+    Command,
+    /// Control of relays.
+    Relay,
+}
+
+/// The pool.
+#[derive(Clone)]
+pub struct Peers {
+    tls: Tls,
+    channels: Arc<Mutex<BTreeMap<(String, Purpose), Channel>>>,
+    /// Where members are, as the membership says now: Raft's own streams are not begun anew when one has moved.
+    addresses: Arc<Mutex<BTreeMap<NodeId, String>>>,
+}
+
+impl std::fmt::Debug for Peers {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Peers({})", self.channels.lock().len())
+    }
+}
+
+impl Peers {
+    /// A pool that presents this certificate.
+    #[must_use]
+    pub fn new(tls: Tls) -> Self {
+        Self { tls, channels: Arc::default(), addresses: Arc::default() }
+    }
+
+    /// Notes where a member is reached from now on.
+    pub(crate) fn is_at(&self, node: NodeId, address: &str) {
+        self.addresses.lock().insert(node, address.to_owned());
+    }
+
+    /// A connection to a member, wherever it is now.
+    pub(crate) fn member(&self, node: NodeId, purpose: Purpose) -> Result<Channel, String> {
+        let address = self.addresses.lock().get(&node).cloned();
+        let address = address.ok_or_else(|| format!("nobody knows where {node} is"))?;
+        self.channel(&address, purpose).map_err(|error| error.to_string())
+    }
+
+    /// A connection to `address` (host:port) for this purpose; not made before it is used.
+    ///
+    /// # Errors
+    /// When the address cannot be one.
+    pub fn channel(&self, address: &str, purpose: Purpose) -> Result<Channel, Error> {
+        let key = (address.to_owned(), purpose);
+        if let Some(channel) = self.channels.lock().get(&key) {
+            return Ok(channel.clone());
+        }
+        let role = if purpose == Purpose::Relay { Role::Relay } else { Role::Node };
+        let channel = Endpoint::from_shared(format!("https://{address}"))?
+            .tls_config(self.tls.client(role).timeout(TLS_WITHIN))?
+            .http2_keep_alive_interval(Duration::from_secs(2))
+            .keep_alive_timeout(Duration::from_secs(4))
+            .keep_alive_while_idle(true)
+            .initial_stream_window_size(8 * 1024 * 1024)
+            .initial_connection_window_size(16 * 1024 * 1024)
+            .connect_with_connector_lazy(service_fn(connect));
+        let mut channels = self.channels.lock();
+        if channels.len() >= CONNECTIONS_MAX {
+            channels.pop_first();
+        }
+        channels.insert(key, channel.clone());
+        Ok(channel)
+    }
+}
+
+/// TCP; the endpoint adds TLS. Its limit is here and not the endpoint's, which would hide from the caller that there was
+/// no connection, and so that nothing was done (`identity::never_connected`).
+async fn connect(to: Uri) -> io::Result<TokioIo<TcpStream>> {
+    let (host, port) = (to.host().unwrap_or_default(), to.port_u16().unwrap_or_default());
+    let host = host.trim_start_matches('[').trim_end_matches(']');
+    let stream = tokio::time::timeout(CONNECT_WITHIN, TcpStream::connect((host, port))).await??;
+    stream.set_nodelay(true)?;
+    let socket = SockRef::from(&stream);
+    socket.set_tcp_thin_linear_timeouts(true)?;
+    socket.set_tcp_user_timeout(Some(UNACKNOWLEDGED_MAX))?;
+    Ok(TokioIo::new(stream))
+}

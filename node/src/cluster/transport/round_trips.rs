@@ -1,0 +1,137 @@
+//! Round-trip times to the other nodes.
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use parking_lot::Mutex;
+use tandem_cluster::ids::NodeId;
+use tandem_proto::cluster::v1 as wire;
+use tonic::transport::Channel;
+
+use crate::rpc::peer_client::PeerClient;
+
+/// A round trip that is longer than twice the known one by this much may be the first of a longer way.
+const STEADY_WITHIN: Duration = Duration::from_millis(20);
+/// How long an answer may take.
+const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+/// The shortest of so many counts: whatever else a node does only adds.
+const MEASUREMENTS: usize = 8;
+
+/// Round trips to other nodes. Only members are measured, so that this cannot grow.
+#[derive(Debug, Clone, Default)]
+pub struct RoundTrips(Arc<Mutex<Known>>);
+
+#[derive(Debug, Default)]
+struct Known {
+    /// The last ones to each node.
+    round_trips: BTreeMap<NodeId, VecDeque<Duration>>,
+    /// To the farthest voter.
+    farthest: Option<Duration>,
+}
+
+impl RoundTrips {
+    /// Begins with what was known before.
+    pub(crate) fn remembering(farthest: Option<Duration>) -> Self {
+        Self(Arc::new(Mutex::new(Known { farthest, ..Known::default() })))
+    }
+
+    pub(crate) fn measured(&self, node: NodeId, round_trip: Duration) {
+        let mut known = self.0.lock();
+        let last = known.round_trips.entry(node).or_default();
+        if last.len() == MEASUREMENTS {
+            last.pop_front();
+        }
+        last.push_back(round_trip);
+    }
+
+    /// True when a way has been measured often enough, and was as long as ever the last time.
+    pub(crate) fn is_steady(&self, node: NodeId) -> bool {
+        let known = self.0.lock();
+        let all = known.round_trips.get(&node).filter(|all| all.len() == MEASUREMENTS);
+        let ends = all.and_then(|all| all.back().zip(all.iter().min()));
+        ends.is_some_and(|(last, shortest)| *last <= *shortest * 2 + STEADY_WITHIN)
+    }
+
+    /// Forgets who is no member any more, and says how far the farthest other voter is, once all are measured.
+    pub(crate) fn update_farthest(&self, others: &[NodeId], voters: &[NodeId]) -> Option<Duration> {
+        self.0.lock().round_trips.retain(|node, _| others.contains(node));
+        let trips: Option<Vec<Duration>> =
+            others.iter().filter(|node| voters.contains(node)).map(|node| self.to(*node)).collect();
+        let farthest = trips?.into_iter().max()?;
+        self.0.lock().farthest = Some(farthest);
+        Some(farthest)
+    }
+
+    /// The round trip to a node.
+    #[must_use]
+    pub fn to(&self, node: NodeId) -> Option<Duration> {
+        self.0.lock().round_trips.get(&node)?.iter().min().copied()
+    }
+
+    /// The round trip to the farthest voter, measured now or before this start.
+    #[must_use]
+    pub fn farthest(&self) -> Option<Duration> {
+        self.0.lock().farthest
+    }
+}
+
+/// How long a node takes to say who it is, which waits for nothing there.
+pub(crate) async fn round_trip(client: &mut PeerClient<Channel>) -> Option<Duration> {
+    let asked = Instant::now();
+    let answer = client.identify(wire::IdentifyRequest {});
+    tokio::time::timeout(ANSWER_WITHIN, answer).await.ok()?.ok()?;
+    Some(asked.elapsed())
+}
+
+pub(crate) fn micros(time: Duration) -> u64 {
+    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: of each way the shortest of the last measurements counts, of all ways the longest to a voter, and only once
+    // every voter is measured.
+    #[test]
+    fn the_farthest_voter_counts() {
+        let ms = Duration::from_millis;
+        let round_trips = RoundTrips::remembering(Some(ms(70)));
+        let [near, far, learner] = [2, 3, 4].map(NodeId);
+        let update_farthest =
+            || round_trips.update_farthest(&[near, far, learner], &[NodeId(1), near, far]);
+        round_trips.measured(near, ms(90));
+        round_trips.measured(near, ms(10));
+        round_trips.measured(learner, ms(500));
+        assert_eq!((update_farthest(), round_trips.farthest()), (None, Some(ms(70))));
+        round_trips.measured(far, ms(40));
+        assert_eq!((update_farthest(), round_trips.farthest()), (Some(ms(40)), Some(ms(40))));
+        for _ in 0..MEASUREMENTS {
+            round_trips.measured(near, ms(120));
+        }
+        assert_eq!(update_farthest(), Some(ms(120)), "the way has become longer");
+        assert_eq!(round_trips.update_farthest(&[near], &[near]), Some(ms(120)));
+        assert_eq!(round_trips.to(far), None);
+        assert_eq!(round_trips.update_farthest(&[], &[NodeId(1)]), None);
+    }
+
+    // Goal: a way is measured in every turn until it is known, and again while it is longer than it was.
+    #[test]
+    fn a_changed_round_trip_is_measured_again() {
+        let (round_trips, node, ms) = (RoundTrips::default(), NodeId(2), Duration::from_millis);
+        for trip in [10, 300] {
+            for _ in 0..MEASUREMENTS - 1 {
+                round_trips.measured(node, ms(trip));
+                assert!(!round_trips.is_steady(node), "{trip} ms");
+            }
+            round_trips.measured(node, ms(trip + 1));
+            assert!(
+                round_trips.is_steady(node) && round_trips.to(node) == Some(ms(trip)),
+                "{trip} ms"
+            );
+        }
+    }
+}
