@@ -8,8 +8,8 @@ use tandem_cluster::{
 use tandem_proto::relay::v1 as wire;
 use tandem_routing::time::ClusterTime;
 
-/// The CNAME of every stream (RFC 3550 section 6.5.1): one for the whole cluster, so that it stays
-/// when a stream moves to another relay. It says nothing about anybody.
+/// The CNAME of every stream (RFC 3550 section 6.5.1). It is the same in the whole cluster, so it stays when a stream
+/// moves to another relay, and it identifies nobody.
 const CNAME: &str = "tandem";
 
 /// A session without its owner.
@@ -111,7 +111,7 @@ pub(super) fn put_reply(result: wire::PutResult) -> MediaReply {
     }
 }
 
-/// An event of a session; `None` for what concerns no session, or is not known here.
+/// Converts an event of a session; `None` for other events and for unknown ones.
 pub(super) fn event(event: wire::RelayEvent) -> Option<(LegId, LegEpoch, MediaEvent)> {
     use wire::relay_event::Event;
     let leg = leg_id(event.leg)?;
@@ -141,7 +141,7 @@ mod tests {
 
     use super::*;
 
-    // Goal: what call control has learned of a device's habits reaches its relay.
+    // Goal: the media settings that call control learned from a device reach its relay.
     #[test]
     fn a_devices_habits_reach_the_relay() {
         let (began, epoch) = (ClusterTime(0), LegEpoch(1));

@@ -1,5 +1,4 @@
-//! The one task that owns call control: it waits for whatever comes first, feeds it in, and carries
-//! out what comes out.
+//! The one task that owns call control: it waits for the next input, feeds it in, and carries out the outputs.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -33,13 +32,13 @@ use crate::{
     phones, ticks,
 };
 
-/// Inputs that are taken from the inbox before clocks and the log are looked at again.
+/// Inputs taken from the inbox before timers and the log are checked again.
 const INPUTS_PER_TURN: usize = 64;
 
-/// It turns at least so often, which shows that it is alive.
+/// The loop runs at least this often, which shows that it does not hang.
 const TURN_EVERY: Duration = Duration::from_millis(200);
 
-/// See the module.
+/// Runs call control.
 #[derive(Debug)]
 pub struct Driver {
     control: CallControl,
@@ -49,13 +48,13 @@ pub struct Driver {
     relays: Relays,
     inbox: Inbox,
     inputs: mpsc::Receiver<Input>,
-    /// The current life, as call control knows it.
+    /// This node and its current epoch, as call control knows them.
     owner: Option<Owner>,
-    /// Legs that call control was told about and that are still in the log, whoever has them now.
+    /// Legs that call control knows and that are still in the log, whichever node owns them now.
     told: BTreeSet<LegId>,
     site_state: Option<SiteState>,
     duties: Duties,
-    /// The relay beside this node.
+    /// The relay on this node's host.
     relay: Name,
     notes: Notes,
     meter: Meter,
@@ -144,7 +143,8 @@ impl Driver {
         }
     }
 
-    /// Takes note of which relays are there. True for the news that one runs anew: its node may still be being emptied.
+    /// Tracks relays that leave or restart. Returns true after a restart, because the relay's node may still be
+    /// draining.
     fn notice_relay(&mut self, input: &Input) -> bool {
         let (relay, others) = match input {
             Input::RelayLeaves { relay, others } => (relay, others.len()),
@@ -211,12 +211,12 @@ impl Driver {
                 ids.extend(machine.legs_owned_by(owner).map(|leg| leg.id));
                 ids.extend(told);
             }
-            // Another node's legs are none of ours, unless they were.
+            // Skip other nodes' legs, unless this node owned them before.
             ids.retain(|id| told.contains(id) || is_owned(machine, *id, owner));
             ids.into_iter().map(|id| (id, machine.view(id))).collect::<Vec<_>>()
         });
         for (leg, view) in views {
-            // Also when it is another node's by now: the last word is that it is gone.
+            // Keep following a leg that another node owns now, until it is gone.
             let traces = &self.core.observed.traces;
             match &view {
                 Some(view) => {
@@ -250,7 +250,7 @@ impl Driver {
 
     // --- outputs ------------------------------------------------------------------------------------
 
-    /// Carries an output out; returns what is known of it at once.
+    /// Carries out an output; returns its result if that is known at once.
     fn carry_out(&mut self, output: Output) -> Option<Input> {
         match output {
             Output::Transmit(transmit) => self.transmit(transmit),

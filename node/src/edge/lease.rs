@@ -1,10 +1,10 @@
-//! What call control is told of this node's lease. It counts by `Instant`, which stands still while the machine sleeps.
+//! Passes this node's lease to call control, which counts in `Instant`s. Those stop while the machine is suspended.
 
 use tandem_callcontrol::io::Input;
 
 use crate::cluster::liveness::{LeaseWatch, Moment, SleepDetector};
 
-/// What is to be told before anything else: after a sleep no lease from before it counts.
+/// The inputs that must precede all others after a suspend: no earlier lease counts any more.
 pub(super) fn after_sleep(
     sleeps: &mut SleepDetector,
     now: Moment,
@@ -12,7 +12,7 @@ pub(super) fn after_sleep(
 ) -> Vec<Input> {
     let Some(slept) = sleeps.check(now) else { return Vec::new() };
     tracing::warn!(?slept, "this machine slept");
-    // One that was asked for since it woke up does.
+    // A lease requested after the suspend is valid.
     [Input::Slept].into_iter().chain(current(now, lease)).collect()
 }
 
@@ -55,7 +55,7 @@ mod tests {
     /// How long the leader takes to answer.
     const ANSWERS_AFTER: Duration = Duration::from_millis(30);
 
-    /// A machine's clocks, which go on when they are told to; and the process, which may be paused before a reading.
+    /// Clocks that advance only on command, and can pause the process before a reading.
     struct FakeClocks {
         start: Instant,
         awake: Cell<Duration>,
@@ -77,7 +77,7 @@ mod tests {
             }
         }
 
-        /// What a clock would show that nobody has to read.
+        /// The true time.
         fn time(&self) -> Duration {
             self.awake.get() + self.asleep.get()
         }
@@ -169,7 +169,7 @@ mod tests {
             assert!(!self.acts || self.clocks.time() < self.good_until, "it acts without a lease");
         }
 
-        /// A step of time, in which whatever is due is done.
+        /// Advances time by one step and does what is due.
         fn goes_on(&mut self) {
             self.clocks.passes(STEP);
             if self.clocks.time() >= self.renews_at {
@@ -254,8 +254,8 @@ mod tests {
         pause
     }
 
-    // Goal: a pause between two readings of the clocks is never taken for a sleep, and costs the lease for no longer than
-    // it lasts and one renewal takes.
+    // Goal: a pause between two clock readings is never taken for a suspend. It costs the lease for at most its own
+    // length plus one renewal.
     #[test]
     fn a_pause_is_no_sleep() {
         let mut prng = prng();
@@ -270,8 +270,8 @@ mod tests {
         }
     }
 
-    // Goal: no lease from before a sleep of the machine counts after it, and the next renewal does; also where the process
-    // was paused between two readings before.
+    // Goal: a suspend ends the lease, and the next renewal restores it. This also holds after a pause between two
+    // readings.
     #[test]
     fn a_sleep_ends_the_lease() {
         let mut prng = prng();

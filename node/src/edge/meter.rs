@@ -19,7 +19,7 @@ use crate::{
     trace::{Direction, Sip, What},
 };
 
-/// Anything else counts as `other`: strangers choose what they send, and must not make series.
+/// Other methods count as `other`, so that untrusted senders cannot create metric series.
 const METHODS: [&str; 14] = [
     "INVITE",
     "ACK",
@@ -60,7 +60,7 @@ const STATUSES: [(u16, &str); 20] = [
     (603, "603"),
 ];
 
-/// See the module.
+/// Runs call control.
 #[derive(Debug)]
 pub(super) struct Meter {
     observed: Arc<Observed>,
@@ -93,7 +93,7 @@ impl Meter {
         }
     }
 
-    /// Says how much is open.
+    /// Updates the gauges of open legs, phones and transactions.
     pub(super) fn load(&self, control: &CallControl) {
         let load = control.load();
         self.legs.set(load.legs as f64);
@@ -243,7 +243,8 @@ mod tests {
 
     use super::*;
 
-    // Goal: what is read back of a message that we send is what the parser finds in it; what strangers make up makes no series.
+    // Goal: the fast reader finds the same in our messages as the parser does. Made-up methods and statuses create no
+    // series.
     #[test]
     fn our_messages_are_read_back() {
         let at = ([192, 0, 2, 1], 5060).into();

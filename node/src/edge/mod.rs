@@ -30,10 +30,10 @@ pub use udp::UdpEdge;
 /// everything else waits.
 pub const INBOX_MAX: usize = 16_384;
 
-/// The way into call control.
+/// The channel into call control.
 pub type Inbox = mpsc::Sender<Input>;
 
-/// The sockets for phones and trunks, open and silent.
+/// The sockets for phones and trunks, bound but not yet receiving.
 #[derive(Debug)]
 pub struct Sockets {
     /// Datagrams.

@@ -1,4 +1,4 @@
-//! What call control notes, as log lines. Nothing here names a caller.
+//! Logs call control's notes. No line names a caller.
 
 use std::{sync::Arc, time::Instant};
 
@@ -13,7 +13,7 @@ use tandem_routing::name::Name;
 use super::repeated::Repeated;
 use crate::cluster::consensus::Core;
 
-/// Logs notes, and knows of those before.
+/// Logs notes, and suppresses repeated ones.
 #[derive(Debug)]
 pub(super) struct Notes {
     core: Arc<Core>,
@@ -82,7 +82,7 @@ impl Notes {
         }
     }
 
-    /// A leg's contact and agent, as far as it has them: commands know those, and no legs.
+    /// A leg's contact and agent, if it has them. Operators' commands take those, not legs.
     fn whose(&self, leg: LegId) -> (Option<String>, Option<String>) {
         self.core.store.read(|replica, _| {
             let Some(leg) = replica.0.legs().get(&leg) else { return (None, None) };
@@ -94,7 +94,7 @@ impl Notes {
         })
     }
 
-    /// Who was refused, from where and why. Each is written once, and then with how often it happened since.
+    /// Logs who was refused, from where and why: once, and later with the number of repetitions.
     fn log_refusal(&mut self, note: &Note) {
         let now = Instant::now();
         match note {

@@ -1,4 +1,4 @@
-//! Control of relays: requests in their order, events, and the news that a relay runs anew.
+//! Clients of the relays: they send requests in order, receive events, and detect restarts.
 
 use std::{
     collections::BTreeMap,
@@ -39,12 +39,12 @@ const WAITING_MAX: usize = 16_384;
 const SESSIONS_PER_CALL: usize = 256;
 /// How long one call may take before the relay counts as not answering.
 const CALL_WITHIN: Duration = Duration::from_millis(500);
-/// The first one: a connection to the relay has to be made, perhaps to another continent.
+/// The limit for the first call, which also has to connect, perhaps to another continent.
 const FIRST_CALL_WITHIN: Duration = Duration::from_millis(1_000);
-/// A relay whose node is down and that does not answer for so long is asked for its sessions again, and left if it does not
-/// answer then.
+/// When a relay's node is down and the relay is silent for this long, its sessions are requested again. If that fails
+/// too, they move to another relay.
 const OUTAGE_MAX: Duration = Duration::from_secs(3);
-/// First pause before the events are asked for again; doubles up to the next one.
+/// First pause before the event stream is reopened; doubles up to `EVENTS_AGAIN_MAX`.
 const EVENTS_AGAIN: Duration = Duration::from_millis(50);
 const EVENTS_AGAIN_MAX: Duration = Duration::from_secs(2);
 
@@ -53,7 +53,7 @@ const EVENTS_AGAIN_MAX: Duration = Duration::from_secs(2);
 pub(super) struct Relays {
     store: StoreHandle<Replica>,
     node: NodeId,
-    /// Tells this process from earlier ones, whose sessions may be there still.
+    /// Distinguishes this process from earlier ones, whose sessions may still exist.
     process: u64,
     peers: Peers,
     clock: Arc<Clock>,
@@ -77,7 +77,7 @@ impl Drop for Client {
 
 impl Relays {
     pub(super) fn new(core: &Core, inbox: Inbox) -> Self {
-        // Zero is for those who do not say.
+        // Zero means "not given".
         let process = crate::entropy::random_u128() as u64 | 1;
         Self {
             store: core.store.clone(),
@@ -91,7 +91,7 @@ impl Relays {
         }
     }
 
-    /// Passes a request on; its answer comes as an input. `Err` when it cannot even wait.
+    /// Queues a request; its answer comes as an input. `Err` when it cannot be queued.
     pub(super) fn ask(&mut self, request: MediaRequest) -> Result<(), Ticket> {
         let ticket = request.ticket;
         let (id, control) = (request.relay.id.clone(), request.relay.control.clone());
@@ -146,8 +146,8 @@ impl Shared {
         RelayClient::new(self.channel.clone())
     }
 
-    /// True while the node beside the relay is up, as far as the log says: it starts the relay anew if need be. What cannot be
-    /// reached then is the way there, and calls that are well are left alone.
+    /// True while the log has the relay's node as up. That node restarts its relay when needed, so an unreachable relay
+    /// then means a network problem, and working calls are left alone.
     fn has_its_node(&self) -> bool {
         self.store.read(|replica, _| replica.0.node_of_relay(&self.relay).is_some_and(Node::is_up))
     }
@@ -231,14 +231,13 @@ async fn put(shared: &Shared, puts: Vec<(Ticket, SessionSpec)>) {
             return;
         }
     };
-    // It may have said so to nobody yet who listens here.
+    // The relay's `Leaving` event may not have reached this node yet.
     if results.iter().any(|result| result.outcome() == wire::PutOutcome::Retiring) {
         shared.leaves().await;
     }
     let mut again = Vec::new();
     for ((ticket, spec), result) in puts.into_iter().zip(results) {
-        // The old port went to somebody else while the session was away: any port is better than
-        // none, and the peer learns it by a re-INVITE.
+        // Another session took the old port meanwhile. Take any port; the peer learns it by a re-INVITE.
         if result.outcome() == wire::PutOutcome::PortTaken {
             again.push((ticket, SessionSpec { local_port: None, ..spec }));
         } else {
@@ -286,7 +285,7 @@ async fn remove(shared: &Shared, removals: Vec<(Ticket, LegId, LegEpoch)>) {
     let mut client = shared.client();
     let result =
         shared.within(client.remove_sessions(wire::RemoveSessionsRequest { sessions })).await;
-    // A session that could not be removed ends by itself when nobody is heard any more.
+    // A session that could not be removed ends by itself once no audio arrives.
     let reply = if result.is_ok() { MediaReply::Removed } else { MediaReply::Unreachable };
     let mut results = result.unwrap_or_default().results.into_iter();
     for (ticket, leg, _) in removals {
@@ -300,20 +299,21 @@ async fn remove(shared: &Shared, removals: Vec<(Ticket, LegId, LegEpoch)>) {
     }
 }
 
-/// Since when a relay whose node is down cannot be reached. Calls that it has ask it for nothing, and would be silent for good.
+/// Tracks how long a relay whose node is down has been unreachable. Established calls send it no requests, so they
+/// would otherwise stay silent for ever.
 #[derive(Debug, Default)]
 struct Outage {
     since: Option<Instant>,
-    /// The log has said so.
+    /// Whether the outage has been logged.
     is_told: bool,
 }
 
-/// What came instead of a relay's events.
+/// Why a relay's event stream could not be opened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Silence {
-    /// Its host says that nobody listens there: its process has ended.
+    /// The connection was refused: the relay's process has ended.
     Refused,
-    /// Nothing, or something else. It may go on, and be out of reach for this node alone.
+    /// Any other failure. The relay may be running and unreachable only from this node.
     Unexplained,
 }
 
@@ -336,7 +336,7 @@ impl Outage {
         *self = Self::default();
     }
 
-    /// True as soon as its process is known to have ended, and each time that it has been away for that long.
+    /// True at once when the process has ended, and again after every `OUTAGE_MAX`.
     fn is_too_long(&mut self, now: Instant, silence: Silence) -> bool {
         let ended = self.since.is_none() && silence == Silence::Refused;
         let due = ended || now - *self.since.get_or_insert(now) >= OUTAGE_MAX;
@@ -391,8 +391,8 @@ async fn listen(shared: Shared) {
 mod tests {
     use super::*;
 
-    // Goal: a relay whose process has ended is noticed at once, one that is silent after a while; both again and again, and not
-    // before when it was there in between.
+    // Goal: a relay whose process has ended is noticed at once, a silent one after a while. Both are reported
+    // repeatedly, and contact in between resets the timer.
     #[test]
     fn an_outage_of_a_relay_is_noticed() {
         let begun = Instant::now();
@@ -408,7 +408,7 @@ mod tests {
         }
     }
 
-    // Goal: a port where nobody listens is told from a relay that says no.
+    // Goal: a refused connection is distinguished from an error that the relay returns.
     #[tokio::test]
     async fn a_refused_connection_is_told() {
         let free = std::net::TcpListener::bind("127.0.0.1:0").expect("a port").local_addr();

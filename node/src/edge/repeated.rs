@@ -1,17 +1,17 @@
-//! What happens again and again is one line with a count: a phone with a wrong password asks every few seconds, and whoever reads
-//! the log looks for other things.
+//! Folds repeated log lines into one line with a count. A phone with a wrong password retries every few seconds, and
+//! would hide everything else in the log.
 
 use std::{
     collections::HashMap,
     time::{Duration, Instant},
 };
 
-/// How long a line stands for what follows.
+/// How long repetitions of a line are suppressed.
 const QUIET_FOR: Duration = Duration::from_secs(300);
-/// Lines that are remembered; further kinds count as one, or strangers could make every line be written.
+/// Distinct lines that are remembered. Further ones count as one kind, so that untrusted senders cannot flood the log.
 const KNOWN_MAX: usize = 4_096;
 
-/// Pause between two searches of a full table for lines that are over.
+/// Pause between two sweeps of a full table for expired lines.
 const SWEEP_EVERY: Duration = Duration::from_secs(1);
 
 /// Lines that were written lately.
@@ -28,7 +28,8 @@ struct Known {
 }
 
 impl Repeated {
-    /// True when this line is to be written now: with how many like it were not, since the last one was.
+    /// `Some` when this line should be written now, with the number of repetitions suppressed since it was last
+    /// written.
     pub(super) fn is_due(&mut self, now: Instant, mut line: String) -> Option<u64> {
         if !self.known.contains_key(&line) && !self.has_room(now) {
             line.clear();

@@ -69,7 +69,7 @@ struct Connection {
     outbox: mpsc::Sender<Outgoing>,
 }
 
-/// Bytes for a peer, and whose they are.
+/// Bytes for a peer, and their transaction.
 type Outgoing = (Bytes, Option<TransactionId>);
 
 /// A message cannot be sent.
@@ -112,7 +112,7 @@ impl TcpEdge {
         if let Some(connection) = id.and_then(|id| open.by_id.get(&id)) {
             return connection.outbox.try_send(outgoing).map_err(|_| NotSent);
         }
-        // A response whose connection is gone and that names no address to try has no way left.
+        // A response cannot be sent when its connection is gone and it names no address to reconnect to.
         if flow.connection.is_some() && transmit.reconnect.is_none() {
             return Err(NotSent);
         }
@@ -168,7 +168,7 @@ impl Route {
 
 fn listen(at: SocketAddr) -> io::Result<TcpListener> {
     let socket = if at.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
-    // Connections of an earlier life of this node, still in TIME-WAIT, are no reason to refuse.
+    // Allow binding while connections of this node's previous process are in TIME-WAIT.
     socket.set_reuseaddr(true)?;
     socket.bind(at)?;
     socket.listen(1_024)
@@ -247,7 +247,7 @@ async fn run(
     let keepalive = TcpKeepalive::new()
         .with_time(Duration::from_secs(60))
         .with_interval(Duration::from_secs(10));
-    // Only comfort: without them a dead peer is noticed later.
+    // Best effort: without keep-alives a dead peer is noticed later.
     SockRef::from(&stream).set_tcp_keepalive(&keepalive).ok();
     stream.set_nodelay(true).ok();
     let (reading, writing) = stream.into_split();
@@ -260,16 +260,16 @@ async fn run(
     inbox.send(Input::ConnectionClosed(route.id)).await.ok();
 }
 
-/// Until when a peer must say more. Keep-alives are no messages.
+/// The deadline for a peer's next bytes. Keep-alives do not count as messages.
 #[derive(Debug, Clone, Copy)]
 struct ReadDeadline {
     messages: u64,
-    /// When the connection, or the message that is not whole yet, began.
+    /// When the connection, or the incomplete message, began.
     begun: Instant,
 }
 
 impl ReadDeadline {
-    /// With so many bytes of a message that is not whole yet.
+    /// The deadline, given the bytes of an incomplete message.
     fn ends(&self, now: Instant, pending_bytes: usize) -> Instant {
         if self.messages > 0 && pending_bytes == 0 {
             now + IDLE_MAX
@@ -278,13 +278,13 @@ impl ReadDeadline {
         }
     }
 
-    /// A message is whole; what has come behind it began now.
+    /// A message is complete; any bytes after it start the next one now.
     fn had_message(&mut self, now: Instant) {
         self.messages += 1;
         self.begun = now;
     }
 
-    /// Bytes came, behind so many of a message that is not whole yet.
+    /// Bytes arrived; `pending_bytes` of an incomplete message were there before.
     fn heard(&mut self, now: Instant, pending_bytes: usize) {
         if self.messages > 0 && pending_bytes == 0 {
             self.begun = now;
@@ -317,7 +317,7 @@ async fn read(mut stream: OwnedReadHalf, route: Route, inbox: &Inbox, pongs: mps
                     (Input::Malformed { source, failure: Box::new(failure) }, true)
                 }
                 Ok(Some(StreamItem::Ping)) => {
-                    // One answer that waits already will do.
+                    // One pending pong is enough.
                     pongs.try_send(()).ok();
                     continue;
                 }
@@ -366,8 +366,8 @@ async fn write(
 mod tests {
     use super::*;
 
-    // Goal: who connects and says nothing is let go soon, whatever trickles in, as is who does not end a message; a phone that
-    // has spoken once may be silent for as long as a registration lasts.
+    // Goal: a connection is closed soon if it sends no complete message, even while bytes trickle in. A phone that has
+    // sent one may stay silent for as long as a registration lasts.
     #[test]
     fn a_silent_connection_is_closed() {
         let begun = Instant::now();

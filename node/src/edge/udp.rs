@@ -18,7 +18,7 @@ use crate::{
     metrics::SIP_DROPPED,
 };
 
-/// Bytes that the kernel keeps for us while we are busy; it may grant less.
+/// The requested size of the kernel's buffers; it may grant less.
 const BUFFER_BYTES: usize = 4 * 1024 * 1024;
 /// Largest datagram there is.
 const DATAGRAM_BYTES_MAX: usize = 65_536;

@@ -1,24 +1,24 @@
-//! What is known of a command of this node between its tries: whether a log may have it.
+//! Tracks across retries whether a command of this node may have reached a log.
 
 use tandem_cluster::command::{Outcome, Rejection};
 
 use super::propose_error::ProposeError;
 
-/// Where a command is.
+/// How far a command has got.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Stage {
     /// Never left this node.
     New,
-    /// On its way for the first time.
+    /// The first try is in flight.
     Sent,
     /// A try ended without an outcome.
     Again,
-    /// On its way once more.
+    /// A later try is in flight.
     Resent,
 }
 
 impl Stage {
-    /// On its way, if it is to be sent now.
+    /// The stage after sending; `None` when a try is already in flight.
     pub(super) const fn sent(self) -> Option<Self> {
         match self {
             Self::New => Some(Self::Sent),
@@ -35,8 +35,8 @@ impl Stage {
         }
     }
 
-    /// What an outcome of the log says of the command. That a life is over, or a number too old, says it
-    /// of this try alone: an earlier one, whose answer was lost, may have been carried out.
+    /// Interprets the log's outcome. `Fenced` and `TooOld` apply only to this try: an earlier try whose reply was lost
+    /// may have been applied.
     pub(super) fn heard(self, outcome: Outcome) -> Result<Outcome, ProposeError> {
         let of_this_try =
             matches!(outcome, Err(Rejection::Fenced { .. } | Rejection::TooOld { .. }));
@@ -62,8 +62,8 @@ mod tests {
 
     use super::*;
 
-    // Goal: after a try whose answer was lost, "your life is over" and "too old" prove nothing about the
-    // command; every other outcome does, and at the first try all of them do.
+    // Goal: after a try whose reply was lost, `Fenced` and `TooOld` leave the command's outcome unknown. Every other
+    // outcome is final, and on the first try all are.
     #[test]
     fn what_a_refusal_proves() {
         let (node, epoch, current) = (NodeId(1), Epoch(2), Epoch(3));
@@ -82,8 +82,8 @@ mod tests {
         assert_eq!((Stage::Sent.sent(), Stage::Resent.sent()), (None, None));
     }
 
-    // Goal: a command that no log took in is new again, so that its caller may be told that nothing was
-    // done; once a try may have got through, no later one takes that back.
+    // Goal: a command that reached no log is new again, so its caller can be told that nothing was done. Once a try may
+    // have got through, no later try changes that.
     #[test]
     fn what_a_lost_try_leaves() {
         for (stage, lost, then) in [

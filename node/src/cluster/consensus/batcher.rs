@@ -1,6 +1,7 @@
-//! The leader's door to the log: whatever commands are waiting travel in one entry, with one reply
-//! each. No fixed delay: while few entries are in flight (near nodes: none) a command leaves as soon as nobody else
-//! is about to write; else commands gather.
+//! Batches commands into log entries on the leader. All waiting commands share one entry, and each gets its own reply.
+//!
+//! There is no fixed delay. While there is capacity in flight, a command leaves as soon as no other task is about to
+//! write; otherwise commands accumulate.
 
 use std::{sync::Arc, time::Duration};
 
@@ -23,21 +24,20 @@ use crate::cluster::{
     transport::RoundTrips,
 };
 
-/// Entries of commands in flight at a time, where the way to another node is long. Where all are near, it is one:
-/// nobody waits long for it, and fewer and larger entries cost less.
+/// Entries in flight at a time when some voter is far away. When all are near, only one is: the wait is short, and
+/// fewer, larger entries cost less.
 const ENTRIES_IN_FLIGHT: u32 = 8;
-/// From so far away, there and back, a way is long.
+/// A voter counts as far from this round trip on.
 const FAR: Duration = Duration::from_millis(5);
-/// Before an entry is made, all other tasks of this node get their turn, until so many times in a row none of them
-/// brought a command,
+/// Before it makes an entry, the batcher yields to other tasks until this many yields in a row bring no new command.
 const QUIET_TURNS: u32 = 6;
-/// and at most so often.
+/// The most yields before an entry.
 const TURNS_MAX: u32 = 64;
-/// While there is no room in flight: how often it is looked whether this node still leads a quorum.
+/// How often the batcher checks its leadership and quorum while it waits for capacity in flight.
 const CHECK_EVERY: Duration = Duration::from_millis(50);
-/// Groups of commands that may wait for an entry,
+/// Groups of commands that may wait for an entry.
 const WAITING_MAX: usize = 4_096;
-/// and how large they may be together.
+/// Total size of the waiting groups.
 const WAITING_KIB_MAX: u32 = 64 * 1_024;
 /// Commands that are handed over together; several groups fit one entry.
 pub const GROUP_MAX: usize = 256;
@@ -51,7 +51,7 @@ pub enum NotCommitted {
     /// Another node leads; nothing was done.
     #[error("another node leads")]
     NotLeader(Option<NodeId>),
-    /// This node leads, and no quorum hears it; nothing was done.
+    /// This node leads but has no quorum; nothing was done.
     #[error("no quorum hears this leader")]
     NoQuorum,
     /// Whether it was done is not known; the same numbers may be proposed again.
@@ -68,7 +68,7 @@ pub enum NotCommitted {
 struct Waiting {
     envelopes: Vec<Envelope>,
     reply: oneshot::Sender<Result<Outcomes, NotCommitted>>,
-    /// Given back when they are in an entry, or refused.
+    /// Released when the commands are in an entry or refused.
     _memory: OwnedSemaphorePermit,
 }
 
@@ -81,8 +81,8 @@ pub struct Batcher {
 }
 
 impl Batcher {
-    /// Starts the task that makes entries; it ends with the last handle. A leader whom no quorum heard
-    /// for longer than `silence_max` takes nothing in.
+    /// Starts the task that makes entries; it ends when the last handle is dropped. A leader that has had no quorum for
+    /// longer than `silence_max` refuses commands.
     #[must_use]
     pub fn start(
         raft: Raft,
@@ -121,7 +121,7 @@ impl Batcher {
     }
 }
 
-/// What makes entries.
+/// The task that turns waiting commands into entries.
 struct EntryWriter {
     raft: Raft,
     clock: Arc<Clock>,
@@ -154,8 +154,8 @@ impl EntryWriter {
         }
     }
 
-    /// Waits for room in flight, as long as this node may take something in: without a quorum, what is
-    /// in flight never ends.
+    /// Waits for capacity in flight. Gives up when leadership or the quorum is lost, because entries in flight never
+    /// finish then.
     async fn room(&self, in_flight: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, NotCommitted> {
         loop {
             if !self.raft.is_leader() {
@@ -175,14 +175,14 @@ impl EntryWriter {
         }
     }
 
-    /// How much of the room in flight an entry takes.
+    /// How many of the permits in flight one entry takes.
     fn share_in_flight(&self) -> u32 {
         let is_near = self.round_trips.farthest().is_some_and(|round_trip| round_trip < FAR);
         if is_near { ENTRIES_IN_FLIGHT } else { 1 }
     }
 
-    /// Whether a quorum answered this leader lately. What a leader takes in without one may be carried out
-    /// long after everybody was told that it failed, when the others come back.
+    /// Whether a quorum answered this leader recently. An entry accepted without a quorum could commit when the others
+    /// return, long after its callers were told that it failed.
     fn is_heard(&self) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -190,7 +190,7 @@ impl EntryWriter {
         let others = voters.any(|voter| voter != metrics.id);
         match metrics.last_quorum_acked {
             Some(acked) if others => openraft::Instant::elapsed(&*acked) <= self.silence_max,
-            // Alone, or a moment after its election.
+            // The only voter, or just elected.
             _ => true,
         }
     }
@@ -204,7 +204,7 @@ impl EntryWriter {
             withdraw(&mut envelope.command, |node, epoch| self.lease_table.gave_up(node, epoch));
         });
         let batch = Batch {
-            // The version in force, not ours: an older follower must not stop over our entries.
+            // Use the version in force, not this program's: an older follower must be able to apply the entry.
             machine_version: self.store.read(|replica, _| replica.0.header().machine_version),
             group: GroupId(0),
             time: self.clock.now(),
@@ -234,9 +234,9 @@ impl EntryWriter {
     }
 }
 
-/// Takes the effect from a verdict that a lease ran out, unless this leader gave it: a predecessor's may
-/// come late, and the lease may run again by then. Its number is used up by a life that never was, or
-/// it would be tried again and again.
+/// Neutralises a report of an expired lease unless this leader made it. A previous leader's report can arrive late,
+/// after the lease was renewed. The command stays, with epoch 0, so that its sequence number is used up; otherwise it
+/// would be retried for ever.
 fn withdraw(command: &mut Command, gave_up: impl Fn(NodeId, Epoch) -> bool) {
     if let Command::NodeLost { node, epoch, evidence: Evidence::LeaseExpired } = command
         && !gave_up(*node, *epoch)
@@ -246,9 +246,9 @@ fn withdraw(command: &mut Command, gave_up: impl Fn(NodeId, Epoch) -> bool) {
     }
 }
 
-/// Lets everybody write who is ready to. Those who were answered by the entry before write again at once, and would
-/// else always miss the next one: two halves of them would take turns, with twice as many entries. Where nobody comes
-/// this takes microseconds.
+/// Yields until every task that is ready to write has done so. Clients that the previous entry answered write again at
+/// once and would otherwise always miss the next entry, which doubles the number of entries. With no writers this takes
+/// microseconds.
 async fn others_write<T>(waiting: &mpsc::Receiver<T>) {
     let (mut before, mut quiet) = (waiting.len(), 0);
     for _ in 0..TURNS_MAX {
@@ -262,7 +262,7 @@ async fn others_write<T>(waiting: &mpsc::Receiver<T>) {
     }
 }
 
-/// Everything that waits now and fits one entry, and the group that did not fit any more.
+/// Collects the waiting groups that fit one entry. Also returns the first group that did not fit.
 fn gather(
     first: Waiting,
     waiting: &mut mpsc::Receiver<Waiting>,
@@ -284,13 +284,13 @@ fn gather(
 fn outcome(result: ClientWriteResult<TypeConfig>) -> Result<Outcomes, NotCommitted> {
     match result {
         Ok(response) => Ok(response.data.replies),
-        // openraft's own rule: it was refused at the door.
+        // openraft refused the entry before writing it.
         Err(ClientWriteError::ForwardToLeader(forward))
             if forward.reason == ForwardReason::LeaseExpired =>
         {
             Err(NotCommitted::NoQuorum)
         }
-        // The entry may have been written before the leadership was lost: not "not done".
+        // The entry may have been written before leadership was lost, so the outcome is unknown.
         Err(ClientWriteError::ForwardToLeader(_)) => Err(NotCommitted::Unknown),
         Err(error) => {
             tracing::error!(%error, "an entry of commands was refused");
@@ -308,7 +308,7 @@ fn answer(
         Ok(outcomes) => outcomes.into_iter(),
         Err(error) => {
             for reply in replies {
-                // Whoever asked may have given up.
+                // The caller may have stopped waiting.
                 reply.send(Err(error)).ok();
             }
             return;
@@ -331,8 +331,8 @@ fn refuse(groups: Vec<Waiting>, error: NotCommitted) {
 mod tests {
     use super::*;
 
-    // Goal: whoever was answered by one entry and writes again shares the next one; and one that writes without end
-    // does not keep the others waiting.
+    // Goal: clients that one entry answered and that write again share the next entry. A client that never stops
+    // writing does not block the others.
     #[tokio::test]
     async fn who_is_ready_to_write_travels_together() {
         let (queue, waiting) = mpsc::channel(WAITING_MAX);
@@ -359,7 +359,7 @@ mod tests {
         assert!(waiting.len() < WAITING_MAX);
     }
 
-    // Goal: only a verdict on a lease that this leader did not give is withdrawn.
+    // Goal: a report of a lost node is neutralised only if it rests on a lease that this leader did not give up.
     #[test]
     fn whose_verdict_counts() {
         let lost = |epoch, evidence| Command::NodeLost { node: NodeId(2), epoch, evidence };

@@ -1,4 +1,4 @@
-//! The running consensus of a member: Raft, store, and what is built on them.
+//! A running member: Raft, the store, and the state that its tasks share.
 
 use std::{
     sync::Arc,
@@ -38,10 +38,10 @@ const READ_WAIT: Duration = Duration::from_secs(3);
 /// How long one step of founding or joining may take.
 pub(crate) const STEP_WITHIN: Duration = Duration::from_secs(10);
 
-/// Everything a member runs.
+/// The handles and shared state of a running member.
 #[derive(Debug)]
 pub struct Core {
-    /// Who this is.
+    /// This node's identity.
     pub member: Member,
     /// Timings.
     pub config: ClusterConfig,
@@ -53,23 +53,23 @@ pub struct Core {
     pub peers: Peers,
     /// ClusterTime here.
     pub clock: Arc<Clock>,
-    /// What applied entries left to do.
+    /// Work that applied entries have triggered.
     pub observed: Arc<Observed>,
-    /// The log's door while this node leads.
+    /// Writes commands to the log while this node leads.
     pub batcher: Batcher,
     /// This node's own commands.
     pub proposer: Proposer,
     /// Proof of leadership.
     pub quorum: Quorum,
-    /// The same for leases that last.
+    /// Cheaper proof from heartbeats, for lease renewals that can wait.
     pub renewals: Quorum,
     /// This node's lease.
     pub lease: LeaseWatch,
-    /// Whether calls are served.
+    /// Shows that call control is running.
     pub call_progress: ProgressCounter,
-    /// Whether callers are taken in.
+    /// Whether new callers are accepted.
     pub intake: Intake,
-    /// What time the other nodes have.
+    /// The other nodes' wall-clock times.
     pub wall_clocks: WallClocks,
     /// Counts installed snapshots. The installer locks it from before it records the gap in the history until the
     /// snapshot is in force. The task that closes the gap locks it too, so it cannot close the gap of a newer snapshot.
@@ -78,19 +78,19 @@ pub struct Core {
     pub health: HealthReports,
     /// Held while the leader changes the membership.
     pub membership: tokio::sync::Mutex<()>,
-    /// For how long elections wait, while Raft runs.
+    /// The election timeouts, fixed while Raft runs.
     pub elections: Elections,
-    /// Snapshots on their way to the others, and to this node.
+    /// Snapshots that are being sent or received.
     pub transfers: SnapshotTransfers,
-    /// How far away the others are.
+    /// Round trips to the other nodes.
     pub round_trips: RoundTrips,
-    /// Whom the leader has heard, while this node leads.
+    /// The other nodes' leases, while this node leads.
     pub lease_table: LeaseTable,
     /// When this node last heard a leader.
     pub leader_heard: Mutex<Instant>,
 }
 
-/// Why a reading cannot be given.
+/// Why a linearizable read failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// No leader proved its quorum in time.
@@ -102,7 +102,7 @@ pub enum ReadError {
     /// This node lags.
     #[error("this node has not caught up with the cluster yet; try again, or ask another node")]
     Behind,
-    /// The log does not come here: it would wait without end.
+    /// This node is not sent the log, so waiting would never end.
     #[error("the cluster does not know this node, or knows it with another disk; ask another node")]
     NotMember,
 }
@@ -116,7 +116,7 @@ impl Core {
         view.membership_config.membership().get_node(&node.0).cloned()
     }
 
-    /// Who votes; while that is being changed, who will.
+    /// The voters; during a change, the new ones.
     #[must_use]
     pub fn voters(&self) -> Vec<NodeId> {
         let metrics = self.raft.server_metrics();
@@ -134,7 +134,7 @@ impl Core {
         nodes.map(|(id, _)| NodeId(*id)).filter(|id| *id != self.member.node).collect()
     }
 
-    /// How far the log is applied here; `None` when that is all of it, or a snapshot comes in its place.
+    /// The applied index while committed entries wait to be applied; `None` when none wait or a snapshot is arriving.
     pub(crate) fn applying(&self) -> Option<u64> {
         if self.transfers.to(self.member.node).is_some() {
             return None;
@@ -153,24 +153,23 @@ impl Core {
         self.raft.server_metrics().borrow_watched().current_leader.map(NodeId)
     }
 
-    /// A leader's message has come in.
+    /// Records that a message from a leader arrived.
     pub fn hears_leader(&self) {
         *self.leader_heard.lock() = Instant::now();
     }
 
-    /// For how long no leader was heard; a leader hears itself while its quorum does.
+    /// Time since a leader was last heard. On the leader: since a quorum last answered.
     #[must_use]
     pub fn leader_silent_ms(&self) -> u64 {
         let metrics = self.raft.metrics();
-        // Let go before Raft is asked again: whoever holds one reading and asks for another waits for a writer
-        // who waits for them.
+        // Drop the borrow before calling Raft again: a second borrow would deadlock with a waiting writer.
         let (alone, quorum) = {
             let metrics = metrics.borrow_watched();
             let mut voters = metrics.membership_config.membership().voter_ids();
             (voters.all(|voter| voter == metrics.id), metrics.last_quorum_acked)
         };
         let silent = match quorum {
-            // Nobody else has to hear it, and openraft notes nothing then.
+            // A single voter needs no acknowledgement, and openraft records none.
             _ if alone && self.raft.is_leader() => Duration::ZERO,
             Some(acked) if self.raft.is_leader() => openraft::Instant::elapsed(&*acked),
             _ => self.leader_heard.lock().elapsed(),
@@ -204,7 +203,7 @@ impl Core {
         request
     }
 
-    /// Proposes a command of this node, which is pursued.
+    /// Proposes a command and keeps retrying it, even after `within` has passed.
     ///
     /// # Errors
     /// [`ProposeError`].
@@ -240,7 +239,7 @@ impl Core {
 
     async fn read_index(&self) -> Result<u64, ReadError> {
         let mut leader = self.leader();
-        // Who leads no more names who does.
+        // A former leader names the current one in its refusal.
         for _ in 0..2 {
             let Some(at) = leader else { break };
             if at == self.member.node {

@@ -1,8 +1,7 @@
-//! How far away the other nodes are, and for how long elections wait because of it.
+//! Derives the election timeouts from the longest round trip to a voter.
 //!
-//! Every node measures the ways to all others, also to those that it seldom talks to: it may have to win their votes. It
-//! remembers the longest way to a voter beside its data, and waits accordingly from its next start on: Raft's times stand
-//! while it runs. Why leases are not derived: `docs/adr/0020-elections-wait-by-the-distance.md`.
+//! A node saves that round trip in its data directory and uses it from its next start on, because Raft's timeouts are
+//! fixed while it runs. Why leases are not derived: `docs/adr/0020-elections-wait-by-the-distance.md`.
 
 use std::{
     io,
@@ -12,20 +11,20 @@ use std::{
 
 use crate::config::ClusterConfig;
 
-/// Elections wait for so many round trips at least: an answer may take three quarters of that
-/// (`pace::heartbeat_answer_ms`), and half as long again as usual.
+/// The election timeout is at least this many round trips. A heartbeat's answer may take three quarters of it
+/// ([`heartbeat_answer_ms`]), which is one and a half round trips.
 const ELECTION_ROUND_TRIPS: u32 = 2;
-/// A lease must last so many round trips: a renewal takes two or three of them, and may be lost once.
+/// A lease must last this many round trips: a renewal takes two or three, and may be lost once.
 const LEASE_ROUND_TRIPS: u32 = 6;
-/// However near the nodes are: a processor or a disk may be busy for so long.
+/// The lower bound even for near nodes: a processor or a disk may be busy for this long.
 const ELECTION_LEAST_MS: u64 = 300;
-/// Who stand for election at the same time take each other's votes: their waits differ by so much at most, or by two round
-/// trips if that is more.
+/// Simultaneous candidates split the vote, so timeouts are spread over this range, or over two round trips if that is
+/// more.
 const ELECTION_SPREAD_MS: u64 = 200;
 /// The file in the data directory: microseconds, as a number.
 const FILE_NAME: &str = "round-trip";
 
-/// The longest round trip, as it was remembered beside a node's data.
+/// The longest round trip, as saved in the data directory.
 #[derive(Debug)]
 pub(crate) struct SavedRoundTrip {
     file: PathBuf,
@@ -33,7 +32,7 @@ pub(crate) struct SavedRoundTrip {
 }
 
 impl SavedRoundTrip {
-    /// What a data directory has; what cannot be read is measured anew.
+    /// Reads the saved value; an unreadable one is measured again.
     pub(crate) fn read(data_dir: &Path) -> Self {
         let file = data_dir.join(FILE_NAME);
         let us = std::fs::read_to_string(&file).ok().and_then(|text| text.trim().parse().ok());
@@ -44,7 +43,7 @@ impl SavedRoundTrip {
         self.written
     }
 
-    /// Writes it down when it has changed by a quarter and elections would wait for another time.
+    /// Saves the value when it has changed by a quarter and would change the election timeouts.
     pub(crate) async fn update(&mut self, farthest: Duration) -> io::Result<()> {
         if !self.is_outdated(farthest) {
             return Ok(());
@@ -60,7 +59,7 @@ impl SavedRoundTrip {
     }
 }
 
-/// For how long nobody may have heard the leader before a node stands for election: a random time between the two.
+/// Election timeouts: a node stands for election after hearing no leader for a random time between the two.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Elections {
     /// The shortest, in milliseconds.
@@ -70,8 +69,8 @@ pub struct Elections {
 }
 
 impl Elections {
-    /// What the settings say; where they are silent, two of the longest round trips, between 300 ms and a fifth of the
-    /// lease, so that a leader is found before leases run out. Without a measurement it is the longest that could be.
+    /// Uses the settings if they are given. Otherwise takes twice the longest round trip, between 300 ms and a fifth of
+    /// the lease, so that a leader is elected before leases expire. Without a measurement it takes the upper bound.
     #[must_use]
     pub fn new(settings: &ClusterConfig, farthest: Option<Duration>) -> Self {
         if let (Some(min_ms), Some(max_ms)) = (settings.election_min_ms, settings.election_max_ms) {
@@ -80,13 +79,13 @@ impl Elections {
         let longest = settings.lease_ms / 5 - 1;
         let wanted = farthest.map_or(longest, |trip| ms(trip * ELECTION_ROUND_TRIPS));
         let wanted = wanted.max(ELECTION_LEAST_MS);
-        // openraft's own condition, and one lost heartbeat makes no election.
+        // openraft requires this, and one lost heartbeat must not start an election.
         let min_ms = wanted.min(longest).max(settings.heartbeat_ms * 2 + 1);
         let spread = farthest.map_or(min_ms, |trip| ms(trip * ELECTION_ROUND_TRIPS));
         Self { min_ms, max_ms: min_ms + spread.clamp(ELECTION_SPREAD_MS.min(min_ms), min_ms) }
     }
 
-    /// What would suit the distances better, if anything.
+    /// What the operator should change if these timeouts or the lease are too short for the round trip.
     pub(crate) fn advice(self, settings: &ClusterConfig, farthest: Duration) -> Option<Advice> {
         let election_ms = ms(farthest * ELECTION_ROUND_TRIPS);
         let suits = |elections: Self| elections.min_ms >= election_ms;
@@ -106,18 +105,18 @@ impl Elections {
     }
 }
 
-/// What to do when a node is too far away for the times in force.
+/// What to do when the round trip is too long for the timeouts in force.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Advice {
-    /// Better times are known already.
+    /// The next start derives longer timeouts.
     #[error("restart this node at a quiet time: it waits longer then")]
     Restart,
-    /// Somebody has set them.
+    /// The settings fix the timeouts.
     #[error(
         "take election_min_ms and election_max_ms out of [cluster], and restart this node at a quiet time"
     )]
     LeaveToTandem,
-    /// They end at the lease.
+    /// The lease caps the timeouts.
     #[error(
         "[cluster] lease_ms should be {lease_ms} or more on every node; how to lengthen it under calls is in \
          docs/operating/configuration.md"
@@ -132,8 +131,8 @@ fn ms(time: Duration) -> u64 {
     u64::try_from(time.as_micros().div_ceil(1_000)).unwrap_or(u64::MAX)
 }
 
-/// How long a heartbeat's answer may take: the longest that openraft allows below the shortest election
-/// time, with its own tick of a fifth.
+/// How long a heartbeat's answer may take: the longest time that openraft allows below the shortest election timeout,
+/// given its own tick of a fifth.
 pub(crate) const fn heartbeat_answer_ms(election_min_ms: u64) -> u64 {
     election_min_ms * 3 / 4
 }
@@ -146,8 +145,8 @@ mod tests {
         toml::from_str(&format!("listen = \"127.0.0.1:7100\"\n{text}")).expect("valid")
     }
 
-    // Goal: elections wait for the farthest node, within their bounds, unless the settings say how long; and what is
-    // advised for a farther one would do.
+    // Goal: election timeouts follow the longest round trip within their bounds, unless the settings fix them.
+    // Following the advice gives timeouts that are long enough.
     #[test]
     fn election_timeouts_follow_the_round_trip() {
         let set = "election_min_ms = 300\nelection_max_ms = 700";
@@ -176,7 +175,8 @@ mod tests {
         assert_eq!(near.advice(&settings(""), far), Some(Advice::Restart));
     }
 
-    // Goal: it outlives the process; damage is no obstacle, and what changes no election is not written.
+    // Goal: the saved round trip survives a restart, a damaged file is ignored, and a change that affects no timeout is
+    // not written.
     #[tokio::test]
     async fn it_outlives_the_process() {
         let folder = tempfile::tempdir().expect("a folder");

@@ -15,15 +15,15 @@ pub enum ProposeError {
          key, or look whether it was done"
     )]
     Unknown,
-    /// Too many commands are on their way.
+    /// Too many commands are pending.
     #[error("too many commands are on their way already: nothing was done; try again later")]
     Overloaded,
-    /// No log entry takes it.
+    /// It does not fit a log entry.
     #[error(
         "the command is larger than the log takes: nothing was done; shorten its texts or lists"
     )]
     TooLarge,
-    /// This node has no life in the log now.
+    /// This node is not registered now.
     #[error("this node is not registered with the cluster now: nothing was done; try another node")]
     NotRegistered,
 }

@@ -1,9 +1,8 @@
-//! Commands of this node on their way into the log, exactly once.
+//! Brings this node's commands into the log exactly once.
 //!
-//! Every command of a life has a number. It is sent to whoever leads, again after every loss, until
-//! its outcome is known; the log applies a number once (invariant R9). A caller that waits no longer
-//! learns whether nothing was done for certain, or that the outcome is not known. What is done then with
-//! the command itself, the caller says beforehand ([`Then`]).
+//! Every command has a sequence number within its epoch. It is sent to the leader, and resent after every loss, until
+//! its outcome is known; the log applies each number once (invariant R9). A caller that stops waiting learns either
+//! that nothing was done or that the outcome is unknown. [`Then`] says what happens to the command after that.
 
 use std::{
     collections::{BTreeMap, BTreeSet, btree_map::Entry},
@@ -42,27 +41,27 @@ use crate::{
     rpc::peer_client::PeerClient,
 };
 
-/// Commands of one life that may be on their way at a time; more are refused.
+/// Commands of one epoch that may be pending at a time; more are refused.
 const PENDING_MAX: usize = WINDOW_MAX as usize / 2;
 /// Commands that travel to the leader in one message.
 const SEND_MAX: usize = GROUP_MAX;
 /// Pause after a try that did not reach a leader.
 const RETRY_PAUSE: Duration = Duration::from_millis(25);
-/// What no log has taken is not tried again so shortly before its caller gives up, nor in the last quarter
-/// of a short wait: a try on its way at the end would leave unknown what is known to be not done.
+/// A command that reached no log is not retried this shortly before its deadline, or in the last quarter of a short
+/// wait. A try in flight at the deadline would turn "not done" into "unknown".
 const LAST_TRY: Duration = Duration::from_millis(250);
 /// A try that got no answer for so long is given up and made again.
 const TRY_MAX: Duration = Duration::from_secs(3);
-/// Whom a refusal named leads for so long without asking again.
+/// How long the leader that a refusal named is trusted.
 const HINT_MAX: Duration = Duration::from_secs(1);
 
-/// What becomes of a command without an outcome when its caller waits no longer.
+/// What happens to a command without an outcome when its caller stops waiting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Then {
-    /// It is sent again until its outcome is known: calls go on, and what was decided for them holds.
+    /// Keep sending it until its outcome is known: calls go on, and decisions about them must be recorded.
     Pursue,
-    /// It is sent no more: a person who was told that it failed may have changed their mind. A try that
-    /// is on its way may still be carried out.
+    /// Stop sending it: a person who was told that it failed may have changed their mind. A try in flight may still be
+    /// applied.
     Forget,
 }
 
@@ -81,7 +80,7 @@ struct Inner {
     peers: Peers,
     state: Mutex<State>,
     work: Notify,
-    /// The epoch that the log refused, for whoever renews the life.
+    /// The epoch that the log refused, for the task that registers again.
     fenced: watch::Sender<Option<Epoch>>,
 }
 
@@ -97,7 +96,7 @@ struct EpochCommands {
     epoch: Epoch,
     next: u64,
     pending: BTreeMap<u64, Pending>,
-    /// Those of them that are not on their way.
+    /// The pending commands that are not in flight.
     to_send: BTreeSet<u64>,
 }
 
@@ -119,7 +118,7 @@ struct Pending {
     since: Instant,
     /// The next try.
     not_before: Instant,
-    /// From then on none is begun anew, unless an earlier one may have been carried out.
+    /// No new try starts after this, unless an earlier one may have been applied.
     tries_end: Instant,
     stage: Stage,
     then: Then,
@@ -150,14 +149,13 @@ impl Proposer {
         Self { inner }
     }
 
-    /// Begins a life: commands from here on carry its epoch. Those of an earlier life have no
-    /// outcome any more.
+    /// Starts an epoch: later commands carry it. Pending commands of the previous epoch fail.
     pub fn begin_epoch(&self, epoch: Epoch) {
         self.end_epoch();
         self.inner.state.lock().commands = Some(EpochCommands::new(epoch));
     }
 
-    /// Ends the life: its commands are unknown, new ones are refused.
+    /// Ends the epoch: its pending commands fail, and new ones are refused.
     pub fn end_epoch(&self) {
         let commands = self.inner.state.lock().commands.take();
         for (_, pending) in commands.into_iter().flat_map(|commands| commands.pending) {
@@ -165,25 +163,25 @@ impl Proposer {
                 Stage::New => ProposeError::NotDone,
                 Stage::Sent | Stage::Again | Stage::Resent => ProposeError::Unknown,
             };
-            // Whoever asked may have given up.
+            // The caller may have stopped waiting.
             pending.reply.map(|reply| reply.send(Err(error)));
         }
     }
 
-    /// Tells when the log refused a life of this node.
+    /// Reports when the log refuses an epoch of this node.
     #[must_use]
     pub fn fenced(&self) -> watch::Receiver<Option<Epoch>> {
         self.inner.fenced.subscribe()
     }
 
-    /// The current life.
+    /// The current epoch.
     #[must_use]
     pub fn epoch(&self) -> Option<Epoch> {
         self.inner.state.lock().commands.as_ref().map(|commands| commands.epoch)
     }
 
-    /// Proposes a command under the current life and waits for its outcome, at most `within`. Whoever
-    /// drops the future waits no longer either.
+    /// Proposes a command under the current epoch and waits at most `within` for its outcome. Dropping the future
+    /// counts as a timeout.
     ///
     /// # Errors
     /// [`ProposeError`]; the outcome itself may be a rejection.
@@ -211,14 +209,14 @@ impl Proposer {
         result
     }
 
-    /// Refuses what a member may not know yet: it could not even read the entry.
+    /// Refuses a command that is newer than the version in force: an older member could not read the entry.
     fn check_version(&self, command: &Command) -> Result<Result<(), Rejection>, ProposeError> {
-        // Most commands are as old as the log: nobody waits for the state to ask.
+        // Most commands exist in every version, and need no lock on the state.
         if command.check_version(0).is_ok() {
             return Ok(Ok(()));
         }
         match self.inner.store.read(|replica, _| replica.0.header().machine_version) {
-            // It has joined and not read the log yet: that is its own state, and no rule.
+            // This node has joined but has not read the log yet, so it does not know the version.
             0 => Err(ProposeError::NotRegistered),
             in_force => Ok(command.check_version(in_force)),
         }
@@ -232,7 +230,7 @@ impl Proposer {
         then: Then,
         reply: oneshot::Sender<Result<Outcome, ProposeError>>,
     ) -> Result<u64, ProposeError> {
-        // Before it has a number: a number that can never be carried out would hold up all others.
+        // Check before numbering it: a number that can never be applied would block all later ones.
         command.check_size().map_err(|_| ProposeError::TooLarge)?;
         let mut state = self.inner.state.lock();
         let commands = state.commands.as_mut().ok_or(ProposeError::NotRegistered)?;
@@ -257,7 +255,7 @@ impl Proposer {
         Ok(sequence)
     }
 
-    /// The caller waits no longer: a command that nobody can have carried out is taken back.
+    /// The caller has stopped waiting. Withdraws the command if it cannot have been applied.
     fn give_up(&self, sequence: u64) -> ProposeError {
         let mut state = self.inner.state.lock();
         let Some(commands) = state.commands.as_mut() else { return ProposeError::Unknown };
@@ -275,8 +273,8 @@ impl Proposer {
         }
     }
 
-    /// Proposes a command that comes before a life (admission, registration): harmless to repeat,
-    /// so it is simply sent until somebody answers.
+    /// Proposes a command that needs no epoch (admission, registration). Such a command is safe to repeat, so it is
+    /// resent until a leader answers.
     ///
     /// # Errors
     /// [`ProposeError::NotDone`] or `Unknown` when nobody answered in time.
@@ -311,7 +309,7 @@ impl Proposer {
     }
 }
 
-/// Someone who waits for an outcome; the end of the wait, however it comes, gives up.
+/// A caller that waits for an outcome. However the wait ends, dropping this calls `give_up`.
 struct Asked<'a> {
     proposer: &'a Proposer,
     sequence: u64,
@@ -334,7 +332,7 @@ impl Inner {
     async fn run(self: Arc<Self>) {
         loop {
             self.work.notified().await;
-            // Whoever else is ready to ask does so first, and travels in the same group.
+            // Let other ready tasks propose first, so that their commands share the group.
             tokio::task::yield_now().await;
             while let Some((epoch, envelopes)) = self.take() {
                 let inner = Arc::clone(&self);
@@ -394,7 +392,7 @@ impl Inner {
         self.work.notify_one();
     }
 
-    /// A try has ended: whoever gives up now hears what it was worth.
+    /// Records a try that ended without outcomes, and schedules the retry.
     fn lose(&self, epoch: Epoch, sequences: &[u64], lost: Lost) {
         let mut state = self.state.lock();
         let Some(commands) = state.commands.as_mut().filter(|commands| commands.epoch == epoch)
@@ -409,7 +407,7 @@ impl Inner {
             pending.not_before = not_before;
             if pending.stage == Stage::New && not_before >= pending.tries_end {
                 let reply = entry.remove().reply;
-                // Whoever asked may have given up.
+                // The caller may have stopped waiting.
                 reply.map(|reply| reply.send(Err(ProposeError::NotDone)));
             } else {
                 commands.to_send.insert(*sequence);
@@ -429,7 +427,7 @@ impl Inner {
                 over |= matches!(outcome, Err(Rejection::Fenced { .. }));
                 let Some(pending) = commands.remove(sequence) else { continue };
                 let heard = pending.stage.heard(outcome);
-                // Whoever asked may have given up.
+                // The caller may have stopped waiting.
                 pending.reply.map(|reply| reply.send(heard));
             }
         }
@@ -438,7 +436,7 @@ impl Inner {
         }
     }
 
-    /// Sends commands to whoever leads, and gives up when another one does.
+    /// Sends commands to the leader, and gives up when the leader changes.
     async fn send(&self, envelopes: Vec<Envelope>) -> Result<Vec<Outcome>, Lost> {
         let leader = self.leader().await.ok_or(Lost::NotDone)?;
         let outcomes = tokio::select! {
@@ -474,7 +472,7 @@ impl Inner {
                 let named = named_leader(&status);
                 self.hint(named.flatten());
                 tracing::debug!(%leader, %status, "commands did not reach the leader");
-                // The first two come from a door that took nothing in.
+                // In the first two cases the peer refused the commands before writing them.
                 let kept_out = named.is_some()
                     || status.code() == Code::ResourceExhausted
                     || never_connected(&status);
@@ -495,8 +493,8 @@ impl Inner {
         }
     }
 
-    /// Waits until this node hears that somebody else leads. What it believed before does not count: whoever refused the
-    /// last try may have named a newer leader.
+    /// Waits until this node learns of a different leader. Its earlier belief does not count: the refusal of the last
+    /// try may have named a newer leader.
     async fn leader_is_not(&self, leader: NodeId) {
         let mut metrics = self.raft.server_metrics();
         let believed = metrics.borrow_watched().current_leader;

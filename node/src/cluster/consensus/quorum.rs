@@ -1,12 +1,10 @@
-//! Proof that this node leads and a quorum hears it. Many ask, few proofs are made: each proof
-//! serves everybody who asked before it began.
+//! Proves that this node leads and has a quorum. One proof serves every caller that asked before it began.
 //!
-//! openraft's own proof (ReadIndex, Ongaro's thesis section 6.4) is not enough. It tells answers of its pipelined appends
-//! apart by their position in the log (`InflightAppendQueue::drain_acked` of 0.10.0-alpha.37): an answer from before this
-//! node was frozen also counts for an empty append that it sent after it woke up, and a leader that had been replaced
-//! meanwhile gave old readings as new ones. So the voters are asked as well whether they have promised anything to
-//! somebody else. That alone is proof, so openraft's lease is enough to ask it how far the log goes; without one it asks
-//! the others at the same time.
+//! openraft's own proof (ReadIndex, Ongaro's thesis section 6.4) is not enough. It matches replies to pipelined appends
+//! by log position (`InflightAppendQueue::drain_acked` of 0.10.0-alpha.37), so a reply from before a freeze also counts
+//! for an empty append sent after it. A leader that had been replaced then served stale reads. This module therefore
+//! asks the voters whether they have voted for a later leader. That alone is proof, so openraft's lease is enough to
+//! get the commit index; without a lease openraft asks the others at the same time.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -31,7 +29,7 @@ use crate::cluster::{replica::Raft, transport::Network};
 
 /// Callers that may wait for one proof.
 const WAITING_MAX: usize = 4_096;
-/// Questions to one voter that may be open at once: HTTP/2 bears 20 that a voter finds given up when it wakes up.
+/// Unanswered questions to one voter at a time. HTTP/2 tolerates 20 cancelled calls when a frozen voter resumes.
 const OPEN_MAX: usize = 8;
 
 /// Asks for proofs.
@@ -49,8 +47,8 @@ impl Quorum {
         Self { ask }
     }
 
-    /// Proofs for who can wait for the next heartbeats: their answers prove as much, and cost nothing more. A quiet cluster
-    /// does little else than to renew leases.
+    /// Proofs for callers that can wait for the next heartbeats, whose answers prove the same at no extra cost. An idle
+    /// cluster does little else than renew leases.
     #[must_use]
     pub fn of_heartbeats(raft: Raft, network: Network, within: Duration) -> Self {
         let (ask, asked) = mpsc::channel(WAITING_MAX);
@@ -81,7 +79,7 @@ async fn run(
         }
         let index = tokio::time::timeout(within, proof(&raft, &mut voters)).await.ok().flatten();
         for answer in waiting {
-            // Whoever asked may have given up.
+            // The caller may have stopped waiting.
             answer.send(index).ok();
         }
     }
@@ -104,7 +102,7 @@ async fn follow_heartbeats(
                         answers.mark_unchanged();
                     }
                     waiting.push((Instant::now(), next));
-                    // Only a later answer can prove anything to it; who does not lead says so at once.
+                    // Only a later answer is proof for this caller. A node that does not lead refuses at once.
                     if raft.is_leader() {
                         continue;
                     }
@@ -130,14 +128,14 @@ async fn follow_heartbeats(
                 waiting.push((since, answer));
                 continue;
             }
-            // Whoever asked may have given up.
+            // The caller may have stopped waiting.
             answer.send(index.filter(|_| is_proven(since))).ok();
         }
     }
 }
 
-/// The latest moment after which a majority still followed this node, by when the heartbeats were sent that each has
-/// answered.
+/// The latest time after which a majority still followed this node, judged by the send times of the answered
+/// heartbeats.
 fn proven_until(
     voters: &[BTreeSet<u64>],
     this: u64,
@@ -159,7 +157,7 @@ struct Leadership {
     members: Membership,
 }
 
-/// `None` when this node has promised to follow another one, or does not lead.
+/// `None` when this node has voted for another one, or does not lead.
 async fn leadership(raft: &Raft, this: NodeId) -> Option<Leadership> {
     let state = raft.with_raft_state(|state| Leadership {
         vote: *state.vote_ref(),
@@ -172,8 +170,8 @@ async fn leadership(raft: &Raft, this: NodeId) -> Option<Leadership> {
 }
 
 async fn proof(raft: &Raft, voters: &mut Voters) -> Option<u64> {
-    // What this node has promised comes first: if another one leads before openraft is asked, openraft says so, and if
-    // one does later, the voters do.
+    // Read this node's vote first. openraft detects a new leader from before it is asked, and the voters detect a later
+    // one.
     let Leadership { vote, last, members } = leadership(raft, voters.network.this()).await?;
     let (read, promised) = tokio::join!(
         last_committed(raft),
@@ -182,7 +180,7 @@ async fn proof(raft: &Raft, voters: &mut Voters) -> Option<u64> {
     read.filter(|_| promised)
 }
 
-/// What must be applied before a reading, if this node leads.
+/// The index that a read must wait for, if this node leads.
 async fn last_committed(raft: &Raft) -> Option<u64> {
     for policy in [ReadPolicy::LeaseRead, ReadPolicy::ReadIndex] {
         if let Ok((read, _applied)) = raft.get_read_log_id(policy).await {
@@ -192,17 +190,17 @@ async fn last_committed(raft: &Raft) -> Option<u64> {
     None
 }
 
-/// Who is asked.
+/// Asks the voters.
 struct Voters {
     network: Network,
     within: Duration,
-    /// What may still be asked of each while earlier questions are open.
+    /// Limits the unanswered questions to each voter.
     open: BTreeMap<u64, Arc<Semaphore>>,
 }
 
 impl Voters {
-    /// Whether a majority, asked now, has promised nothing to a later leader than this node: then none was elected before
-    /// they were asked. A pre-vote tells, and changes nothing at whoever answers.
+    /// Whether a majority, asked now, has not voted for a later leader. If so, none was elected before the question. A
+    /// pre-vote shows this without changing the voter's state.
     async fn have_promised_nothing_later(
         &mut self,
         question: VoteRequest<TypeConfig>,
@@ -229,8 +227,8 @@ impl Voters {
         true
     }
 
-    /// Asks one. A question that was sent is not taken back when the others are enough: HTTP/2 closes a connection on
-    /// which many calls were given up, and heartbeats travel on it.
+    /// Asks one voter. The request is not cancelled once a majority has answered: HTTP/2 closes a connection with many
+    /// cancelled calls, and heartbeats use this connection.
     fn ask(
         &mut self,
         id: u64,
@@ -261,8 +259,8 @@ fn is_majority(voters: &[BTreeSet<u64>], nodes: &BTreeSet<u64>) -> bool {
 mod tests {
     use super::*;
 
-    // Goal: a majority's answers prove as much as the oldest of them, this node's own word included, and answers of those
-    // who do not vote prove nothing.
+    // Goal: a majority's answers, counting this node, are proof up to the oldest of them. Answers of non-voters prove
+    // nothing.
     #[test]
     fn heartbeats_prove() {
         let now = Instant::now();

@@ -1,25 +1,25 @@
-//! Time that also passes while the machine sleeps.
+//! A clock that keeps running while the machine is suspended.
 //!
-//! `Instant` stands still while a machine is suspended; the cluster's leases do not. So leases go by the one clock that
-//! counts the sleep: `CLOCK_BOOTTIME` (clock_gettime(2)). Where the two have to be compared, that one is read between two
-//! readings of the other: a process can be paused between any two readings, and a pause is no sleep.
+//! `Instant` stops during a suspend, but leases keep expiring. Leases therefore use `CLOCK_BOOTTIME`
+//! (clock_gettime(2)). To compare the two clocks, the boot clock is read between two readings of `Instant`: a process
+//! can be paused between any two readings, and a pause must not look like a suspend.
 
 use std::time::{Duration, Instant};
 
 use rustix::time::{ClockId, clock_gettime};
 
-/// No machine wakes up so soon. It also covers processors whose clocks differ a little.
+/// Shorter differences are not a suspend. This also covers processors whose clocks differ slightly.
 const SLEEP_MIN: Duration = Duration::from_millis(20);
 
-/// The clocks that make a moment; tests have their own.
+/// The two clocks that a [`Moment`] reads; tests supply their own.
 pub trait ClockSource {
-    /// Stands still while the machine sleeps.
+    /// Stops while the machine is suspended.
     fn instant(&self) -> Instant;
-    /// Since the machine started, its sleep included.
+    /// Time since boot, including suspends.
     fn uptime(&self) -> Duration;
 }
 
-/// Those of this machine.
+/// This machine's real clocks.
 struct SystemClocks;
 
 impl ClockSource for SystemClocks {
@@ -35,7 +35,7 @@ impl ClockSource for SystemClocks {
     }
 }
 
-/// A moment by the clock that counts sleep, and the `Instant`s between which it was read.
+/// A reading of the boot clock, and the `Instant`s between which it was taken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Moment {
     before: Instant,
@@ -44,13 +44,13 @@ pub struct Moment {
 }
 
 impl Moment {
-    /// This one.
+    /// Reads the system's clocks.
     #[must_use]
     pub fn now() -> Self {
         Self::read(&SystemClocks)
     }
 
-    /// This one, by these clocks.
+    /// Reads the given clocks.
     #[must_use]
     pub fn read(clocks: &impl ClockSource) -> Self {
         // Fields are evaluated in this order.
@@ -63,7 +63,7 @@ impl Moment {
         self.uptime.saturating_sub(earlier.uptime)
     }
 
-    /// When so much time will have passed, if the machine does not sleep: rather too early than too late.
+    /// The `Instant` at which `time` will have passed if the machine stays awake. Errs on the early side.
     #[must_use]
     pub fn instant_after(self, time: Duration) -> Instant {
         self.before + time
@@ -85,16 +85,16 @@ pub struct SleepDetector {
 }
 
 impl SleepDetector {
-    /// Those from this moment on.
+    /// Detects suspends from this moment on.
     #[must_use]
     pub fn after(now: Moment) -> Self {
         Self { awake: now }
     }
 
-    /// How long the machine slept since the last look, if it did.
+    /// How long the machine slept since the last check, if it did.
     pub fn check(&mut self, now: Moment) -> Option<Duration> {
         let slept = now.slept_since(self.awake);
-        // Behind a reading that was held up a sleep as long as that could not be told from it.
+        // Keep the old reference if this reading was delayed: the delay would hide a suspend of the same length.
         let was_held_up = now.after.saturating_duration_since(now.before) > SLEEP_MIN;
         if slept.is_some() || !was_held_up {
             self.awake = now;
@@ -107,7 +107,7 @@ impl SleepDetector {
 mod tests {
     use super::*;
 
-    // Goal: this machine's own clocks never make it seem to have slept while it is awake.
+    // Goal: the real clocks never report a suspend while the machine is awake.
     #[test]
     fn who_is_awake_has_not_slept() {
         let first = Moment::now();
@@ -118,7 +118,7 @@ mod tests {
         }
     }
 
-    // Goal: a sleep is found out once, also behind a reading that was held up for longer than it lasted.
+    // Goal: a suspend is reported once, also after a reading that was delayed for longer than the suspend lasted.
     #[test]
     fn sleeps_are_noticed() {
         let (start, ms) = (Instant::now(), Duration::from_millis);

@@ -10,30 +10,30 @@ use parking_lot::Mutex;
 use tandem_cluster::ids::NodeId;
 use tandem_proto::cluster::v1 as wire;
 
-/// A leader that comes to its turn so late is slow: callers hear nothing of it, agents' phones ring later.
+/// A leader with this scheduling delay is slow: callers hear nothing of it, but agents' phones ring later.
 const SLOW: Duration = Duration::from_millis(50);
-/// Its disk may be so many times slower: a majority of the others commits without it, and only what waits to be
-/// written here piles up.
+/// A sync may take this many times longer than `SLOW`: a majority of the others commits without this disk, and only
+/// local writes pile up.
 const DISK_FACTOR: u32 = 10;
-/// Whoever follows must be so many times faster: if all are slow, nothing is won by a change.
+/// A successor must be this many times faster: if all nodes are slow, a change gains nothing.
 const FASTER: u32 = 4;
-/// With less room a node does not lead: when nothing is left it stops.
+/// With less free space a node should not lead: it stops when the disk is full.
 const FREE_BYTES_MIN: u64 = 64 * 1024 * 1024;
-/// With less room, or less than a twentieth, the log says so,
+/// Free space below this, or below a twentieth of the disk, gets a warning.
 const FREE_BYTES_LOW: u64 = 1024 * 1024 * 1024;
-/// What a node said of itself counts for so long.
+/// How long a node's report stays valid.
 const FRESH: Duration = Duration::from_secs(10);
 
-/// What a node found when it last looked at itself.
+/// The result of a node's latest health check.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Health {
     /// How long a sync takes: the mean of the last second, or the one that is under way.
     pub sync: Duration,
-    /// How late it came to its turn at worst.
+    /// The worst scheduling delay.
     pub late: Duration,
-    /// The room under the data directory.
+    /// Space on the data directory's file system.
     pub room: Option<DiskSpace>,
-    /// How gladly it leads, by its settings.
+    /// Its `leader_priority`.
     pub priority: u8,
 }
 
@@ -58,23 +58,23 @@ impl Health {
         self.delay() >= SLOW
     }
 
-    /// By how much it would hold others up if it led.
+    /// How much this node would delay others as leader.
     fn delay(&self) -> Duration {
         let is_full = self.room.is_some_and(|room| room.free < FREE_BYTES_MIN);
         if is_full { Duration::MAX } else { (self.sync / DISK_FACTOR).max(self.late) }
     }
 
-    /// Whether leadership belongs to another node instead.
+    /// Whether this node is slow and the other is much faster.
     pub(crate) fn yields_to(&self, other: &Self) -> bool {
         self.delay() >= SLOW && other.delay() <= self.delay() / FASTER
     }
 
-    /// Whether this node is preferred, and well.
+    /// Whether this node has a higher priority and is healthy.
     pub(crate) fn is_preferred_to(&self, other: &Self) -> bool {
         self.priority > other.priority && self.delay() < SLOW
     }
 
-    /// Whether the log may grow for somebody else's sake.
+    /// Whether there is enough space to keep extra log for another node.
     pub(crate) fn has_room(&self) -> bool {
         self.room.is_none_or(|room| room.free >= FREE_BYTES_LOW)
     }
@@ -101,17 +101,17 @@ impl Health {
     }
 }
 
-/// What nodes said of themselves, this one included; the others only to a leader.
+/// The latest health report of each node. Only a leader receives those of other nodes.
 #[derive(Debug, Default)]
 pub struct HealthReports(Mutex<BTreeMap<NodeId, (Instant, Health)>>);
 
 impl HealthReports {
-    /// A node says how fit it is. Only members are asked in, so that this cannot grow.
+    /// Records a node's report. Only members report, which bounds the map.
     pub(crate) fn note(&self, node: NodeId, health: Health) {
         self.0.lock().insert(node, (Instant::now(), health));
     }
 
-    /// What a node said lately.
+    /// A node's report, if it is recent.
     #[must_use]
     pub fn of(&self, node: NodeId) -> Option<Health> {
         let report = self.0.lock().get(&node).copied();
@@ -132,7 +132,7 @@ mod tests {
         }
     }
 
-    // Goal: leadership goes only where it is much better, and from somebody who is slow or nearly full.
+    // Goal: leadership moves only from a slow or nearly full node, and only to a much better one.
     #[test]
     fn who_yields_to_whom() {
         for (leader, other, expected) in [
@@ -149,7 +149,7 @@ mod tests {
         }
     }
 
-    // Goal: a preferred node gets leadership only while it is well.
+    // Goal: a preferred node gets leadership only while it is healthy.
     #[test]
     fn who_is_preferred() {
         let with = |priority: u8, sync_ms| Health { priority, ..fit(sync_ms, 0, 9_000) };
@@ -163,7 +163,7 @@ mod tests {
         }
     }
 
-    // Goal: what a node says of itself arrives as it was.
+    // Goal: a health report survives the wire.
     #[test]
     fn a_report_survives_the_wire() {
         for health in [fit(3, 4, 5), Health::default()] {

@@ -12,17 +12,17 @@ use parking_lot::Mutex;
 use tandem_cluster::ids::NodeId;
 use tokio::sync::Semaphore;
 
-/// Questions to one node that may be open at once: one that stands still would find them all when it wakes up.
+/// Unanswered questions to one node at a time. A frozen node finds them all when it resumes.
 const OPEN_MAX: usize = 8;
 
-/// What a node knows of its own door, and whom it asks.
+/// Whether this node can accept callers, and the open questions to other nodes about the same.
 #[derive(Debug, Default)]
 pub struct Intake {
-    /// Whether call control may act: it has a life and a lease.
+    /// Whether call control may act: the node is registered and holds its lease.
     acts: AtomicBool,
-    /// Whether other relays take this node's callers in, because its own has been stopped.
+    /// Whether other relays carry this node's new calls because its own relay was stopped.
     helped: AtomicBool,
-    /// Whether call control has as many legs as it may.
+    /// Whether call control has reached its limit of legs.
     full: AtomicBool,
     questions: Mutex<BTreeMap<NodeId, Arc<Semaphore>>>,
 }
@@ -38,12 +38,12 @@ impl Intake {
         self.acts.store(false, Relaxed);
     }
 
-    /// Other relays take this node's callers in from now on, or no longer.
+    /// Records whether other relays carry this node's new calls.
     pub fn set_helped(&self, helped: bool) {
         self.helped.store(helped, Relaxed);
     }
 
-    /// Call control has as many legs as it may, or no longer.
+    /// Records whether call control has reached its limit of legs.
     pub fn set_full(&self, full: bool) {
         self.full.store(full, Relaxed);
     }
@@ -62,7 +62,7 @@ impl Intake {
 
     /// Limits the unanswered questions to one node.
     pub(crate) fn questions_to(&self, node: NodeId) -> Arc<Semaphore> {
-        // Only members are asked, so that this cannot grow.
+        // Only members are asked, which bounds the map.
         let mut open = self.questions.lock();
         Arc::clone(open.entry(node).or_insert_with(|| Arc::new(Semaphore::new(OPEN_MAX))))
     }

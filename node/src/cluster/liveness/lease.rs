@@ -1,10 +1,9 @@
-//! Leases: for how long a node may act without hearing from a quorum.
+//! This node's lease: how long it may act without hearing from a quorum.
 //!
-//! A node's lease counts from its own sending of a request that the leader answered after proving
-//! its quorum. The leader counts from its receiving, so that a lease never ends later at the node
-//! than the leader believes. A clock fences nobody for certain (a paused machine wakes up late), so
-//! whoever sends SIP asks [`Lease::is_valid`] first, every time, and resources refuse lower epochs
-//! besides.
+//! The node counts its lease from when it sent a request that the leader answered after proving its quorum. The leader
+//! counts from receipt, so a lease never ends later at the node than the leader believes. Clocks alone cannot fence a
+//! node (a paused machine resumes late), so every SIP send checks [`Lease::is_valid`] first, and resources also refuse
+//! lower epochs.
 
 use std::time::{Duration, Instant};
 
@@ -16,9 +15,9 @@ use super::boot_clock::Moment;
 /// What a node knows of its own lease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Lease {
-    /// Whose life.
+    /// The epoch that holds it.
     pub epoch: Epoch,
-    /// When it was asked for: it runs from then.
+    /// When it was requested; it runs from then.
     sent: Moment,
     length: Duration,
 }
@@ -39,13 +38,13 @@ impl Lease {
     /// Until when the node may act if the machine does not sleep; `None` when that is over.
     #[must_use]
     pub fn until(&self, now: Moment) -> Option<Instant> {
-        // Some machines measure their sleep in whole seconds: too roughly for what was granted before it.
+        // Some machines measure a suspend in whole seconds, which is too coarse to trust a lease from before it.
         let is_awake = now.slept_since(self.sent).is_none();
         let left = self.length.saturating_sub(now.since(self.sent));
         (is_awake && !left.is_zero()).then(|| now.instant_after(left))
     }
 
-    /// True for the lease of a later life, and for one that was asked for later, whatever happened in between.
+    /// True when this lease has a later epoch, or the same epoch and a later request.
     fn replaces(&self, other: &Self) -> bool {
         self.epoch > other.epoch
             || (self.epoch == other.epoch && !self.sent.since(other.sent).is_zero())
@@ -83,7 +82,7 @@ impl LeaseWatch {
         self.current().is_some_and(|lease| lease.is_valid(Moment::now()))
     }
 
-    /// A request sent at `sent` was granted: the lease of this life runs from then.
+    /// Records that a request sent at `sent` was granted; the lease runs from then.
     pub fn renewed(&self, epoch: Epoch, sent: Moment, length: Duration) {
         let renewed = Lease { epoch, sent, length };
         self.lease.send_if_modified(|lease| {
@@ -95,7 +94,7 @@ impl LeaseWatch {
         });
     }
 
-    /// The life is over.
+    /// Drops the lease because its epoch has ended.
     pub fn ended(&self) {
         self.lease.send_replace(None);
     }
@@ -119,8 +118,8 @@ mod tests {
         }
     }
 
-    // Goal: a lease runs from its sending, a late answer changes nothing, a later life's lease replaces the old one's
-    // whatever its time, and one from before a sleep is over.
+    // Goal: a lease runs from the sending of its request, and a late answer changes nothing. A later epoch's lease
+    // always replaces the old one. A suspend ends a lease.
     #[test]
     fn leases_run_from_their_sending() {
         let (watch, start, length) =

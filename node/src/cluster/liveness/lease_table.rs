@@ -9,11 +9,11 @@ use std::{
 use parking_lot::Mutex;
 use tandem_cluster::ids::{Epoch, NodeId};
 
-/// When each node's life was last heard, and which lives were given up, while this node leads.
+/// When each node was last heard under its epoch, and which epochs this leader has given up.
 ///
-/// A life that was given up gets no lease from this leader any more: the entry that ends it is on its
-/// way. And a verdict that a lease ran out counts only under the leader who gave it: the next one may
-/// have renewed that lease. Both were found by the simulation (`tests/sim/src/world/group.rs`).
+/// An epoch that was given up gets no further lease from this leader, because the entry that ends it is in flight. An
+/// expired lease counts only under the leader that saw it expire, because the next leader may have renewed it. The
+/// simulation found both rules.
 #[derive(Debug, Clone, Default)]
 pub struct LeaseTable(Arc<Mutex<Known>>);
 
@@ -28,13 +28,13 @@ struct Known {
 pub enum LeaseDecision {
     /// It begins now.
     Given,
-    /// This leader has given the life up.
+    /// This leader has given up the epoch.
     GivenUp,
 }
 
 impl LeaseTable {
-    /// A life asks for its lease: it goes on, whether or not this node can prove in time that it leads. Were that not
-    /// counted, a leader whose followers answer slowly would take all of them for lost.
+    /// Records a lease request as contact, even if this node cannot prove its leadership in time. Otherwise a leader
+    /// with slow followers would declare them all lost.
     pub(crate) fn asks(&self, node: NodeId, epoch: Epoch) {
         let mut known = self.0.lock();
         if !known.gave_up(node, epoch) {
@@ -42,7 +42,7 @@ impl LeaseTable {
         }
     }
 
-    /// A life gets its lease, and this node leads.
+    /// Renews an epoch's lease; the caller has proved that this node leads.
     pub fn renew(&self, node: NodeId, epoch: Epoch) -> LeaseDecision {
         self.renew_at(node, epoch, Instant::now())
     }
@@ -56,15 +56,15 @@ impl LeaseTable {
         LeaseDecision::Given
     }
 
-    /// True when this leader has given up that life, or a later one.
+    /// True when this leader has given up that epoch or a later one.
     #[must_use]
     pub fn gave_up(&self, node: NodeId, epoch: Epoch) -> bool {
         self.0.lock().gave_up(node, epoch)
     }
 
-    /// Gives a life up that was silent for longer than `limit`; returns for how long. One that was never
-    /// heard begins its first lease now: its registration was committed a moment ago, or this node
-    /// leads since a moment ago and the old leader may have granted a lease until then.
+    /// Gives up an epoch that has been silent for longer than `limit`, and returns the silence. An epoch that was never
+    /// heard starts its first lease now: either it has just registered, or this node has just become leader and the old
+    /// leader may have granted a lease until then.
     pub(crate) fn give_up(
         &self,
         node: NodeId,
@@ -89,23 +89,23 @@ impl LeaseTable {
         Some(silence)
     }
 
-    /// When the next of those who are heard will have been silent for `limit`.
+    /// When the next node will have been silent for `limit`.
     pub(crate) fn next_silent(&self, limit: Duration) -> Option<Instant> {
         let now = Instant::now();
         let known = self.0.lock();
-        // Who is silent for longer was given up, or stopped in order.
+        // A node that has been silent for longer was given up or has stopped in order.
         known.last_heard.values().map(|(_, at)| *at + limit).filter(|at| *at > now).min()
     }
 
-    /// Nobody could be heard for so long: that time counts as nobody's silence. Who was given up stays so: what ends that
-    /// life may be on its way still.
+    /// Takes `time` off every node's silence, because this leader could hear nobody then. Epochs that were given up
+    /// stay so: the entry that ends them may still be in flight.
     pub(crate) fn excuse(&self, time: Duration, now: Instant) {
         for (_, at) in self.0.lock().last_heard.values_mut() {
             *at = (*at + time).min(now);
         }
     }
 
-    /// Another leadership.
+    /// Clears the table for a new term of leadership.
     pub(crate) fn forget(&self) {
         *self.0.lock() = Known::default();
     }
@@ -130,8 +130,8 @@ mod tests {
 
     const LIMIT: Duration = Duration::from_millis(1_000);
 
-    // Goal: a life that begins late in a leadership has its whole first lease before it counts as
-    // silent; a late word of an earlier life changes nothing.
+    // Goal: an epoch that begins late in a leadership gets its whole first lease. A late request of an earlier epoch
+    // changes nothing.
     #[test]
     fn a_new_epoch_has_a_whole_first_lease() {
         let (table, start) = (LeaseTable::default(), Instant::now());
@@ -149,7 +149,7 @@ mod tests {
         assert!(!lost(5, 112_000), "a new leadership");
     }
 
-    // Goal: whoever asks for a lease lives, also while no lease can be given; who was given up stays so.
+    // Goal: a lease request counts as contact even while no lease can be granted. An epoch that was given up stays so.
     #[test]
     fn a_lease_request_counts_as_contact() {
         let (table, node) = (LeaseTable::default(), NodeId(2));
@@ -167,8 +167,8 @@ mod tests {
         assert!(lost(4, start + 3 * LIMIT), "its loss is proposed until it is on record");
     }
 
-    // Goal: time in which the leader was deaf is nobody's silence, and the silence before and after it still counts: a dead
-    // node is lost however often the leader is cut off.
+    // Goal: time without a quorum does not count against a lease, but silence before and after it does. A dead node is
+    // declared lost however often the leader is cut off.
     #[test]
     fn time_without_a_quorum_is_not_counted() {
         let (table, start, node) = (LeaseTable::default(), Instant::now(), NodeId(2));
@@ -182,8 +182,8 @@ mod tests {
         assert!(lost(6_501), "more than a second");
     }
 
-    // Goal: who was given up gets no lease from this leader, also after it slept; the next life and
-    // the next leadership begin anew.
+    // Goal: an epoch that was given up gets no lease from this leader, even after an interruption. The next epoch and
+    // the next leadership start afresh.
     #[test]
     fn an_epoch_that_was_given_up_gets_no_lease() {
         let (table, start) = (LeaseTable::default(), Instant::now());

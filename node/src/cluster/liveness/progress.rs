@@ -1,14 +1,14 @@
-//! Whether the part that serves calls is alive.
+//! Detects that call control or applying has stopped making progress.
 //!
-//! A node whose call control hangs still hears its leader and would keep its lease, and with it the callers whom
-//! others could take. So the lease is renewed only while that part beats, and while what was committed is applied here. Counted in looks and not in time: after a
-//! pause of the whole machine nobody is to blame.
+//! A node whose call control hangs still hears its leader. It would keep its lease, and with it callers that other
+//! nodes could serve. The lease is therefore renewed only while call control runs and committed entries are applied.
+//! Stalls are counted in checks, not in time, so a pause of the whole machine does not count.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// Looks without a beat after which the lease is left to run out; five of them last as long as a lease.
+/// Checks without progress after which the lease is no longer renewed. Five checks take as long as a lease.
 const STALLED_CHECKS: u32 = 10;
-/// Looks without a beat after which the process ends, so that it is started again.
+/// Checks without progress after which the process ends, so that it is restarted.
 const DEAD_CHECKS: u32 = 50;
 
 /// Counts the turns of call control.
@@ -27,18 +27,18 @@ impl ProgressCounter {
     }
 }
 
-/// What somebody who looks again and again finds.
+/// The result of a check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Progress {
-    /// It goes on, or has nothing to do.
+    /// It makes progress, or has nothing to do.
     Moving,
-    /// It has stood still for a while.
+    /// It has made no progress for a while.
     Stalled,
-    /// It will not come back.
+    /// It is not expected to recover.
     Dead,
 }
 
-/// Somebody who looks.
+/// Compares a counter between checks.
 #[derive(Debug, Default)]
 pub(crate) struct ProgressWatch {
     seen: Option<u64>,
@@ -65,8 +65,8 @@ impl ProgressWatch {
 mod tests {
     use super::*;
 
-    // Goal: what has not begun is not dead; what stands still loses the lease first and then the process; a
-    // single beat makes all well.
+    // Goal: a task that has not started is not dead. A stall costs the lease first and the process later. One step of
+    // progress resets both.
     #[test]
     fn a_stall_is_noticed() {
         let (counter, mut watch) = (ProgressCounter::default(), ProgressWatch::default());

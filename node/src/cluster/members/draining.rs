@@ -20,13 +20,13 @@ use crate::{
     rpc::relay_client::RelayClient,
 };
 
-/// How long the relay may take to say what it carries.
+/// How long the relay may take to report its sessions.
 const RELAY_WITHIN: Duration = Duration::from_secs(1);
 
-/// Empties a node, or lets it serve again, and says what it still has. May be repeated, to see how far it is.
+/// Drains a node or lets it serve again, and reports what it still carries. Repeat the call to follow the progress.
 ///
 /// # Errors
-/// NOT_FOUND when there is no such node, FAILED_PRECONDITION when it is not up or nobody else takes calls.
+/// NOT_FOUND when there is no such node, FAILED_PRECONDITION when it is not up or no other node takes calls.
 pub(crate) async fn set(
     core: &Arc<Core>,
     node: NodeId,
@@ -53,7 +53,7 @@ pub(crate) async fn set(
     Ok(api::DrainReply { node: node.0, duty: duty.into(), legs, sessions })
 }
 
-/// Whether the node drains now; an error when it may not do what is wanted.
+/// Whether the node is draining now; an error when the wanted duty is not allowed.
 fn judge(machine: &Machine, node: NodeId, wanted: DutySpec) -> Result<bool, Status> {
     let row = machine.nodes().get(&node).filter(|row| row.is_member()).ok_or_else(|| {
         Status::not_found(format!("there is no {node}: `tandem cluster status` lists who is"))
@@ -76,7 +76,7 @@ fn has(machine: &Machine, node: NodeId) -> (u64, Option<RelayRecord>) {
     (legs as u64, row.relay.clone())
 }
 
-/// Calls' ends whose audio a relay carries; `None` when it does not answer.
+/// The number of audio sessions on a relay; `None` when it does not answer.
 async fn sessions_at(core: &Core, relay: &RelayRecord) -> Option<u64> {
     let channel = core.peers.channel(&relay.control.to_string(), Purpose::Relay).ok()?;
     let mut client = RelayClient::new(channel);

@@ -1,4 +1,4 @@
-//! Who leads: leadership handed over, and taken when the leader has ended. Who votes is in `roles`.
+//! Transfers leadership, and takes it when the leader's process has exited. Voting is in `roles`.
 
 use std::sync::Arc;
 
@@ -12,14 +12,14 @@ use crate::cluster::{
     transport::not_leader,
 };
 
-/// Entries that whoever takes leadership over may still have to receive.
+/// The most entries that a successor may lag behind.
 const LAG_MAX: u64 = 1_000;
 
-/// Hands leadership to another voter; asked of the leader. Nothing happens when it leads already.
+/// Transfers leadership to another voter; call it on the leader. Does nothing when `to` already leads.
 ///
 /// # Errors
-/// FAILED_PRECONDITION when the node does not vote or is not up: it could not take over, and the cluster
-/// would be without a leader meanwhile.
+/// FAILED_PRECONDITION when the node does not vote or is not up: it could not take over, and the cluster would have no
+/// leader meanwhile.
 pub(crate) async fn hand_over(core: &Core, to: NodeId) -> Result<NodeId, Status> {
     if !core.raft.is_leader() {
         let leader = core.leader().filter(|leader| *leader != core.member.node);
@@ -53,13 +53,13 @@ pub(crate) async fn hand_over(core: &Core, to: NodeId) -> Result<NodeId, Status>
     Ok(to)
 }
 
-/// Whether this node leads and will not vote any more: the change was half done when it was elected. It hands over, or
-/// the cluster would count a leader whose vote does not count.
+/// Whether this node leads but is not among the new voters, because it was elected in the middle of a change. It must
+/// then transfer leadership.
 pub(crate) fn must_leave(core: &Core) -> bool {
     core.raft.is_leader() && !core.voters().contains(&core.member.node)
 }
 
-/// Hands leadership to whoever leads best after this node, if it leads.
+/// Transfers leadership to the best successor, if this node leads.
 pub(crate) async fn leave(core: &Core) {
     let Some(to) = successor(core) else { return };
     match hand_over(core, to).await {
@@ -68,12 +68,13 @@ pub(crate) async fn leave(core: &Core) {
     }
 }
 
-/// Who leads best after this node, if it leads now: the voter who is up and has most of the log.
+/// The best successor, if this node leads: the voter that is up and has most of the log.
 pub(crate) fn successor(core: &Core) -> Option<NodeId> {
     able(core, |_| Some(()))
 }
 
-/// The other voter who is up, lags little and ranks highest, then has most of the log; `None` ranks nobody.
+/// Among the other voters that are up and lag little, the one with the highest rank, then the longest log. A rank of
+/// `None` excludes a node.
 fn able<R: Ord>(core: &Core, rank: impl Fn(NodeId) -> Option<R>) -> Option<NodeId> {
     if !core.raft.is_leader() {
         return None;
@@ -84,7 +85,7 @@ fn able<R: Ord>(core: &Core, rank: impl Fn(NodeId) -> Option<R>) -> Option<NodeI
         (metrics.replication.clone()?, metrics.last_log_index)
     };
     let others = core.voters().into_iter().filter(|id| *id != core.member.node);
-    // While a successor catches up nobody leads.
+    // The cluster has no leader while a successor catches up.
     let has = |id: NodeId| {
         let has = matched.get(&id.0)?.as_ref()?.index;
         (has + LAG_MAX >= last.unwrap_or_default()).then_some(has)
@@ -93,15 +94,16 @@ fn able<R: Ord>(core: &Core, rank: impl Fn(NodeId) -> Option<R>) -> Option<NodeI
     able.filter_map(|id| Some((rank(id)?, has(id)?, id))).max().map(|(_, _, id)| id)
 }
 
-/// The voter who is up, leads better by what it said lately, and of those is preferred and has most of the log.
+/// Among the voters whose recent health report passes `leads_better`, the one with the highest priority, then the
+/// longest log.
 pub(crate) fn healthier(core: &Core, leads_better: impl Fn(&Health) -> bool) -> Option<NodeId> {
     able(core, |node| core.health.of(node).filter(&leads_better).map(|report| report.priority))
 }
 
-/// Stands for election at once if the node that led has ended, so that nobody waits until it has been silent for an
-/// election's time. To Raft it is as if that node had handed over to this one before it ended (Raft dissertation,
-/// 4.2.3): voters do not wait for its lease, and whoever has less of the log than they have is not elected. Then, as
-/// without a witness, the others' time runs out.
+/// Stands for election at once if the node that exited was the leader, instead of waiting for the election timeout.
+///
+/// Raft sees this as a transfer from that node to this one (Raft dissertation, 4.2.3): voters do not wait for the old
+/// leader's lease, and they still refuse a candidate with a shorter log. In that case the normal timeouts apply.
 pub(crate) async fn succeed(core: &Core, ended: NodeId) {
     let vote = {
         let metrics = core.raft.metrics();
@@ -115,12 +117,12 @@ pub(crate) async fn succeed(core: &Core, ended: NodeId) {
     match core.raft.handle_transfer_leader(handed_over).await {
         Ok(Ok(())) => tracing::info!(%ended, "the leader has ended: this node stands for election"),
         Ok(Err(reason)) => tracing::debug!(%ended, %reason, "no election at once"),
-        // Whoever watches over Raft ends this process.
+        // `tasks::raft_exit` ends the process.
         Err(fatal) => tracing::debug!(%fatal, "no election: Raft has ended"),
     }
 }
 
-/// Says in the log who leads, whenever that changes; ends with Raft.
+/// Logs every change of leader; ends with Raft.
 pub(crate) async fn tell_leaders(core: Arc<Core>) {
     let mut changes = core.raft.server_metrics();
     let mut told = None;

@@ -1,4 +1,4 @@
-//! A node that does not come back: out of the cluster's books, then out of Raft's membership.
+//! Removes a node for good: first from the replicated state, then from Raft's membership.
 
 use std::{sync::Arc, time::Duration};
 
@@ -14,15 +14,15 @@ use crate::cluster::{
     transport::{from_leader, not_leader},
 };
 
-/// Whoever asked for a removal ends it; after so long the leader does.
+/// The node that was asked completes a removal; after this long the leader does.
 const FINISH_AFTER: Millis = Millis(15_000);
 
-/// Removes a node that is lost or stopped, unless the others need its vote. May be repeated: what is done already stays done. Once the
-/// books have it, the leader ends it, also when whoever asked has gone ([`finish`]).
+/// Removes a lost or stopped node, unless the others need its vote. Safe to repeat. Once the state records the removal,
+/// the leader completes it even if the caller has gone ([`finish`]).
 ///
 /// # Errors
-/// NOT_FOUND when the node is unknown, FAILED_PRECONDITION when it is up or the others could decide nothing without
-/// it; others say which step failed.
+/// NOT_FOUND when the node is unknown, FAILED_PRECONDITION when it is up or the others would have no quorum without it;
+/// others say which step failed.
 pub(crate) async fn remove(
     core: &Arc<Core>,
     node: NodeId,
@@ -46,7 +46,7 @@ pub(crate) async fn remove(
     })
 }
 
-/// Takes a node that is out of the books out of Raft's membership.
+/// Takes a node that the state records as removed out of Raft's membership.
 async fn leave(core: &Arc<Core>, node: NodeId) -> Result<u64, Status> {
     let leader = core.leader().ok_or_else(|| Status::unavailable("no leader is known now"))?;
     if leader == core.member.node {
@@ -59,8 +59,8 @@ async fn leave(core: &Arc<Core>, node: NodeId) -> Result<u64, Status> {
     Ok(reply.into_inner().voters)
 }
 
-/// Who is out of the books and, a while later, still in Raft's membership: whoever asked for the removal
-/// has gone, or the leader has changed meanwhile.
+/// Nodes that the state has recorded as removed for a while and that are still in Raft's membership, because the caller
+/// has gone or the leader has changed.
 pub(crate) fn unfinished(core: &Core) -> Vec<NodeId> {
     let members: Vec<NodeId> = {
         let metrics = core.raft.server_metrics();
@@ -77,12 +77,12 @@ pub(crate) fn unfinished(core: &Core) -> Vec<NodeId> {
     })
 }
 
-/// The leader's part of a removal that nobody else ends.
+/// Completes removals that were left unfinished.
 pub(crate) async fn finish(core: Arc<Core>, removed: Vec<NodeId>) {
     for node in removed {
         match remove_voter(&core, node).await {
             Ok(voters) => tracing::info!(%node, voters, "a removed node is out of the membership"),
-            // The leader looks again.
+            // The leader retries later.
             Err(status) => tracing::info!(%node, %status, "a removed node is a member still"),
         }
     }

@@ -1,6 +1,6 @@
-//! What members do for Raft: voters decide, learners have the whole state and do not vote. Both serve calls.
+//! Raft roles: voters decide; learners have the whole state and do not vote. Both serve calls.
 //!
-//! The leader changes roles, and only in ways that leave it a quorum. Who leads is in `leadership`.
+//! The leader changes roles, and only in ways that keep a quorum. Leadership is in `leadership`.
 
 use std::{
     sync::Arc,
@@ -68,8 +68,8 @@ fn unknown(role: i32) -> Status {
     ))
 }
 
-/// Asks the leader, which may be this node, to give a member its role; returns how many vote then. A newcomer's
-/// `record` comes along; of a member the membership has it.
+/// Asks the leader, which may be this node, to set a member's role; returns the number of voters afterwards. Only a
+/// newcomer needs a `record`.
 ///
 /// # Errors
 /// See [`set`]; UNAVAILABLE also when no leader is known.
@@ -93,11 +93,11 @@ pub(crate) async fn ask(
     Ok(reply.map_err(from_leader)?.into_inner().voters)
 }
 
-/// Gives a member its role; asked of the leader. May be repeated.
+/// Sets a member's role; call it on the leader. Safe to repeat.
 ///
 /// # Errors
-/// NOT_FOUND for who is no member, FAILED_PRECONDITION when the cluster would lose its quorum by it, UNAVAILABLE when
-/// it does not catch up, UNKNOWN when no quorum confirmed the change in time.
+/// NOT_FOUND for a non-member, FAILED_PRECONDITION when the cluster would lose its quorum, UNAVAILABLE when the node
+/// does not catch up, UNKNOWN when no quorum confirmed the change in time.
 pub(crate) async fn set(
     core: &Arc<Core>,
     node: NodeId,
@@ -145,7 +145,7 @@ pub(crate) async fn set(
     }
     change(core, node, move |core, voters| match (role, voters.contains(&node)) {
         (Role::Voter, true) | (Role::Learner, false) => Ok(vec![]),
-        // Other changes may have come first: by now it may be out of reach.
+        // Other changes may have run first, and the node may be unreachable by now.
         (Role::Voter, false) if caught_up.is_none_or(|at| at.elapsed() > STEP_WITHIN) => Err(
             Status::unavailable(format!("{node} has not caught up just now: repeat the command")),
         ),
@@ -158,8 +158,8 @@ pub(crate) async fn set(
     .await
 }
 
-/// Tells the others where a member is reached from now on. Its disk has shown that it is the same one: what another node
-/// would get under this name, it would count as its own.
+/// Records a member's new address. The caller has checked that the disk is the same: a different node at that address
+/// would be counted as this member.
 async fn move_to(core: &Arc<Core>, node: NodeId, record: NodeRecord) -> Result<(), Status> {
     tracing::info!(%node, address = record.raft_address(), "a member has moved");
     let address = record.raft_address().to_owned();
@@ -172,11 +172,11 @@ async fn move_to(core: &Arc<Core>, node: NodeId, record: NodeRecord) -> Result<(
 /// Steps of a change of the membership.
 pub(super) type Steps = Vec<ChangeMembers<u64, NodeRecord>>;
 
-/// Changes the membership, one change at a time, also when whoever asked has gone. `plan` is told who votes, when
-/// nothing is half done any more. Returns how many vote then.
+/// Changes the membership, one change at a time, even if the caller has gone. `plan` gets the voters once no earlier
+/// change is half done. Returns the number of voters afterwards.
 ///
 /// # Errors
-/// What `plan` refuses; UNAVAILABLE when Raft does; UNKNOWN when no quorum confirmed it in time.
+/// What `plan` refuses; UNAVAILABLE when Raft refuses; UNKNOWN when no quorum confirmed it in time.
 pub(super) async fn change(
     core: &Arc<Core>,
     node: NodeId,
@@ -205,7 +205,7 @@ pub(super) async fn change(
     }
 }
 
-/// Waits until nobody else changes the membership. Not for ever: what is asked for now may be wrong later.
+/// Waits for the lock on membership changes, with a timeout: a request may no longer be right after a long wait.
 async fn alone(core: &Core) -> Result<MutexGuard<'_, ()>, Status> {
     tokio::time::timeout(TURN_WITHIN, core.membership.lock()).await.map_err(|_| {
         Status::unavailable(
@@ -214,7 +214,7 @@ async fn alone(core: &Core) -> Result<MutexGuard<'_, ()>, Status> {
     })
 }
 
-/// Takes one step, and tells what certainly was not done from what may have been; returns how many vote then.
+/// Takes one step and returns the number of voters afterwards. Errors distinguish "not done" from "unknown".
 async fn take(core: &Core, step: ChangeMembers<u64, NodeRecord>) -> Result<usize, Status> {
     let before = written(core);
     let error = match core.raft.change_membership(step, true).await {
@@ -244,22 +244,22 @@ fn written(core: &Core) -> Option<LogId> {
     *core.raft.server_metrics().borrow_watched().membership_config.log_id()
 }
 
-/// Whether a change of voters has been begun and not ended: majorities of the old and of the new voters are needed
-/// then (joint consensus). It stays so when the leader that began it is lost.
+/// Whether a change of voters is in progress (joint consensus), so that majorities of both the old and the new voters
+/// are needed. This persists when the leader that began it is lost.
 pub(crate) fn is_half_done(core: &Core) -> bool {
     let metrics = core.raft.server_metrics();
     let view = metrics.borrow_watched();
     view.membership_config.membership().get_joint_config().len() > 1
 }
 
-/// Ends a change that another leader has begun.
+/// Completes a change that another leader began.
 pub(crate) async fn end_half_done(core: &Core) {
     let ended = async {
         let _alone = alone(core).await?;
         complete(core).await
     };
     if let Err(status) = ended.await {
-        // The leader looks again.
+        // The leader retries later.
         tracing::info!(%status, "a change of the voters is half done still");
     }
 }
@@ -267,7 +267,7 @@ pub(crate) async fn end_half_done(core: &Core) {
 /// Makes the new voters the only ones, if a change is half done.
 async fn complete(core: &Core) -> Result<(), Status> {
     if is_half_done(core) {
-        // openraft's own second step: no voter more, and the old set goes.
+        // openraft's own second step: adds no voter, and drops the old set.
         let voters = take(core, ChangeMembers::AddVoterIds([].into())).await?;
         tracing::info!(voters, "a change of the voters that another leader had begun is done");
     }
@@ -284,7 +284,7 @@ fn may_lose_its_vote(core: &Core, node: NodeId, voters: &[NodeId]) -> Result<(),
     may_be_missed(core, node, voters)
 }
 
-/// Refuses when the other voters could decide nothing without this one.
+/// Refuses when the other voters would have no quorum without this one.
 pub(super) fn may_be_missed(core: &Core, node: NodeId, voters: &[NodeId]) -> Result<(), Status> {
     let left = || voters.iter().filter(|voter| **voter != node);
     let up = left().filter(|voter| core.is_up(**voter)).count();
@@ -292,7 +292,7 @@ pub(super) fn may_be_missed(core: &Core, node: NodeId, voters: &[NodeId]) -> Res
         .map_err(|why| Status::failed_precondition(format!("{node} must vote: {why}")))
 }
 
-/// Why so many voters, of whom so many are up, could decide nothing.
+/// An error when `up` of `voters` are no majority.
 pub(crate) fn may_decide(voters: u64, up: u64) -> Result<(), String> {
     let majority = voters / 2 + 1;
     match (voters, up) {
@@ -305,8 +305,8 @@ pub(crate) fn may_decide(voters: u64, up: u64) -> Result<(), String> {
     }
 }
 
-/// Makes a node a learner if it is none, and waits until it has everything that the log had then. An answer of this
-/// moment proves that it can be reached, too: a voter that cannot may cost the quorum. Returns when it was so.
+/// Adds a node as a learner if needed, and waits until it has the log up to that entry. This also proves that it is
+/// reachable: an unreachable voter may cost the quorum. Returns the time when it had caught up.
 async fn catch_up(core: &Core, node: NodeId, record: NodeRecord) -> Result<Instant, Status> {
     let failed = |what: &str, error: &dyn std::fmt::Display| {
         Status::unavailable(format!("{node} {what}: {error}; repeat the command"))
@@ -340,7 +340,7 @@ async fn catch_up(core: &Core, node: NodeId, record: NodeRecord) -> Result<Insta
 mod tests {
     use super::*;
 
-    // Goal: nobody loses their vote whom the others need to decide anything.
+    // Goal: a node keeps its vote when the others need it for a quorum.
     #[test]
     fn a_needed_vote_stays() {
         for (voters, up, expected) in [

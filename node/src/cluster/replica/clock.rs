@@ -1,19 +1,17 @@
-//! ClusterTime on this node: an applied time plus our own monotonic time since.
+//! `ClusterTime` on this node: the time of an applied entry plus the monotonic time since.
 //!
-//! An entry's time is the leader's at proposing; it is applied a commit later. Taking every entry's
-//! time as "now" would lose that much with each entry, and the clock would run slow under load: only
-//! an entry that is ahead of this clock moves it.
+//! The leader stamps an entry when it proposes it, and it is applied one commit later. Taking every entry's time as
+//! "now" would make the clock run slow under load, so only an entry that is ahead of this clock moves it.
 
 use std::time::Instant;
 
 use parking_lot::Mutex;
 use tandem_routing::time::{ClusterTime, Millis};
 
-/// By how much two members may differ who have both heard the log all the time.
+/// Differences up to this are normal between two members that both follow the log.
 const UNEVEN: Millis = Millis(1_000);
 
-/// Turns the log's time into the time now. Used by the leader to stamp entries, and by everybody to
-/// show waits that go on.
+/// Extrapolates the log's time to now. The leader stamps entries with it, and every node uses it to show running waits.
 #[derive(Debug)]
 pub struct Clock {
     applied: Mutex<(ClusterTime, Instant)>,
@@ -38,8 +36,8 @@ impl Clock {
         }
     }
 
-    /// Another member holds this for now. A leader that was restarted while no majority was there does not know how long
-    /// that took, and who was there does. Clocks that only run unevenly are left alone.
+    /// Adopts another member's cluster time if it is well ahead. A leader that restarted during an outage does not know
+    /// how long the outage lasted, but a node that kept running does.
     pub fn heard(&self, time: ClusterTime) {
         self.heard_at(time, Instant::now());
     }
@@ -69,7 +67,8 @@ mod tests {
 
     use super::*;
 
-    // Goal: a leader that slept through an outage takes the time of who was awake, and nothing for small differences.
+    // Goal: a leader that was down during an outage adopts the time of a node that kept running, and ignores small
+    // differences.
     #[test]
     fn who_was_awake_knows_the_time() {
         let (clock, start) = (Clock::default(), Instant::now());

@@ -18,7 +18,7 @@ pub type Raft = openraft::Raft<store::TypeConfig, store::StateMachine<Replica>>;
 #[derive(Debug)]
 pub struct Replica(pub Machine);
 
-/// What the shell hears of each entry.
+/// What an applied entry reports to the observer.
 #[derive(Debug)]
 pub enum Notice {
     /// Something to act on.

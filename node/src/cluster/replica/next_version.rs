@@ -1,10 +1,10 @@
-//! What the coming machine version does differently, for tests of an upgrade: each entry takes one more ordinal.
-//! That shows in every number that is given later, and in the digest.
+//! The behaviour of a pretend next machine version, for upgrade tests: each entry takes one more ordinal. That changes
+//! all later numbers and the digest.
 //!
-//! As every change of behaviour it waits until its version is in force. A program whose author forgot that
-//! is what `TANDEM_NEXT_GATE=forgotten` makes of it: the nodes' digests must find it.
+//! Like every change of behaviour, it waits until its version is in force. `TANDEM_NEXT_GATE=forgotten` removes that
+//! wait, and the nodes' digests must detect it.
 //!
-//! It can be told to serve no calls any more, too, while everything else goes on, and to have a planted fault.
+//! Tests can also make call control hang while everything else keeps running.
 
 use std::{path::Path, time::Duration};
 
@@ -14,13 +14,13 @@ use tandem_cluster::{
 };
 use tandem_routing::state::State;
 
-/// Says whether the change waits.
+/// Set to `forgotten` to apply the change before its version is in force.
 const GATE: &str = "TANDEM_NEXT_GATE";
-/// Names a file: as long as it is there, call control stands still.
+/// Names a file; call control hangs while that file exists.
 const STILL: &str = "TANDEM_NEXT_STILL";
 const CHECK_EVERY: Duration = Duration::from_millis(20);
 
-/// Waits while call control is told to stand still.
+/// Waits while call control is told to hang.
 pub(crate) async fn stand_still() {
     let Some(file) = std::env::var_os(STILL) else { return };
     while Path::new(&file).exists() {
@@ -28,7 +28,7 @@ pub(crate) async fn stand_still() {
     }
 }
 
-/// The change, as something that is done after each entry.
+/// The change, as a hook that runs after each entry.
 pub(super) fn behaviour() -> Hooks {
     #[cfg(feature = "planted")]
     plant();

@@ -1,5 +1,5 @@
-//! What applied entries leave to do on this node: kept in sets that cannot grow beyond the state
-//! they name, so that applying never waits for whoever acts.
+//! Collects the work that applied entries trigger on this node. The sets are bounded by the state, so applying never
+//! waits for the tasks that do the work.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,7 +22,7 @@ use crate::{metrics::BUGS, trace::Traces};
 /// Legs that changed since they were last taken.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub struct ChangedLegs {
-    /// Everything may have changed: a snapshot was installed, or nobody has looked yet.
+    /// Everything may have changed: a snapshot was installed, or this is the first read.
     pub all: bool,
     /// These changed.
     pub legs: BTreeSet<LegId>,
@@ -32,7 +32,7 @@ pub struct ChangedLegs {
 #[derive(Debug, Clone)]
 pub(crate) struct Tally {
     pub(crate) offers: u64,
-    /// Before the first: the start.
+    /// The start of the process until there is an offer.
     pub(crate) last_offer: Instant,
     pub(crate) ended: BTreeMap<EndReason, u64>,
 }
@@ -42,9 +42,9 @@ pub(crate) struct Tally {
 pub struct Observed {
     node: NodeId,
     changed: Mutex<ChangedLegs>,
-    /// Wakes whoever takes the changed legs.
+    /// Wakes the task that takes the changed legs.
     pub legs: Notify,
-    /// The last life of this node that ended.
+    /// The latest epoch of this node that has ended.
     pub epoch_ended: watch::Sender<Option<Epoch>>,
     /// The digest to report next.
     pub digest: watch::Sender<Option<(u64, Digest)>>,

@@ -1,5 +1,5 @@
-//! What time it is for people, by the clocks of all nodes: the log follows the middle one, so that a single wrong clock
-//! opens and closes no queue, also when it is the leader's, and while another node is down.
+//! Agrees on wall-clock time. The log follows the median of all nodes' clocks, so one wrong clock cannot open or close
+//! a queue, even if it is the leader's and another node is down.
 
 use std::{
     collections::BTreeMap,
@@ -10,17 +10,17 @@ use parking_lot::Mutex;
 use tandem_cluster::ids::NodeId;
 use tandem_routing::time::UtcMillis;
 
-/// What a node said counts for so long.
+/// How long a node's report stays valid.
 const FRESH: Duration = Duration::from_secs(10);
-/// A clock that is so far from the others' is worth a line in the log,
+/// A clock this far from the median gets a warning in the log.
 const OFF_MS: u64 = 5_000;
-/// so often.
+/// Pause between two such warnings.
 const WARN_EVERY: Duration = Duration::from_secs(3_600);
 
-/// What time the others had when they said so; known to a leader.
+/// The wall-clock times that other nodes reported to this one as leader.
 #[derive(Debug, Default)]
 pub struct WallClocks {
-    // Never as a distance to this node's clock: that may be set between two looks.
+    // Stored as absolute times, not as offsets: this node's clock may be set between two checks.
     said: Mutex<BTreeMap<NodeId, (Instant, UtcMillis)>>,
     warned: Mutex<Option<Instant>>,
 }
@@ -32,13 +32,13 @@ pub(crate) fn system_utc() -> UtcMillis {
 }
 
 impl WallClocks {
-    /// A node says what time it is. Only members are asked in, so that this cannot grow.
+    /// Records a node's wall-clock time. Only members report, which bounds the map.
     pub(crate) fn note(&self, node: NodeId, utc: UtcMillis) {
         self.said.lock().insert(node, (Instant::now(), utc));
     }
 
-    /// The middle of all clocks; `log` is what the log takes for the time. `None` as long as too few of those who vote
-    /// have said theirs: a leader that was just elected knows only its own. Says in the node's log whose is off.
+    /// The median of all clocks; `log` is the log's wall-clock time. Returns `None` until the reports make up a
+    /// majority of `voters`: a new leader knows only its own clock. Logs a warning for clocks that are off.
     pub(crate) fn agreed(&self, log: Option<UtcMillis>, voters: usize) -> Option<UtcMillis> {
         self.agreed_at(system_utc(), log, voters)
     }
@@ -89,8 +89,8 @@ fn apart(own: UtcMillis, clock: UtcMillis) -> i64 {
     i64::try_from(clock.0).unwrap_or(i64::MAX).saturating_sub_unsigned(own.0)
 }
 
-/// The middle of these and 0, which is this node's own. Where they are even, two sides may stand against each other:
-/// then the log's time decides, which all agreed on before. Without it the nearest to this node's own is taken.
+/// The median of these offsets and 0, this node's own. With an even count the log's time breaks the tie, because all
+/// nodes agreed on it earlier. Without it, the value nearest to this node's clock wins.
 fn middle(others: impl Iterator<Item = i64>, log: Option<i64>) -> i64 {
     let mut all: Vec<i64> = others.chain([0]).collect();
     if all.len().is_multiple_of(2) {
@@ -107,8 +107,8 @@ mod tests {
 
     const HOUR: i64 = 3_600_000;
 
-    // Goal: one wrong clock decides nothing, whoever's it is, and neither do two against two: then it stays as it was.
-    // Without others, or against a single one and with nothing known, a node goes by its own.
+    // Goal: one wrong clock changes nothing, whichever node has it, and neither do two against two. A node uses its own
+    // clock when it is alone, or when one other disagrees and the log has no time.
     #[test]
     fn the_middle_clock_counts() {
         for (others, log, expected) in [
@@ -128,7 +128,7 @@ mod tests {
         }
     }
 
-    // Goal: a leader that has heard too few clocks says nothing, so that its own alone moves no opening hours.
+    // Goal: a leader with too few reports gives no time, so its own clock alone cannot move opening hours.
     #[test]
     fn too_few_clocks_say_nothing() {
         let clocks = WallClocks::default();
@@ -139,7 +139,7 @@ mod tests {
         assert_eq!(clocks.agreed(None, 4), None);
     }
 
-    // Goal: a clock that is set takes nothing with it: the others' are what they said.
+    // Goal: setting this node's clock does not shift the times that the others reported.
     #[test]
     fn a_clock_that_is_set_is_alone() {
         let (clocks, right) = (WallClocks::default(), system_utc());

@@ -1,4 +1,4 @@
-//! A new node joins: a member admits it, and its first durable act is to write down to whom it belongs.
+//! Joining: a member admits a new node, and the first thing that the node stores is the cluster that it belongs to.
 
 use std::{error::Error, sync::Arc, time::Duration};
 
@@ -34,10 +34,10 @@ struct Newcomer {
 }
 
 impl Membership {
-    /// Says who would join from `address`, in the place of `leaves` if that is given; changes nothing.
+    /// Reports which node would join from `address`, replacing `leaves` if given. Changes nothing.
     ///
     /// # Errors
-    /// Why it could not.
+    /// The reason why it could not join.
     pub(crate) async fn preview_join(
         &self,
         address: &str,
@@ -49,8 +49,8 @@ impl Membership {
         Ok((newcomer.admit, core.voters().len() as u64))
     }
 
-    /// Removes `leaves`, if that is given; then admits the node at `address` and gives it its role once it has caught
-    /// up. Returns who it is and how many vote.
+    /// Removes `leaves` if given, admits the node at `address`, and gives it its role once it has caught up. Returns
+    /// the node and the number of voters.
     ///
     /// # Errors
     /// A status that says which step failed; the call can be repeated.
@@ -63,7 +63,7 @@ impl Membership {
         let core = self.core().ok_or_else(no_member)?;
         let mut newcomer = self.look_up(&core, address).await?;
         if let Some(leaves) = leaves {
-            // What is removed does not come back: first look whether anybody can follow.
+            // A removal is final, so first check that the newcomer can join.
             newcomer.may_join(&core, Some(leaves)).await?;
             removal::remove(&core, leaves, STEP_WITHIN).await?;
         }
@@ -155,7 +155,7 @@ impl Membership {
 }
 
 impl Newcomer {
-    /// Asks the books, as they are now.
+    /// Checks the admission against the current state.
     async fn may_join(&self, core: &Core, leaves: Option<NodeId>) -> Result<(), Status> {
         if leaves == Some(self.admit.node) {
             return Err(Status::failed_precondition(format!(
@@ -169,11 +169,11 @@ impl Newcomer {
         may.map_err(|rejection| Status::failed_precondition(rejection.to_string()))
     }
 
-    /// Tells an admitted node whose it is, and lets it catch up; returns how many vote then.
+    /// Tells an admitted node its cluster and lets it catch up; returns the number of voters afterwards.
     async fn take_its_place(&mut self, core: &Arc<Core>, role: Role) -> Result<u64, Status> {
         let AdmitNode { node, disk, .. } = self.admit;
         let record = node_record(&self.cluster_address, self.admit.name.as_str(), disk)?;
-        // No way is longer than the one by way of this node.
+        // No round trip from the newcomer is longer than the one through this node.
         let direct = round_trip(&mut self.client).await;
         let voters = core.voters();
         let farthest = match voters.as_slice() {
@@ -202,7 +202,7 @@ impl Newcomer {
     }
 }
 
-/// Why a newcomer did not say who it is.
+/// Explains why the newcomer did not identify itself.
 fn not_identified(address: &str, status: &Status) -> Status {
     match status.code() {
         Code::Unimplemented => Status::invalid_argument(format!(

@@ -1,8 +1,7 @@
-//! From a new disk to a member of a cluster: founding, joining, opening what is there.
+//! Takes a node from an empty disk to membership: founds a cluster, joins one, or opens existing data.
 //!
-//! A process starts with an empty data directory (then it waits for `init` or `join` and refuses to
-//! take part in Raft) or with a member's (then it goes on). Nothing is repaired or adopted in
-//! silence (invariants D1, D3).
+//! With an empty data directory the process waits for `init` or `join` and takes no part in Raft. With a member's
+//! directory it resumes. It never repairs or adopts a directory silently (invariants D1, D3).
 
 use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
 
@@ -58,7 +57,7 @@ pub struct Membership {
 }
 
 impl Membership {
-    /// Looks at the data directory and goes on as the member that it belongs to, if any.
+    /// Inspects the data directory and resumes as the member that it belongs to, if any.
     ///
     /// # Errors
     /// [`Exit`] for a directory that must not be used.
@@ -129,7 +128,7 @@ impl Membership {
         &self.config
     }
 
-    /// Follows this node's life.
+    /// Follows this node's registration.
     #[must_use]
     pub fn registrations(&self) -> watch::Receiver<Option<Registration>> {
         self.registrations.subscribe()
@@ -146,9 +145,9 @@ impl Membership {
         end(&self.exit, reason);
     }
 
-    /// The refusal of a Raft call to a node with a new disk. If the caller believes that this node
-    /// is a member, the process ends: it was emptied or set back, and must not come back under its
-    /// old number. Nobody is a member before its store is made.
+    /// The refusal of a Raft call to a node with a new disk. If the caller believes that this node is a member, the
+    /// process ends: its disk was emptied or rolled back, and it must not return under its old id. A node only becomes
+    /// a member after its store exists.
     #[must_use]
     pub fn refuse_newcomer(&self, claim: &Claim) -> Status {
         let node = NodeId(self.config.node.id);
@@ -164,7 +163,7 @@ impl Membership {
         Status::failed_precondition("this node's disk is new: it is no member of a cluster yet")
     }
 
-    /// Who answers here.
+    /// This node's identity, for other nodes.
     #[must_use]
     pub fn identify(&self) -> wire::IdentifyReply {
         let node = &self.config.node;
@@ -182,8 +181,8 @@ impl Membership {
         }
     }
 
-    /// Founds a cluster on this node, or ends a founding that was interrupted. As long as nobody has joined, asking again
-    /// changes nothing.
+    /// Founds a cluster on this node, or completes an interrupted founding. Repeating it changes nothing until another
+    /// node has joined.
     ///
     /// # Errors
     /// FAILED_PRECONDITION when this node is a member already; others when a step fails.
@@ -233,7 +232,7 @@ impl Membership {
         core.raft.initialize(members).await.map_err(|error| failed(error.to_string()))
     }
 
-    /// Waits until this node is registered: what is asked of it next needs its life.
+    /// Waits until this node is registered, which the next commands need.
     async fn until_registered(&self) -> Result<(), Status> {
         let mut registrations = self.registrations.subscribe();
         let registered = registrations.wait_for(Option::is_some);
@@ -257,8 +256,8 @@ impl Membership {
             .map_err(|exit| Status::failed_precondition(exit.to_string()))
     }
 
-    /// Opens the store and starts everything that a member runs. `farthest`: the round trip to the farthest voter, if
-    /// somebody has told.
+    /// Opens the store and starts a member's tasks. `farthest` is the longest round trip to a voter, if the admitting
+    /// node sent it.
     async fn open(&self, start: Start, farthest: Option<Duration>) -> Result<Arc<Core>, Exit> {
         let config = Arc::clone(&self.config);
         let exit = self.exit.clone();
@@ -314,7 +313,7 @@ impl Membership {
         clock.applied(opened.handle.read(|replica, _| replica.0.now()));
         let lease_table = LeaseTable::default();
         let store = opened.handle.clone();
-        // By then a majority that is cut off from this leader has another one.
+        // After this time a majority that is cut off from this leader has elected another.
         let silence_max = 2 * stall;
         let batcher = Batcher::start(
             raft.clone(),
@@ -390,8 +389,7 @@ impl Membership {
         });
     }
 
-    /// Runs a part without which this node would only seem to work: if it panics, the process ends, and others take
-    /// over at once.
+    /// Runs a task that the node cannot work without. If it panics, the process ends and other nodes take over at once.
     pub fn run_vital(&self, part: &'static str, task: impl Future<Output = ()> + Send + 'static) {
         let (exit, task) = (self.exit.clone(), tokio::spawn(task));
         tokio::spawn(async move {
@@ -414,7 +412,7 @@ impl Membership {
     }
 }
 
-/// Goes on when whoever asked has gone: half of a store would be neither a new disk nor a member's.
+/// Finishes the work even if the caller disconnects: a half-created store would be neither new nor a member's.
 pub(super) async fn to_its_end<T: Send + 'static>(
     work: impl Future<Output = Result<T, Status>> + Send + 'static,
 ) -> Result<T, Status> {
@@ -422,8 +420,8 @@ pub(super) async fn to_its_end<T: Send + 'static>(
     done.unwrap_or_else(|error| Err(Status::internal(format!("this broke off: {error}"))))
 }
 
-/// Whether this node's cluster was founded here, and nobody else has been in it. A newcomer that was adopted and has no log
-/// yet looks the same but for the cluster's number.
+/// Whether this node founded its cluster and has always been its only node. An adopted newcomer without a log looks the
+/// same except for the cluster id.
 fn is_founder_alone(core: &Core) -> bool {
     let (this, voters) = (core.member.node, core.voters());
     reserved::is_founded_on(core.member.cluster, core.member.disk)
@@ -431,7 +429,7 @@ fn is_founder_alone(core: &Core) -> bool {
         && core.store.read(|replica, _| replica.0.nodes().iter().all(|node| node.id == this))
 }
 
-/// The first reason is the cause: what fails after it does so because of it.
+/// Keeps only the first reason: later failures are its consequences.
 fn end(exit: &watch::Sender<Option<Exit>>, reason: Exit) {
     exit.send_if_modified(|known| {
         let first = known.is_none();
@@ -457,17 +455,16 @@ fn raft_config(
     openraft::Config {
         cluster_name: "tandem".into(),
         heartbeat_interval: heartbeat_answer_ms(elections.min_ms),
-        // `pace::keep` does, at its own pace.
+        // `raft_timers` sends the heartbeats.
         enable_heartbeat: false,
         election_timeout_min: elections.min_ms,
         election_timeout_max: elections.max_ms,
         enable_pre_vote: Some(true),
-        // A restored leader begins without an election, and what it reads as committed is what it
-        // had applied: entries that were acknowledged before would be missing from its answers
-        // until the next one commits. An election's first entry commits them.
+        // A restored leader skips the election and takes its applied index as committed, so its reads could miss
+        // acknowledged entries until the next commit. An election's first entry commits them.
         enable_leader_restore: Some(false),
         max_payload_entries: 1_024,
-        // `snapshots` says when.
+        // `storage::snapshots` decides when.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: timing.log_kept,
         // Above the snapshot interval, so that a follower that lags a little is sent entries.
@@ -478,11 +475,11 @@ fn raft_config(
     .map_err(|error| Exit::Config(format!("[cluster]: {error}")))
 }
 
-/// What a node says whose disk is new.
+/// The message of a node whose disk is new.
 pub(crate) const NO_MEMBER: &str = "this node's disk is new: let a member of the cluster take it in with `tandem cluster \
                                     join`; only the very first node of all founds one, with `tandem cluster init`";
 
-/// The refusal of calls that need a member: another node may be one.
+/// The refusal of calls that need a member; the client may try another node.
 #[must_use]
 pub fn no_member() -> Status {
     Status::unavailable(NO_MEMBER)

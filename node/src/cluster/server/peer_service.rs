@@ -35,7 +35,7 @@ const ATTEST_WITHIN: Duration = Duration::from_secs(2);
 #[derive(Debug, Clone)]
 pub struct PeerService {
     membership: Arc<Membership>,
-    /// Lives whose end a witness has told: it tells again until the log has it.
+    /// Epochs whose exit a witness has reported; it repeats the report until the log has it.
     exits: Arc<Mutex<BTreeMap<NodeId, Epoch>>>,
 }
 
@@ -122,7 +122,7 @@ impl Peer for PeerService {
         let claim = Claim::read(request.metadata())?;
         let known =
             core.record(claim.from).is_some_and(|record| record.disk().0 == claim.from_disk.0);
-        // Of a leader only: anybody else may not have heard of a newcomer.
+        // Only a leader may refuse: a follower may not know a newcomer yet.
         if core.raft.is_leader() && !known {
             return Err(Status::not_found(format!("{} is no member with this disk", claim.from)));
         }
@@ -247,11 +247,11 @@ impl Attestation for PeerService {
             let over = row.is_some_and(|row| row.epoch > epoch || !row.is_up());
             (over, row.and_then(|row| row.relay.as_ref()).map(|relay| relay.id.clone()))
         });
-        // Only the relay that stands beside a node can see its process.
+        // Only the relay on a node's host can see its process.
         if let Some(relay) = relay {
             require_name(&certificate, Role::Relay, relay.as_str())?;
         }
-        // One that said goodbye before is no news.
+        // Do not log the exit of a node that stopped in order.
         let is_news = self.exits.lock().insert(node, epoch) != Some(epoch);
         if is_news && !over {
             let relay = asked.relay_id.as_str();

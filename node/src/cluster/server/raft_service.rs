@@ -48,8 +48,8 @@ impl RaftService {
         Ok(core)
     }
 
-    /// The same for a leader that sends entries: what it remembers of this node's log must be there,
-    /// or the process ends before it takes part in anything more.
+    /// Like `core`, for calls that bring entries. If this node's log lacks entries that it had acknowledged, the
+    /// process ends before it takes any further part.
     async fn follower<T>(&self, request: &Request<T>) -> Result<Arc<Core>, Status> {
         let core = self.core(request)?;
         if let Err(lost) = acknowledged::compare(&core.raft, request.metadata()).await? {
@@ -60,8 +60,8 @@ impl RaftService {
     }
 }
 
-/// The caller's disk must be the one that the membership has for it, and its certificate must carry
-/// the name on record. A caller that this node does not know yet may be a leader that knows more.
+/// The caller's disk and the name in its certificate must match the membership. An unknown caller is accepted: it may
+/// be a leader with a newer membership.
 pub(super) fn check_caller<T>(
     core: &Core,
     claim: &Claim,
@@ -170,10 +170,10 @@ impl Raft for RaftService {
     ) -> Result<Response<wire::InstallSnapshotReply>, Status> {
         let core = self.core(&request)?;
         let mut parts = request.into_inner();
-        // Until it is installed nothing is applied here, and nothing is wrong with that.
+        // Nothing is applied until the snapshot is installed, and that must not count as a stall.
         let transfer = core.transfers.begin(core.member.node, 0, 0);
         let (vote, file) = receive(&core, &mut parts).await?;
-        // Raft goes on with it when the sender hangs up, which would drop this call and what it holds.
+        // A separate task: Raft keeps installing when the sender disconnects, which would drop this call and its lock.
         let installing = tokio::spawn(async move {
             let mut installed = core.installed.lock().await;
             history::expect_gap(&core).await.map_err(internal)?;
@@ -222,7 +222,7 @@ async fn blocking<T: Send + 'static>(
     tokio::task::spawn_blocking(work).await.map_err(internal)?.map_err(|error| {
         let refused = format!("the snapshot is refused: {error}");
         match error {
-            // The sender looks whether its disk is to blame.
+            // This code makes the sender check its own disk.
             SnapshotError::Damaged(_) => Status::data_loss(refused),
             _ => Status::aborted(refused),
         }

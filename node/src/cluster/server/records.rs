@@ -10,7 +10,7 @@ use tonic::Status;
 
 use crate::config::Config;
 
-/// How this node asks to be admitted.
+/// The command data that admits this node.
 pub(super) fn admission(config: &Config, disk: DiskId) -> Result<AdmitNode, Status> {
     let node = &config.node;
     let invalid = |error: crate::config::InvalidSetting| Status::internal(error.to_string());

@@ -1,7 +1,7 @@
-//! Another cluster, founded on the state that a directory holds: after a majority is lost for good, or from a backup.
+//! Founds a new cluster on the state in a directory, after a majority is lost for good or from a backup.
 //!
-//! What does not live here: how the directory is read and written (`raft-store`), what changes in the state
-//! (`crates/cluster`), and the commands (`cli/stopped.rs`).
+//! `raft-store` reads and writes the directory, `crates/cluster` changes the state, and `cli/stopped.rs` has the
+//! commands.
 
 use tandem_cluster::{
     ids::{ClusterId, DiskId},

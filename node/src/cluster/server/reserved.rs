@@ -1,4 +1,4 @@
-//! A data directory before it belongs to a cluster: which disk it will be.
+//! Reserves a disk id for a data directory that belongs to no cluster yet.
 
 use tandem_cluster::ids::{ClusterId, DiskId};
 use tandem_raft_store::{
@@ -10,8 +10,8 @@ use crate::{config::NodeConfig, exit::Exit};
 /// The cluster of a directory that is reserved for a node and belongs to none yet.
 pub(super) const RESERVED: store::ClusterId = store::ClusterId(0);
 
-/// The number that this node's disk has, or will have. It is written down before anybody can ask for it: a cluster that
-/// admitted it knows the node by it, and would refuse another one.
+/// This node's disk id. It is stored before any node can ask for it, because a cluster that admitted this id would
+/// refuse another.
 pub(super) fn disk(node: &NodeConfig, found: &DirectoryState) -> Result<DiskId, Exit> {
     match found {
         DirectoryState::Node(record)
@@ -21,7 +21,7 @@ pub(super) fn disk(node: &NodeConfig, found: &DirectoryState) -> Result<DiskId, 
         }
         DirectoryState::Empty
         | DirectoryState::Node(IdentityRecord { stage: IdentityStage::Preparing, .. }) => {}
-        // Nobody is told it.
+        // This id is never sent to anybody.
         DirectoryState::Node(_) | DirectoryState::Foreign { .. } => return Ok(DiskId::NONE),
     }
     let disk = crate::entropy::random_u128();
@@ -30,11 +30,11 @@ pub(super) fn disk(node: &NodeConfig, found: &DirectoryState) -> Result<DiskId, 
     Ok(DiskId(disk))
 }
 
-/// The half of a cluster's number that says on which disk it was founded.
+/// The half of a cluster id that identifies the founder's disk.
 const FOUNDER: u128 = 0xffff_ffff_ffff_ffff;
 
-/// A number for a cluster that is founded on this disk: a founding that breaks off is known by it. The other half is drawn
-/// anew, because two machines may have been copied from one that was started once.
+/// An id for a cluster founded on this disk. One half identifies the disk, so an interrupted founding is recognised.
+/// The other half is random, because two machines may be clones of one that had already started.
 pub(super) fn cluster_founded_on(disk: DiskId) -> ClusterId {
     ClusterId((crate::entropy::random_u128() & !FOUNDER) | (disk.0 & FOUNDER))
 }
@@ -59,8 +59,8 @@ mod tests {
     use super::*;
     use crate::cluster::replica::Replica;
 
-    // Goal: a new disk's number outlives the process that first told it, so that a join which broke off can be repeated;
-    // another node's number is not taken over, and a member's directory has none to give.
+    // Goal: a new disk's id survives a restart, so an interrupted join can be repeated. Another node does not inherit
+    // the id, and a member's directory gives none.
     #[test]
     fn a_new_disk_keeps_its_number() {
         let dir = tempfile::tempdir().unwrap();

@@ -1,5 +1,4 @@
-//! What the leader knows of the others, for whoever asks any node: how far their copies of the log are, how far away
-//! they are, how well they would lead.
+//! The leader's view of each member: log position, round trip and health. Any node can fetch it.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -9,10 +8,10 @@ use tandem_proto::cluster::v1 as wire;
 
 use crate::cluster::{consensus::Core, liveness::Health, transport::micros};
 
-/// How long the leader may take to tell: who looks at the cluster waits for it.
+/// How long the leader may take to answer. `tandem cluster status` waits for it.
 const ASK_WITHIN: Duration = Duration::from_millis(500);
 
-/// What this node knows: as the leader of all, otherwise of itself.
+/// What this node knows: about all members if it leads, otherwise mainly about itself.
 pub(crate) fn known(core: &Core) -> Vec<wire::Follower> {
     let matched: BTreeMap<NodeId, u64> = {
         let metrics = core.raft.metrics();
@@ -30,7 +29,7 @@ pub(crate) fn known(core: &Core) -> Vec<wire::Follower> {
     core.others().into_iter().chain([core.member.node]).map(follower).collect()
 }
 
-/// What the leader knows; `None` when it does not say so in time.
+/// What the leader knows; `None` when it does not answer in time.
 pub(crate) async fn ask(core: &Core) -> Option<Vec<wire::Follower>> {
     let leader = core.leader()?;
     if leader == core.member.node {

@@ -1,5 +1,4 @@
-//! Whether callers who arrive at a node are taken in: here as call control has it, elsewhere as the others say when they
-//! are asked.
+//! Whether a node accepts new callers. This node answers from call control's state; other nodes are asked.
 
 use std::{borrow::Cow, collections::BTreeMap, time::Duration};
 
@@ -11,12 +10,12 @@ use tonic::{Code, Status};
 
 use crate::{cluster::consensus::Core, config::Config, relay};
 
-/// How long another node may take to answer, beside the way there and back: who looks at the cluster waits for it.
+/// How long another node may take to answer, on top of the round trip. `tandem cluster status` waits for it.
 const ANSWERS_WITHIN: Duration = Duration::from_millis(600);
-/// How long its relay may take: as long as a caller would wait for it (`edge/relays.rs`).
+/// How long the relay may take to answer: as long as a caller would wait for it (`edge/relays.rs`).
 const RELAY_WITHIN: Duration = Duration::from_millis(500);
 
-/// Whether callers are taken in.
+/// Whether new callers are accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Takes {
     Yes,
@@ -24,7 +23,7 @@ pub(crate) enum Takes {
     Unknown,
 }
 
-/// What a node says, or what is known without asking it. The reasons are those of the API.
+/// Whether a node accepts callers, and why. The reasons are those of the API.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Answer {
     pub(crate) takes: Takes,
@@ -49,8 +48,7 @@ impl Answer {
     }
 }
 
-/// Whether this node takes callers in: what call control asks before it does
-/// (`crates/callcontrol/src/leg/admission.rs`).
+/// Whether this node accepts callers, by the same checks as call control (`crates/callcontrol/src/leg/admission.rs`).
 pub(crate) async fn own(core: &Core, config: &Config) -> Answer {
     let (site, drains) = core.store.read(|replica, _| {
         let Some(row) = replica.0.nodes().get(&core.member.node) else { return (None, false) };
@@ -103,8 +101,8 @@ async fn other(core: &Core, node: NodeId) -> Answer {
         let (mut client, disk) = core.peer(node)?;
         let request = core.signed(node, disk, wire::TakesCallsRequest {});
         let turn = open.acquire_owned().await;
-        // A question that was sent is not taken back: HTTP/2 closes a connection on which many calls were given up, and
-        // leases travel on it.
+        // Never cancel a sent request: HTTP/2 closes a connection with many cancelled calls, and leases use this
+        // connection.
         let asking = tokio::spawn(async move {
             let _turn = turn;
             client.takes_calls(request).await
@@ -120,8 +118,8 @@ async fn other(core: &Core, node: NodeId) -> Answer {
 mod tests {
     use super::*;
 
-    // Goal: what a node says is told as it is, also reasons that only a newer program knows; one that cannot say it is no
-    // error.
+    // Goal: a node's answer is passed on unchanged, including reasons that only a newer program knows. A node that
+    // cannot answer gives "unknown", not an error.
     #[test]
     fn answers_are_told() {
         let reply = |takes, why: &str| Ok(wire::TakesCallsReply { takes, why: why.to_owned() });

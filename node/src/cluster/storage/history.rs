@@ -1,8 +1,8 @@
-//! The history behind a snapshot: a node that catches up by one has the state, but not the events and ended
-//! contacts of the entries between. It asks the others for them.
+//! Fetches the history that a snapshot skipped. A node that catches up by snapshot has the state, but not the events
+//! and ended contacts of the skipped entries, so it asks the other nodes for them.
 //!
-//! Before a snapshot is installed a row in the history itself says from when on something is missing, so that no
-//! crash can make a node forget it. The row goes when another node has given everything.
+//! Before a snapshot is installed, a marker row in the history records when the gap begins, so that it survives a
+//! crash. The row is removed once the gap is filled.
 
 use std::{sync::Arc, time::Duration};
 
@@ -21,17 +21,17 @@ use crate::{
     rpc::peer_client::PeerClient,
 };
 
-/// Where it stands from when on rows are missing: behind all groups.
+/// The key of the marker row; it sorts after all groups.
 const GAP: &[u8] = b"\xff\xffgap";
-/// How often a node looks whether something is missing,
+/// How often a node checks for a gap.
 const CHECK_EVERY: Duration = Duration::from_secs(2);
-/// and after several tries in vain.
+/// The longest pause, after several failed tries.
 const CHECK_SELDOM: Duration = Duration::from_secs(600);
-/// Between two pages, so that those who give them and whoever takes them serve calls first.
+/// Pause between two pages, so that both nodes serve calls first.
 const PAUSE: Duration = Duration::from_millis(10);
 /// How long one page may take.
 const PAGE_WITHIN: Duration = Duration::from_secs(10);
-/// Rows that are read at once, and how often for one page: old ones are read and not sent.
+/// Rows per read, and reads per page. Rows older than the gap are read but not sent.
 const ROWS_READ: usize = 500;
 const READS_PER_PAGE: usize = 20;
 /// Bytes of a page; its last row may go beyond. An answer of 4 MiB would be refused.
@@ -39,15 +39,15 @@ const PAGE_BYTES: usize = 1024 * 1024;
 /// The log's only group.
 const GROUP: GroupId = GroupId(0);
 
-/// Whether a node has all that is kept.
+/// Whether a node's own history is complete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Had {
     Everything,
-    /// It misses something itself.
+    /// It has a gap too.
     Part,
 }
 
-/// Notes that rows of all later entries may be missing; returns once that is on disk.
+/// Records that rows of all later entries may be missing; returns once that is on disk.
 pub(crate) async fn expect_gap(core: &Core) -> Result<(), StoreError> {
     if gap(&core.store).await?.is_none() {
         let since = core.store.read(|replica, _| replica.0.now());
@@ -57,12 +57,12 @@ pub(crate) async fn expect_gap(core: &Core) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// From when on rows may be missing here.
+/// When the gap begins, if there is one.
 async fn gap(store: &StoreHandle<Replica>) -> Result<Option<ClusterTime>, StoreError> {
     // The key is the only one that begins with its first bytes.
     let page = read(store, GAP[..2].to_vec(), 1).await?;
     let found = page.into_iter().find(|(key, _)| key == GAP);
-    // A value that cannot be read says that something is missing, and not since when.
+    // An unreadable value still marks a gap, with an unknown start.
     let since = |value: Vec<u8>| value.try_into().map_or(0, u64::from_be_bytes);
     Ok(found.map(|(_, value)| ClusterTime(since(value))))
 }
@@ -76,12 +76,12 @@ async fn read(
     let page = move || reading.history_page((!after.is_empty()).then_some(&after[..]), rows);
     match tokio::task::spawn_blocking(page).await {
         Ok(page) => page,
-        // It was cancelled with the whole runtime, or panicked: the store's own end.
+        // The task was cancelled with the runtime, or panicked; the store reports that itself.
         Err(_) => Err(StoreError::Closed),
     }
 }
 
-/// Answers another node with rows behind a key, of what happened since a moment.
+/// Serves one page to another node: the rows after a key that are not older than a given time.
 pub(crate) async fn page(
     core: &Core,
     asked: wire::HistoryRequest,
@@ -115,7 +115,7 @@ pub(crate) async fn page(
     Ok(reply)
 }
 
-/// When a row was made; `None` when it cannot be read here, which is no reason to keep it from others.
+/// When a row was made; `None` if this node cannot decode it. Such a row is still sent.
 fn happened(key: &[u8], value: &[u8]) -> Option<ClusterTime> {
     match read_feed_key(GROUP, key) {
         Some(_) => RowHead::read(value).map(|head| head.time),
@@ -123,7 +123,7 @@ fn happened(key: &[u8], value: &[u8]) -> Option<ClusterTime> {
     }
 }
 
-/// Fetches what is missing, whenever something is, for as long as the store works.
+/// Fills every gap that appears, until the store fails.
 pub(crate) async fn keep_whole(core: Arc<Core>, kept_for: Duration) {
     let kept_for = Millis(u64::try_from(kept_for.as_millis()).unwrap_or(u64::MAX));
     let mut pause = CHECK_EVERY;
@@ -142,9 +142,9 @@ pub(crate) async fn keep_whole(core: Arc<Core>, kept_for: Duration) {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Filled {
-    /// Nothing is missing that anybody has.
+    /// No other node has any more rows.
     Whole,
-    /// Somebody who may have it did not answer, or another snapshot came.
+    /// A node that may have rows did not answer, or another snapshot arrived.
     NotYet,
 }
 
@@ -156,7 +156,7 @@ async fn fill(core: &Core, kept_for: Millis) -> Result<Filled, StoreError> {
         return Ok(Filled::NotYet);
     }
     let now = core.store.read(|replica, _| replica.0.now());
-    // What would be dropped at once is not asked for.
+    // Do not fetch what retention would delete at once.
     let since = since.max(ClusterTime(now.0.saturating_sub(kept_for.0)));
     let others = core.others();
     let (mut answered, mut is_whole) = (0, false);
@@ -183,13 +183,13 @@ async fn fill(core: &Core, kept_for: Millis) -> Result<Filled, StoreError> {
     Ok(Filled::Whole)
 }
 
-/// Takes everything that one node has.
+/// Fetches all missing rows that one node has.
 async fn pull(core: &Core, node: NodeId, since: ClusterTime) -> Result<Had, Status> {
     let through = core.store.read(|_, applied| applied.map_or(0, |id| id.index));
     let mut after = bytes::Bytes::new();
     let mut had = Had::Everything;
     let record = core.record(node).ok_or_else(|| Status::unavailable("it is no member"))?;
-    // Not the way of commands and leases.
+    // Keep this traffic off the connection for commands and leases.
     let channel = core.peers.channel(record.raft_address(), Purpose::Snapshot);
     let channel = channel.map_err(|error| Status::unavailable(error.to_string()))?;
     let (mut client, disk) = (PeerClient::new(channel), DiskId(record.disk().0));

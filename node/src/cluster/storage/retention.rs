@@ -18,10 +18,10 @@ use crate::cluster::replica::Replica;
 
 /// Events that a node keeps, before it drops the oldest.
 const EVENTS_KEPT: u64 = 4_000_000;
-/// Ended contacts that are read at once, and how often a look does so: callers do not end faster than that.
+/// Ended contacts per read, and reads per check. That is more than can end between two checks.
 const ENDED_PER_PAGE: usize = 1_000;
 const PAGES_PER_CHECK: usize = 20;
-/// How often a node looks for events whose time is over.
+/// How often a node checks for expired history.
 const CHECK_EVERY: Duration = Duration::from_secs(30);
 /// The log's only group.
 const GROUP: GroupId = GroupId(0);
@@ -52,7 +52,7 @@ async fn drop_events(store: &StoreHandle<Replica>, kept_for: Millis) -> Result<(
     let searching = tokio::task::spawn_blocking(move || {
         search(head, (now, kept_for), |index| first_from(&reader, index))
     });
-    // A panic is the store's own end.
+    // The store reports its own panics.
     let Ok(found) = searching.await else { return Ok(()) };
     if let Some(cut) = found? {
         tracing::debug!(before = cut, "old events are dropped");
@@ -61,8 +61,9 @@ async fn drop_events(store: &StoreHandle<Replica>, kept_for: Millis) -> Result<(
     Ok(())
 }
 
-/// Callers' numbers go with them: nobody may keep those for ever. Goes on behind `place` and, at the end, begins anew: a
-/// contact that lasted long has an early number, and holds up nobody who ended before it.
+/// Deletes old ended contacts, and with them callers' numbers, which must not be kept for ever. Continues after `place`
+/// and starts over at the end: a long contact has an early id, and must not delay the deletion of those that ended
+/// before it.
 async fn drop_contacts(
     store: &StoreHandle<Replica>,
     kept_for: Millis,
@@ -75,7 +76,7 @@ async fn drop_contacts(
         let (reader, from) = (store.clone(), place.as_ref().unwrap_or(&first).clone());
         let reading =
             tokio::task::spawn_blocking(move || reader.history_page(Some(&from), ENDED_PER_PAGE));
-        // A panic is the store's own end.
+        // The store reports its own panics.
         let Ok(page) = reading.await else { return Ok(()) };
         let mut page = page?;
         page.retain(|(key, _)| *key < end);
@@ -92,7 +93,8 @@ async fn drop_contacts(
     Ok(())
 }
 
-/// First and last of each run of contacts that ended too long ago. One that cannot be read goes with an old one behind it.
+/// The first and last key of each run of expired contacts. An unreadable row is deleted together with an expired row
+/// that follows it.
 fn runs_of_old(
     page: &[Row],
     is_old: impl Fn(ClusterTime) -> bool,
@@ -115,7 +117,7 @@ fn runs_of_old(
     runs
 }
 
-/// The first row of the feed at this entry or behind it.
+/// The first row of the feed at or after this entry.
 fn first_from(
     store: &StoreHandle<Replica>,
     index: u64,
@@ -129,7 +131,7 @@ fn first_from(
     }))
 }
 
-/// The entry from which on rows are kept, if there are older ones; found by halving.
+/// The first entry whose rows are kept, if older rows exist; found by binary search.
 fn search<E>(
     head: FeedHead,
     (now, kept_for): (ClusterTime, Millis),
@@ -179,7 +181,7 @@ mod tests {
         found.unwrap_or_default()
     }
 
-    // Goal: what is beyond the count or too old goes, and nothing else, at few looks.
+    // Goal: exactly the events that are too many or too old are deleted, with few reads.
     #[test]
     fn what_goes() {
         let month = 30 * 86_400_000;
@@ -201,8 +203,8 @@ mod tests {
         }
     }
 
-    // Goal: every old contact goes, also behind young ones; one that cannot be read goes with an old one behind it, and
-    // alone it stays.
+    // Goal: every expired contact is deleted, also after recent ones. An unreadable row goes with an expired row that
+    // follows it, and otherwise stays.
     #[test]
     fn old_contacts_go() {
         for (ended, expected) in [

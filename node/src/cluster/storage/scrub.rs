@@ -1,5 +1,5 @@
-//! Reads everything that this node has on disk once a day, slowly. What rots where nobody reads would be found at the
-//! next restart, as in an upgrade, when the cluster can least do without this node.
+//! Reads all of this node's data once a day, slowly. Otherwise damage in unread files would show only at the next
+//! restart, for example in an upgrade, when the cluster can least spare this node.
 
 use std::time::Duration;
 

@@ -1,10 +1,11 @@
-//! When a snapshot is built. With each one the log loses its oldest entries, so a leader waits while a member needs them:
-//! a node with an empty disk gets a copy of the state, then the entries that came meanwhile. Were those gone by then, it
-//! would get another copy, and perhaps never catch up. The others do not wait: when one of them begins to lead meanwhile,
-//! another copy may be needed; a longer `log_kept` helps against that.
+//! Decides when to build a snapshot.
 //!
-//! Before a new node gets anything, a copy of the state is made for it if that is shorter than the log that it would be sent
-//! instead: it votes sooner, and takes less from those who serve calls meanwhile.
+//! Each snapshot drops the oldest log entries, so the leader waits while a member needs them. A node with an empty disk
+//! gets a snapshot and then the later entries; if those were gone, it would need another snapshot and might never catch
+//! up. Followers do not wait, so a change of leader may cause a second snapshot; a larger `log_kept` prevents that.
+//!
+//! A new node gets a fresh snapshot if that is smaller than the log. It then votes sooner, and puts less load on the
+//! nodes that serve calls.
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,16 +14,16 @@ use tandem_cluster::{ids::NodeId, node::NodeState};
 
 use crate::{cluster::consensus::Core, ticks};
 
-/// How often it is looked whether one is due.
+/// How often to check whether a snapshot is due.
 const CHECK_EVERY: Duration = Duration::from_millis(200);
-/// For a member that catches up the log may grow to so many times the entries between two snapshots.
+/// While a member catches up, the log may grow to this many times `snapshot_every`.
 const LOG_GROWTH_MAX: u64 = 20;
 
-/// A new node is sent so many log entries as they are, however small the state is.
+/// Up to this many entries a new node is sent the log, however small the state is.
 const FEW_ENTRIES: u64 = 1_000;
 /// Rows of the state that are copied as fast as one log entry is sent and applied.
 const ROWS_PER_ENTRY: u64 = 5;
-/// How long a new node waits for a copy that is made for it. After that it is sent what there is.
+/// How long a new node waits for its snapshot. After that it is sent what exists.
 const COPY_WITHIN: Duration = Duration::from_secs(20);
 
 /// Builds a snapshot whenever one is due; ends with the store.
@@ -39,14 +40,14 @@ pub(crate) async fn keep(core: Arc<Core>) {
         if is_due(entries, core.config.snapshot_every, || needs_the_log(&core, applied))
             && core.raft.trigger().snapshot().await.is_err()
         {
-            // Whoever watches over Raft ends this process.
+            // `tasks::raft_exit` ends the process.
             return;
         }
     }
 }
 
-/// Sees to it that a node that has nothing yet is sent a copy of the state, if that is shorter than the log. To be
-/// done by the leader before the node becomes a learner.
+/// Arranges that a new node is sent a snapshot, if that is smaller than the log. The leader calls this before it adds
+/// the learner.
 pub(crate) async fn prepare_copy(core: &Core) {
     let (applied, built, purged) = {
         let metrics = core.raft.metrics();
@@ -55,7 +56,7 @@ pub(crate) async fn prepare_copy(core: &Core) {
     };
     let rows = core.store.read(|replica, _| {
         let (queue, machine) = (replica.0.queue(), &replica.0);
-        // Of everything else there is little.
+        // The other tables are small.
         queue.agents().len() + queue.contacts().len() + machine.legs().len()
     });
     let is_shorter_than = |entries| copy_is_shorter(rows as u64, entries);
@@ -74,7 +75,7 @@ pub(crate) async fn prepare_copy(core: &Core) {
             None => tracing::info!("no new copy of the state was made for a new node"),
         }
     }
-    // Who needs an entry that is gone is sent the copy; here that is only who has nothing.
+    // Raft sends the snapshot to a node that needs a purged entry. Purging entry 0 affects only empty nodes.
     if !purged && is_shorter_than(copied) && core.raft.trigger().purge_log(0).await.is_err() {
         tracing::debug!("Raft has ended");
     }
@@ -87,18 +88,18 @@ fn index(id: &Option<tandem_raft_store::LogId>) -> u64 {
     id.map_or(0, |id| id.index)
 }
 
-/// Whether a copy of so many rows is sooner in force at a new node than so many log entries.
+/// Whether a snapshot of `rows` brings a new node up to date sooner than `entries` log entries.
 fn copy_is_shorter(rows: u64, entries: u64) -> bool {
     entries > FEW_ENTRIES && entries.saturating_mul(ROWS_PER_ENTRY) > rows
 }
 
-/// Whether so many entries since the last snapshot ask for another one.
+/// Whether this many entries since the last snapshot call for another.
 fn is_due(entries: u64, every: u64, somebody_needs_the_log: impl FnOnce() -> bool) -> bool {
     entries >= every
         && (entries >= every.saturating_mul(LOG_GROWTH_MAX) || !somebody_needs_the_log())
 }
 
-/// Whether this node leads and has room, and a member that runs has less of the log than another snapshot would leave.
+/// Whether this node leads, has disk space, and a running member needs entries that another snapshot would drop.
 fn needs_the_log(core: &Core, applied: u64) -> bool {
     let matched = {
         let metrics = core.raft.metrics();
@@ -120,12 +121,12 @@ fn needs_the_log(core: &Core, applied: u64) -> bool {
     })
 }
 
-/// Whether a member is there: `has_something` of the log, or catches up. One that was away registers only when it has the
-/// log, and counts as lost until then.
+/// Whether a member is running. A returning node registers only once it has the log and counts as lost until then, so
+/// catching up counts too.
 fn runs(state: Option<NodeState>, has_something: bool, catches_up: impl FnOnce() -> bool) -> bool {
     match state {
         Some(NodeState::Up) => true,
-        // Nobody declares a newcomer lost; one that has something is alive.
+        // A newcomer is never declared lost; one that has some of the log is running.
         Some(NodeState::Admitted) => has_something || catches_up(),
         Some(NodeState::Removed { .. }) | None => false,
         Some(_) => catches_up(),
@@ -138,7 +139,7 @@ mod tests {
 
     use super::*;
 
-    // Goal: the log is kept for a node that comes back and is being sent the state, and not for one that is away.
+    // Goal: the log is kept for a returning node that is being sent a snapshot, but not for one that is down.
     #[test]
     fn who_catches_up_is_there() {
         let since = ClusterTime(0);
@@ -159,8 +160,7 @@ mod tests {
         }
     }
 
-    // Goal: a new node gets whatever takes less time: not a million callers for some entries, nor many entries for a
-    // small state.
+    // Goal: a new node gets the snapshot or the log, whichever is faster.
     #[test]
     fn a_new_node_gets_what_is_shorter() {
         for (rows, entries, expected) in [
@@ -175,7 +175,7 @@ mod tests {
         }
     }
 
-    // Goal: a snapshot waits for who catches up, but not for ever.
+    // Goal: a snapshot waits for a member that catches up, but not for ever.
     #[test]
     fn a_snapshot_waits_for_who_catches_up() {
         for (entries, needed, expected) in [

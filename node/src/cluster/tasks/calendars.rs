@@ -1,4 +1,5 @@
-//! Opening hours know a year: the leader goes on from the text that they were compiled from.
+//! Extends compiled calendars. Opening hours are compiled about a year ahead, and the leader recompiles them from their
+//! source text before that runs out.
 
 use std::{
     collections::BTreeSet,
@@ -18,23 +19,23 @@ use crate::{
     cluster::consensus::Core,
 };
 
-/// How often a calendar is looked at: not more than one is compiled anew at a time.
+/// At most one calendar is recompiled in this time.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
-/// What a new compilation must add to be worth an entry. One with very many spans knows less than the rest,
-/// and would be compiled at each look.
+/// A recompilation must add this much to be worth an entry. A calendar with very many spans covers less time than
+/// others, and would otherwise be recompiled at every check.
 const ADDED_MS_MIN: u64 = 86_400_000;
 
-/// Which calendar was looked at last, while this node runs.
+/// Goes through the calendars in turn.
 #[derive(Debug, Default)]
 pub(super) struct CalendarExtender {
     checked: Option<Instant>,
     last: CalendarId,
-    /// Whose text this program cannot read, and which was said.
+    /// Calendars whose text this program cannot parse; each is logged once.
     unreadable: BTreeSet<CalendarId>,
 }
 
 impl CalendarExtender {
-    /// The command that lets the next calendar know more, if one knows too little.
+    /// The command that extends the next calendar, if one is about to run out.
     pub(super) fn next_command(&mut self, core: &Core, now: Instant) -> Option<Command> {
         if self.checked.is_some_and(|checked| now - checked < CHECK_EVERY) {
             return None;
@@ -60,7 +61,7 @@ impl CalendarExtender {
     }
 }
 
-/// The next calendar behind one, in turn, that knows too little of the future.
+/// The next calendar after `last`, wrapping around, that is about to run out.
 fn next<'a>(
     calendars: impl Iterator<Item = &'a Calendar>,
     last: CalendarId,
@@ -77,7 +78,7 @@ fn next<'a>(
     first
 }
 
-/// The command that lets a calendar know more; `None` when its text gives no more.
+/// The command that extends a calendar; `None` when recompiling adds too little.
 fn extended(calendar: &Calendar, utc: UtcMillis) -> Result<Option<QueueCommand>, SourceError> {
     let compiled = Source::parse(&calendar.source)?.compile(utc);
     if compiled.until.0 < calendar.until.0.saturating_add(ADDED_MS_MIN) {
@@ -117,8 +118,8 @@ mod tests {
         }
     }
 
-    // Goal: a calendar that knows less than half a year is compiled anew from its text, says the same of the
-    // time it knew, and is left alone after it; one whose text gives no more is not proposed over and over.
+    // Goal: a calendar with less than half a year left is recompiled, keeps its hours for the time that it already
+    // covered, and is then left alone.
     #[test]
     fn calendars_go_on() {
         let office = calendar(1, "zone Europe/Berlin; mon-fri 09:00-17:00", MONDAY);
@@ -139,7 +140,7 @@ mod tests {
         assert_eq!(extended(&longer, late), Ok(None), "it knows as much as there is");
     }
 
-    // Goal: all calendars have their turn, also behind one that cannot be read.
+    // Goal: every calendar gets its turn, also after one that cannot be parsed.
     #[test]
     fn each_has_its_turn() {
         let source = "zone UTC; mon 09:00-17:00";

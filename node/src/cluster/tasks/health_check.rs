@@ -1,9 +1,8 @@
-//! How fit nodes are to lead: how long their disks take to sync, how late they come to their turn, how much room is
-//! left. A leader that makes everybody wait, or is about to run out of room, gives leadership to a node that would
-//! not: a slow disk or a starved processor fails nobody's heartbeat, so no election would ever end it.
+//! Measures this node's health, and transfers leadership when another node would lead better.
 //!
-//! Every node tells the leader with each renewal of its lease. While all are well, the one leads that the settings
-//! prefer (`leader_priority`).
+//! A slow disk or a starved processor delays everybody but fails no heartbeat, so no election would replace such a
+//! leader. The same holds for a disk that is nearly full. While all nodes are healthy, the one with the highest
+//! `leader_priority` leads.
 
 use std::{
     path::Path,
@@ -23,20 +22,21 @@ use crate::{
     ticks,
 };
 
-/// How often a node looks at itself.
+/// How often a node measures its health.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
-/// How often it is its turn within a look.
+/// The period of the timer whose delay is measured.
 const TICK_EVERY: Duration = Duration::from_millis(100);
-/// A leader gives leadership away after so many looks one after the other.
+/// A leader transfers leadership after this many slow checks in a row.
 const SLOW_CHECKS: u32 = 3;
-/// It leads for so many looks before it does, whoever gave it leadership: a cluster changes its leader at most so often.
+/// A leader keeps leadership for at least this many checks, which limits how often the leader changes.
 const LEADING_CHECKS: u32 = 30;
-/// Who was too slow as a leader is preferred to nobody for so long: as a follower it looks well again at once.
+/// A node that was too slow as leader loses its priority for this long, because it looks healthy again as soon as it
+/// follows.
 const NOT_PREFERRED_FOR: Duration = Duration::from_secs(600);
-/// so often.
+/// Pause between two such warnings.
 const WARN_EVERY: Duration = Duration::from_secs(600);
 
-/// Looks at this node again and again, and gives leadership away when another node leads better.
+/// Runs until the store fails.
 pub(crate) async fn run(core: Arc<Core>, data_dir: std::path::PathBuf) {
     let mut meter = SyncMeter::default();
     let (mut slow_checks, mut leading_checks) = (0_u32, 0_u32);
@@ -44,13 +44,13 @@ pub(crate) async fn run(core: Arc<Core>, data_dir: std::path::PathBuf) {
     let is_over = |last: Option<Instant>, time| last.is_none_or(|at| at.elapsed() > time);
     let mut sync = Duration::ZERO;
     let mut ticks = ticks::every(TICK_EVERY);
-    // The first is at once.
+    // The first tick is immediate.
     ticks.tick().await;
     while core.store.fatal().is_none() {
         let late = worst_tick_delay(&mut ticks).await;
         let was_slow_lately = !is_over(was_slow, NOT_PREFERRED_FOR);
         let priority = if was_slow_lately { 0 } else { core.config.leader_priority };
-        // One slow sync is not slow again at each look of a time in which nothing is written.
+        // One slow sync must not count again at each check while nothing is written.
         let measured = meter.check(core.store.counters());
         let now =
             Health { sync: measured.unwrap_or_default(), late, room: room(&data_dir), priority };
@@ -94,7 +94,7 @@ pub(crate) async fn run(core: Arc<Core>, data_dir: std::path::PathBuf) {
     }
 }
 
-/// Waits for a look's time, and says how late the worst turn was.
+/// Waits for one check period and returns the worst delay of a tick in it.
 async fn worst_tick_delay(ticks: &mut Interval) -> Duration {
     let begun = Instant::now();
     let mut late = Duration::ZERO;
@@ -104,7 +104,7 @@ async fn worst_tick_delay(ticks: &mut Interval) -> Duration {
     late
 }
 
-/// The room that is left for this program; `None` if the system does not say.
+/// The space that this program may use; `None` if the system does not report it.
 fn room(dir: &Path) -> Option<DiskSpace> {
     let system = rustix::fs::statvfs(dir).ok()?;
     let bytes = |blocks: u64| blocks.saturating_mul(system.f_frsize);
@@ -112,14 +112,14 @@ fn room(dir: &Path) -> Option<DiskSpace> {
     (room.total > 0).then_some(room)
 }
 
-/// Syncs since the last look.
+/// Measures syncs between two checks.
 #[derive(Debug, Default)]
 struct SyncMeter {
     seen: Counters,
 }
 
 impl SyncMeter {
-    /// Their mean, or the time of the one that is under way if that is longer; `None` if there was none.
+    /// Their mean duration, or that of a running sync if it is longer; `None` if there was no sync.
     fn check(&mut self, now: Counters) -> Option<Duration> {
         let took = now.sync_us.saturating_sub(self.seen.sync_us);
         let mean = took.checked_div(now.syncs.saturating_sub(self.seen.syncs));
@@ -133,7 +133,7 @@ impl SyncMeter {
 mod tests {
     use super::*;
 
-    // Goal: a look gives the mean of the syncs since the last one, nothing when there were none, and sees one that
+    // Goal: a check gives the mean of the syncs since the last check, gives nothing without syncs, and sees a sync that
     // hangs.
     #[test]
     fn syncs_are_measured_between_checks() {

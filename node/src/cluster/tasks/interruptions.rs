@@ -1,6 +1,7 @@
-//! When a leader was last cut off: its process stood still, or no quorum heard it. What the others did meanwhile it
-//! cannot know, so it must not take their silence for their end, nor a deadline that passed for one that was missed.
-//! Watched apart from the leader's work, which may itself wait for the quorum that is missing.
+//! Tracks the times when a leader was paused or had no quorum.
+//!
+//! The leader cannot know what other nodes did in such a time, so it must not count that time against their leases or
+//! against deadlines. A separate task watches this, because the leader's loop may itself be waiting for the quorum.
 
 use std::{
     sync::Arc,
@@ -13,27 +14,27 @@ use crate::ticks;
 
 const TURN_EVERY: Duration = Duration::from_millis(100);
 
-/// Whether those who vote hear this leader.
+/// Whether a quorum answers this leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum QuorumContact {
     Hears,
-    /// For so long; or for no time, if this node does not lead.
+    /// No answer for this long; zero if this node does not lead.
     SilentFor(Duration),
 }
 
-/// What a leader missed.
+/// The interruptions of a leader so far.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Missed {
-    /// Until when the last interruption went on, or goes on.
+    /// When the last interruption ended; the present while it lasts.
     pub(super) until: Option<Instant>,
-    /// How long all of them were, together.
+    /// Their total duration.
     pub(super) time: Duration,
 }
 
 /// Remembers interruptions.
 #[derive(Debug)]
 pub(super) struct Interruptions {
-    /// A turn that comes later than this says that the process stood still.
+    /// A tick that comes later than this means that the process was paused.
     pause: Duration,
     seen: Mutex<Seen>,
 }
@@ -46,7 +47,7 @@ struct Seen {
 }
 
 impl Interruptions {
-    /// Begins to watch, by turns that wait for nothing else. Ends when nobody asks any more.
+    /// Starts the watching task; it ends when the result is dropped.
     pub(super) fn watch(
         pause: Duration,
         quorum: impl Fn() -> QuorumContact + Send + 'static,
@@ -75,7 +76,7 @@ impl Interruptions {
         if let QuorumContact::SilentFor(silence) = quorum {
             let since_turn = now.saturating_duration_since(seen.turn);
             missed.until = Some(now);
-            // What is noticed now began when the quorum was last heard.
+            // A new interruption began when the quorum last answered.
             missed.time = match seen.quorum {
                 QuorumContact::Hears => seen.missed.time + silence.max(since_turn),
                 QuorumContact::SilentFor(_) => seen.missed.time + since_turn,
@@ -84,7 +85,7 @@ impl Interruptions {
         *seen = Seen { turn: now, quorum, missed };
     }
 
-    /// What was missed until now; also an interruption that this is the first to notice.
+    /// The interruptions until now, including a pause that the watching task has not noticed yet.
     pub(super) fn missed(&self, now: Instant) -> Missed {
         let seen = self.seen.lock();
         let since_turn = now.saturating_duration_since(seen.turn);
@@ -99,8 +100,8 @@ impl Interruptions {
 mod tests {
     use super::*;
 
-    // Goal: a pause is known to whoever comes to their turn first after it, and a silent quorum for as long as it was
-    // silent, also to somebody who asks only afterwards; turns that go on are no interruption.
+    // Goal: the first task to run after a pause sees it. A silent quorum counts for as long as it was silent, also for
+    // a task that asks afterwards. Regular ticks are no interruption.
     #[test]
     fn interruptions_are_remembered() {
         let (start, ms) = (Instant::now(), Duration::from_millis);

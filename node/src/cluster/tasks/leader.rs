@@ -28,14 +28,14 @@ use crate::cluster::{
     members::{leadership, removal, roles},
 };
 
-/// The log's idea of people's time is corrected this often at most,
+/// The log's wall-clock time is corrected at most this often.
 const ANCHOR_EVERY_MS: u64 = 60_000;
-/// and only when it is off by as much.
+/// Smaller errors are not corrected.
 const ANCHOR_OFF_MS: u64 = 200;
 /// How long one of its proposals may take.
 const PROPOSE_WITHIN: Duration = Duration::from_secs(5);
-/// After an election, and after no quorum answered for a while, what nodes have to tell gets this long to
-/// reach the log before deadlines are enforced.
+/// After an election or a time without a quorum, nodes get this long to bring their commands into the log before
+/// deadlines are enforced.
 const GRACE: Duration = Duration::from_millis(500);
 
 /// Does the leader's work whenever this node leads; ends with Raft.
@@ -60,7 +60,7 @@ pub(crate) async fn run(core: Arc<Core>) {
             (leading_since, known) = (Some(now), missed);
             continue;
         }
-        // A leader that was cut off was deaf: that is nobody else's silence.
+        // Time without a quorum does not count against other nodes' leases.
         if missed != known {
             core.lease_table.excuse(missed.time.saturating_sub(known.time), now);
             known = missed;
@@ -69,7 +69,7 @@ pub(crate) async fn run(core: Arc<Core>) {
         if core.proposer.epoch().is_some() {
             registered_at = now;
         }
-        // Without a life of its own it can propose nothing, and a refusal may last for ever.
+        // An unregistered leader can propose nothing, and its registration may be refused for ever.
         let unregistered =
             now - since.max(registered_at) > Duration::from_millis(core.config.lease_ms);
         declare_losses(&core, now).await;
@@ -104,8 +104,8 @@ pub(crate) async fn run(core: Arc<Core>) {
     }
 }
 
-/// As long as openraft takes entries in, the quorum counts as there: its lease is the longest election. It is noticed
-/// before anybody could be given up, whatever the settings.
+/// The quorum counts as present while openraft accepts entries, which is for the longest election timeout. The limit of
+/// half a lease ensures that an interruption is noticed before any node could be given up.
 fn watch_interruptions(core: &Arc<Core>) -> Arc<Interruptions> {
     let (leader, lease_ms) = (Arc::clone(core), core.config.lease_ms);
     let silence_max = core.elections.max_ms.min(lease_ms / 2);
@@ -142,7 +142,7 @@ async fn declare_losses(core: &Arc<Core>, now: Instant) {
     }
 }
 
-/// Long work goes on at once, entry by entry, until the leader has to look at other things again.
+/// Proposes due work entry by entry, until the leader's loop must attend to other things.
 async fn propose_due(core: &Arc<Core>) {
     let begun = Instant::now();
     while begun.elapsed() < PAUSE_MIN {
@@ -154,7 +154,7 @@ async fn propose_due(core: &Arc<Core>) {
             return;
         }
         for (is_wanted, command) in [(due, Command::ExpireDue), (work, Command::ContinueWork)] {
-            // What was refused, or found no quorum, is for the next look: asked at once it would be so again.
+            // After a refusal or without a quorum, wait for the next wake-up: an immediate retry would fail too.
             if is_wanted && !propose(core, command).await {
                 return;
             }
@@ -175,7 +175,7 @@ async fn raise_version(core: &Arc<Core>) {
     }
 }
 
-/// Says what time it is for people, when nobody has or the log's idea is off.
+/// Anchors the log's wall-clock time when it has none or is off.
 async fn anchor_wall(core: &Arc<Core>) {
     let now = core.clock.now();
     let (version, anchor) = core
@@ -190,13 +190,13 @@ async fn anchor_wall(core: &Arc<Core>) {
     }
 }
 
-/// True when a clock says something else than the log for long enough to be worth an entry.
+/// True when the clock differs enough from the log, and the anchor is old enough, to be worth an entry.
 fn is_off(anchor: WallAnchor, now: ClusterTime, clock: UtcMillis) -> bool {
     let off = anchor.utc_at(now).0.abs_diff(clock.0);
     now.since(anchor.at).0 >= ANCHOR_EVERY_MS && off >= ANCHOR_OFF_MS
 }
 
-/// True when it was carried out. If not, it is tried again at the next look, here or at the next leader.
+/// True when the command was applied. Otherwise this leader or the next one tries again later.
 async fn propose(core: &Arc<Core>, command: Command) -> bool {
     let outcome = core.propose(command, PROPOSE_WITHIN).await;
     match &outcome {

@@ -1,5 +1,4 @@
-//! Tells the log by which trunk this node can call out. Whoever is to be called back is called by a node that has
-//! one.
+//! Records this node's outbound trunk in the log. Callbacks are placed by a node that has one.
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
@@ -13,12 +12,12 @@ use crate::{
     ticks,
 };
 
-/// How often a node looks whether the log knows.
+/// How often a node checks whether the log has its trunk.
 const CHECK_EVERY: Duration = Duration::from_millis(500);
-/// How long one try to tell it may take.
+/// How long one proposal may take.
 const TELL_WITHIN: Duration = Duration::from_secs(5);
 
-/// Keeps the log knowing, through all lives of this node.
+/// Records the trunk again for every epoch of this node.
 pub(crate) async fn keep(
     core: Arc<Core>,
     trunk: Option<SocketAddr>,
@@ -33,7 +32,7 @@ pub(crate) async fn keep(
         let owner = Owner { node: core.member.node, epoch: registration.epoch };
         let is_told = core.store.read(|replica, _| {
             let machine = &replica.0;
-            // An older cluster learns it once all members know the command.
+            // During an upgrade, wait until all members know the command.
             machine.outbound_trunk(owner) == trunk.as_ref()
                 || machine.header().machine_version < command.since()
                 || !machine.is_current_epoch(owner)

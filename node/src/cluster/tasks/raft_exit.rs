@@ -1,11 +1,10 @@
-//! Without Raft a node is nothing: when openraft's task ends, the process ends too, and its
-//! supervisor starts it again.
+//! Ends the process when openraft's task ends, so that the supervisor restarts the node.
 
 use openraft::{errors::Fatal, type_config::async_runtime::watch::WatchReceiver};
 
 use crate::{cluster::replica::Raft, exit::Exit};
 
-/// Waits until Raft has ended; `None` when it was asked to.
+/// Waits until Raft has ended; `None` after an orderly shutdown.
 pub(crate) async fn until_ended(raft: &Raft) -> Option<Exit> {
     let mut metrics = raft.metrics();
     loop {
@@ -15,7 +14,7 @@ pub(crate) async fn until_ended(raft: &Raft) -> Option<Exit> {
             Err(error) => return Some(reason(&error.to_string())),
             Ok(()) => {}
         }
-        // A task that panicked drops its side without a last word.
+        // A task that panics drops the sender without reporting an error.
         if metrics.changed().await.is_err() {
             return match metrics.borrow_watched().running_state.clone() {
                 Err(Fatal::Stopped) => None,

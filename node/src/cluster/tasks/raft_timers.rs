@@ -4,11 +4,11 @@ use std::{sync::Arc, time::Duration};
 
 use crate::{cluster::consensus::Core, ticks};
 
-/// Sends heartbeats whenever this node leads, and starts and stops the election timer; ends with Raft.
+/// Sends heartbeats while this node leads, and starts and stops the election timer; ends with Raft.
 ///
-/// openraft could send heartbeats by itself, but gives each up as soon as its next is due: were that
-/// `heartbeat_ms`, a leader farther away than it would never hear an answer. It waits longer
-/// (three quarters of `election_min_ms`), and here is their pace.
+/// openraft's own heartbeats time out when the next one is due, so at `heartbeat_ms` a leader with a longer round trip
+/// would never get an answer. openraft therefore gets a longer interval (three quarters of `election_min_ms`), and this
+/// loop triggers the heartbeats.
 pub(crate) async fn run(core: Arc<Core>) {
     let (heartbeat_ms, election_min_ms) = (core.config.heartbeat_ms, core.elections.min_ms);
     let mut heartbeats = ticks::every(Duration::from_millis(heartbeat_ms));
@@ -19,7 +19,7 @@ pub(crate) async fn run(core: Arc<Core>) {
             Some(other) if other != core.member.node => {
                 Leader::Other { silent_ms: core.leader_silent_ms() }
             }
-            // Also who led before a restart.
+            // Includes a node that led before it restarted.
             _ => Leader::Unknown,
         };
         // The timer wakes the node up twice as often as everything else together.
@@ -42,7 +42,7 @@ enum Leader {
     Unknown,
 }
 
-/// Whether an election could be due before the next look, should that come half a heartbeat late.
+/// Whether an election could be due before the next check, even if that check is half a heartbeat late.
 const fn election_may_be_near(leader: Leader, heartbeat_ms: u64, election_min_ms: u64) -> bool {
     match leader {
         Leader::This => false,
@@ -57,7 +57,7 @@ const fn election_may_be_near(leader: Leader, heartbeat_ms: u64, election_min_ms
 mod tests {
     use super::*;
 
-    // Goal: whenever a leader falls silent between two looks, the timer runs before an election is due.
+    // Goal: whenever a leader falls silent between two checks, the timer runs before an election is due.
     #[test]
     fn no_election_waits_for_the_timer() {
         for (heartbeat_ms, election_min_ms) in [(100, 300), (100, 201), (10, 21), (500, 2_000)] {

@@ -1,5 +1,5 @@
-//! The life of this process in the log: registration, renewal of the lease, and beginning anew
-//! after it was taken for dead.
+//! Registers this node in the log, renews its lease, and registers again after it was declared lost. Also holds the
+//! leader's side of a renewal, and the orderly stop.
 
 use std::{
     sync::Arc,
@@ -31,20 +31,20 @@ use crate::{
 
 /// How long one try to register may take.
 const REGISTER_WITHIN: Duration = Duration::from_secs(3);
-/// How often a node looks whether it can register: it has the log, and a newcomer's admission is in it.
+/// Pause before another try while the node lacks the log or its admission.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
-/// How often a lease is renewed while it lasts, and how often a node looks at itself in that time.
+/// Renewals, and checks of this node's progress, in the length of one lease.
 const RENEWALS_PER_LEASE: u32 = 5;
-/// How long after the leader this node may apply its own goodbye.
+/// How long after the leader this node may apply its own `StopNode`.
 const STOP_APPLIED_WITHIN: Duration = Duration::from_millis(200);
-/// How long a leader that stops waits for the next one.
+/// How long a stopping leader waits for its successor.
 const HAND_OVER_WITHIN: Duration = Duration::from_secs(1);
 /// How long a node waits for a last proposal when it stops.
 const STOP_WITHIN: Duration = Duration::from_secs(2);
 /// How long the store may take to close; a disk that hangs must not hold the process.
 const CLOSE_WITHIN: Duration = Duration::from_secs(5);
 
-/// Keeps a life going until the process ends.
+/// Keeps this node registered until the process ends.
 ///
 /// # Errors
 /// [`Exit`] when this node may not go on: its disk is not the one on record, or its state diverged.
@@ -53,7 +53,7 @@ pub(crate) async fn run(
     config: Arc<Config>,
     registrations: watch::Sender<Option<Registration>>,
 ) -> Result<(), Exit> {
-    // Across lives: call control that hangs outlives the one that was taken from it.
+    // Kept across epochs: call control that hangs still hangs after the epoch has ended.
     let mut calls = ProgressWatch::default();
     loop {
         until_calls_are_served(&core, &mut calls).await?;
@@ -71,7 +71,7 @@ pub(crate) async fn run(
     }
 }
 
-/// A node that serves no calls does not register: it would be given others' callers again and again.
+/// A node whose call control hangs must not register: it would be given other nodes' callers again and again.
 async fn until_calls_are_served(core: &Core, calls: &mut ProgressWatch) -> Result<(), Exit> {
     loop {
         match calls.check(core.call_progress.turns()) {
@@ -95,7 +95,7 @@ fn call_control_hangs() -> Exit {
     )
 }
 
-/// Says goodbye in order, so that nobody waits for the lease.
+/// Tells the cluster that this node stops, so that nobody waits for its lease to expire.
 pub(crate) async fn stop(core: &Core) {
     journal::stops();
     // An election would cost everybody a second.
@@ -105,7 +105,7 @@ pub(crate) async fn stop(core: &Core) {
     match core.propose(Command::StopNode, STOP_WITHIN).await {
         Ok(Ok(_)) => tracing::info!("the cluster knows that this node stops"),
         Ok(Err(rejection)) => tracing::warn!(%rejection, "the cluster refused the goodbye"),
-        // The end of the life ends its proposals, this one too; the entry tells.
+        // The end of the epoch fails its proposals, including this one, so check the state instead.
         Err(error) => match tokio::time::timeout(STOP_APPLIED_WITHIN, until_stopped(core)).await {
             Ok(()) => tracing::info!("the cluster knows that this node stops"),
             Err(_) => tracing::warn!(%error, "nobody heard the goodbye: the lease will run out"),
@@ -124,8 +124,8 @@ fn is_recorded_as_stopped(core: &Core) -> bool {
     matches!(core.store.read(|replica, _| row(replica)), Some(NodeState::Stopped { .. }))
 }
 
-/// Ends Raft and closes the store, whatever ended the node: what is still running when the process
-/// ends would meet RocksDB's static destructors.
+/// Shuts down Raft and closes the store on every exit: threads that still run when the process ends would race with
+/// RocksDB's static destructors.
 pub(crate) async fn close(core: &Core) {
     let closing = async {
         if let Err(error) = core.raft.shutdown().await {
@@ -148,8 +148,8 @@ async fn register(core: &Core, config: &Config) -> Result<Registration, Exit> {
     let mut command = Command::RegisterNode(register_command(core, config, boot(known)));
     let mut said = None;
     loop {
-        // With the registration the cluster begins to give this node callers and agents: who still waits for the log
-        // would let them wait, too. Why a stranger is refused, the answer to the registration says.
+        // Catch up before registering: the cluster assigns callers and agents at once, and they would wait for this
+        // node's log. A non-member goes ahead, so that the rejection tells it why.
         let missing = match core.linearize().await {
             Ok(()) | Err(ReadError::NotMember) => None,
             Err(ReadError::Behind) => Some("the newest part of the log"),
@@ -178,11 +178,11 @@ async fn register(core: &Core, config: &Config) -> Result<Registration, Exit> {
                 return Err(Exit::Config(rejection.to_string()));
             }
             Ok(Err(Rejection::LifeMustBeTheLast { epoch, .. })) => {
-                // This node's copy of the log is behind, or an earlier try got through unheard.
+                // This node's log is behind, or an earlier try succeeded and its reply was lost.
                 command = Command::RegisterNode(register_command(core, config, boot(epoch)));
             }
             Ok(Err(Rejection::NodeMustBeMember(_))) => {
-                // A newcomer's admission is on its way.
+                // A newcomer's admission is still in flight.
                 tracing::info!("not admitted yet: asking again");
                 tokio::time::sleep(RETRY_AFTER).await;
             }
@@ -225,7 +225,7 @@ fn register_command(core: &Core, config: &Config, boot: BootId) -> RegisterNode 
     }
 }
 
-/// Renews the lease until the life is over.
+/// Renews the lease until the epoch ends.
 async fn renew_until_ended(
     core: &Arc<Core>,
     epoch: Epoch,
@@ -249,7 +249,7 @@ async fn renew_until_ended(
                     Progress::Moving => {}
                     Progress::Stalled => {
                         tracing::error!("calls are not served: the lease is left to run out");
-                        // A leader takes nobody's callers from itself.
+                        // A leader never declares itself lost, so another node must lead.
                         if leaving.as_ref().is_none_or(JoinHandle::is_finished) {
                             let core = Arc::clone(core);
                             leaving = Some(tokio::spawn(async move { leadership::leave(&core).await }));
@@ -303,7 +303,7 @@ async fn until_diverged(
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Renewal {
-    /// For so long, as the leader counts.
+    /// The length of the lease by the leader's settings.
     Granted(Duration),
     Refused,
     Unanswered,
@@ -318,7 +318,7 @@ async fn renew(core: &Core, epoch: Epoch, length: Duration) -> Renewal {
     let asked = tokio::time::timeout(length, ask(core, epoch, lasts)).await;
     match asked {
         Ok(Renewal::Granted(told)) => {
-            // While the settings are being changed the leader's may be shorter, and it goes by them.
+            // While settings are being changed the leader's lease may be shorter, and the leader goes by its own.
             core.lease.renewed(epoch, sent, length.min(told));
             Renewal::Granted(told)
         }
@@ -350,7 +350,7 @@ async fn ask(core: &Core, epoch: Epoch, may_wait: bool) -> Renewal {
     }
 }
 
-/// The leader's side: grants the lease of a current life, after proving the quorum.
+/// The leader's side: proves the quorum, then grants the lease of a current epoch.
 pub(crate) async fn lease(core: &Core, node: NodeId, epoch: Epoch, may_wait: bool) -> Option<bool> {
     match grant(core, node, epoch, may_wait).await {
         Renewal::Granted(_) => Some(true),
@@ -363,8 +363,7 @@ async fn grant(core: &Core, node: NodeId, epoch: Epoch, may_wait: bool) -> Renew
     core.lease_table.asks(node, epoch);
     let proofs = if may_wait { &core.renewals } else { &core.quorum };
     let Some(index) = proofs.prove().await else { return Renewal::Unanswered };
-    // Judged by a state that is at least as new as the proof: a life that was ended by a committed
-    // entry is never prolonged.
+    // Use a state at least as new as the proof, so that an epoch that a committed entry ended is never extended.
     let current = core.store.read(|replica, applied| {
         let caught_up = applied.is_some_and(|applied| applied.index >= index);
         let row = replica.0.nodes().get(&node).map(|row| (row.epoch, row.is_up()));

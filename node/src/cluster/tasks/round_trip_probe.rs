@@ -17,17 +17,16 @@ use crate::{
     ticks,
 };
 
-/// How often the ways are measured.
+/// How often round trips are measured.
 const MEASURE_EVERY: Duration = Duration::from_secs(2);
-/// A way that is known well is measured once in so many turns.
+/// A steady round trip is measured only once in this many turns.
 const STEADY_TURNS: u32 = 5;
-/// A node is too far away for the times in force when so many turns say so: one bad minute is no distance.
+/// Warn only after this many turns in a row find the timeouts too short, so that one bad minute is ignored.
 const FAR_TURNS: u32 = 30;
-/// The log says so that often at most.
+/// Pause between two warnings.
 const WARN_EVERY: Duration = Duration::from_secs(600);
 
-/// Measures the ways to all members while this node runs, remembers the longest, and says when the times in force do not
-/// suit it.
+/// Runs until the store fails.
 pub(crate) async fn run(core: Arc<Core>, data_dir: PathBuf) {
     let mut saved = SavedRoundTrip::read(&data_dir);
     let (mut far_turns, mut warned) = (0_u32, None::<Instant>);
@@ -39,10 +38,10 @@ pub(crate) async fn run(core: Arc<Core>, data_dir: PathBuf) {
         let is_due = |node: &NodeId| turn == 0 || !core.round_trips.is_steady(*node);
         for node in core.others().into_iter().filter(is_due) {
             let Ok((mut client, _)) = core.peer(node) else { continue };
-            // Of the first answer the connection may be a part.
+            // The first answer may include setting up the connection.
             let questions = if core.round_trips.to(node).is_some() { 1 } else { 2 };
             for _ in 0..questions {
-                // Who does not answer has no distance.
+                // No answer, no measurement.
                 let Some(took) = round_trip(&mut client).await else { break };
                 core.round_trips.measured(node, took);
             }

@@ -1,4 +1,4 @@
-//! When the leader looks what is due: as soon as something may be, and else seldom, because a cluster at rest has nothing.
+//! Wakes the leader's loop as soon as something may be due, and otherwise seldom, so that an idle cluster stays idle.
 
 use std::time::{Duration, Instant};
 
@@ -9,12 +9,12 @@ use tokio::{
 
 use crate::{cluster::consensus::Core, ticks};
 
-/// How long it rests at least between two looks.
+/// The shortest pause between two wake-ups.
 pub(super) const PAUSE_MIN: Duration = Duration::from_millis(20);
-/// How often it looks though nothing tells it to.
+/// The loop wakes this often without any reason.
 const WAKE_EVERY: Duration = Duration::from_millis(200);
 
-/// The leader's looks; also those of a node that may come to lead.
+/// Times the leader's loop, which also runs on nodes that do not lead yet.
 #[derive(Debug)]
 pub(super) struct Wakeups {
     ticks: Interval,
@@ -28,7 +28,7 @@ impl Wakeups {
         Self { ticks: ticks::every(WAKE_EVERY), applied, last: Instant::now() }
     }
 
-    /// Waits for the next look, and says when it is. `silent_at`: when the next node will have been silent for too long.
+    /// Waits for the next wake-up and returns its time. `silent_at` is when the next lease expires.
     pub(super) async fn next(&mut self, core: &Core, silent_at: Option<Instant>) -> Instant {
         let soonest = self.last + PAUSE_MIN;
         let due = core.raft.is_leader().then(|| due_at(core)).flatten();
@@ -44,7 +44,7 @@ impl Wakeups {
     }
 }
 
-/// When the log has to go on by itself.
+/// When the state machine next has a deadline or work.
 fn due_at(core: &Core) -> Option<Instant> {
     let (deadline, has_work) =
         core.store.read(|replica, _| (replica.0.next_deadline(), replica.0.has_work()));
@@ -52,6 +52,6 @@ fn due_at(core: &Core) -> Option<Instant> {
     if has_work {
         return Some(now);
     }
-    // A deadline in a far future is none for an `Instant`.
+    // A deadline too far ahead for an `Instant` counts as none.
     now.checked_add(Duration::from_millis(deadline?.since(cluster_now).0))
 }

@@ -1,10 +1,9 @@
-//! A log entry that a follower acknowledged must still be there: the leader says with its calls what
-//! it remembers, and a follower that has less knows that its disk lost what it had synced.
+//! Detects a disk that lost synced log entries. With each call the leader says how far the follower had acknowledged
+//! the log; a follower that has less knows that its disk lost data.
 //!
-//! Such a disk (it lied about syncs and lost its power, or an old image of it was restored) has also
-//! forgotten votes: Raft's safety rests on neither happening (Ongaro's thesis, section 3.8), and
-//! the mark that `raft-store` keeps was set back with the rest. Only a peer's memory tells. What no
-//! peer remembers (the leader changed since) stays unseen: `docs/operating/failures.md`.
+//! Such a disk (it faked syncs and lost power, or an old image was restored) may also have lost votes, and Raft is not
+//! safe then (Ongaro's thesis, section 3.8). The mark that `raft-store` keeps went back with the rest, so only a peer
+//! can detect it. If the leader has changed since, the loss goes undetected: `docs/operating/failures.md`.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -32,7 +31,7 @@ struct Position {
     index: u64,
 }
 
-/// What the other nodes acknowledged to this one in its latest leadership: one index for each.
+/// The highest index that each other node acknowledged during this node's latest leadership.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Acknowledged(Arc<Mutex<Option<Leadership>>>);
 
@@ -57,7 +56,7 @@ impl Acknowledged {
         }
     }
 
-    /// What the answer to one append says.
+    /// Records what the reply to one append acknowledges.
     pub(super) fn note_reply(
         &self,
         node: NodeId,
@@ -74,7 +73,7 @@ impl Acknowledged {
         }
     }
 
-    /// Tells `node` with a call what is remembered of it.
+    /// Adds the position that `node` has acknowledged to the metadata of a call.
     pub(super) fn tell(&self, node: NodeId, metadata: &mut MetadataMap) {
         if let Some(position) = self.position(node) {
             let mut bytes = position.index.to_be_bytes().to_vec();
@@ -90,7 +89,7 @@ impl Acknowledged {
     }
 }
 
-/// What of an append tells later what its success means.
+/// The parts of an append that are needed to interpret its reply.
 #[derive(Debug)]
 pub(super) struct Sent {
     vote: Vote,
@@ -104,10 +103,10 @@ impl Sent {
     }
 }
 
-/// Compares what a caller remembers of this node with its log.
+/// Compares the position that the caller remembers for this node with this node's log.
 ///
-/// A node that has seen a higher vote is not judged: a newer leader may have cut its log, as Raft
-/// permits. Under the same vote, or one that this disk has forgotten, nothing may be gone.
+/// A node that has seen a higher vote passes: a newer leader may have truncated its log, as Raft permits. Under the
+/// same vote, or one that this disk has forgotten, no entry may be missing.
 ///
 /// # Errors
 /// INVALID_ARGUMENT when the call is malformed. [`Lost`] in the inner result when entries are gone.
@@ -160,7 +159,7 @@ mod tests {
         Position { vote: Vote::new_committed(term, 1), index }
     }
 
-    // Goal: only a log that is shorter under the same vote, or a forgotten one, is lost.
+    // Goal: a shorter log counts as lost only under the same vote or a forgotten one.
     #[test]
     fn what_is_lost() {
         let remembered = position(4, 90);
@@ -179,7 +178,7 @@ mod tests {
         }
     }
 
-    // Goal: what is noted is what is told: the highest index of the latest vote; nothing of others.
+    // Goal: a node is told its own highest index under the latest vote, and nothing about other nodes.
     #[test]
     fn the_latest_position_is_told() {
         let told = |acknowledged: &Acknowledged, node| {

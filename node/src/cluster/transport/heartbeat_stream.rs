@@ -1,5 +1,5 @@
-//! One open call for all heartbeats to a node. A call for each would cost both nodes several times as much, and heartbeats
-//! are most of what a cluster at rest does.
+//! One long-lived call carries all heartbeats to a node. A call per heartbeat would cost several times as much, and
+//! heartbeats are most of an idle cluster's work.
 
 use std::{collections::BTreeMap, sync::Arc, time::Instant};
 
@@ -12,8 +12,8 @@ use tonic::{Request, Status, transport::Channel};
 
 use crate::rpc::raft_client::RaftClient;
 
-/// When the heartbeats were sent that the others have answered, each to the leader of a vote. Who answers has promised
-/// nothing to a later leader, which proves as much as a question of its own (`quorum`).
+/// For each node, the send time and vote of the last heartbeat that it answered. An answer shows that the node has not
+/// voted for a later leader, so `consensus::Quorum` can use it as proof.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct HeartbeatAnswers(Arc<watch::Sender<BTreeMap<NodeId, (Vote, Instant)>>>);
 
@@ -24,7 +24,7 @@ impl HeartbeatAnswers {
         });
     }
 
-    /// Those of a leadership.
+    /// The send times of the heartbeats answered under this vote.
     pub(crate) fn sent(&self, vote: &Vote) -> BTreeMap<u64, Instant> {
         let answered = self.0.borrow();
         let own = answered.iter().filter(|(_, (to, _))| to == vote);
@@ -37,7 +37,7 @@ impl HeartbeatAnswers {
     }
 }
 
-/// The call, while every heartbeat on it was answered.
+/// An open call on which every heartbeat so far was answered.
 #[derive(Debug)]
 pub(super) struct HeartbeatStream {
     requests: mpsc::Sender<wire::AppendRequest>,

@@ -1,8 +1,8 @@
-//! Who speaks on the cluster port: every call names cluster, caller, caller's disk, the node that is
-//! meant and the disk that it should have.
+//! The identities on the cluster port. Every call names the cluster, the caller and its disk, and the target and its
+//! expected disk.
 //!
-//! A node id lives and dies with its disk (invariant D1): a node whose disk was emptied must not
-//! vote or be counted under its old number. TLS has proved before that the caller is a node at all.
+//! A node id is bound to its disk (invariant D1): a node whose disk was emptied must not vote or be counted under its
+//! old id. TLS has already proved that the caller is a node.
 
 use tandem_cluster::ids::{ClusterId, DiskId, NodeId};
 use tonic::{
@@ -29,18 +29,18 @@ pub struct Member {
     pub disk: DiskId,
 }
 
-/// What a caller says about both ends.
+/// What a call states about its caller and its target.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
-    /// The cluster that it belongs to.
+    /// The caller's cluster.
     pub cluster: ClusterId,
-    /// Who it is.
+    /// The calling node.
     pub from: NodeId,
-    /// On which disk.
+    /// The caller's disk.
     pub from_disk: DiskId,
-    /// Whom it means.
+    /// The target node.
     pub to: NodeId,
-    /// The disk that it believes is there.
+    /// The disk that the caller expects the target to have.
     pub to_disk: DiskId,
 }
 
@@ -62,10 +62,10 @@ impl Member {
         }
     }
 
-    /// Accepts a call that means this very node, from a member of this cluster.
+    /// Accepts a call from this cluster that is addressed to this node and its disk.
     ///
     /// # Errors
-    /// FAILED_PRECONDITION, saying which identity does not fit.
+    /// FAILED_PRECONDITION, saying which identity does not match.
     pub fn accept(&self, claim: &Claim) -> Result<(), Status> {
         if claim.cluster != self.cluster {
             return Err(refusal(format!(
@@ -94,7 +94,7 @@ pub fn wrong_disk(node: NodeId, expected: DiskId, found: DiskId) -> Status {
     ))
 }
 
-/// The refusal of a node that is a member with this very disk, and whose disk knows nothing of it.
+/// The refusal of a node whose disk is on record as a member's but holds no membership.
 pub fn set_back(node: NodeId) -> Status {
     refusal(format!(
         "{node} is a member with this disk, and the disk knows nothing of that: it was set back to an earlier state, has \
@@ -146,8 +146,8 @@ pub fn named_leader(status: &Status) -> Option<Option<NodeId>> {
     Some((value != 0).then_some(NodeId(value)))
 }
 
-/// What a failed call to the leader means to whoever asked for a change: a node that leads no more has done nothing,
-/// and of a broken connection nobody knows.
+/// Translates a failed call to the leader for the client that asked for a change. A former leader has done nothing;
+/// after a broken connection the outcome is unknown.
 #[must_use]
 pub(crate) fn from_leader(status: Status) -> Status {
     if named_leader(&status).is_some() {
@@ -162,7 +162,7 @@ pub(crate) fn from_leader(status: Status) -> Status {
     }
 }
 
-/// True when no connection came about, over which the call could have been made.
+/// True when no connection was made, so the call was never sent.
 pub(crate) fn never_connected(status: &Status) -> bool {
     std::iter::successors(std::error::Error::source(status), |cause| cause.source())
         .any(|cause| cause.is::<tonic::ConnectError>())
@@ -176,8 +176,8 @@ mod tests {
         Member { cluster: ClusterId(cluster), node: NodeId(node), disk: DiskId(disk) }
     }
 
-    // Goal: D1 on the wire. Only a call between the right disks of the right nodes is accepted;
-    // each other one says what does not fit.
+    // Goal: D1 on the wire. Only a call between the right disks of the right nodes is accepted; every refusal says what
+    // does not match.
     #[test]
     fn claims_are_checked() {
         let us = member(7, 2, 22);

@@ -48,12 +48,12 @@ const CHUNK_BYTES: usize = 256 * 1024;
 /// Largest message: an entry of 4 MiB with its frame, or a batch of smaller ones.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// A reply to replication waits for the peer's disk and a long way: it may take so many times as long as a
-/// peer's silence may. A slow disk is no dead node, and neither is a far one.
+/// A replication reply may take this many times `stall`: it waits for the peer's disk and the round trip, and a slow or
+/// distant node is not dead.
 const SLOWNESS: u32 = 4;
-/// After a failure of replication.
+/// Pause after the first failure of replication.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
-/// After each further one.
+/// Pause after each further failure.
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Makes connections for openraft.
@@ -69,8 +69,8 @@ pub struct Network {
 }
 
 impl Network {
-    /// `stall`: how long replies may stay away while requests are unanswered before the stream
-    /// counts as broken; the longest election timeout is right.
+    /// `stall` is how long requests may stay unanswered before the stream counts as broken; pass the longest election
+    /// timeout.
     #[must_use]
     pub fn new(
         member: Member,
@@ -160,7 +160,7 @@ impl Connection {
         request
     }
 
-    /// The same for entries: with what is remembered of this node's log.
+    /// Like `request`, and adds the position that the target has acknowledged.
     fn append_request<T>(&self, message: T) -> Request<T> {
         let mut request = self.request(message);
         self.acknowledged.tell(self.target, request.metadata_mut());
@@ -197,8 +197,7 @@ impl Connection {
     }
 }
 
-/// What a status means to openraft: out of reach (wait before trying again), or a failure of this
-/// one call.
+/// Maps a status for openraft: unreachable (back off before retrying), or a failure of this one call.
 fn failed(status: &Status) -> RPCError<TypeConfig> {
     match status.code() {
         Code::Unavailable | Code::FailedPrecondition | Code::PermissionDenied => {
@@ -244,8 +243,8 @@ impl RaftNetworkV2<TypeConfig> for Connection {
             return Box::pin(self.heartbeat(input));
         }
         Box::pin(async move {
-            // openraft's pause after a failure is in this stream: whoever opens the call before
-            // taking from it never pauses, and tries a node that is down again without end.
+            // openraft's back-off happens inside this stream. Take the first request before opening the call, or a node
+            // that is down is retried without any pause.
             let mut input = input;
             let Some(first) = input.next().await else {
                 let nothing: BoxStream<'s, _> = Box::pin(stream::empty());
@@ -262,8 +261,8 @@ impl RaftNetworkV2<TypeConfig> for Connection {
             let request = self.append_request(requests);
             let mut client = self.client()?;
             let call = client.append(request);
-            // The peer answers with its headers before it has seen a request: that takes the way there and
-            // back, which may be longer than openraft's limit, the time of a heartbeat's answer.
+            // The peer sends its headers before it reads a request. That takes a round trip, which may exceed
+            // openraft's limit, the timeout of a heartbeat.
             let within = RPCOption::new((self.stall * SLOWNESS).max(option.hard_ttl()));
             let replies = self.call(RPCTypes::AppendEntries, &within, call).await?;
             let (target, acknowledged) = (self.target, self.acknowledged.clone());
@@ -275,8 +274,8 @@ impl RaftNetworkV2<TypeConfig> for Connection {
         })
     }
 
-    /// The pause before each request after a failure, until one succeeds. openraft's own is one pause of
-    /// 200 ms and then a second each time, also for a node that is well again: its people wait for that.
+    /// The pause before each request after a failure, until one succeeds. openraft's default is 200 ms and then a
+    /// second each time, which would delay callers and agents on a node that has recovered.
     fn backoff(&self) -> Option<Backoff> {
         Some(Backoff::new(iter::once(FIRST_PAUSE).chain(iter::repeat(PAUSE))))
     }
@@ -336,9 +335,9 @@ impl Connection {
         let Some(request) = input.next().await else { return Ok(Box::pin(stream::empty())) };
         let message = codec::append_to_wire(&request);
         let sent = Instant::now();
-        // Taken out: if this is dropped, the reply that is still to come must not answer the next heartbeat.
+        // Take the stream out: if this future is dropped, the pending reply must not answer the next heartbeat.
         let kept = match self.heartbeats.take() {
-            // One that its other end has closed says nothing of the node, which may run anew.
+            // A closed stream does not mean that the node is down; it may have restarted.
             Some(mut heartbeats) => {
                 heartbeats.ask(message.clone()).await.ok().map(|reply| (heartbeats, reply))
             }
@@ -368,7 +367,7 @@ struct Replies {
     sent: Arc<AtomicU64>,
     received: u64,
     stall: Duration,
-    /// Told how far the peer has everything.
+    /// Called with each index that the peer acknowledges.
     note: Box<dyn Fn(u64) + Send>,
 }
 
@@ -393,7 +392,7 @@ impl Replies {
                         Err(status) => Some((Err(failed(&status)), None)),
                     };
                 }
-                // Our side was closed and the peer has answered everything: silently over.
+                // Our side was closed and the peer has answered everything: end without an error.
                 Ok(Ok(None)) => return None,
                 Ok(Err(status)) => return Some((Err(failed(&status)), None)),
                 Err(_) if outstanding => {
@@ -448,7 +447,7 @@ impl Connection {
         Ok(SnapshotResponse::new(vote))
     }
 
-    /// What the peer got was damaged. If that came from our disk, the next try is to find another file.
+    /// The peer received a damaged snapshot. If the damage is on our disk, the next try must use another file.
     async fn mend_snapshot(&self) {
         let store = self.store.clone();
         let mending = tokio::task::spawn_blocking(move || store.mend_snapshot());

@@ -16,12 +16,11 @@ use crate::tls::Tls;
 
 /// Connections that are kept at a time; beyond that the oldest are dropped.
 const CONNECTIONS_MAX: usize = 1_024;
-/// What the other side has not acknowledged for so long ends the connection (`TCP_USER_TIMEOUT`, RFC 5482). TCP itself
-/// waits twice as long with each try: on a link that was cut for four seconds the log would stand still for up to four
-/// more. For the same reason the few packets of heartbeats and leases are sent again at an even pace
-/// (`TCP_THIN_LINEAR_TIMEOUTS`).
+/// Data that stays unacknowledged for this long closes the connection (`TCP_USER_TIMEOUT`, RFC 5482). TCP doubles its
+/// wait with each retry, so after a cut of four seconds the log could stall for four more. For the same reason
+/// heartbeats and leases are retransmitted at an even pace (`TCP_THIN_LINEAR_TIMEOUTS`).
 const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(3);
-/// How long one try to connect may take: a round trip to the farthest node, 700 ms, and not TCP's second try.
+/// How long one try to connect may take: enough for a round trip of 700 ms, but not for TCP's retry.
 const CONNECT_WITHIN: Duration = Duration::from_secs(1);
 /// The same for TLS.
 const TLS_WITHIN: Duration = Duration::from_secs(3);
@@ -46,7 +45,7 @@ pub enum Purpose {
 pub struct Peers {
     tls: Tls,
     channels: Arc<Mutex<BTreeMap<(String, Purpose), Channel>>>,
-    /// Where members are, as the membership says now: Raft's own streams are not begun anew when one has moved.
+    /// The members' current addresses. Raft does not recreate its connections when a member moves.
     addresses: Arc<Mutex<BTreeMap<NodeId, String>>>,
 }
 
@@ -102,8 +101,8 @@ impl Peers {
     }
 }
 
-/// TCP; the endpoint adds TLS. Its limit is here and not the endpoint's, which would hide from the caller that there was
-/// no connection, and so that nothing was done (`identity::never_connected`).
+/// Connects TCP; the endpoint adds TLS. The timeout is here because the endpoint's own would hide that no connection
+/// was made, and so that nothing was done (`identity::never_connected`).
 async fn connect(to: Uri) -> io::Result<TokioIo<TcpStream>> {
     let (host, port) = (to.host().unwrap_or_default(), to.port_u16().unwrap_or_default());
     let host = host.trim_start_matches('[').trim_end_matches(']');

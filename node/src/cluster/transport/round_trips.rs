@@ -13,27 +13,27 @@ use tonic::transport::Channel;
 
 use crate::rpc::peer_client::PeerClient;
 
-/// A round trip that is longer than twice the known one by this much may be the first of a longer way.
+/// A round trip is no longer steady when it exceeds twice the known one by this much.
 const STEADY_WITHIN: Duration = Duration::from_millis(20);
 /// How long an answer may take.
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
-/// The shortest of so many counts: whatever else a node does only adds.
+/// The shortest of this many measurements counts, because load only adds delay.
 const MEASUREMENTS: usize = 8;
 
-/// Round trips to other nodes. Only members are measured, so that this cannot grow.
+/// Round trips to other nodes. Only members are measured, which bounds the map.
 #[derive(Debug, Clone, Default)]
 pub struct RoundTrips(Arc<Mutex<Known>>);
 
 #[derive(Debug, Default)]
 struct Known {
-    /// The last ones to each node.
+    /// The latest measurements for each node.
     round_trips: BTreeMap<NodeId, VecDeque<Duration>>,
     /// To the farthest voter.
     farthest: Option<Duration>,
 }
 
 impl RoundTrips {
-    /// Begins with what was known before.
+    /// Starts with the longest round trip that an earlier run saved.
     pub(crate) fn remembering(farthest: Option<Duration>) -> Self {
         Self(Arc::new(Mutex::new(Known { farthest, ..Known::default() })))
     }
@@ -47,7 +47,7 @@ impl RoundTrips {
         last.push_back(round_trip);
     }
 
-    /// True when a way has been measured often enough, and was as long as ever the last time.
+    /// True when there are enough measurements and the latest is close to the shortest.
     pub(crate) fn is_steady(&self, node: NodeId) -> bool {
         let known = self.0.lock();
         let all = known.round_trips.get(&node).filter(|all| all.len() == MEASUREMENTS);
@@ -55,7 +55,8 @@ impl RoundTrips {
         ends.is_some_and(|(last, shortest)| *last <= *shortest * 2 + STEADY_WITHIN)
     }
 
-    /// Forgets who is no member any more, and says how far the farthest other voter is, once all are measured.
+    /// Drops former members. Once all other voters are measured, stores and returns the longest round trip to one of
+    /// them.
     pub(crate) fn update_farthest(&self, others: &[NodeId], voters: &[NodeId]) -> Option<Duration> {
         self.0.lock().round_trips.retain(|node, _| others.contains(node));
         let trips: Option<Vec<Duration>> =
@@ -78,7 +79,7 @@ impl RoundTrips {
     }
 }
 
-/// How long a node takes to say who it is, which waits for nothing there.
+/// Times an `Identify` call, which the peer answers without waiting for anything.
 pub(crate) async fn round_trip(client: &mut PeerClient<Channel>) -> Option<Duration> {
     let asked = Instant::now();
     let answer = client.identify(wire::IdentifyRequest {});
@@ -94,8 +95,8 @@ pub(crate) fn micros(time: Duration) -> u64 {
 mod tests {
     use super::*;
 
-    // Goal: of each way the shortest of the last measurements counts, of all ways the longest to a voter, and only once
-    // every voter is measured.
+    // Goal: the shortest recent measurement counts for each node, and the longest over all voters counts for the
+    // cluster, once every voter is measured.
     #[test]
     fn the_farthest_voter_counts() {
         let ms = Duration::from_millis;
@@ -118,7 +119,7 @@ mod tests {
         assert_eq!(round_trips.update_farthest(&[], &[NodeId(1)]), None);
     }
 
-    // Goal: a way is measured in every turn until it is known, and again while it is longer than it was.
+    // Goal: a round trip is measured in every turn until it is steady, and again after it grows.
     #[test]
     fn a_changed_round_trip_is_measured_again() {
         let (round_trips, node, ms) = (RoundTrips::default(), NodeId(2), Duration::from_millis);

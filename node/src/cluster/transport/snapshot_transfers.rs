@@ -13,18 +13,18 @@ use parking_lot::Mutex;
 use tandem_cluster::ids::NodeId;
 use tandem_proto::cluster::v1 as wire;
 
-/// For how long a node that was sent a snapshot counts as one that catches up: until it tries again, or has the entries that
-/// came meanwhile and registers.
+/// How long a node still counts as catching up after a snapshot transfer: time to retry, or to receive the later
+/// entries and register.
 const CATCHES_UP_WITHIN: Duration = Duration::from_secs(60);
 
-/// Snapshots on their way from this node, and to it. Only members get one, one at a time: this cannot grow.
+/// Snapshots being sent from or to this node. Each member has at most one, which bounds the map.
 #[derive(Debug, Clone, Default)]
 pub struct SnapshotTransfers(Arc<Mutex<BTreeMap<NodeId, Latest>>>);
 
 /// The latest snapshot for a node.
 #[derive(Debug, Clone, Copy)]
 struct Latest {
-    /// Tells it from the one before, whose end may be noticed later.
+    /// Distinguishes this transfer from the previous one, whose end may be noticed later.
     number: u64,
     copy: wire::Copy,
     /// When it arrived or broke off.
@@ -32,7 +32,7 @@ struct Latest {
 }
 
 impl SnapshotTransfers {
-    /// A snapshot begins its way at an offset; it is over when the result is dropped.
+    /// Starts a transfer at an offset; it ends when the result is dropped.
     pub(crate) fn begin(&self, to: NodeId, sent_bytes: u64, total_bytes: u64) -> Transfer {
         let mut sent = self.0.lock();
         let number = sent.get(&to).map_or(0, |before| before.number + 1);
@@ -41,7 +41,7 @@ impl SnapshotTransfers {
         Transfer { transfers: self.clone(), to, number, unreadable: AtomicBool::new(false) }
     }
 
-    /// The snapshot on its way to a node; to this one itself, while it receives or installs one.
+    /// The running transfer to a node; for this node itself, the snapshot that it receives or installs.
     pub(crate) fn to(&self, node: NodeId) -> Option<wire::Copy> {
         self.0.lock().get(&node).filter(|sent| sent.ended.is_none()).map(|sent| sent.copy)
     }
@@ -53,7 +53,7 @@ impl SnapshotTransfers {
     }
 }
 
-/// A snapshot on its way.
+/// A running snapshot transfer.
 #[derive(Debug)]
 pub(crate) struct Transfer {
     transfers: SnapshotTransfers,
@@ -68,12 +68,12 @@ impl Transfer {
         sent.get_mut(&self.to).filter(|sent| sent.number == self.number).map(change);
     }
 
-    /// So many bytes have left in all.
+    /// Records the total number of bytes sent.
     pub(super) fn sent(&self, bytes: u64) {
         self.change(|sent| sent.copy.sent_bytes = bytes);
     }
 
-    /// This node's disk does not give the file.
+    /// Records that the file cannot be read from this node's disk.
     pub(super) fn cannot_be_read(&self) {
         self.unreadable.store(true, Ordering::Relaxed);
     }
@@ -93,8 +93,8 @@ impl Drop for Transfer {
 mod tests {
     use super::*;
 
-    // Goal: the end of an older transfer, noticed late, says nothing of the one that runs; a node goes on catching up
-    // when its transfer is over or broke off.
+    // Goal: the late end of an older transfer does not affect the running one. A node still counts as catching up after
+    // its transfer ends or breaks off.
     #[test]
     fn each_transfer_ends_for_itself() {
         let (transfers, node) = (SnapshotTransfers::default(), NodeId(2));
