@@ -28,7 +28,7 @@ pub struct PortPair {
 
 impl PortPool {
     /// A pool with every pair free. `offset` rotates the order, so that a relay that was restarted
-    /// does not begin with the pairs that its last life used most.
+    /// does not begin with the pairs that its previous run used most.
     pub fn new(range: PortRange, offset: u64) -> Arc<Self> {
         let mut free: VecDeque<_> = range.even_ports().collect();
         let len = free.len().max(1) as u64;

@@ -224,12 +224,12 @@ impl Relay {
         let service = Control { vitals: Arc::clone(&vitals), plane: Arc::clone(&plane), witness };
         let server = build_server(&tls, service, Arc::clone(&vitals))?;
         runtime.handle().spawn(serve(server, listener, phase.clone(), end.clone()));
-        let life = Life {
+        let exit_watch = ExitWatch {
             vitals: Arc::clone(&vitals),
             plane: Arc::clone(&plane),
             orphan_exit: Duration::from_millis(config.orphan_exit_ms),
         };
-        runtime.handle().spawn(life.watch(phase, end));
+        runtime.handle().spawn(exit_watch.watch(phase, end));
         runtime.handle().spawn(tls.watch_end());
         data_dir.write_pid_file(&vitals.incarnation(), control, vitals.links.address())?;
         tracing::info!(
@@ -356,7 +356,7 @@ impl Drop for Relay {
 }
 
 impl Vitals {
-    /// This life of the relay's process, as text.
+    /// This run of the relay's process, as text.
     pub fn incarnation(&self) -> String {
         format!("{:016x}", self.incarnation)
     }
@@ -378,13 +378,13 @@ impl Vitals {
 }
 
 /// Decides when a relay ends by itself.
-struct Life {
+struct ExitWatch {
     vitals: Arc<Vitals>,
     plane: Arc<MediaPlane>,
     orphan_exit: Duration,
 }
 
-impl Life {
+impl ExitWatch {
     async fn watch(self, mut phase: watch::Receiver<Phase>, end: watch::Sender<Option<EndReason>>) {
         let look_every = (self.orphan_exit / 4).clamp(MIN_LOOK, MAX_LOOK);
         loop {

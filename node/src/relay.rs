@@ -81,8 +81,8 @@ pub async fn start(config: Arc<Config>, file: PathBuf, peers: &Peers) -> Result<
     Ok(())
 }
 
-/// Gives the relay signs of life, also before this node is a member: without any it would take
-/// itself for an orphan and end.
+/// Calls the relay regularly, even before this node is a member. A relay that hears from no node
+/// ends as an orphan.
 async fn keep_alive(config: Arc<Config>, peers: Peers) {
     let every = Duration::from_millis(config.relay.orphan_exit_ms / 4);
     let mut signs = ticks::every(every.max(WITNESS_EVERY));
@@ -251,7 +251,7 @@ struct Watched {
     attest_to: Vec<wire::Endpoint>,
 }
 
-/// Keeps the relay watching this process, under its current life.
+/// Keeps the relay watching this process, under its current epoch.
 pub async fn keep_witness(
     core: Arc<Core>,
     config: Arc<Config>,

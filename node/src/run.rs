@@ -291,7 +291,7 @@ fn server(tls: &Tls) -> Result<Server, Exit> {
 
 fn listen(setting: &str, at: SocketAddr) -> Result<TcpListener, Exit> {
     let listener = sockets::listen_stream(at).and_then(|listener| {
-        // For each connection that comes: `cluster::peers` says why.
+        // For each connection that comes: `cluster/transport/peers.rs` says why.
         SockRef::from(&listener).set_tcp_thin_linear_timeouts(true)?;
         TcpListener::from_std(listener)
     });

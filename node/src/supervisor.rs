@@ -16,7 +16,7 @@ pub(crate) async fn tell(membership: Arc<Membership>) {
         return;
     }
     if let Some(core) = membership.core() {
-        say(&[NotifyState::Status("waits until a majority of the nodes hears it")]);
+        say(&[NotifyState::Status("waiting for a majority of the nodes")]);
         while !core.lease.is_held() {
             tokio::time::sleep(PAUSE).await;
         }
@@ -26,6 +26,6 @@ pub(crate) async fn tell(membership: Arc<Membership>) {
 
 fn say(what: &[NotifyState<'_>]) {
     if let Err(error) = sd_notify::notify(what) {
-        tracing::warn!(%error, "systemd cannot be told how this node is");
+        tracing::warn!(%error, "this node's status cannot be sent to systemd");
     }
 }

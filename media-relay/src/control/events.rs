@@ -213,7 +213,7 @@ mod tests {
         hub.publish(NODE, leg(), LegEpoch(1), &stopped(2));
         hub.publish(NodeId(4), leg(), LegEpoch(1), &stopped(3));
         let states = vec![(leg(), 1, stopped(1))];
-        let mut stream = Box::pin(listener.open(states, "life".to_owned()));
+        let mut stream = Box::pin(listener.open(states, "run".to_owned()));
         let mut seen = Vec::new();
         for _ in 0..3 {
             seen.push(stream.next().await.expect("open").expect("an event").event.expect("filled"));
@@ -221,7 +221,7 @@ mod tests {
         let silent = |silent_ms| {
             relay_event::Event::Stopped(tandem_proto::relay::v1::MediaStopped { silent_ms })
         };
-        let opened = relay_event::Event::Opened(Opened { incarnation: "life".to_owned() });
+        let opened = relay_event::Event::Opened(Opened { incarnation: "run".to_owned() });
         assert_eq!(seen, [silent(1), opened, silent(2)]);
         assert_eq!(hub.listening(), BTreeSet::from([OWNER]));
         drop(stream);

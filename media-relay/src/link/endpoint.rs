@@ -88,18 +88,18 @@ fn transport(flows_max: u32) -> TransportConfig {
 }
 
 /// Any connection id is looked at and the reset key outlives the process, so that a relay that was
-/// restarted answers the packets of its last life with a reset (RFC 9000 section 10.3), and the
+/// restarted answers the packets of its previous run with a reset (RFC 9000 section 10.3), and the
 /// other side dials again at once instead of after the idle timeout.
 fn endpoint_config(tls: &TlsMaterial, incarnation: u64) -> EndpointConfig {
     let mut config = EndpointConfig::new(Arc::new(ResetKey::derive(tls.stable_secret())));
-    let life = RandomIds::new(tls.stable_secret(), incarnation);
-    config.cid_generator(move || Box::new(life.clone()));
+    let ids = RandomIds::new(tls.stable_secret(), incarnation);
+    config.cid_generator(move || Box::new(ids.clone()));
     config
 }
 
 /// Connection ids that nobody else can connect or foretell: a keyed hash over a count, under a key
-/// of this life of the process. The usual generator would not do: it drops packets of an earlier
-/// life, which here are to be answered with a reset.
+/// of this run of the process. The usual generator would not do: it drops packets of an earlier
+/// run, which here are to be answered with a reset.
 #[derive(Clone)]
 struct RandomIds {
     key: Hmac<Sha256>,
@@ -183,7 +183,7 @@ mod tests {
     use super::*;
 
     // Goal: the reset key is the same for the same secret, so that a restarted relay can reset the
-    // links of its last life, and another for another secret.
+    // links of its previous run, and another for another secret.
     #[test]
     fn reset_key_outlives_the_process() {
         let sign = |secret: &[u8]| {

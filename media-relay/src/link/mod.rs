@@ -61,7 +61,7 @@ pub struct LinkIdentity {
     pub relay: RelayId,
     /// Its cluster.
     pub cluster: String,
-    /// This life of its process.
+    /// This run of its process.
     pub incarnation: u64,
 }
 
@@ -254,7 +254,7 @@ impl Links {
         Ok(peer)
     }
 
-    /// The life of one link: dials where that is our part, and forgets a peer that nobody needs.
+    /// Runs one link: dials where that is our part, and forgets a peer that nobody needs.
     async fn keep(self: Arc<Self>, peer: Arc<LinkPeer>) {
         let mut backoff = LINK_BACKOFF_MIN;
         let mut unused_since = None;

@@ -21,7 +21,7 @@ use thiserror::Error;
 
 use super::{
     GROUP, Intake, Lifecycle, MediaPlane,
-    slot::{Life, Slot, SlotState},
+    slot::{Activity, Slot, SlotState},
     worker::Wait,
 };
 use crate::{
@@ -98,7 +98,7 @@ impl MediaPlane {
         let mut lifecycle = self.lifecycle.lock();
         let existing = self.table.read().get(&wanted.description.leg).cloned();
         let Some(slot) = existing else { return self.create(&mut lifecycle, wanted) };
-        if slot.state.lock().life == Life::Ended {
+        if slot.state.lock().activity == Activity::Ended {
             // It ended by silence a moment ago, and its thread has not put it away yet.
             self.forget(&slot, Wait::UntilGone);
             drop(slot);
@@ -171,7 +171,7 @@ impl MediaPlane {
         }
         drop(table);
         let mut state = slot.state.lock();
-        state.life = Life::Ended;
+        state.activity = Activity::Ended;
         state.link = None;
         let statistics = state.session.statistics(self.clock.now());
         drop(state);
@@ -264,7 +264,7 @@ impl MediaPlane {
             ports,
             rtp: sockets.rtp,
             rtcp: sockets.rtcp.map_or_else(OnceLock::new, OnceLock::from),
-            state: Mutex::new(SlotState { session, link, life: Life::Alive }),
+            state: Mutex::new(SlotState { session, link, activity: Activity::Active }),
         });
         handle.add(&slot).map_err(PutRefused::Socket)?;
         let address = slot.local_rtp(self);

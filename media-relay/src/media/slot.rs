@@ -35,13 +35,13 @@ pub(super) struct SlotState {
     pub(super) session: MediaSession,
     /// The link to the peer's relay, when the peer is on another one.
     pub(super) link: Option<LinkFlow>,
-    pub(super) life: Life,
+    pub(super) activity: Activity,
 }
 
 /// Whether a slot still takes part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Life {
-    Alive,
+pub(super) enum Activity {
+    Active,
     Ended,
 }
 
@@ -105,21 +105,21 @@ impl Slot {
     }
 
     /// Runs one tick; says whether the session ended by it.
-    pub(super) fn handle_tick(&self, plane: &MediaPlane, now: MonotonicTime) -> Life {
+    pub(super) fn handle_tick(&self, plane: &MediaPlane, now: MonotonicTime) -> Activity {
         let mut state = self.state.lock();
         self.with_sink(plane, now, &mut state, None, |session, sink| {
             #[cfg(test)]
             planted::bug(session.leg(), "tick");
             session.handle_tick(now, sink);
         });
-        state.life
+        state.activity
     }
 
     /// Says goodbye to the phone; nothing is sent afterwards.
     pub(super) fn close(&self, plane: &MediaPlane, now: MonotonicTime) {
         let mut state = self.state.lock();
         self.with_sink(plane, now, &mut state, None, |session, sink| session.close(now, sink));
-        state.life = Life::Ended;
+        state.activity = Activity::Ended;
         state.link = None;
     }
 
@@ -136,7 +136,7 @@ impl Slot {
         scratch: Option<&mut Scratch>,
         handle: impl FnOnce(&mut MediaSession, &mut SlotSink<'_>) -> R,
     ) -> R {
-        let SlotState { session, link, life } = state;
+        let SlotState { session, link, activity } = state;
         let (owner, epoch) = (session.owner(), session.epoch());
         let mut sink = SlotSink {
             slot: self,
@@ -145,10 +145,10 @@ impl Slot {
             link: link.as_ref(),
             scratch,
             events: Vec::new(),
-            life: *life,
+            activity: *activity,
         };
         let result = handle(session, &mut sink);
-        *life = sink.life;
+        *activity = sink.activity;
         for event in sink.events {
             plane.events.publish(owner.node, self.leg, epoch, &event);
         }
@@ -164,13 +164,13 @@ struct SlotSink<'a> {
     scratch: Option<&'a mut Scratch>,
     /// Rare; an empty vector costs nothing.
     events: Vec<SessionEvent>,
-    life: Life,
+    activity: Activity,
 }
 
 impl Sink for SlotSink<'_> {
     fn put(&mut self, output: Output<'_>) {
         match output {
-            Output::Transmit { channel, to, packet } if self.life == Life::Alive => {
+            Output::Transmit { channel, to, packet } if self.activity == Activity::Active => {
                 self.transmit(channel, to, packet);
             }
             Output::Transmit { .. } => {}
@@ -185,7 +185,7 @@ impl Sink for SlotSink<'_> {
             },
             Output::Event(event) => {
                 if matches!(event, SessionEvent::Gone { .. }) {
-                    self.life = Life::Ended;
+                    self.activity = Activity::Ended;
                 }
                 self.events.push(event);
             }

@@ -29,7 +29,7 @@ use tokio::sync::oneshot;
 
 use super::{
     MediaPlane,
-    slot::{Life, Scratch, Slot},
+    slot::{Activity, Scratch, Slot},
 };
 use crate::limits::{LET_GO_MAX, OWNER_CHECK_TICKS, POLL_EVENTS_MAX, TICK, TICK_LATE_MAX};
 
@@ -307,8 +307,8 @@ impl<'a> Worker<'a> {
                 slot.handle_tick(self.plane, self.plane.clock.now())
             }));
             match ticked {
-                Ok(Life::Alive) => {}
-                Ok(Life::Ended) => ended.push((Arc::clone(slot), Broken::No)),
+                Ok(Activity::Active) => {}
+                Ok(Activity::Ended) => ended.push((Arc::clone(slot), Broken::No)),
                 Err(_) => ended.push((Arc::clone(slot), Broken::Yes)),
             }
         }

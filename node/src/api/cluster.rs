@@ -122,13 +122,13 @@ impl Cluster for Api {
         let known = async {
             match api::Consistency::try_from(asked.consistency) {
                 Ok(api::Consistency::Linearizable) => followers::ask(&core).await,
-                // What this node knows asks nobody.
+                // A local read does not ask the leader.
                 _ => None,
             }
         };
-        let is_asked = |node: &&Node| node.life == "up" || node.id == core.member.node.0;
+        let is_asked = |node: &&Node| node.state == "up" || node.id == core.member.node.0;
         let asked = reply.nodes.iter().filter(is_asked).map(|node| NodeId(node.id)).collect();
-        // Who takes calls stands in no log: it is asked whatever the consistency.
+        // The log does not record which nodes take calls, so they are asked for every consistency.
         let answers = takes_calls::ask(&core, self.membership.config(), asked);
         let (known, answers) = tokio::join!(known, answers);
         add_takes_calls(answers, &mut reply);
@@ -193,7 +193,7 @@ impl Cluster for Api {
                 directory.display()
             )));
         }
-        // A node that is cut off has a whole state, of then.
+        // A node that is cut off still has a complete, older state.
         let behind = !catches_up(&core).await;
         let copied = core.store.backup(&directory).await;
         let report = copied.map_err(|error| {
@@ -229,7 +229,7 @@ async fn catches_up(core: &Core) -> bool {
     true
 }
 
-/// The folder of a backup: a name, never a way out of the folder for backups.
+/// The folder of a backup: a name, never a path that leaves the folder for backups.
 fn backup_name(asked: &str) -> Result<String, Status> {
     if asked.is_empty() {
         return Ok(jiff::Timestamp::now().strftime("%Y-%m-%dT%H-%M-%SZ").to_string());
@@ -254,7 +254,7 @@ fn nodes(machine: &Machine) -> Vec<Node> {
             .get(&row.site)
             .map(|site| site.region.to_string())
             .unwrap_or_default(),
-        life: match (row.verdict, row.state) {
+        state: match (row.verdict, row.state) {
             (_, NodeState::Removed { .. }) => "removed",
             (Verdict::Diverged { .. }, _) => "diverged",
             (_, NodeState::Admitted) => "admitted",
@@ -265,7 +265,7 @@ fn nodes(machine: &Machine) -> Vec<Node> {
         .to_owned(),
         epoch: row.epoch.0,
         cluster_address: row.cluster_address.to_string(),
-        // A node says it when it first runs as a member.
+        // Unknown until the node first registers.
         api_address: match row.state {
             NodeState::Admitted => String::new(),
             _ => row.api_address.to_string(),
@@ -282,7 +282,7 @@ fn nodes(machine: &Machine) -> Vec<Node> {
         supports: u32::from(row.supports),
         ..Node::default()
     };
-    machine.nodes().iter().map(node).collect()
+    machine.nodes().iter().map(node).map(|node| Node { life: node.state.clone(), ..node }).collect()
 }
 
 /// The queue's totals, and how many legs each node has.
@@ -315,7 +315,7 @@ pub(super) fn totals() -> impl FnMut(View<'_>, &Look) -> Result<Option<Totals>, 
     }
 }
 
-/// What nodes say of themselves.
+/// A node's health report, for the API.
 fn fitness(said: wire::Fitness) -> api::Fitness {
     let wire::Fitness { sync_us, late_us, free_bytes, total_bytes, leader_priority: _ } = said;
     api::Fitness { sync_us, late_us, free_bytes, total_bytes }
@@ -336,7 +336,7 @@ fn add_followers(known: Vec<wire::Follower>, reply: &mut StatusReply) {
     }
 }
 
-/// Who takes callers in.
+/// Adds whether each node accepts callers.
 fn add_takes_calls(mut answers: BTreeMap<NodeId, Answer>, reply: &mut StatusReply) {
     for node in &mut reply.nodes {
         let answer = answers.remove(&NodeId(node.id));

@@ -23,13 +23,13 @@ pub(super) struct Log {
     pub(super) machine: Machine,
     index: u64,
     pub(super) time: u64,
-    life: (Epoch, u64),
+    sender: (Epoch, u64),
 }
 
 impl Log {
     pub(super) fn new() -> Self {
         let machine = Machine::new(GroupId(0));
-        let mut log = Self { machine, index: 0, time: 0, life: (Epoch(0), 0) };
+        let mut log = Self { machine, index: 0, time: 0, sender: (Epoch(0), 0) };
         let (cluster, machine_version) = (ClusterId(9), MACHINE_VERSION);
         log.apply(Command::Initialise { cluster, machine_version }).expect("a cluster");
         let endpoint = || Endpoint { address: "127.0.0.1".to_owned(), port: 7_100 };
@@ -57,13 +57,13 @@ impl Log {
         let Ok(Reply::Registered { epoch, .. }) = log.apply(Command::RegisterNode(register)) else {
             unreachable!("the node registers")
         };
-        log.life = (epoch, 1);
+        log.sender = (epoch, 1);
         log
     }
 
     pub(super) fn apply(&mut self, command: Command) -> Outcome {
-        let (epoch, sequence) = self.life;
-        self.life.1 += u64::from(epoch != Epoch(0));
+        let (epoch, sequence) = self.sender;
+        self.sender.1 += u64::from(epoch != Epoch(0));
         let envelope = Envelope {
             node: NodeId(1),
             epoch,

@@ -1,4 +1,4 @@
-//! How many voters answer, and what more may be lost before nothing is decided any more.
+//! How many voters are up, and how many more losses the cluster tolerates.
 
 use std::collections::BTreeSet;
 
@@ -10,11 +10,11 @@ fn votes(node: &Node) -> bool {
     matches!(node.role.as_str(), "leader" | "voter")
 }
 
-/// The quorum of these nodes, as far as their lives are known.
+/// The quorum of these nodes, by their known states.
 pub(crate) fn of(nodes: &[Node]) -> Quorum {
     let voters = nodes.iter().filter(|node| votes(node)).count() as u64;
     let majority = voters / 2 + 1;
-    let up: Vec<&Node> = nodes.iter().filter(|node| votes(node) && node.life == "up").collect();
+    let up: Vec<&Node> = nodes.iter().filter(|node| votes(node) && node.state == "up").collect();
     let elsewhere = |region: &str| up.iter().filter(|node| node.region != region).count() as u64;
     let regions: BTreeSet<&str> = up.iter().map(|node| node.region.as_str()).collect();
     let needed = regions.into_iter().filter(|region| elsewhere(region) < majority);
@@ -58,10 +58,10 @@ pub(crate) fn joined(nodes: &[Node], newcomer: &Node, leaves: Option<u64>) -> Qu
     of(&nodes.iter().filter(stays).chain([newcomer]).cloned().collect::<Vec<_>>())
 }
 
-/// Why a change would be refused now, if so; the leader judges alike (`cluster::roles`, `cluster::removal`).
+/// Why a change would be refused now, if so; the leader applies the same rules (`cluster::members`).
 pub(crate) fn refusal(nodes: &[Node], change: Change, changed: u64) -> Option<String> {
     let node = nodes.iter().find(|node| node.id == changed)?;
-    let (is_up, then) = (node.life == "up", after(nodes, change, changed));
+    let (is_up, then) = (node.state == "up", after(nodes, change, changed));
     let why = match change {
         Change::Remove if votes(node) && then.voters == 0 => "it is the only voter".to_owned(),
         Change::Remove if is_up => "it is up; stop it first".to_owned(),
@@ -80,12 +80,12 @@ pub(crate) fn text(quorum: &Quorum) -> String {
     let Quorum { voters, majority, up, spare, regions_needed, cut_off, changing } = quorum;
     if *cut_off {
         return format!(
-            "this node hears no majority of the {voters} voters: nothing is decided here, and LIFE is as it was then"
+            "this node hears no majority of the {voters} voters: nothing is decided here, and STATE may be out of date"
         );
     }
-    let bears = match (up < majority, spare, regions_needed.as_slice()) {
+    let tolerates = match (up < majority, spare, regions_needed.as_slice()) {
         (true, ..) => "nothing can be decided".to_owned(),
-        (_, 0, _) => "no further loss is borne".to_owned(),
+        (_, 0, _) => "no more may be lost".to_owned(),
         (_, _, []) => format!("{spare} more may be lost, or any one region"),
         (_, _, [region]) => format!("{spare} more may be lost, but not the region {region}"),
         (_, _, regions) => {
@@ -93,7 +93,7 @@ pub(crate) fn text(quorum: &Quorum) -> String {
         }
     };
     let change = if *changing { "; a change of the voters is under way" } else { "" };
-    format!("voters up: {up} of {voters}, needed: {majority}; {bears}{change}")
+    format!("voters up: {up} of {voters}, needed: {majority}; {tolerates}{change}")
 }
 
 #[cfg(test)]
@@ -103,17 +103,17 @@ mod tests {
     /// Nodes from `1 eu up, 2 eu lost`.
     fn nodes(text: &str) -> Vec<Node> {
         let node = |(index, text): (usize, &str)| {
-            let (region, life) = text.trim().split_once(' ').unwrap();
-            let role = if life == "removed" { "none" } else { "voter" }.to_owned();
-            let (region, life) = (region.to_owned(), life.to_owned());
-            Node { id: index as u64 + 1, role, region, life, ..Node::default() }
+            let (region, state) = text.trim().split_once(' ').unwrap();
+            let role = if state == "removed" { "none" } else { "voter" }.to_owned();
+            let (region, state) = (region.to_owned(), state.to_owned());
+            Node { id: index as u64 + 1, role, region, state, ..Node::default() }
         };
         text.split(',').enumerate().map(node).collect()
     }
 
-    // Goal: operators are told what the cluster bears now, and what it would bear after a removal.
+    // Goal: operators are told which losses the cluster tolerates now, and after a removal.
     #[test]
-    fn what_is_borne() {
+    fn tolerated_losses() {
         for (center, says) in [
             (
                 "a up, b up, c up",
@@ -123,16 +123,16 @@ mod tests {
                 "a up, a up, c up",
                 "voters up: 3 of 3, needed: 2; 1 more may be lost, but not the region a",
             ),
-            ("a up, b up, c lost", "voters up: 2 of 3, needed: 2; no further loss is borne"),
+            ("a up, b up, c lost", "voters up: 2 of 3, needed: 2; no more may be lost"),
             ("a up, b lost, c lost", "voters up: 1 of 3, needed: 2; nothing can be decided"),
-            ("a up, b up, c removed", "voters up: 2 of 2, needed: 2; no further loss is borne"),
+            ("a up, b up, c removed", "voters up: 2 of 2, needed: 2; no more may be lost"),
             (
                 "a up, a up, a up, b up, b up",
                 "voters up: 5 of 5, needed: 3; 2 more may be lost, but not the region a",
             ),
             (
                 "a up, a up, b up, b up, c lost, c lost",
-                "voters up: 4 of 6, needed: 4; no further loss is borne",
+                "voters up: 4 of 6, needed: 4; no more may be lost",
             ),
         ] {
             assert_eq!(text(&of(&nodes(center))), says, "{center}");
@@ -143,15 +143,15 @@ mod tests {
         assert_eq!(without(1).up, 2);
     }
 
-    // Goal: who lets a node join hears before what its vote means, beside the others or in a lost one's place.
+    // Goal: the preview of a join shows the new quorum, for an added node and for a replacement.
     #[test]
     fn what_a_newcomer_brings() {
         let center = nodes("a up, b up, c lost");
         let newcomer = |id| Node { id, ..center[0].clone() };
         for (id, leaves, says) in [
-            (4, None, "voters up: 3 of 4, needed: 3; no further loss is borne"),
+            (4, None, "voters up: 3 of 4, needed: 3; no more may be lost"),
             (4, Some(3), "voters up: 3 of 3, needed: 2; 1 more may be lost, but not the region a"),
-            (2, None, "voters up: 2 of 3, needed: 2; no further loss is borne"),
+            (2, None, "voters up: 2 of 3, needed: 2; no more may be lost"),
         ] {
             assert_eq!(text(&joined(&center, &newcomer(id), leaves)), says, "{id} for {leaves:?}");
         }
@@ -193,7 +193,7 @@ mod tests {
         }
         let voters = |change| after(&with_learner, change, 4).voters;
         assert_eq!((voters(Change::Promote), voters(Change::Demote)), (4, 3));
-        with_learner[3].life = "lost".into();
+        with_learner[3].state = "lost".into();
         assert!(refusal(&with_learner, Change::Promote, 4).unwrap().contains("start it first"));
     }
 }

@@ -23,7 +23,7 @@ use crate::{
 
 /// A newcomer may have a long log to catch up with, and a backup much to copy.
 pub(super) const CATCH_UP: Duration = Duration::from_secs(330);
-/// How often a command that lasts looks how far it is.
+/// How often a long command checks its progress.
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Args)]
@@ -39,35 +39,35 @@ enum Command {
     Certs(certs::Arguments),
     /// Found a cluster on a running node whose disk is new.
     #[command(
-        after_help = "Example:\n  tandem cluster init --node 192.0.2.10:7200\n\nOnce in a cluster's life: a new node is taken in with `join`, and `init` there founds a second cluster."
+        after_help = "Example:\n  tandem cluster init --node 192.0.2.10:7200\n\nRun it once for each cluster: a new node is taken in with `join`, and `init` there founds a second cluster."
     )]
     Init,
     /// Let another running node, whose disk is new, join.
     #[command(
-        after_help = "Examples:\n  tandem cluster join 192.0.2.20:7100 --node 192.0.2.10:7200\n  tandem cluster join 192.0.2.20:7100 --dry-run   (what the cluster bears before and after)\n  tandem cluster join 192.0.2.20:7100 --learner   (`tandem cluster promote` lets it vote later)\n\nThe address is the newcomer's [cluster] listen; --node names a member."
+        after_help = "Examples:\n  tandem cluster join 192.0.2.20:7100 --node 192.0.2.10:7200\n  tandem cluster join 192.0.2.20:7100 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster join 192.0.2.20:7100 --learner   (`tandem cluster promote` lets it vote later)\n\nThe address is the newcomer's [cluster] listen; --node names a member."
     )]
     Join(joining::Join),
     /// Let another running node, whose disk is new, take the place of one that is lost or stopped for ever.
     #[command(
-        after_help = "Examples:\n  tandem cluster replace 3 192.0.2.30:7100 --dry-run   (what the cluster bears before and after)\n  tandem cluster replace 3 192.0.2.30:7100             (shows the same, and asks)\n\nRemoves the one and lets the other join; it may have the same name, and has a number of its own. It votes if the other did. May be repeated."
+        after_help = "Examples:\n  tandem cluster replace 3 192.0.2.30:7100 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster replace 3 192.0.2.30:7100             (shows the same, and asks)\n\nRemoves the one and lets the other join; it may have the same name, and has a number of its own. It votes if the other did. May be repeated."
     )]
     Replace(joining::Replace),
     /// Let a member vote that does not.
     #[command(
-        after_help = "Examples:\n  tandem cluster promote 4 --dry-run   (what the cluster bears before and after)\n  tandem cluster promote 4\n\nIt votes once it has caught up."
+        after_help = "Examples:\n  tandem cluster promote 4 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster promote 4\n\nIt votes once it has caught up."
     )]
     Promote(OfMember),
     /// Take a member's vote away; it serves calls as before.
     #[command(
-        after_help = "Examples:\n  tandem cluster demote 4 --dry-run   (what the cluster bears before and after)\n  tandem cluster demote 4\n\nRefused when the others could decide nothing without it, and of the leader, which hands over first (`tandem cluster transfer`)."
+        after_help = "Examples:\n  tandem cluster demote 4 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster demote 4\n\nRefused when the others would have no quorum without it, and for the leader: transfer leadership first (`tandem cluster transfer`)."
     )]
     Demote(OfMember),
     /// Remove a node that is lost or stopped, for ever.
     #[command(
-        after_help = "Examples:\n  tandem cluster remove 3 --dry-run   (what the cluster bears before and after)\n  tandem cluster remove 3             (shows the same, and asks)\n\nIts number and its disk are never taken again; a new machine, or the same one with an empty data directory, joins under a new number."
+        after_help = "Examples:\n  tandem cluster remove 3 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster remove 3             (shows the same, and asks)\n\nIts number and its disk are never taken again; a new machine, or the same one with an empty data directory, joins under a new number."
     )]
     Remove(Removal),
-    /// Who is there, who leads, how much there is to do.
+    /// Show the nodes, the leader, and the totals of the queues.
     #[command(
         after_help = "Examples:\n  tandem cluster status\n  tandem cluster status --consistency local   (works also on a node that is cut off)\n  tandem cluster status --output json"
     )]
@@ -99,7 +99,7 @@ enum Command {
         after_help = "Example:\n  tandem cluster restore --from /mnt/backups/monday --config /etc/tandem/node.toml\n\ndocs/operating/backup-and-restore.md goes through it step by step."
     )]
     Restore(stopped::Restore),
-    /// Give a node's calls to other nodes and relays, unheard, before it or its relay is stopped.
+    /// Move a node's calls to other nodes and relays, without a gap in audio, before it or its relay is stopped.
     #[command(
         after_help = "Examples:\n  tandem cluster drain 1 --wait   (until no call is left there)\n  tandem cluster serve 1          (it takes calls again; so does its next start)"
     )]
@@ -212,7 +212,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             }
             Command::Status { reading } => {
                 let mut reply = look(&session, reading.consistency.into()).await?;
-                // One that is being replaced says nothing of the cluster; the others do.
+                // A node with a new disk knows no cluster, so ask the others.
                 while reply.cluster.is_empty() && session.skip_first() {
                     match look(&session, reading.consistency.into()).await {
                         Ok(other) => reply = other,
@@ -237,12 +237,12 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     })
 }
 
-/// A node whose disk was lost looks as new as the first one of all: where another of the named nodes has a cluster,
-/// this one belongs to it.
+/// A node that lost its disk looks like the very first node. Refuses `init` when another of the named nodes already
+/// has a cluster.
 async fn refuse_second_cluster(session: &Session) -> Result<(), CliError> {
     let mut others = session.clone();
     while others.skip_first() {
-        // Who does not answer within a moment is not there yet, as when the first cluster is founded.
+        // A node that does not answer at once may not be running yet, as when the first cluster is founded.
         let request = StatusRequest { consistency: Consistency::Local.into() };
         let known = others
             .look_once(|channel| async move { ClusterClient::new(channel).status(request).await });
@@ -262,7 +262,17 @@ async fn refuse_second_cluster(session: &Session) -> Result<(), CliError> {
 
 pub(super) async fn look(session: &Session, consistency: i32) -> Result<StatusReply, CliError> {
     let request = StatusRequest { consistency };
-    session.look(|channel| async move { ClusterClient::new(channel).status(request).await }).await
+    let reply =
+        session.look(|channel| async move { ClusterClient::new(channel).status(request).await });
+    reply.await.map(with_states)
+}
+
+/// Fills in each node's `state` in the reply of an older node, which sends it only as `life`.
+pub(super) fn with_states(mut reply: StatusReply) -> StatusReply {
+    for node in reply.nodes.iter_mut().filter(|node| node.state.is_empty()) {
+        node.state = node.life.clone();
+    }
+    reply
 }
 
 async fn set_role(session: &Session, node: u64, role: Role) -> Result<SetRoleReply, CliError> {
@@ -272,7 +282,7 @@ async fn set_role(session: &Session, node: u64, role: Role) -> Result<SetRoleRep
         .await
 }
 
-/// Says how far the members are that catch up, until the work is done.
+/// Reports the progress of members that catch up, until the work is done.
 pub(super) async fn with_progress<T>(session: &Session, work: impl Future<Output = T>) -> T {
     let mut work = std::pin::pin!(work);
     let mut said = Vec::new();
@@ -285,7 +295,7 @@ pub(super) async fn with_progress<T>(session: &Session, work: impl Future<Output
             done = &mut work => return done,
             status = looked => status,
         };
-        // Who cannot be asked just now is asked again: the work itself says if it fails.
+        // Ignore a failed status call: the work reports its own errors.
         let Ok(status) = status else { continue };
         let now: Vec<String> =
             status.nodes.iter().filter_map(|node| behind(node, status.last_log_index)).collect();
@@ -350,7 +360,7 @@ fn takes_calls(node: &Node) -> String {
 
 /// What an upgrade waits for: new rules begin when every node's program knows them.
 fn upgrade(reply: &StatusReply) -> String {
-    let members = || reply.nodes.iter().filter(|node| node.life != "removed");
+    let members = || reply.nodes.iter().filter(|node| node.state != "removed");
     let newest = members().map(|node| node.supports).max().unwrap_or_default();
     if newest <= reply.machine_version {
         return String::new();
@@ -380,7 +390,7 @@ fn status(reply: &StatusReply) -> String {
             node.id.to_string(),
             node.name.clone(),
             node.site.clone(),
-            node.life.clone(),
+            node.state.clone(),
             node.role.clone(),
             takes_calls(node),
             node.epoch.to_string(),
@@ -395,13 +405,13 @@ fn status(reply: &StatusReply) -> String {
         "node",
         "name",
         "site",
-        "life",
+        "state",
         "role",
         "takes calls",
         "epoch",
         "legs",
         "disk",
-        "away",
+        "round trip",
         "relay",
         "api",
     ];
@@ -439,7 +449,19 @@ mod tests {
 
     use super::*;
 
-    // Goal: whoever waits for a newcomer hears how far it is, in the unit of what it is getting.
+    // Goal: the table shows a node's state under STATE, also when an older node sent it as `life`.
+    #[test]
+    fn the_state_from_an_older_node_is_shown() {
+        let node = Node { life: "lost".into(), round_trip_us: 12_300, ..Node::default() };
+        let reply =
+            StatusReply { cluster: "c".into(), nodes: vec![node], ..StatusReply::default() };
+        let text = status(&with_states(reply));
+        let column = |word| text.lines().find_map(|line| line.find(word)).expect(word);
+        assert_eq!(column("STATE"), column("lost"), "{text}");
+        assert!(text.contains("ROUND TRIP") && text.contains("12.3 ms"), "{text}");
+    }
+
+    // Goal: a newcomer's progress is shown in MiB during a snapshot, and in entries after it.
     #[test]
     fn progress_is_told() {
         let node = |role: &str, matched, copy: Option<(u64, u64)>| Node {

@@ -272,8 +272,8 @@ impl Session {
                         if effect == Effect::Change && matches!(last, Failed::Lost(_)) => {}
                     // A node that answers knows more than one that is away: that no majority is there.
                     Err(Failed::NotDone(text))
-                        if is_away(&text)
-                            && matches!(&last, Failed::NotDone(said) if !is_away(said) && !needs_a_person(said)) =>
+                        if is_unreachable(&text)
+                            && matches!(&last, Failed::NotDone(said) if !is_unreachable(said) && !needs_a_person(said)) =>
                         {}
                     // Of a look, a node's own words say more than that time ran out at the end.
                     Err(Failed::Lost(_))
@@ -335,7 +335,7 @@ impl Session {
 }
 
 /// Whether no node said it.
-fn is_away(text: &str) -> bool {
+fn is_unreachable(text: &str) -> bool {
     text.contains("cannot be reached")
 }
 

@@ -8,7 +8,7 @@ use tandem_proto::api::v1::{DrainReply, DrainRequest, Duty};
 use super::{CliError, Form, connect::Session, output};
 use crate::rpc::cluster_client::ClusterClient;
 
-/// How often a drain is looked at.
+/// How often a drain's progress is checked.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 /// Calls that can move have done so after this time.

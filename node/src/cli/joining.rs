@@ -13,7 +13,7 @@ use super::{
 };
 use crate::rpc::cluster_client::ClusterClient;
 
-/// Somebody who shall join.
+/// The node that joins.
 #[derive(Debug, Args)]
 pub(super) struct Join {
     /// Cluster address of the newcomer.
@@ -27,7 +27,7 @@ pub(super) struct Join {
     dry_run: bool,
 }
 
-/// Somebody who shall take another one's place.
+/// The node that replaces another.
 #[derive(Debug, Args)]
 pub(super) struct Replace {
     /// Number of the node that does not come back.
@@ -113,7 +113,7 @@ async fn ask(session: &Session, request: &JoinRequest) -> Result<JoinReply, CliE
         .await
 }
 
-/// Who would join; changes nothing. Asked first, so that nobody waits for minutes where nobody answers.
+/// Asks which node would join; changes nothing. It runs first, so that a wrong address fails at once.
 async fn foresee(session: &Session, request: &JoinRequest) -> Result<JoinReply, CliError> {
     let request = JoinRequest { dry_run: true, ..request.clone() };
     session

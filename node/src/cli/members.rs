@@ -12,7 +12,7 @@ use super::{
 };
 use crate::api::quorum::{self, Change};
 
-/// A member, and whether only to look.
+/// A member to change, or to preview the change for.
 #[derive(Debug, Args)]
 pub(super) struct OfMember {
     /// Number of the node.
@@ -46,14 +46,16 @@ pub(super) struct Preview {
     node: u64,
     name: String,
     site: String,
+    state: String,
+    /// The older name of `state`, for scripts.
     life: String,
     role: String,
     now: Quorum,
-    /// Nobody knows it who hears no majority.
+    /// Unknown when the answering node hears no majority.
     after: Option<Quorum>,
     /// Why it would be refused now.
     refusal: Option<String>,
-    /// What it does not better, though one may think so.
+    /// A hint when the change gains less than it seems to.
     note: Option<String>,
 }
 
@@ -71,11 +73,22 @@ impl Preview {
             }
         };
         let note = after.as_ref().and_then(|after| in_vain(change, node, &now, after));
-        let Node { name, site, life, role, .. } = node.clone();
-        Ok(Self { node: number, name, site, life, role, now, after, refusal, note })
+        let Node { name, site, state, role, .. } = node.clone();
+        Ok(Self {
+            node: number,
+            name,
+            site,
+            life: state.clone(),
+            state,
+            role,
+            now,
+            after,
+            refusal,
+            note,
+        })
     }
 
-    /// What it would do that somebody joins, in the place of `leaves` if that is given.
+    /// The preview of a join that replaces `leaves`, if given.
     pub(super) fn of_newcomer(
         known: &StatusReply,
         newcomer: Newcomer,
@@ -86,7 +99,7 @@ impl Preview {
         let votes = |node: &Node| node.id == id && matches!(node.role.as_str(), "leader" | "voter");
         let will_vote = newcomer.role == Role::Voter || known.nodes.iter().any(votes);
         let role = if will_vote { "voter" } else { "learner" }.to_owned();
-        let node = Node { id, name, site, region, role, life: "up".to_owned(), ..Node::default() };
+        let node = Node { id, name, site, region, role, state: "up".to_owned(), ..Node::default() };
         let now = now(known);
         let after = (!now.cut_off).then(|| quorum::joined(&known.nodes, &node, leaves));
         let Node { name, site, role, .. } = node;
@@ -96,11 +109,23 @@ impl Preview {
                 leaver.node,
                 leaver.name,
                 or_dash(&leaver.site),
-                leaver.life
+                leaver.state
             )
         });
         let refusal = leaver.and_then(|leaver| leaver.refusal);
-        Ok(Self { node: id, name, site, life: "new".to_owned(), role, now, after, refusal, note })
+        let state = "new".to_owned();
+        Ok(Self {
+            node: id,
+            name,
+            site,
+            life: state.clone(),
+            state,
+            role,
+            now,
+            after,
+            refusal,
+            note,
+        })
     }
 
     /// Shows it, and asks.
@@ -116,14 +141,14 @@ impl Preview {
     }
 
     pub(super) fn text(&self) -> String {
-        let Self { node, name, site, life, role, now, after, refusal, note } = self;
+        let Self { node, name, site, state, life: _, role, now, after, refusal, note } = self;
         let after = match after {
             Some(after) => quorum::text(after),
             None => "not known here: name nodes that hear the majority, with --node".to_owned(),
         };
         let more = [refusal, note].into_iter().flatten().map(|text| format!("\n{text}"));
         format!(
-            "node {node}: {name} at {}, {life}, {role}\nnow:   {}\nafter: {after}{}",
+            "node {node}: {name} at {}, {state}, {role}\nnow:   {}\nafter: {after}{}",
             or_dash(site),
             quorum::text(now),
             more.collect::<String>()
@@ -136,10 +161,10 @@ fn now(known: &StatusReply) -> Quorum {
     Quorum { cut_off, changing, ..quorum::of(&known.nodes) }
 }
 
-/// A node that is away is demoted so that the others bear more; with three voters they do not.
+/// Operators demote a node that is down so that the cluster tolerates more losses; with three voters it does not.
 fn in_vain(change: Change, node: &Node, now: &Quorum, after: &Quorum) -> Option<String> {
-    let is_away = change == Change::Demote && node.life != "up" && after.voters < now.voters;
-    (is_away && after.spare <= now.spare).then(|| {
+    let is_down = change == Change::Demote && node.state != "up" && after.voters < now.voters;
+    (is_down && after.spare <= now.spare).then(|| {
         format!(
             "this alone lets no more nodes be lost than now, and node {} would be no help to decide when it comes back",
             node.id
@@ -147,7 +172,7 @@ fn in_vain(change: Change, node: &Node, now: &Quorum, after: &Quorum) -> Option<
     })
 }
 
-/// What one of the named nodes knows, also when no majority answers: the first that hears one, if there is any.
+/// The status from the first named node that hears a majority, or else from any that answers.
 pub(super) async fn known(session: &Session) -> Result<StatusReply, CliError> {
     let knows = |reply: &StatusReply| {
         !reply.cluster.is_empty() && !reply.quorum.as_ref().is_some_and(|quorum| quorum.cut_off)
@@ -155,7 +180,7 @@ pub(super) async fn known(session: &Session) -> Result<StatusReply, CliError> {
     let mut session = session.clone();
     let mut best = look(&session, Consistency::Local.into()).await?;
     while !knows(&best) && session.skip_first() {
-        // Who does not answer knows nothing better.
+        // Skip a node that does not answer.
         let Ok(other) = look(&session, Consistency::Local.into()).await else { break };
         if best.cluster.is_empty() || knows(&other) {
             best = other;
@@ -175,7 +200,7 @@ pub(super) async fn preview(
     output::print(form, &preview, Preview::text)
 }
 
-/// Shows who would be removed and what the cluster bears then, and asks.
+/// Shows who would be removed and which losses the cluster tolerates then, and asks.
 pub(super) async fn confirm_removal(session: &Session, number: u64) -> Result<(), CliError> {
     let preview = Preview::of(&known(session).await?, Change::Remove, number)?;
     let note = Some("its number and its disk are never taken again".to_owned());
@@ -186,41 +211,41 @@ pub(super) async fn confirm_removal(session: &Session, number: u64) -> Result<()
 mod tests {
     use super::*;
 
-    fn cluster(lives: &[&str], cut_off: bool) -> StatusReply {
-        let node = |(index, life): (usize, &&str)| Node {
+    fn cluster(states: &[&str], cut_off: bool) -> StatusReply {
+        let node = |(index, state): (usize, &&str)| Node {
             id: index as u64 + 1,
             name: format!("node-{}", index + 1),
             site: "lon".to_owned(),
             role: "voter".to_owned(),
-            life: (*life).to_owned(),
+            state: (*state).to_owned(),
             region: format!("region-{index}"),
             ..Node::default()
         };
         StatusReply {
             cluster: "cluster_1".to_owned(),
-            nodes: lives.iter().enumerate().map(node).collect(),
+            nodes: states.iter().enumerate().map(node).collect(),
             quorum: Some(Quorum { cut_off, ..Quorum::default() }),
             ..StatusReply::default()
         }
     }
 
-    // Goal: who thinks of taking an absent node's vote away hears whether the cluster gains anything by it.
+    // Goal: the preview of demoting a node that is down says whether the cluster gains anything by it.
     #[test]
     fn a_demotion_that_wins_nothing_says_so() {
-        for (lives, wins) in [
+        for (states, wins) in [
             (&["up", "up", "lost"][..], false),
             (&["up", "up", "up", "lost"], true),
             (&["up", "up", "up", "up", "lost"], false),
         ] {
-            let number = lives.len() as u64;
-            let preview = Preview::of(&cluster(lives, false), Change::Demote, number).unwrap();
-            assert_eq!(preview.note.is_none(), wins, "{lives:?}: {preview:?}");
-            let removal = Preview::of(&cluster(lives, false), Change::Remove, number).unwrap();
+            let number = states.len() as u64;
+            let preview = Preview::of(&cluster(states, false), Change::Demote, number).unwrap();
+            assert_eq!(preview.note.is_none(), wins, "{states:?}: {preview:?}");
+            let removal = Preview::of(&cluster(states, false), Change::Remove, number).unwrap();
             assert_eq!(removal.note, None, "a node that is gone for good helps nobody");
         }
     }
 
-    // Goal: a node that is cut off does not tell what would come of a change: it knows lives as they were.
+    // Goal: a node that is cut off does not predict the result of a change: its states may be out of date.
     #[test]
     fn who_hears_no_majority_foretells_nothing() {
         let preview = Preview::of(&cluster(&["up", "up", "up"], true), Change::Remove, 3).unwrap();

@@ -60,7 +60,7 @@ const STATUSES: [(u16, &str); 20] = [
     (603, "603"),
 ];
 
-/// Runs call control.
+/// Updates SIP metrics and traces.
 #[derive(Debug)]
 pub(super) struct Meter {
     observed: Arc<Observed>,

@@ -34,7 +34,7 @@ impl Notes {
         }
         if matches!(note, Note::Held) && !self.had_a_lease {
             // Every node begins without one.
-            tracing::info!("no lease yet: nothing is originated");
+            tracing::info!("no lease yet: this node starts no SIP requests");
             return;
         }
         self.had_a_lease |= matches!(note, Note::Released);
@@ -76,7 +76,7 @@ impl Notes {
             }
             Note::PeerForgot { leg } => {
                 let (contact, agent) = self.whose(leg);
-                tracing::info!(%leg, contact, agent, "a phone or carrier knows its call no more");
+                tracing::info!(%leg, contact, agent, "a phone or carrier no longer knows its call");
             }
             _ => {}
         }
@@ -161,7 +161,7 @@ fn log(note: &Note) {
             tracing::info!(%leg, status, "a takeover is not settled: it is tried again");
         }
         Note::SessionsLost { relay, legs } => {
-            tracing::warn!(%relay, legs, "a relay runs anew: its sessions are made again");
+            tracing::warn!(%relay, legs, "a relay has restarted: its sessions are created again");
         }
         Note::MediaMoved { leg, from, to } => {
             tracing::warn!(%leg, %from, %to, "the media of a leg moves to another relay");
@@ -169,9 +169,9 @@ fn log(note: &Note) {
         Note::MediaHandedOver { leg, from, to } => {
             tracing::info!(%leg, %from, %to, "the media of a leg has left a relay that is about to end");
         }
-        Note::LegDropped { leg } => tracing::info!(%leg, "this node acts for a leg no longer"),
+        Note::LegDropped { leg } => tracing::info!(%leg, "this node no longer acts for a leg"),
         Note::UnownedEnded { leg } => {
-            tracing::info!(%leg, "a phone was in a call that nobody had: it is ended");
+            tracing::info!(%leg, "a phone was in a call that no node owns: the call is ended");
         }
         Note::LegOver { leg } => tracing::debug!(%leg, "a leg is over"),
         Note::CallRefused { .. }
@@ -187,12 +187,14 @@ fn log(note: &Note) {
             tracing::info!(%leg, "an agent pressed the transfer key, which does nothing yet");
         }
         Note::Held if journal::is_stopping() => {}
-        Note::Held => tracing::warn!("the lease has run out: nothing is originated"),
-        Note::Released => tracing::info!("the lease is held: requests may be originated"),
+        Note::Held => tracing::warn!("the lease has run out: this node starts no SIP requests"),
+        Note::Released => tracing::info!("the lease is held: this node may start SIP requests"),
         Note::ProposalRefused { leg, why } => {
             let leg = leg.map(|leg| leg.to_string());
-            tracing::info!(leg, why, "the log refused what this node told");
+            tracing::info!(leg, why, "the log refused a command of this node");
         }
-        Note::Unexpected { what } => tracing::warn!(what, "something unexpected was survived"),
+        Note::Unexpected { what } => {
+            tracing::warn!(what, "call control met an unexpected condition and continues")
+        }
     }
 }

@@ -107,7 +107,7 @@ impl Relays {
         let channel = match self.peers.channel(&control.to_string(), Purpose::Relay) {
             Ok(channel) => channel,
             Err(error) => {
-                tracing::error!(relay = %id, %error, "the relay's address is not one");
+                tracing::error!(relay = %id, %error, "the relay's address is invalid");
                 return None;
             }
         };

@@ -5,9 +5,11 @@
 mod arrows;
 mod commands;
 mod containers;
+mod cycles;
 mod dependencies;
 mod deploy;
 mod documents;
+mod imports;
 mod purity;
 
 use std::{fs, path::PathBuf};

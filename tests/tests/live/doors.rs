@@ -430,7 +430,7 @@ async fn wrong_addresses_are_named() {
         (&["cluster", "join", &raft], &api, 1, "which is asked"),
         (&["cluster", "join", "127.0.0.1"], &api, 2, "port is missing"),
         (&["cluster", "remove", "9"], &api, 1, "not in this cluster"),
-        (&["cluster", "remove", "9", "--yes"], &api, 1, "cluster's books"),
+        (&["cluster", "remove", "9", "--yes"], &api, 1, "is not in this cluster"),
         (&["contact", "list", "--queue", "nope"], &api, 1, "no queue nope"),
     ] {
         let (ended, said) = run(words, node);

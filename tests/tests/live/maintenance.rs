@@ -31,7 +31,7 @@ async fn a_host_is_emptied_and_restarted() {
     let legs = status.nodes.iter().find(|row| row.id.to_string() == node).map(|row| row.legs);
     assert_eq!(legs, Some(1), "it serves again");
 
-    let alarms = ["ERROR", "a relay runs anew", "moves to another relay"];
+    let alarms = ["ERROR", "a relay has restarted", "moves to another relay"];
     let is_alarm = |line: &str| alarms.iter().any(|alarm| line.contains(alarm));
     for node in 0..3 {
         let log = center.lab.log(node);

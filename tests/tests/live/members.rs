@@ -129,7 +129,8 @@ async fn a_lost_node_is_replaced() {
     assert_eq!(json(&lab, &[0], &replace)["node"], 3);
     lab.cluster.until_up(&[0, 2]).await.unwrap();
     let status = json(&lab, &[2], &["cluster", "status"]);
-    assert_eq!(status["nodes"][1]["life"], "removed", "{status}");
+    assert_eq!(status["nodes"][1]["state"], "removed", "{status}");
+    assert_eq!(status["nodes"][1]["life"], "removed", "the older name stays: {status}");
     assert_eq!(status["nodes"][2]["role"], "learner", "the lost one had no vote: {status}");
     // The one before is forgotten now.
     assert_eq!(json(&lab, &[0], &replace)["voters"], 2);

@@ -118,7 +118,7 @@ async fn look_with(session: &Session, consistency: i32) -> Result<Center, CliErr
         let (client, request) = (StatisticsClient::new(way), request.clone());
         async { client.max_decoding_message_size(FIGURES_BYTES_MAX).intervals(request).await }
     });
-    Ok(Center::new(status, sites.sites, queues, quarter.await?.queues))
+    Ok(Center::new(super::cluster::with_states(status), sites.sites, queues, quarter.await?.queues))
 }
 
 /// The terminal as `top` needs it, until this is dropped.

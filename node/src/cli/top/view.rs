@@ -92,7 +92,7 @@ impl Center {
             let styled = table.lines().zip([Style::Head].into_iter().chain(styles));
             lines.extend(styled.map(|(text, style)| Line { text: text.to_owned(), style }));
         };
-        let nodes = || self.status.nodes.iter().filter(|node| node.life != "removed");
+        let nodes = || self.status.nodes.iter().filter(|node| node.state != "removed");
         add(
             table(["node", "site", "role", "state", "legs", "takes calls"], nodes().map(node)),
             nodes().map(|node| node.takes_calls != "yes").collect(),
@@ -146,7 +146,7 @@ fn node(node: &Node) -> [String; 6] {
         node.name.clone(),
         node.site.clone(),
         node.role.clone(),
-        node.life.clone(),
+        node.state.clone(),
         node.legs.to_string(),
         takes,
     ]

@@ -52,7 +52,7 @@ pub enum NotCommitted {
     #[error("another node leads")]
     NotLeader(Option<NodeId>),
     /// This node leads but has no quorum; nothing was done.
-    #[error("no quorum hears this leader")]
+    #[error("this leader has no quorum")]
     NoQuorum,
     /// Whether it was done is not known; the same numbers may be proposed again.
     #[error("the outcome is not known yet")]
@@ -241,7 +241,7 @@ fn withdraw(command: &mut Command, gave_up: impl Fn(NodeId, Epoch) -> bool) {
     if let Command::NodeLost { node, epoch, evidence: Evidence::LeaseExpired } = command
         && !gave_up(*node, *epoch)
     {
-        tracing::info!(%node, %epoch, "an earlier leader's verdict on a lease is withdrawn");
+        tracing::info!(%node, %epoch, "an earlier leader's report of an expired lease is ignored");
         *epoch = Epoch(0);
     }
 }

@@ -109,7 +109,7 @@ impl Elections {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Advice {
     /// The next start derives longer timeouts.
-    #[error("restart this node at a quiet time: it waits longer then")]
+    #[error("restart this node at a quiet time: it then uses longer election timeouts")]
     Restart,
     /// The settings fix the timeouts.
     #[error(

@@ -142,9 +142,9 @@ mod tests {
         assert!(!lost(4, 101_000));
         assert_eq!(table.renew_at(node, Epoch(4), at(101_000)), LeaseDecision::Given);
         assert!(!lost(4, 102_000));
-        assert!(!lost(5, 110_000), "a new life");
+        assert!(!lost(5, 110_000), "a new epoch");
         assert_eq!(table.renew_at(node, Epoch(4), at(110_500)), LeaseDecision::Given);
-        assert!(lost(5, 111_001), "what an earlier life says does not count");
+        assert!(lost(5, 111_001), "a request of an earlier epoch does not count");
         table.forget();
         assert!(!lost(5, 112_000), "a new leadership");
     }

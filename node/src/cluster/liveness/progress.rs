@@ -16,7 +16,7 @@ const DEAD_CHECKS: u32 = 50;
 pub struct ProgressCounter(AtomicU64);
 
 impl ProgressCounter {
-    /// One more turn.
+    /// Counts one turn.
     pub fn advance(&self) {
         self.0.fetch_add(1, Relaxed);
     }

@@ -56,7 +56,7 @@ pub(crate) async fn set(
 /// Whether the node is draining now; an error when the wanted duty is not allowed.
 fn judge(machine: &Machine, node: NodeId, wanted: DutySpec) -> Result<bool, Status> {
     let row = machine.nodes().get(&node).filter(|row| row.is_member()).ok_or_else(|| {
-        Status::not_found(format!("there is no {node}: `tandem cluster status` lists who is"))
+        Status::not_found(format!("there is no {node}: `tandem cluster status` lists the nodes"))
     })?;
     let others = |row: &&Node| row.id != node && row.is_up() && !row.is_draining();
     if wanted == DutySpec::Draining && machine.nodes().iter().find(others).is_none() {

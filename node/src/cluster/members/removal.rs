@@ -30,7 +30,7 @@ pub(crate) async fn remove(
 ) -> Result<u64, Status> {
     if core.store.read(|replica, _| replica.0.nodes().get(&node).is_none()) {
         return Err(Status::not_found(format!(
-            "{node} is not in this cluster's books: `tandem cluster status` lists who is"
+            "{node} is not in this cluster: `tandem cluster status` lists its nodes"
         )));
     }
     // It may vote without being up: while it catches up, or when its registration is refused.
@@ -83,7 +83,9 @@ pub(crate) async fn finish(core: Arc<Core>, removed: Vec<NodeId>) {
         match remove_voter(&core, node).await {
             Ok(voters) => tracing::info!(%node, voters, "a removed node is out of the membership"),
             // The leader retries later.
-            Err(status) => tracing::info!(%node, %status, "a removed node is a member still"),
+            Err(status) => {
+                tracing::info!(%node, %status, "a removed node is still in Raft's membership")
+            }
         }
     }
 }
@@ -110,7 +112,7 @@ pub(crate) async fn remove_voter(core: &Arc<Core>, node: NodeId) -> Result<u64, 
 
 fn not_seen(node: NodeId, why: &str) -> Status {
     Status::unknown(format!(
-        "{node} is out of the cluster's books, and it is not known whether it is out of the voters \
-         ({why}): the leader ends that within half a minute; look with `tandem cluster status`"
+        "{node} is recorded as removed, and it is not known whether it is out of the voters \
+         ({why}): the leader completes that within half a minute; look with `tandem cluster status`"
     ))
 }

@@ -64,7 +64,7 @@ impl Role {
 
 fn unknown(role: i32) -> Status {
     Status::invalid_argument(format!(
-        "role {role} is not known here: whoever asks is of a newer version"
+        "role {role} is not known here: the caller runs a newer version"
     ))
 }
 
@@ -122,7 +122,7 @@ pub(crate) async fn set(
         (_, None) => {
             let record = newcomer.ok_or_else(|| {
                 Status::not_found(format!(
-                    "{node} is no member: `tandem cluster status` lists who is"
+                    "{node} is no member: `tandem cluster status` lists the members"
                 ))
             })?;
             snapshots::prepare_copy(core).await;
@@ -195,7 +195,7 @@ pub(super) async fn change(
     };
     let not_known = |why: &str| {
         Status::unknown(format!(
-            "{why}, and it is not known whether {node}'s place has changed: look with `tandem cluster status`"
+            "{why}, and it is not known whether {node}'s role has changed: look with `tandem cluster status`"
         ))
     };
     match tokio::time::timeout(STEP_WITHIN, tokio::spawn(work)).await {
@@ -233,7 +233,7 @@ async fn take(core: &Core, step: ChangeMembers<u64, NodeRecord>) -> Result<usize
             "the members cannot be changed now: {error}; repeat the command"
         )),
         false => Status::unknown(format!(
-            "the change of the members was interrupted, and the next leader ends it if it was begun ({error}): look \
+            "the change of the members was interrupted, and the next leader completes it if it was begun ({error}): look \
              with `tandem cluster status`"
         )),
     })
@@ -260,7 +260,7 @@ pub(crate) async fn end_half_done(core: &Core) {
     };
     if let Err(status) = ended.await {
         // The leader retries later.
-        tracing::info!(%status, "a change of the voters is half done still");
+        tracing::info!(%status, "a change of the voters is still incomplete");
     }
 }
 
@@ -299,7 +299,7 @@ pub(crate) fn may_decide(voters: u64, up: u64) -> Result<(), String> {
         (0, _) => Err("it is the only voter".to_owned()),
         (_, up) if up < majority => Err(format!(
             "without it {up} of {voters} voters would be up, and {majority} are needed; start the others, or remove \
-             who does not come back"
+             the nodes that will not come back"
         )),
         _ => Ok(()),
     }

@@ -108,7 +108,7 @@ impl Observed {
                 self.epoch_ended.send_replace(Some(*epoch));
             }
             Effect::EpochEnded { node, epoch } => {
-                tracing::info!(%node, %epoch, "a node's life is over: its legs are taken over");
+                tracing::info!(%node, %epoch, "a node's epoch has ended: its legs are taken over");
             }
             Effect::DigestDue { index, digest } => {
                 self.digest.send_replace(Some((*index, *digest)));

@@ -297,7 +297,7 @@ impl Membership {
             min_ms = elections.min_ms,
             max_ms = elections.max_ms,
             round_trip_ms = farthest.map(|round_trip| round_trip.as_millis()),
-            "elections wait as the distance between the nodes asks"
+            "election timeouts are set"
         );
         let stall = Duration::from_millis(elections.max_ms);
         let round_trips = RoundTrips::remembering(farthest);
@@ -364,25 +364,25 @@ impl Membership {
         let kept_for = self.config.node.history_kept_for();
         self.run_vital("the clock", keep_clock(core()));
         self.run_vital("the heartbeat", raft_timers::run(core()));
-        self.run_vital("the leader's part", leader::run(core()));
+        self.run_vital("the leader's task", leader::run(core()));
         tokio::spawn(tell_leaders(core()));
-        self.run_vital("what builds snapshots", snapshots::keep(core()));
+        self.run_vital("the snapshot task", snapshots::keep(core()));
         let data_dir = self.config.node.data_dir.clone();
         tokio::spawn(round_trip_probe::run(core(), data_dir.clone()));
         tokio::spawn(health_check::run(core(), data_dir));
-        self.run_vital("the digests' reports", registration::report_digests(core()));
+        self.run_vital("the task that reports digests", registration::report_digests(core()));
         tokio::spawn(retention::keep(core().store.clone(), kept_for));
         tokio::spawn(scrub::keep(core().store.clone()));
         tokio::spawn(history::keep_whole(core(), kept_for));
         let (raft, exit) = (core().raft.clone(), self.exit.clone());
-        self.run_vital("the watch over Raft", async move {
+        self.run_vital("the task that watches Raft", async move {
             if let Some(reason) = raft_exit::until_ended(&raft).await {
                 end(&exit, reason);
             }
         });
         let (exit, registrations) = (self.exit.clone(), self.registrations.clone());
         let (core, config) = (core(), Arc::clone(&self.config));
-        self.run_vital("this node's life", async move {
+        self.run_vital("the registration task", async move {
             if let Err(reason) = registration::run(core, config, registrations).await {
                 end(&exit, reason);
             }

@@ -176,7 +176,9 @@ async fn fill(core: &Core, kept_for: Millis) -> Result<Filled, StoreError> {
     }
     core.store.history_remove(GAP.to_vec(), [GAP, &[0]].concat()).await?;
     if is_whole {
-        tracing::info!("the history is whole: events and ended contacts behind the snapshot came");
+        tracing::info!(
+            "the history is whole: the events and ended contacts that the snapshot skipped have arrived"
+        );
     } else {
         tracing::warn!("no node has all events and ended contacts: this one has what others had");
     }

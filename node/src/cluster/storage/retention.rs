@@ -38,7 +38,7 @@ pub(crate) async fn keep(store: StoreHandle<Replica>, kept_for: Duration) {
             drop_contacts(&store, kept_for, &mut place).await
         };
         if let Err(error) = done.await {
-            tracing::debug!(%error, "what is old is not dropped now");
+            tracing::debug!(%error, "old history cannot be deleted now");
             if store.fatal().is_some() {
                 return;
             }
@@ -199,7 +199,7 @@ mod tests {
         ] {
             checks.set(0);
             assert_eq!(cut(events, now, &checks), expected, "{events} events at {now}");
-            assert!(checks.get() <= 30, "{} looks", checks.get());
+            assert!(checks.get() <= 30, "{} reads", checks.get());
         }
     }
 

@@ -11,7 +11,7 @@ const EVERY: Duration = Duration::from_secs(24 * 60 * 60);
 /// A tenth of what a slow disk gives.
 const PACE: Pace = Pace::MibPerSecond(16);
 
-/// Reads for as long as the store works. Damage ends the node, and the reason says what to do.
+/// Runs until the store fails. Damage stops the node, with a message that says what to do.
 pub(crate) async fn keep(store: StoreHandle<Replica>) {
     // Nodes that were started together do not read together.
     let share = crate::entropy::random_u128() as u32;
@@ -26,7 +26,7 @@ pub(crate) async fn keep(store: StoreHandle<Replica>) {
         });
         let Ok(Ok((report, snapshot))) = reading.await else { return };
         if snapshot == SnapshotState::Whole {
-            tracing::info!(?report, "everything on this node's disk was read, and is whole");
+            tracing::info!(?report, "all of this node's data was read, and no damage was found");
         }
     }
 }

@@ -53,7 +53,7 @@ impl CalendarExtender {
             Err(error) => {
                 if self.unreadable.insert(calendar.id) {
                     let name = &calendar.name;
-                    tracing::warn!(%name, %error, "a calendar cannot be compiled anew");
+                    tracing::warn!(%name, %error, "a calendar cannot be recompiled");
                 }
                 None
             }

@@ -33,7 +33,7 @@ const LEADING_CHECKS: u32 = 30;
 /// A node that was too slow as leader loses its priority for this long, because it looks healthy again as soon as it
 /// follows.
 const NOT_PREFERRED_FOR: Duration = Duration::from_secs(600);
-/// Pause between two such warnings.
+/// Pause between two warnings about free space.
 const WARN_EVERY: Duration = Duration::from_secs(600);
 
 /// Runs until the store fails.

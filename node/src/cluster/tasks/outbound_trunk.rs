@@ -41,9 +41,11 @@ pub(crate) async fn keep(
             continue;
         }
         match core.propose(command, TELL_WITHIN).await {
-            Ok(Ok(_)) => tracing::info!("the cluster knows by which trunk this node calls out"),
-            Ok(Err(rejection)) => tracing::warn!(%rejection, "the trunk to call out by is refused"),
-            Err(error) => tracing::debug!(%error, "the trunk to call out by is not told yet"),
+            Ok(Ok(_)) => tracing::info!("the cluster has recorded this node's outbound trunk"),
+            Ok(Err(rejection)) => {
+                tracing::warn!(%rejection, "the cluster refused this node's outbound trunk")
+            }
+            Err(error) => tracing::debug!(%error, "the outbound trunk is not recorded yet"),
         }
     }
 }

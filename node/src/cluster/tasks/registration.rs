@@ -63,7 +63,7 @@ pub(crate) async fn run(
         registrations.send_replace(Some(grant));
         renew_until_ended(&core, grant.epoch, &mut calls).await?;
         if !journal::is_stopping() {
-            tracing::warn!(epoch = %grant.epoch, "this life is over: beginning anew");
+            tracing::warn!(epoch = %grant.epoch, "this node's epoch has ended: it registers again");
         }
         core.lease.ended();
         core.proposer.end_epoch();
@@ -104,11 +104,15 @@ pub(crate) async fn stop(core: &Core) {
     }
     match core.propose(Command::StopNode, STOP_WITHIN).await {
         Ok(Ok(_)) => tracing::info!("the cluster knows that this node stops"),
-        Ok(Err(rejection)) => tracing::warn!(%rejection, "the cluster refused the goodbye"),
+        Ok(Err(rejection)) => {
+            tracing::warn!(%rejection, "the cluster refused to record that this node stops")
+        }
         // The end of the epoch fails its proposals, including this one, so check the state instead.
         Err(error) => match tokio::time::timeout(STOP_APPLIED_WITHIN, until_stopped(core)).await {
             Ok(()) => tracing::info!("the cluster knows that this node stops"),
-            Err(_) => tracing::warn!(%error, "nobody heard the goodbye: the lease will run out"),
+            Err(_) => {
+                tracing::warn!(%error, "the cluster was not told that this node stops: its lease will run out")
+            }
         },
     }
 }
@@ -248,7 +252,7 @@ async fn renew_until_ended(
                 match calls.check(core.call_progress.turns()) {
                     Progress::Moving => {}
                     Progress::Stalled => {
-                        tracing::error!("calls are not served: the lease is left to run out");
+                        tracing::error!("call control hangs: the lease is not renewed");
                         // A leader never declares itself lost, so another node must lead.
                         if leaving.as_ref().is_none_or(JoinHandle::is_finished) {
                             let core = Arc::clone(core);
@@ -260,7 +264,7 @@ async fn renew_until_ended(
                 }
                 if applying.check(core.applying()) != Progress::Moving {
                     tracing::error!(
-                        "what the cluster decides is not carried out here, perhaps because the disk hangs: the lease is \
+                        "committed entries are not applied here, perhaps because the disk hangs: the lease is \
                          left to run out"
                     );
                     continue;

@@ -51,7 +51,7 @@ pub(crate) async fn run(core: Arc<Core>, data_dir: PathBuf) {
             continue;
         };
         if let Err(error) = saved.update(farthest).await {
-            tracing::warn!(%error, "how far away the nodes are is not written down beside the data");
+            tracing::warn!(%error, "the longest round trip cannot be saved in the data directory");
         }
         let times = core.elections;
         let Some(advice) = times.advice(&core.config, farthest) else {
@@ -64,7 +64,7 @@ pub(crate) async fn run(core: Arc<Core>, data_dir: PathBuf) {
             tracing::warn!(
                 round_trip_ms = farthest.as_millis(),
                 election_min_ms = times.min_ms,
-                "a node is too far away for the times in force, and may count as lost while it is well: {advice}"
+                "the round trip to a node is too long for the timeouts in force, so a healthy node may be declared lost: {advice}"
             );
         }
     }

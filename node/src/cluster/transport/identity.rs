@@ -76,7 +76,9 @@ impl Member {
         }
         if claim.to != self.node {
             let (meant, this) = (claim.to, self.node);
-            return Err(refusal(format!("{meant} is meant, this is {this}: correct the address")));
+            return Err(refusal(format!(
+                "the call is for {meant}, but this is {this}: correct the address"
+            )));
         }
         if claim.to_disk != self.disk {
             return Err(wrong_disk(self.node, claim.to_disk, self.disk));
@@ -189,7 +191,7 @@ mod tests {
         assert!(claim(member(7, 1, 11), 2, 22).is_ok());
         for (caller, to, disk, part) in [
             (member(8, 1, 11), 2, 22, "two clusters do not mix"),
-            (member(7, 1, 11), 3, 22, "node_3 is meant"),
+            (member(7, 1, 11), 3, 22, "is for node_3"),
             (member(7, 1, 11), 2, 23, "(tandem cluster replace)"),
         ] {
             let status = claim(caller, to, disk).unwrap_err();

@@ -113,7 +113,7 @@ mod tests {
         for _ in 0..MEASUREMENTS {
             round_trips.measured(near, ms(120));
         }
-        assert_eq!(update_farthest(), Some(ms(120)), "the way has become longer");
+        assert_eq!(update_farthest(), Some(ms(120)), "the round trip has grown");
         assert_eq!(round_trips.update_farthest(&[near], &[near]), Some(ms(120)));
         assert_eq!(round_trips.to(far), None);
         assert_eq!(round_trips.update_farthest(&[], &[NodeId(1)]), None);
