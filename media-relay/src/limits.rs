@@ -9,6 +9,7 @@ use tandem_rtp::limits::{DATAGRAM_MAX, RTP_PACKET_MAX};
 /// Most sessions that may be configured: two sockets each must fit the ports of one address.
 pub const SESSIONS_CONFIGURABLE_MAX: u32 = 30_000;
 /// Open files that the relay needs beside its sessions.
+/// Each session needs two more; the relay does not start with fewer.
 pub const FILES_RESERVED: u64 = 256;
 /// Most media threads that may be configured.
 pub const WORKERS_MAX: u32 = 32;
@@ -25,7 +26,8 @@ pub const OWNER_CHECK_TICKS: u64 = 50;
 pub const POLL_EVENTS_MAX: usize = 256;
 /// Time to wait for a media thread to let go of a session that was ended.
 pub const LET_GO_MAX: Duration = Duration::from_millis(250);
-/// Ports tried before a session is refused for want of one.
+/// Ports tried for a new session.
+/// At the limit: the session is refused.
 pub const PORT_TRIES_MAX: usize = 16;
 
 /// Bytes in one segment of a TCP connection between nodes, relays and operators. Every path bears
@@ -40,26 +42,32 @@ pub const CALLS_PER_CONNECTION_MAX: u32 = 256;
 pub const CALL_BYTES_MAX: usize = 512 * 1024;
 /// Events that wait for one listener before it is cut off.
 pub const EVENTS_QUEUED_MAX: usize = 4_096;
-/// Nodes that may listen.
+/// Nodes that listen to one relay.
+/// At the limit: further ones are refused.
 pub const LISTENERS_MAX: usize = 64;
 /// Time that one call may take.
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for a TLS handshake of a caller.
 pub const TLS_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a relay that was asked to end goes on while its sessions are given to other relays. Units of the first release give
-/// it 10 s, of which stopping takes up to 2.
+/// Time for a stopping relay to hand its sessions over.
+/// At the limit: it exits anyway.
+///
+/// Units of the first release allow 10 s, of which stopping takes up to 2.
 pub const LEAVE_MAX: Duration = Duration::from_secs(7);
-/// The same while no session ends: nobody is there to take them over.
+/// Time that a stopping relay waits while no session leaves.
+/// At the limit: it exits anyway.
 pub const LEAVE_QUIET_MAX: Duration = Duration::from_secs(3);
 
-/// Other relays that a relay may be linked with.
+/// Links to other relays.
+/// At the limit: further ones are refused.
 pub const LINKS_MAX: usize = 64;
 /// Handshakes of links that may be under way.
 pub const LINK_HANDSHAKES_MAX: usize = 64;
 /// Time for a link's handshake and hello.
 pub const LINK_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
-/// Silence after which a link counts as lost.
+/// Silence on a link.
+/// At the limit: the relay reconnects.
 pub const LINK_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time between two signs of life on an idle link.
 pub const LINK_KEEP_ALIVE: Duration = Duration::from_millis(500);
@@ -75,10 +83,13 @@ pub const LINK_LINGER: Duration = Duration::from_secs(30);
 pub const REFUSAL_TOLD_EVERY: Duration = Duration::from_secs(60);
 /// Time that packets are collected, so that several share a datagram.
 pub const LINK_AGGREGATION: Duration = Duration::from_millis(1);
-/// Age beyond which a packet is not sent over a link any more: three packets late is past a usual
-/// jitter buffer.
+/// Time that a packet waits for a link.
+/// At the limit: it is dropped.
+///
+/// Three packets late is beyond a usual jitter buffer.
 pub const LINK_PACKET_AGE_MAX: Duration = Duration::from_millis(60);
 /// Packets that wait for a link.
+/// At the limit: further ones are dropped and counted.
 pub const LINK_QUEUE_MAX: usize = 8_192;
 /// Bytes that wait inside QUIC.
 pub const LINK_SEND_BUFFER: usize = 32 * 1024;
@@ -107,7 +118,8 @@ pub const ATTEST_TIMEOUT: Duration = Duration::from_millis(1_000);
 pub const ATTEST_BACKOFF_MIN: Duration = Duration::from_millis(50);
 /// Longest wait between two rounds of attestations.
 pub const ATTEST_BACKOFF_MAX: Duration = Duration::from_secs(2);
-/// Time after which nobody is told any more.
+/// Time that a relay tries to report its node's exit.
+/// At the limit: the lease decides instead.
 pub const ATTEST_FOR: Duration = Duration::from_secs(600);
 
 /// Time for callers to finish when the relay ends.

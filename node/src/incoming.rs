@@ -19,7 +19,8 @@ use tokio::{
 };
 use tonic::transport::server::{Connected, TcpConnectInfo};
 
-/// Connections from one address at a time.
+/// Cluster and API connections from one address.
+/// At the limit: further ones are closed.
 const PER_SOURCE_MAX: usize = 2_048;
 /// Pause after a connection that could not be taken.
 const PAUSE: Duration = Duration::from_millis(100);

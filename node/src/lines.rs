@@ -5,7 +5,8 @@ use std::{
     path::Path,
 };
 
-/// Largest file that is read, in bytes.
+/// A text file that a command reads.
+/// At the limit: refused.
 const BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// What stands between cells.
 const SEPARATORS: [char; 4] = [';', '\t', ',', '|'];

@@ -6,7 +6,10 @@
 /// One mebibyte, in bytes.
 const MIB: usize = 1024 * 1024;
 
-/// Memory that a store may use by default, in bytes: the sum of the parts below stays under it.
+/// Buffers and caches of the store, beside the state itself.
+/// At the limit: the store flushes and evicts.
+///
+/// The sum of the parts below stays under it.
 pub const MEMORY_BYTES_DEFAULT: usize = 64 * MIB;
 
 /// The least that can be configured, in bytes.
@@ -57,6 +60,7 @@ pub const APPLY_READ_BYTES: usize = MIB;
 pub const APPLY_READ_ENTRIES: u64 = 1_024;
 
 /// A row's key, in bytes.
+/// A longer key or value is a bug of the machine: the store stops the node.
 pub const ROW_KEY_BYTES: usize = 4 * 1024;
 /// A row's value, in bytes.
 pub const ROW_VALUE_BYTES: usize = 4 * MIB;
@@ -80,7 +84,8 @@ pub const FRAME_BYTES: usize = 256 * 1024;
 pub const FRAME_BYTES_ACCEPTED: usize = FRAME_BYTES + ROW_KEY_BYTES + ROW_VALUE_BYTES + 16;
 /// Bytes of a snapshot's header (it holds the membership).
 pub const SNAPSHOT_HEADER_BYTES: usize = 16 * MIB;
-/// The longest snapshot file that is accepted from a peer, in bytes (64 GiB).
+/// Snapshot from another node.
+/// At the limit: refused.
 pub const SNAPSHOT_FILE_BYTES: u64 = 64 * 1024 * 1024 * 1024;
 /// Bytes that a transport may ask of a snapshot file at once.
 pub const SNAPSHOT_CHUNK_BYTES: usize = 4 * MIB;
@@ -90,7 +95,8 @@ pub const SNAPSHOT_CHUNK_BYTES: usize = 4 * MIB;
 pub const MEMBERS: usize = 1_024;
 /// Voter sets of a membership: one, or two while it changes (joint consensus).
 pub const MEMBERSHIP_CONFIGS: usize = 8;
-/// Bytes of a text field in a [`crate::NodeRecord`].
+/// A text field of a node's record.
+/// At the limit: refused.
 pub const NODE_TEXT_BYTES: usize = 256;
 /// Labels of a [`crate::NodeRecord`].
 pub const NODE_LABELS: usize = 16;

@@ -2,29 +2,38 @@
 
 use std::time::Duration;
 
-/// Legs that one node acts for at a time; further callers get 503.
+/// Legs of one node.
+/// At the limit: new callers get 503; takeovers continue.
 pub const LEGS_MAX: usize = 20_000;
 /// An address that was quiet may send at once what its rate allows in this time.
 pub const RATE_BURST: Duration = Duration::from_secs(10);
-/// Addresses whose rate is followed, for INVITE and for REGISTER each.
+/// Addresses tracked for each rate limit.
+/// At the limit: further ones are not limited.
 pub const RATE_SOURCES_MAX: usize = 65_536;
-/// Phones whose registrations one node watches at a time; further ones get 503.
+/// Phones registered through one node.
+/// At the limit: 503.
 pub const REGISTRATIONS_MAX: usize = 100_000;
-/// REGISTERs that wait for the log or for the agent's row at a time; further ones get 503.
+/// REGISTER requests in progress.
+/// At the limit: 503.
 pub const REGISTERS_OPEN_MAX: usize = 10_000;
-/// Contacts that one REGISTER may name.
+/// Contacts in one REGISTER.
+/// At the limit: 403.
 pub const CONTACTS_PER_REGISTER_MAX: usize = 4;
 /// Facts about one leg that may wait for the log: more than there are kinds of them, and each kind
 /// waits once.
 pub const FACTS_PER_LEG_MAX: usize = 16;
-/// Takeover re-INVITEs that are under way towards one address at a time; the rest waits its turn.
+/// Concurrent takeover re-INVITEs to one address.
+/// At the limit: the others wait.
 pub const TAKEOVERS_PER_PEER_MAX: usize = 50;
 /// Nonces whose counts are remembered against replays.
+/// The oldest is dropped, and its holder is challenged again.
 pub const NONCES_MAX: usize = 50_000;
-/// Dialogs of legs that another node took over, remembered so that a peer that does not know yet is
-/// not told that its call is over; the oldest is forgotten first. Also the legs whose end the log knows
-/// and whose views may still come, and the sessions that went over to another owner; further ones are
-/// not remembered.
+/// Dialogs remembered after another node took them over.
+/// At the limit: the oldest is dropped, and its peer gets 481 instead of 500.
+///
+/// A peer that does not know of the takeover must not hear that its call is over. Also bounds the
+/// legs whose end the log knows and whose views may still come, and the sessions that went to
+/// another owner; further ones are not remembered.
 pub const DEPARTED_MAX: usize = 20_000;
 /// Sessions that no relay has confirmed the end of; beyond it a removal is tried once.
 pub const REMOVALS_MAX: usize = 20_000;
@@ -34,9 +43,11 @@ pub const UNOWNED_MAX: usize = 4_096;
 /// So many of them are looked up with each renewal of the lease.
 pub const UNOWNED_AT_ONCE: usize = 50;
 
-/// How long a caller's admission may take before 503 is answered.
+/// Time to admit a caller.
+/// At the limit: 503.
 pub const ADMIT_WITHIN: Duration = Duration::from_millis(4_000);
-/// How long a registration may take to be replicated before 503 is answered.
+/// Time to replicate a registration.
+/// At the limit: 503.
 pub const REGISTER_WITHIN: Duration = Duration::from_millis(4_000);
 /// How long one try to tell the log a fact may take.
 pub const FACT_WITHIN: Duration = Duration::from_millis(10_000);
@@ -57,6 +68,7 @@ pub const OLD_SESSION_STAYS: Duration = Duration::from_secs(1);
 /// First pause before a session is removed again; doubles with each try.
 pub const REMOVAL_AGAIN: Duration = Duration::from_millis(500);
 /// Tries to remove a session: about four minutes.
+/// After that the relay ends the session itself, once phone and owner are silent.
 pub const REMOVAL_TRIES: u32 = 10;
 /// First pause before a takeover that got no answer is tried again; doubles up to the next one.
 pub const TAKEOVER_AGAIN: Duration = Duration::from_millis(1_000);
@@ -65,7 +77,8 @@ pub const TAKEOVER_AGAIN: Duration = Duration::from_millis(1_000);
 pub const HEARD_AFTER: Duration = Duration::from_secs(7);
 /// Longest pause between tries.
 pub const TAKEOVER_AGAIN_MAX: Duration = Duration::from_secs(30);
-/// A leg without a session timer is given up this long after its takeover began.
+/// Unanswered takeover of a leg without a session timer.
+/// At the limit: the leg ends.
 pub const TAKEOVER_GIVE_UP: Duration = Duration::from_secs(1_800);
 /// Pause before a re-INVITE that got no answer, or could not be sent, is tried again.
 pub const REINVITE_AGAIN: Duration = Duration::from_secs(15);
@@ -77,15 +90,21 @@ pub const REFRESH_AGAIN: Duration = Duration::from_secs(5);
 pub const REFRESH_PARTS: u32 = 8;
 /// A session that could not be refreshed for a while gets this much longer than it had: time for a re-INVITE's answer.
 pub const REFRESH_WITHIN: Duration = Duration::from_secs(32);
-/// A peer that sends nothing and answers nothing for so long is gone: a question is given up after 32 s.
+/// Time in which a peer neither sends audio nor answers.
+/// At the limit: it is hung up.
+///
+/// A request to it is given up after 32 s.
 pub const PEER_SILENT_AFTER: Duration = Duration::from_secs(30);
-/// A phone that has said nothing to an INVITE for so long is not there: four copies have left by then, the last one a second
-/// before.
+/// Time for a phone's first response to an INVITE.
+/// At the limit: the offer fails.
+///
+/// Four copies have been sent by then, the last a second earlier.
 pub const PHONE_REACTS_WITHIN: Duration = Duration::from_millis(4_500);
 /// Audio from where it should not come is told of when the peer is still not heard after so long: who has just left a call sends
 /// some packets more.
 pub const REFUSED_AUDIO_TOLD_AFTER: Duration = Duration::from_secs(2);
-/// A phone in a call whose audio has stopped and that no connection reaches has this long to make one.
+/// Time for a silent TCP phone in a call to reconnect.
+/// At the limit: its caller waits again.
 pub const PHONE_RECONNECTS_WITHIN: Duration = Duration::from_secs(10);
 /// A phone that hangs up within this time after its transfer key was refused has not ended the conversation.
 pub const TRANSFER_FORGOTTEN_AFTER: Duration = Duration::from_secs(10);
@@ -93,9 +112,13 @@ pub const TRANSFER_FORGOTTEN_AFTER: Duration = Duration::from_secs(10);
 pub const FAREWELL: Duration = Duration::from_secs(1);
 /// Retry-After of a 503, in seconds.
 pub const RETRY_AFTER_S: u32 = 5;
-/// How long a bulk of nonces lives.
+/// Age of a digest nonce.
+/// At the limit: the phone is challenged again.
 pub const NONCE_LIFE: Duration = Duration::from_secs(300);
-/// A phone gets this much longer than it was granted: its refresh may be under way.
+/// Time that a registration outlasts its expiry.
+/// At the limit: the phone is unregistered.
+///
+/// Its refresh may be under way.
 pub const REGISTRATION_GRACE: Duration = Duration::from_secs(5);
 /// Longest registration over a stream, in seconds, unless the settings' shortest is longer. Its connection ends with the node, and
 /// many phones connect anew only when their registration is due. A refresh takes no log entry.
@@ -106,6 +129,7 @@ pub const BINDING_LIFETIME_MS_MIN: u64 = 600_000;
 /// Leg ids that are asked for when few are left.
 pub const LEG_IDS_BLOCK: u32 = 4_096;
 /// Leg ids below which more are asked for.
+/// With none left, callers get 503.
 pub const LEG_IDS_LOW: u64 = 1_024;
 
 /// Silence after which a stream begins anew instead of going on under its SSRC.

@@ -1,9 +1,11 @@
 //! Limits of what every replicated command shares. The queue's own are in
-//! `tandem_routing::limits`; `docs/limits.md` lists both for operators.
+//! `tandem_routing::limits`; `docs/limits.md` is generated from the comments of both.
 
-/// Nodes that were ever admitted to one cluster.
+/// Nodes ever admitted, removed ones included.
+/// At the limit: no more can join.
 pub const NODES_MAX: usize = 1_000;
 /// Commands of one node that may be unacknowledged at a time: the replies that are remembered.
+/// More are refused (`WindowExceeded`); a node stops at half of it and reports overload.
 pub const WINDOW_MAX: u64 = 4_096;
 /// A row of remembered replies takes no more of them from here on, in bytes: however long they are, a row stays far
 /// below what a store takes.
@@ -11,53 +13,76 @@ pub const REPLY_ROW_BYTES: usize = 64 * 1024;
 /// Commands in one log entry.
 pub const BATCH_COMMANDS_MAX: usize = 1_024;
 /// Encoded size of one log entry.
+/// A group that does not fit goes into the next entry.
 pub const BATCH_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// Encoded size of one command, but for [`CONFIGURATION_BYTES_MAX`]. Checked where a command enters (`Command::check_size`) and where a
-/// forwarded one arrives (`Envelope::decode`).
+/// Size of a single command.
+/// At the limit: refused.
+///
+/// Checked where a command enters (`Command::check_size`) and where a forwarded one arrives
+/// (`Envelope::decode`).
 pub const COMMAND_BYTES_MAX: usize = 64 * 1024;
-/// Encoded size of a change of the configuration as a whole: the one command that is larger, because it
-/// applies as one.
+/// Encoded size of one `config apply`.
+/// At the limit: refused; apply the files separately.
+///
+/// Larger than other commands, because it applies as a whole.
 pub const CONFIGURATION_BYTES_MAX: usize = 960 * 1024;
-/// Changes of one such command.
+/// Changes in one `config apply`.
+/// At the limit: refused; apply the files separately.
 pub const CONFIGURATION_CHANGES_MAX: usize = 10_000;
-/// A document of the configuration as it is kept with a version, packed.
+/// Compressed configuration kept with a version.
+/// At the limit: no rollback to that version; the plan says so.
 pub const CONFIGURATION_DOCUMENT_BYTES_MAX: usize = 256 * 1024;
-/// Author, comment and summary of a version, each in bytes.
+/// Author, comment or summary of a version.
+/// At the limit: refused.
 pub const CONFIGURATION_TEXT_LEN_MAX: usize = 512;
-/// Versions of the configuration that are kept; a run of single changes counts as one.
+/// Lines of `config history`.
+/// At the limit: the oldest is dropped.
+///
+/// A run of single changes is one line.
 pub const CONFIGURATION_VERSIONS_KEPT: usize = 50;
 /// What a run of single changes tells of: the latest names.
 pub const CONFIGURATION_NAMES_KEPT: usize = 8;
-/// Entries of bulk work that are tried to see what a change does; what follows later is not shown.
+/// Log entries of bulk work that a plan simulates.
+/// At the limit: the plan says that it is incomplete.
 pub const TRIAL_ENTRIES_MAX: usize = 4_096;
 /// Encoded size of the commands that travel to the leader together.
+/// The rest goes with the next message; a larger message is refused.
 pub const GROUP_BYTES_MAX: usize = 1024 * 1024;
 /// What an envelope adds to its command at most: numbers and an idempotency key.
 pub const ENVELOPE_BYTES_MAX: usize = 64 + IDEMPOTENCY_KEY_LEN_MAX;
 /// What a batch adds to its envelopes at most: format, version, group, time, count.
 pub const BATCH_HEAD_BYTES_MAX: usize = 32;
-/// Live legs: a caller, an agent, and one that still ends for each contact.
+/// Live legs of the cluster.
+/// At the limit: callers get 503.
+///
+/// Three for each contact: the caller, the agent, and one that is ending.
 pub const LEGS_MAX: usize = 3_000_000;
 /// Leg ids that one reservation gives a node.
 pub const LEG_IDS_PER_RESERVATION_MAX: u32 = 65_536;
-/// Bindings of one agent.
+/// Registered phones of one agent.
+/// At the limit: the oldest is dropped.
 pub const BINDINGS_PER_AGENT_MAX: usize = 4;
-/// Remembered idempotency keys of API calls; further calls with a key are refused until some are
-/// forgotten.
+/// Remembered idempotency keys.
+/// At the limit: calls with a new key are refused.
 pub const IDEMPOTENCY_KEYS_MAX: usize = 100_000;
-/// For how long an idempotency key is remembered.
+/// Age of an idempotency key.
+/// At the limit: a repeated call applies again.
 pub const IDEMPOTENCY_MS: u64 = 600_000;
-/// Length of an idempotency key in bytes.
+/// Length of an idempotency key.
+/// At the limit: refused.
 pub const IDEMPOTENCY_KEY_LEN_MAX: usize = 128;
 /// Entries between two comparisons of the nodes' digests.
 pub const DIGEST_EVERY: u64 = 512;
 /// Comparisons that are remembered.
 pub const CHECKPOINTS_MAX: usize = 8;
-/// Text fields of a dialog record (URIs, tags, Call-ID), each in bytes.
+/// A URI or tag of a SIP dialog.
+/// At the limit: the caller gets 400.
 pub const DIALOG_TEXT_LEN_MAX: usize = 2_048;
-/// Routes of one dialog.
+/// Routes of a SIP dialog.
+/// At the limit: the caller gets 400.
 pub const ROUTE_SET_MAX: usize = 16;
-/// SIP endpoints of one node.
+/// SIP sockets of one node.
+/// At the limit: the node cannot register.
 pub const ENDPOINTS_MAX: usize = 16;
 
 /// How many steps of taking over a lost node's legs one entry does, all its commands together. Beside
@@ -74,7 +99,8 @@ pub const CONVERTED_BYTES_MAX: usize = 256 * 1024;
 pub const FEED_ROW_RECORDS_MAX: usize = 256;
 /// Encoded records of the feed in one stored row, unless one record is larger.
 pub const FEED_ROW_BYTES_MAX: usize = 128 * 1024;
-/// Contacts that are counted for a contact's position when it leaves a queue.
+/// Contacts counted for a position in an event.
+/// At the limit: the position is reported as one more.
 pub const POSITION_COUNTED_MAX: usize = 1_000;
 
 /// CSeq numbers that come with the ownership of a leg: a taker uses the last so many of the reserved

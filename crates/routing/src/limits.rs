@@ -1,75 +1,108 @@
 //! Every limit of the routing core, in one place. Relations between them are asserted at compile
-//! time. `docs/limits.md` lists them for operators.
+//! time. `docs/limits.md` is generated from the comments that say what happens "At the limit".
 
-/// Longest jump of ClusterTime that one entry may make.
+/// Jump of cluster time in one log entry.
+/// At the limit: time advances by this much only.
 pub const CLUSTER_TIME_JUMP_MS_MAX: u64 = 3_600_000;
 
-/// Longest name of anything that has a name, in bytes.
+/// Length of a name.
+/// At the limit: refused.
 pub const NAME_LEN_MAX: usize = 64;
 
-/// Sites in one cluster. The cost of one decision grows with it.
+/// Sites.
+/// At the limit: refused, also a node at a new site.
+///
+/// The cost of a decision grows with it.
 pub const SITES_MAX: usize = 64;
-/// Skills of one tenant set.
+/// Skills.
+/// At the limit: refused; `tandem skill remove` makes room.
 pub const SKILLS_MAX: usize = 10_000;
 /// Queues of all tenants.
+/// At the limit: refused.
 pub const QUEUES_MAX: usize = 10_000;
 /// Agents of all tenants.
+/// At the limit: refused.
 pub const AGENTS_MAX: usize = 200_000;
 /// Called numbers of all tenants.
+/// At the limit: refused.
 pub const NUMBERS_MAX: usize = 100_000;
 /// Tenants.
+/// At the limit: refused.
 pub const TENANTS_MAX: usize = 1_000;
 /// Calendars of all tenants.
+/// At the limit: refused.
 pub const CALENDARS_MAX: usize = 500;
-/// Spans of opening hours of one calendar: two a day for more than a year.
+/// Opening periods computed ahead for one calendar.
+/// At the limit: the leader extends the calendar sooner.
+///
+/// Enough for two a day for more than a year.
 pub const CALENDAR_SPANS_MAX: usize = 1_000;
-/// Text that a calendar was compiled from, in bytes.
+/// Text of a calendar.
+/// At the limit: refused.
 pub const CALENDAR_SOURCE_LEN_MAX: usize = 16_384;
-/// Callers in lists, of all tenants.
+/// Callers in the lists of all tenants.
+/// At the limit: refused.
 pub const LISTED_CALLERS_MAX: usize = 200_000;
-/// Callers that one command puts into a list or takes out of it.
+/// Callers in one change of a list.
+/// At the limit: refused; `tandem callers` splits longer changes.
 pub const LIST_CHANGES_MAX: usize = 1_000;
-/// Lists that one called number goes by.
+/// Caller lists of one called number.
+/// At the limit: refused.
 pub const LISTS_PER_NUMBER_MAX: usize = 8;
 /// Live contacts.
+/// At the limit: callers get 503.
 pub const CONTACTS_MAX: usize = 1_000_000;
 
-/// Skills that one agent has.
+/// Skills of one agent.
+/// At the limit: refused.
 pub const SKILLS_PER_AGENT_MAX: usize = 100;
-/// Chats that one agent has at once; e-mails and tasks likewise.
+/// Concurrent chats, e-mails or tasks of one agent.
+/// At the limit: refused.
 pub const CAPACITY_MAX: u8 = 10;
-/// Queues that one agent serves.
+/// Queues of one agent.
+/// At the limit: refused.
 pub const QUEUES_PER_AGENT_MAX: usize = 100;
-/// Requirement classes alive: distinct pairs of queue and requirement.
+/// Classes: distinct pairs of queue and requirement in use.
+/// At the limit: a caller who needs another gets 503.
 pub const CLASSES_MAX: usize = 20_000;
-/// Requirement classes alive in one queue: an agent who becomes ready looks at the first contact of each.
-/// Whatever would give a queue more is refused: a caller, or the queue's configuration. A timed rule that would
-/// do so waits until there is room.
+/// Classes in one queue.
+/// At the limit: callers who need another get 503, changes are refused, timed rules wait.
+///
+/// An agent who becomes ready looks at the first contact of each class.
 pub const CLASSES_PER_QUEUE_MAX: usize = 1_000;
 /// Classes without contacts that a node keeps prepared. Decides nothing.
 pub const IDLE_CLASSES_KEPT: usize = 1_024;
 
-/// Terms of one requirement.
+/// Terms of a requirement.
+/// At the limit: refused.
 pub const REQUIREMENT_TERMS_MAX: usize = 32;
-/// Depth of one requirement.
+/// Nesting of a requirement.
+/// At the limit: refused.
 pub const REQUIREMENT_DEPTH_MAX: usize = 8;
 
-/// Agents whose phones ring at once for one contact (strategy `ring-all`).
+/// Agents who ring at once with `ring-all`.
+/// At the limit: others ring if none of these answers.
 pub const RING_ALL_MAX: usize = 16;
 
-/// Steps of one queue.
+/// Requirement steps of one queue.
+/// At the limit: refused.
 pub const STEPS_MAX: usize = 10;
 /// Reserve levels of one queue.
+/// At the limit: refused.
 pub const RESERVE_LEVELS_MAX: usize = 5;
-/// Offers that came to nothing and are remembered of one contact.
+/// Failed offers remembered for one contact.
+/// At the limit: the oldest is dropped.
 pub const FAILED_OFFERS_KEPT: usize = 8;
 /// Length of an interval of the statistics: a quarter of an hour.
 pub const INTERVAL_MS: u64 = 900_000;
-/// For how long intervals are kept: two days.
+/// Age of statistics.
+/// At the limit: older intervals are dropped.
 pub const INTERVALS_KEPT_MS: u64 = 172_800_000;
-/// Intervals of agents that are kept; beyond them the oldest go first.
+/// Statistics intervals of all agents.
+/// At the limit: the oldest are dropped.
 pub const AGENT_INTERVALS_MAX: usize = 500_000;
-/// Intervals of queues that are kept; beyond them the oldest go first.
+/// Statistics intervals of all queues.
+/// At the limit: the oldest are dropped.
 pub const QUEUE_INTERVALS_MAX: usize = 500_000;
 /// A caller who hangs up within this time counts as a short abandon too.
 pub const SHORT_ABANDON_MS: u64 = 5_000;
@@ -77,13 +110,17 @@ pub const SHORT_ABANDON_MS: u64 = 5_000;
 pub const EXPECTED_FROM_MS: u64 = 3_600_000;
 /// How long an agent takes for a contact, as long as nothing was counted.
 pub const EXPECTED_HANDLE_MS: u64 = 180_000;
-/// Rebalance plans that are kept, the running one included.
+/// Rebalance plans kept.
+/// At the limit: the oldest is dropped.
 pub const PLANS_KEPT: usize = 100;
-/// Steps of one rebalance plan.
+/// Steps of a rebalance plan.
+/// At the limit: refused.
 pub const PLAN_STEPS_MAX: u8 = 20;
-/// Agents that one rebalance plan moves.
+/// Agents in a rebalance plan.
+/// At the limit: refused.
 pub const PLAN_AGENTS_MAX: usize = 1_000;
-/// Further queues in which contacts of one queue wait as well.
+/// Additional queues in which a contact waits.
+/// At the limit: refused.
 pub const ALSO_MAX: usize = 3;
 /// Calls to a caller who asked to be called back, at most.
 pub const CALLBACK_TRIES_MAX: u8 = 20;
@@ -97,14 +134,19 @@ pub const CALLBACK_DIGITS_MIN: usize = 4;
 /// The same at most (E.164).
 pub const CALLBACK_DIGITS_MAX: usize = 15;
 /// Overflow rules of one queue.
+/// At the limit: refused.
 pub const OVERFLOWS_MAX: usize = 8;
 /// Queues that one contact may leave.
+/// At the limit: it stays where it is.
 pub const VISITED_MAX: usize = 8;
 /// Attributes of one agent.
+/// At the limit: refused.
 pub const ATTRIBUTES_PER_AGENT_MAX: usize = 20;
-/// Conversations that are remembered for callers who come back, all queues together.
+/// Conversations remembered for returning callers.
+/// At the limit: new ones are not remembered.
 pub const LAST_AGENTS_MAX: usize = 200_000;
-/// Latest that a timed rule may be due, counted from a contact's arrival: a day.
+/// Delay of a timed rule, from the contact's arrival.
+/// At the limit: refused.
 pub const RULE_AFTER_MS_MAX: u64 = 86_400_000;
 
 /// Waiting contacts that a queue may be configured to hold.
@@ -130,12 +172,14 @@ pub const PRIORITY_STEP_MS: u64 = 3_600_000;
 /// One step of queue weight counts as this much earlier arrival.
 pub const QUEUE_WEIGHT_STEP_MS: u64 = 10_000;
 
-/// Steps of bulk work (moves, rematches, expiries) that one entry may do, all its commands together;
-/// the rest stays due or on the replicated work list and goes on in the next entry.
+/// Steps of bulk work (moves, matches, expiries) in one log entry.
+/// At the limit: the next entry continues.
 pub const APPLY_WORK_MAX: usize = 256;
 
-/// The log's expiry of an offer comes this much after the ringing time: the owner of the agent's
-/// leg times the ringing and reports; the log is the backstop.
+/// Time that an offer may outlast its ringing time.
+/// At the limit: the log ends it as not answered.
+///
+/// The owner of the agent's leg times the ringing; the log is only the backstop.
 pub const OFFER_BACKSTOP_MS: u64 = 5_000;
 
 /// For how long an agent is spared whose phone a node could not make ring. Others are asked meanwhile;
@@ -151,11 +195,14 @@ pub const PHONE_MISSED_MS: u64 = 20_000;
 /// (`docs/adr/0008-agents-wait-for-callers-being-confirmed.md`). Peers that can be reached answer a
 /// re-INVITE within one to three round trips and RFC 3261's first retransmission (T1, 500 ms).
 pub const CONFIRM_HOLD_MS: u64 = 1_000;
-/// A caller's or called number, in bytes.
+/// Length of a telephone number.
+/// At the limit: a caller's number is cut.
 pub const NUMBER_LEN_MAX: usize = 64;
-/// Reserved places (callers whose leg was lost by us) that are remembered.
+/// Places reserved for callers whose call was lost.
+/// At the limit: further callers get none.
 pub const RESERVATIONS_MAX: usize = 100_000;
-/// For how long a reserved place is remembered.
+/// Age of a reserved place.
+/// At the limit: it is dropped.
 pub const RESERVATION_MS: u64 = 600_000;
 
 const _: () = {

@@ -15,7 +15,8 @@ pub const PACKET_MS_MAX: u32 = 60;
 /// Samples in one outgoing packet; with G.711 also its payload in bytes.
 pub const FRAME_SAMPLES: usize = (SAMPLES_PER_MS * FRAME_MS) as usize;
 
-/// Largest audio payload that is taken from a phone or a peer, in bytes (120 ms of G.711).
+/// Audio in one packet (120 ms of G.711).
+/// At the limit: the packet is dropped.
 pub const AUDIO_PAYLOAD_MAX: usize = 960;
 /// Largest RTP packet that this crate writes, in bytes: header, one contributing source, payload.
 pub const RTP_PACKET_MAX: usize = 12 + 4 + AUDIO_PAYLOAD_MAX;
@@ -37,7 +38,8 @@ pub const MAX_MISORDER: u64 = 100;
 /// Packets in order before a source counts as valid (RFC 3550 appendix A.1).
 pub const MIN_SEQUENTIAL: u32 = 2;
 
-/// How far behind the newest sent number a late packet may still be sent, in packets.
+/// Packets by which a packet may be late.
+/// At the limit: it is dropped.
 pub const REORDER_WINDOW: u64 = 64;
 /// How many numbers a stream may have used beyond its projection (invariant M1).
 pub const SEQUENCE_AHEAD_MAX: u64 = 300;
@@ -75,12 +77,17 @@ pub const FILL_AFTER_US: u64 = 1_000_000;
 /// come yet, in microseconds: longer than a cluster is without a leader.
 pub const PLAY_ON_US: u64 = 2_000_000;
 
-/// Packets per second that one phone may send for long; four times what a call needs (audio of
-/// 20 ms: 50; of 10 ms with telephone-events between: 200).
+/// RTP packets a second from one phone.
+/// At the limit: further ones are dropped.
+///
+/// A call needs 50 with 20 ms packets, and 200 with 10 ms packets and telephone-events.
 pub const PACKETS_PER_SECOND_MAX: u64 = 400;
 /// Packets that one phone may send at once, after a stalled network.
 pub const PACKETS_BURST_MAX: u64 = 400;
-/// RTCP packets per second and at once that one phone may send.
+/// RTCP packets a second from one phone.
+/// At the limit: further ones are dropped.
+///
+/// Also the largest burst.
 pub const RTCP_PER_SECOND_MAX: u64 = 20;
 
 /// Mean time between two RTCP reports of a leg, in microseconds (RFC 3550 section 6.2: 5 s).
@@ -100,6 +107,7 @@ pub const CLUSTER_ID_LEN_MAX: usize = 128;
 pub const LINK_MESSAGE_MAX: usize = 512;
 
 /// Legs without a session whose highest epoch is remembered.
+/// The oldest is dropped first.
 pub const FENCES_MAX: usize = 65_536;
 
 const _: () = assert!(

@@ -7,33 +7,50 @@ use std::time::Duration;
 
 // --- messages ------------------------------------------------------------------------------------
 
-/// Largest message, start line to end of body, in bytes: what a UDP datagram can carry.
+/// Size of a message.
+/// At the limit: 513, and a TCP connection is closed.
+///
+/// What a UDP datagram can carry.
 pub const MESSAGE_BYTES_MAX: usize = 65_535;
-/// Largest header part (start line, headers, empty line) of a message, in bytes.
+/// Start line and headers.
+/// At the limit: 513.
 pub const HEAD_BYTES_MAX: usize = 48 * 1024;
-/// Longest header line after unfolding, in bytes.
+/// One unfolded header line.
+/// At the limit: refused.
 pub const HEADER_LINE_BYTES_MAX: usize = 8 * 1024;
 /// Longest header name, in bytes.
 pub const HEADER_NAME_BYTES_MAX: usize = 64;
 /// Longest method name, in bytes.
 pub const METHOD_BYTES_MAX: usize = 64;
-/// Most header lines in one message.
+/// Header lines.
+/// At the limit: refused.
 pub const HEADERS_MAX: usize = 256;
-/// Most Via values: one more than the most hops that Max-Forwards 70 allows.
+/// Via values.
+/// At the limit: refused.
+///
+/// One more than the hops that Max-Forwards 70 allows.
 pub const VIAS_MAX: usize = 71;
-/// Most values over all Route or all Record-Route lines of one message.
+/// Route or Record-Route values.
+/// At the limit: refused.
 pub const ROUTES_MAX: usize = 32;
-/// Most values over all Contact lines of one message.
+/// Contact values.
+/// At the limit: refused.
 pub const CONTACTS_MAX: usize = 32;
-/// Most values in any other list header.
+/// Values of any other list header.
+/// At the limit: refused.
 pub const LIST_VALUES_MAX: usize = 64;
-/// Most parameters of one URI or one header value.
+/// Parameters of one URI or header value.
+/// At the limit: refused.
 pub const PARAMS_MAX: usize = 48;
-/// Longest URI, in bytes.
+/// Length of a URI.
+/// At the limit: refused; 414 in a request line.
 pub const URI_BYTES_MAX: usize = 2 * 1024;
 /// Longest host name, in bytes (RFC 1035 section 2.3.4).
 pub const HOST_BYTES_MAX: usize = 255;
-/// Longest Call-ID, tag or branch, in bytes: they are keys of tables and replicated.
+/// Call-ID, tag or branch.
+/// At the limit: refused.
+///
+/// They are table keys, and replicated.
 pub const KEY_BYTES_MAX: usize = 256;
 /// Most leading line breaks before a message that are passed over.
 pub const LEADING_CRLF_MAX: usize = 64;
@@ -45,9 +62,15 @@ pub const UDP_REQUEST_BYTES_MAX: usize = 1_300;
 
 // --- transactions --------------------------------------------------------------------------------
 
-/// Most client transactions alive at once, unless the owner sets less.
+/// Client transactions.
+/// At the limit: no new request is sent.
+///
+/// The owner may set less.
 pub const CLIENT_TRANSACTIONS_MAX: usize = 200_000;
-/// Most server transactions alive at once, unless the owner sets less.
+/// Server transactions.
+/// At the limit: 503.
+///
+/// The owner may set less.
 pub const SERVER_TRANSACTIONS_MAX: usize = 200_000;
 /// Most timers that one `handle_timeout` call fires; the rest fires in the next call.
 pub const TIMERS_PER_CALL_MAX: usize = 1_024;
@@ -73,7 +96,8 @@ pub const SESSION_INTERVAL_S_MIN: u32 = 90;
 
 /// Most challenges in one response that a client looks at.
 pub const CHALLENGES_MAX: usize = 8;
-/// Longest user name, realm, nonce or opaque value, in bytes.
+/// User name, realm, nonce or opaque value.
+/// At the limit: refused.
 pub const AUTH_VALUE_BYTES_MAX: usize = 512;
 /// Most nonces that a [`crate::auth::NonceCounts`] remembers, unless the owner sets less.
 pub const NONCES_REMEMBERED_MAX: usize = 100_000;
@@ -82,11 +106,14 @@ pub const NONCE_LIFE_MAX: Duration = Duration::from_secs(24 * 3600);
 
 // --- session descriptions ------------------------------------------------------------------------
 
-/// Largest session description, in bytes.
+/// Size of a session description.
+/// At the limit: 413.
 pub const SDP_BYTES_MAX: usize = 16 * 1024;
-/// Most lines in a session description.
+/// Lines of a session description.
+/// At the limit: 413.
 pub const SDP_LINES_MAX: usize = 512;
-/// Most `m=` lines in a session description.
+/// `m=` lines.
+/// At the limit: 413.
 pub const SDP_MEDIA_MAX: usize = 16;
 /// Most payload types on one `m=` line (there are 128).
 pub const SDP_FORMATS_MAX: usize = 128;
@@ -95,7 +122,10 @@ pub const SDP_CRYPTO_MAX: usize = 16;
 
 // --- identity ------------------------------------------------------------------------------------
 
-/// Most digits and letters of a normalised number; E.164 has 15, service codes are longer.
+/// A normalized number.
+/// At the limit: a called number gets 404; a caller's counts as withheld.
+///
+/// E.164 has 15 digits; service codes are longer.
 pub const PHONE_NUMBER_BYTES_MAX: usize = 64;
 
 const _: () = {

@@ -30,7 +30,8 @@ use super::{
 };
 use crate::{entropy::random_bytes, rpc::agents_server::Agents};
 
-/// Longest password, in bytes.
+/// A phone's password.
+/// At the limit: refused.
 const PASSWORD_LEN_MAX: usize = 256;
 /// Makes the key of the second of the two commands that setting an agent with a password takes.
 const PASSWORD_KEY: &str = "/password";

@@ -19,11 +19,13 @@ use crate::{
     rpc::config_server::Config,
 };
 
-/// Documents of one call, together, in bytes.
+/// Configuration files of one call, together.
+/// At the limit: refused.
 pub(crate) const DOCUMENTS_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// A message with them, in bytes.
 pub(crate) const DOCUMENTS_MESSAGE_BYTES_MAX: usize = DOCUMENTS_BYTES_MAX + 1024 * 1024;
-/// Documents of one call.
+/// Configuration files in one call.
+/// At the limit: refused.
 const DOCUMENTS_MAX: usize = 100;
 /// A document's name, in bytes.
 const DOCUMENT_NAME_LEN_MAX: usize = 1_024;

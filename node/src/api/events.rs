@@ -33,7 +33,8 @@ use super::{
 };
 use crate::{cluster::consensus::Core, rpc::events_server::Events};
 
-/// Consumers of one node at a time.
+/// Event consumers at one node.
+/// At the limit: RESOURCE_EXHAUSTED.
 pub(super) const CONSUMERS_MAX: usize = 32;
 /// Rows of the history that are read at once.
 const PAGE_ROWS: usize = 64;

@@ -57,7 +57,8 @@ use crate::{
     tls::require_role,
 };
 
-/// How long a change may take.
+/// Time for a change through the API.
+/// At the limit: UNAVAILABLE (not done) or UNKNOWN.
 const CHANGE_WITHIN: Duration = Duration::from_secs(5);
 /// The part of a caller's patience after which it gets its answer.
 const ANSWER_IN_PERCENT: u32 = 70;

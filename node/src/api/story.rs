@@ -18,7 +18,10 @@ use crate::cluster::consensus::Core;
 const GROUP: GroupId = GroupId(0);
 /// Rows of the history that are read at once.
 const PAGE_ROWS: usize = 256;
-/// For how long events are searched: of a contact that waited for hours there may be millions besides.
+/// Time that `explain` searches a contact's events.
+/// At the limit: it says that its answer is incomplete.
+///
+/// A contact that waited for hours may lie among millions of other events.
 const SEARCH_MAX: Duration = Duration::from_secs(2);
 
 /// What happened to a contact, the oldest first.

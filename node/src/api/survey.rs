@@ -15,7 +15,8 @@ use super::{Api, read::View};
 
 /// How long one look lasts: a decision may wait for it.
 const LOOK_MAX_US: u64 = 200;
-/// Rows of a page at most.
+/// Rows in one page of a list.
+/// At the limit: the next page follows.
 pub(super) const PAGE_ROWS_MAX: usize = 10_000;
 /// Bytes of a page's rows at most: clients take 4 MiB in one message unless they are told otherwise.
 pub(super) const PAGE_BYTES_MAX: usize = 4_032 * 1_024;

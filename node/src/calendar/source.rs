@@ -25,7 +25,8 @@ use tandem_routing::limits::CALENDAR_SOURCE_LEN_MAX;
 
 use super::words::{date, hours, spelled_plainly, weekdays};
 
-/// Days that one sentence may be about.
+/// Days in a calendar's date range.
+/// At the limit: refused.
 const RANGE_DAYS_MAX: i32 = 366;
 
 /// A text that is no opening hours.

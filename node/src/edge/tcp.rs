@@ -29,16 +29,22 @@ use tokio::{
 use super::Inbox;
 use crate::exit::{Exit, port_error};
 
-/// Connections at a time; further ones are closed at once.
+/// SIP connections.
+/// At the limit: further ones are closed.
 const CONNECTIONS_MAX: usize = 10_000;
 /// Messages that may wait for a slow peer; its connection is closed beyond that.
 const OUTBOX_MAX: usize = 256;
 /// How long a connection may take to be made.
 const CONNECT_WITHIN: Duration = Duration::from_secs(4);
-/// How long the first message of a connection may take, and the rest of any: who says nothing must not take the place of a
-/// phone.
+/// Time for a SIP connection's first message, or the rest of any.
+/// At the limit: it is closed.
+///
+/// A silent peer must not take the place of a phone.
 const REST_WITHIN: Duration = Duration::from_secs(30);
-/// A connection without any message for so long is closed: longer than any registration lasts.
+/// Silence on a SIP connection.
+/// At the limit: it is closed.
+///
+/// Longer than any registration lasts.
 const IDLE_MAX: Duration = Duration::from_secs(2 * 86_400);
 /// How long one write may take.
 const WRITE_WITHIN: Duration = Duration::from_secs(10);

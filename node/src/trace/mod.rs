@@ -29,7 +29,8 @@ pub(crate) use step::{Direction, Session, Sip, What};
 
 use crate::metrics::SPANS;
 
-/// Steps of one leg; of a longer story the first half and the latest are kept.
+/// Steps in the trace of one leg.
+/// At the limit: the first half and the latest are kept.
 pub(crate) const STEPS_MAX: usize = 64;
 /// INVITEs that have no leg in the log yet, or never get one,
 const EARLY_MAX: usize = 4_096;

@@ -1,7 +1,7 @@
-//! Documents say what the code has: settings, limits, and paths that exist.
+//! Documents say what the code has: settings, tests, formats, and pages that exist.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
 };
@@ -20,14 +20,9 @@ fn sections(text: &str) -> Vec<(&str, &str)> {
     text.split("\n## ").skip(1).map(|part| part.split_once('\n').unwrap_or((part, ""))).collect()
 }
 
-/// A row of a table that begins with code: that code, and the other cells.
-fn row(line: &str) -> Option<(&str, Vec<&str>)> {
-    let (name, rest) = line.strip_prefix("| `")?.split_once("` | ")?;
-    Some((name, rest.trim_end_matches(" |").split(" | ").collect()))
-}
-
-fn rows(section: &str) -> Vec<(&str, Vec<&str>)> {
-    section.lines().filter_map(row).collect()
+/// The code in the first cell of a table's row.
+fn first_cell(line: &str) -> Option<&str> {
+    Some(line.strip_prefix('|')?.trim_start().strip_prefix('`')?.split_once('`')?.0)
 }
 
 // --- settings -------------------------------------------------------------------------------------
@@ -39,7 +34,8 @@ fn described(page: &str) -> Keys {
     let mut keys = Keys::new();
     for (title, text) in sections(page) {
         if let Some(table) = title.strip_prefix('[').and_then(|title| title.strip_suffix(']')) {
-            keys.extend(rows(text).into_iter().map(|(key, _)| (table.to_owned(), key.to_owned())));
+            let named = text.lines().filter_map(first_cell);
+            keys.extend(named.map(|key| (table.to_owned(), key.to_owned())));
         }
     }
     keys
@@ -55,7 +51,7 @@ fn settings_are_described() {
         .collect();
     let page = read(SETTINGS);
     assert_eq!(described(&page), known);
-    assert_ne!(described(&page.replace("| `lease_ms` |", "| `leese_ms` |")), known);
+    assert_ne!(described(&page.replace("`lease_ms`", "`leese_ms`")), known);
     assert_ne!(described(&page.replace("\n## [api]", "\n## [cluster]")), known);
 }
 
@@ -69,121 +65,6 @@ fn examples_of_settings_are_accepted() {
     };
     tandem_node::config::parse(&example("Example: a node with its relay")).unwrap();
     tandem_media_relay::config::parse(&example("Example: a relay on its own")).unwrap();
-}
-
-// --- limits ---------------------------------------------------------------------------------------
-
-/// A public constant: name and expression.
-fn constant(item: &str) -> (&str, &str) {
-    let (name, rest) = item.split_once(':').unwrap();
-    (name, rest.split_once('=').unwrap().1.split_once(';').unwrap().0.trim())
-}
-
-fn constants(code: &str) -> BTreeMap<&str, &str> {
-    code.split("\npub const ").skip(1).map(constant).collect()
-}
-
-/// A product of plain numbers; `None` for what refers to other constants.
-fn product(expression: &str) -> Option<u64> {
-    expression.split('*').try_fold(1, |product, factor| {
-        Some(product * factor.trim().replace('_', "").parse::<u64>().ok()?)
-    })
-}
-
-/// What a constant comes to: a number, or a duration in milliseconds.
-fn value(expression: &str) -> Option<u64> {
-    let Some(duration) = expression.strip_prefix("Duration::from_") else {
-        return product(expression);
-    };
-    let (unit, count) = duration.strip_suffix(')')?.split_once('(')?;
-    Some(product(count)? * if unit == "secs" { 1_000 } else { 1 })
-}
-
-/// What a row of the limits' page says, in the same terms.
-fn said(expression: &str, cells: &[&str]) -> Option<u64> {
-    let (number, unit) = cells[0].split_once(' ').unwrap_or((cells[0], ""));
-    let unit = if expression.starts_with("Duration") { cells[1] } else { unit };
-    let factor = match unit {
-        "days" => 86_400_000,
-        "h" => 3_600_000,
-        "s" => 1_000,
-        "KiB" => 1 << 10,
-        "MiB" => 1 << 20,
-        "GiB" => 1 << 30,
-        "" | "ms" => 1,
-        _ => return None,
-    };
-    Some(number.replace(',', "").parse::<u64>().ok()? * factor)
-}
-
-/// What the page of the limits and a file of them do not agree on.
-fn disagreements(section: &str, code: &str) -> Vec<String> {
-    let (rows, constants) = (rows(section), constants(code));
-    let listed: BTreeSet<&str> = rows.iter().map(|(name, _)| *name).collect();
-    let missing = constants.keys().filter(|name| !listed.contains(**name));
-    let mut faults: Vec<String> = missing.map(|name| format!("{name} is not listed")).collect();
-    for (name, cells) in rows {
-        match constants.get(name) {
-            None => faults.push(format!("{name} does not exist")),
-            Some(expression) => {
-                let real = value(expression);
-                if real.is_some() && real != said(expression, &cells) {
-                    faults.push(format!("{name} is {expression}, not {} {}", cells[0], cells[1]));
-                }
-            }
-        }
-    }
-    faults
-}
-
-// Goal: every limit is listed with its value in the section that names its file, and nothing else is;
-// a missing one and a wrong value would be found.
-#[test]
-fn limits_are_listed() {
-    let page = read(LIMITS);
-    let mut seen = BTreeSet::new();
-    for (title, section) in sections(&page) {
-        let source = section.split_once("Source: `").unwrap().1.split_once('`').unwrap().0;
-        if !source.ends_with("limits.rs") {
-            continue;
-        }
-        seen.insert(root().join(source));
-        assert_eq!(disagreements(section, &read(source)), Vec::<String>::new(), "{title}");
-    }
-    let all: BTreeSet<PathBuf> =
-        files("rs").into_iter().filter(|path| path.ends_with("limits.rs")).collect();
-    assert_eq!(seen, all, "each limits.rs has a section, and each section a limits.rs");
-
-    let code = "\npub const A: u64 = 2 * 1_024;\npub const B: Duration = Duration::from_secs(3);\n\
-                pub const C: usize = A;";
-    let row = |name, value, unit| format!("| `{name}` | {value} | {unit} | refused |\n");
-    let table = [row("A", "2 KiB", "bytes"), row("B", "3", "s"), row("C", "as A", "")].concat();
-    assert_eq!(disagreements(&table, code), Vec::<String>::new());
-    for (from, to) in [("2 KiB", "2 MiB"), ("| s |", "| ms |"), ("`C`", "`D`")] {
-        assert_ne!(disagreements(&table.replace(from, to), code), Vec::<String>::new(), "{to}");
-    }
-}
-
-// Goal: the limits that stand at their place of use exist there.
-#[test]
-fn limits_of_the_node_exist() {
-    let page = read(LIMITS);
-    let (_, section) = *sections(&page).iter().find(|(title, _)| *title == "The node").unwrap();
-    let listed = rows(section);
-    assert!(listed.len() > 10);
-    for (name, cells) in listed {
-        let (module, constant) = name.split_once(' ').unwrap();
-        let file = format!("node/src/{}", module.replace("::", "/"));
-        let at = [format!("{file}.rs"), format!("{file}/mod.rs")];
-        let at = at.iter().find(|path| root().join(path).exists());
-        let code = read(at.unwrap_or_else(|| panic!("{module} does not exist")));
-        let found = code.split_once(&format!("const {constant}:"));
-        let found = found.unwrap_or_else(|| panic!("{module} has no {constant}")).1;
-        let expression = found.split_once('=').unwrap().1.split_once(';').unwrap().0.trim();
-        let real = value(expression);
-        let fits = real.is_none() || said(expression, &cells) == real;
-        assert!(fits, "{name} is {expression}, not {} {}", cells[0], cells[1]);
-    }
 }
 
 // --- invariants -----------------------------------------------------------------------------------

@@ -10,6 +10,7 @@ mod dependencies;
 mod deploy;
 mod documents;
 mod imports;
+mod limits;
 mod purity;
 
 use std::{fs, path::PathBuf};

@@ -32,7 +32,8 @@ use crate::{
     rpc::peer_client::PeerClient,
 };
 
-/// How long a read waits for this node to catch up with the quorum.
+/// Time for a node to catch up before a read.
+/// At the limit: UNAVAILABLE.
 const READ_WAIT: Duration = Duration::from_secs(3);
 
 /// How long one step of founding or joining may take.

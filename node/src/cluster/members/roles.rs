@@ -22,7 +22,8 @@ use crate::cluster::{
     transport::{from_leader, not_leader},
 };
 
-/// How long a member may take to catch up before it votes.
+/// Time for a node to catch up before it votes.
+/// At the limit: repeat `join` or `promote`.
 const CATCH_UP_WITHIN: Duration = Duration::from_secs(300);
 /// How long a change waits for its turn.
 const TURN_WITHIN: Duration = Duration::from_secs(5);

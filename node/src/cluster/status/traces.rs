@@ -23,7 +23,10 @@ use crate::{
     trace::{LegTrace, STEPS_MAX, What},
 };
 
-/// Legs of one contact that one node tells of: each offer has one.
+/// Legs of one contact that a node traces.
+/// At the limit: the trace says that it is incomplete.
+///
+/// Each offer has a leg.
 const LEGS_MAX: usize = 100;
 /// How long a relay may take for the figures of a call that goes on.
 const RELAY_WITHIN: Duration = Duration::from_secs(1);

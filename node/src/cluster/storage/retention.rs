@@ -16,7 +16,8 @@ use tandem_routing::time::{ClusterTime, Millis};
 
 use crate::cluster::replica::Replica;
 
-/// Events that a node keeps, before it drops the oldest.
+/// Events kept at one node.
+/// At the limit: the oldest are dropped.
 const EVENTS_KEPT: u64 = 4_000_000;
 /// Ended contacts per read, and reads per check. That is more than can end between two checks.
 const ENDED_PER_PAGE: usize = 1_000;
