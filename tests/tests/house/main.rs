@@ -11,6 +11,7 @@ mod deploy;
 mod documents;
 mod imports;
 mod limits;
+mod manual;
 mod purity;
 
 use std::{fs, path::PathBuf};

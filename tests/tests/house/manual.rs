@@ -1,0 +1,77 @@
+//! The manual stays short, and the source files and headings that it points to exist.
+
+use std::{fs, path::PathBuf};
+
+use super::{files, root};
+
+const WORDS_MAX: usize = 45_000;
+
+fn pages() -> Vec<(PathBuf, String)> {
+    let pages = files("md").into_iter().filter(|path| path.starts_with(root().join("docs")));
+    pages.map(|path| (path.clone(), fs::read_to_string(path).unwrap())).collect()
+}
+
+// Goal: docs/ stays within its budget of words, counted as `wc -w` does.
+#[test]
+fn the_manual_is_short() {
+    let words: usize = pages().iter().map(|(_, text)| text.split_whitespace().count()).sum();
+    assert!(words > 0, "no page was read");
+    assert!(words <= WORDS_MAX, "docs/ has {words} words; shorten it to {WORDS_MAX}");
+}
+
+/// The code spans that begin with a folder of the repository, such as `node/src/exit.rs`.
+fn source_paths(text: &str) -> Vec<&str> {
+    let is_path = |span: &&str| {
+        let first = span.split_once('/').map_or("", |(first, _)| first);
+        !["", ".", "..", "target"].contains(&first) && root().join(first).is_dir()
+    };
+    text.lines().flat_map(|line| line.split('`').skip(1).step_by(2)).filter(is_path).collect()
+}
+
+// Goal: every source file and folder that the manual names exists.
+#[test]
+fn source_paths_exist() {
+    let (mut count, mut missing) = (0, Vec::new());
+    for (page, text) in pages() {
+        for path in source_paths(&text) {
+            count += 1;
+            if !root().join(path).exists() {
+                missing.push(format!("{}: {path}", page.display()));
+            }
+        }
+    }
+    assert_eq!(missing, [""; 0]);
+    assert!(count > 50, "{count} paths were read");
+    assert_eq!(source_paths("`node/a.rs` node/b.rs `/etc/c` `RTP/SAVP` `node`"), ["node/a.rs"]);
+}
+
+/// The anchors that GitHub gives the headings of a page.
+fn anchors(text: &str) -> Vec<String> {
+    let anchor = |title: &str| {
+        let kept =
+            title.trim().replace(|it: char| !it.is_alphanumeric() && !"-_ ".contains(it), "");
+        kept.to_lowercase().replace(' ', "-")
+    };
+    let headings = text.lines().filter(|line| line.starts_with('#'));
+    headings.map(|line| anchor(line.trim_start_matches('#'))).collect()
+}
+
+// Goal: a link to a heading finds that heading.
+#[test]
+fn linked_headings_exist() {
+    let (mut count, mut missing) = (0, Vec::new());
+    for (page, text) in pages() {
+        let targets = text.split("](").skip(1).filter_map(|rest| Some(rest.split_once(')')?.0));
+        for target in targets.filter(|target| !target.contains(':')) {
+            let Some((file, anchor)) = target.split_once('#') else { continue };
+            let linked = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
+            count += 1;
+            if !anchors(&fs::read_to_string(linked).unwrap()).iter().any(|it| it == anchor) {
+                missing.push(format!("{}: {target}", page.display()));
+            }
+        }
+    }
+    assert_eq!(missing, [""; 0]);
+    assert!(count > 10, "{count} links were read");
+    assert_eq!(anchors("a\n## 4. Join: `x_y`, z\n"), ["4-join-x_y-z"]);
+}
