@@ -44,12 +44,26 @@ pub(crate) struct Line {
 
 /// The lines of a list or table, without empty ones and comments. Columns are told apart by whatever the file uses.
 pub(crate) fn lines(text: &str) -> Vec<Line> {
+    lines_without(text, is_comment)
+}
+
+/// The same for a table whose first column may begin with `#`: a comment has no second cell.
+pub(crate) fn table(text: &str) -> Vec<Line> {
+    let mut lines = lines_without(text, |line| is_comment(line) && line.trim().starts_with("sep="));
+    lines.retain(|line| match line.cells.as_slice() {
+        [first, rest @ ..] => !first.starts_with('#') || rest.iter().any(|cell| !cell.is_empty()),
+        [] => false,
+    });
+    lines
+}
+
+fn lines_without(text: &str, is_skipped: fn(&str) -> bool) -> Vec<Line> {
     let all: Vec<&str> = text.lines().collect();
-    let separator = separator(&all);
+    let separator = separator(&all, is_skipped);
     let (mut found, mut at) = (Vec::new(), 0);
     while let Some(rest @ [line, ..]) = all.get(at..) {
         let (cells, taken) = match separator {
-            _ if is_comment(line) => (Vec::new(), 1),
+            _ if is_skipped(line) => (Vec::new(), 1),
             Some(separator) => row(rest, separator),
             None => (vec![line.trim().to_owned()], 1),
         };
@@ -80,9 +94,19 @@ pub(crate) fn is_comment(line: &str) -> bool {
     line.starts_with('#') || line.len() <= "sep=;".len() && line.starts_with("sep=")
 }
 
+/// True when a spreadsheet would carry a cell out, or would once an apostrophe is taken off.
+pub(crate) fn is_formula(cell: &str) -> bool {
+    cell.trim_start_matches('\'').starts_with(['=', '+', '-', '@', '\t', '\r'])
+}
+
+/// A cell that a spreadsheet takes for text.
+pub(crate) fn guarded(cell: String) -> String {
+    if is_formula(&cell) { format!("'{cell}") } else { cell }
+}
+
 /// The sign that divides most lines; one within a quoted cell or a comment divides none.
-fn separator(lines: &[&str]) -> Option<char> {
-    let sample = lines.iter().filter(|line| !is_comment(line)).take(SAMPLE_LINES);
+fn separator(lines: &[&str], is_skipped: fn(&str) -> bool) -> Option<char> {
+    let sample = lines.iter().filter(|line| !is_skipped(line)).take(SAMPLE_LINES);
     let divides = |sign: &char| {
         let is_divided = |line: &&&str| {
             cells(line, *sign).is_none_or(|cells| cells.len() > 1) && line.contains(*sign)

@@ -39,7 +39,7 @@ use crate::{
         cluster_server::ClusterServer, config_server::ConfigServer,
         contacts_server::ContactsServer, events_server::EventsServer, peer_server::PeerServer,
         queues_server::QueuesServer, raft_server::RaftServer, rebalance_server::RebalanceServer,
-        sites_server::SitesServer, skills_server::SkillsServer,
+        settings_server::SettingsServer, sites_server::SitesServer, skills_server::SkillsServer,
         statistics_server::StatisticsServer, tenants_server::TenantsServer,
     },
     supervisor,
@@ -237,6 +237,7 @@ fn serve_operators(
         .add_service(CalendarsServer::new(api.clone()))
         .add_service(CallersServer::new(api.clone()))
         .add_service(TenantsServer::new(api.clone()))
+        .add_service(SettingsServer::new(api.clone()))
         .add_service(SkillsServer::new(api.clone()))
         .add_service(
             ConfigServer::new(api.clone()).max_decoding_message_size(DOCUMENTS_MESSAGE_BYTES_MAX),

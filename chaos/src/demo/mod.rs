@@ -292,7 +292,7 @@ fn invitation(cluster: &LocalCluster, run: &Path) -> String {
     let first = sip.first().map_or(IpAddr::from([127, 0, 1, 1]), SocketAddr::ip);
     let nodes: Vec<String> =
         sip.iter().map(|sip| format!("{}:{}", sip.ip(), crate::cluster::API_PORT)).collect();
-    let tandem = cluster.plan().programs.join("tandem").display().to_string();
+    let programs = cluster.plan().programs.display().to_string();
     let certs = run.join("certs").display().to_string();
     let page = |site| {
         let (node, relay) = (cluster.metrics(site), cluster.relay_metrics(site));
@@ -305,11 +305,11 @@ fn invitation(cluster: &LocalCluster, run: &Path) -> String {
          sip:{}@{first}   {}\n  sip:{}@{first}   {}\n\n\
          Look, in another terminal:\n  \
          export TANDEM_NODE={}\n  export TANDEM_CERTS={certs}\n  \
-         {tandem} cluster status\n  {tandem} queue list\n\n\
+         export PATH={programs}:$PATH\n  tandem cluster status\n  tandem queue list\n\n\
          Metrics of each site's node and relay (rules and dashboards: deploy/prometheus, deploy/grafana):\n\
          {metrics}\n\
          Be an agent: register a phone as user {GUEST}, password {}, server {first}; then\n  \
-         {tandem} agent login {GUEST}\n",
+         tandem agent login {GUEST}\n",
         NUMBERS[0],
         LINES[0],
         NUMBERS[1],

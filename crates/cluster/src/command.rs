@@ -150,7 +150,10 @@ impl Command {
     pub fn since(&self) -> u16 {
         match self {
             Self::Queue(command) => command.since(),
-            Self::ApplyConfiguration(_) | Self::SetOutboundTrunk { .. } | Self::LegPressed(_) => 2,
+            Self::ApplyConfiguration(all) => {
+                all.changes.iter().map(|change| change.since()).fold(2, u16::max)
+            }
+            Self::SetOutboundTrunk { .. } | Self::LegPressed(_) => 2,
             Self::SetDuty { .. } | Self::HandOverLeg(_) => DUTY_SINCE,
             _ => 1,
         }

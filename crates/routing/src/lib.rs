@@ -22,6 +22,7 @@ pub mod preview;
 pub mod requirement;
 pub mod row_map;
 pub mod rules;
+pub mod settings;
 pub mod state;
 pub mod strategy;
 pub mod table;
@@ -32,7 +33,7 @@ mod index;
 mod matching;
 pub mod reach;
 
-pub use apply::{AgentPhone, CallerLeg, Hold};
+pub use apply::{AgentPhone, CallerLeg, Hold, NoOutcome, SettingsOutcome};
 
 // The unit tests share the naive model with the scenarios, where this crate has its outside name.
 #[cfg(test)]

@@ -8,6 +8,10 @@ pub const CLUSTER_TIME_JUMP_MS_MAX: u64 = 3_600_000;
 /// Length of a name.
 /// At the limit: refused.
 pub const NAME_LEN_MAX: usize = 64;
+/// Characters of a display name.
+pub const DISPLAY_NAME_LEN_MAX: usize = 200;
+/// Changes and values in one `set` command, together. An agent with everything has some 1,300.
+pub const SETTING_VALUES_MAX: usize = 2_000;
 
 /// Sites.
 /// At the limit: refused, also a node at a new site.

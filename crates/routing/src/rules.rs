@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 use crate::{
     command::DeclineCause,
     ids::{CalendarId, QueueId},
-    limits::{RESERVE_LEVELS_MAX, RULE_AFTER_MS_MAX, STEPS_MAX},
+    limits::{RESERVE_LEVELS_MAX, STEPS_MAX},
     name::Name,
     requirement::{NamedRequirement, SharedRequirement},
+    settings::queue,
     strategy::Strategy,
     time::Millis,
 };
@@ -71,10 +72,10 @@ impl Default for CallbackRule {
     fn default() -> Self {
         Self {
             key: None,
-            tries: 3,
-            pause: Millis(300_000),
-            ring: Millis(30_000),
-            within: Millis(RULE_AFTER_MS_MAX),
+            tries: queue::CALLBACK_TRIES.whole() as u8,
+            pause: queue::CALLBACK_PAUSE_MS.millis(),
+            ring: queue::CALLBACK_RING_MS.millis(),
+            within: queue::CALLBACK_WITHIN_MS.millis(),
         }
     }
 }
@@ -103,7 +104,11 @@ pub enum Load {
 
 impl Default for Balance {
     fn default() -> Self {
-        Self { by: Load::default(), hysteresis_percent: 20, moves_per_minute_max: 0 }
+        Self {
+            by: Load::default(),
+            hysteresis_percent: queue::HYSTERESIS_PERCENT.whole() as u16,
+            moves_per_minute_max: queue::MOVES_PER_MINUTE_MAX.whole() as u32,
+        }
     }
 }
 
@@ -274,9 +279,9 @@ impl<R, Q, C> Default for QueueRules<R, Q, C> {
             reserve_after: Vec::new(),
             urgency: None,
             after_decline: AfterDecline::default(),
-            wrap_up_max: Millis(0),
+            wrap_up_max: queue::WRAP_UP_MAX_MS.millis(),
             last_agent: None,
-            answer_within: Millis(20_000),
+            answer_within: queue::ANSWER_WITHIN_MS.millis(),
             overflow: Vec::new(),
             hours: None,
             balance: Balance::default(),

@@ -1,6 +1,6 @@
 //! `Agents`: who they are, and their states.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use tandem_callcontrol::{credential_context, credential_secret};
 use tandem_cluster::{command::Command, limits::IDEMPOTENCY_KEY_LEN_MAX, seal};
@@ -10,23 +10,23 @@ use tandem_proto::api::v1::{
     SetNotReadyRequest, SetPasswordReply, SetPasswordRequest, SetReadyRequest,
 };
 use tandem_routing::{
-    command::{
-        AgentRules, AgentSpec, Command as QueueCommand, Readiness, Rejection as QueueRejection,
-        Reply, ServiceAbroad,
-    },
-    entity::{Agent, Capacity, Channel, Channels, NoChannel, Tier},
+    command::{Command as QueueCommand, Readiness, Rejection as QueueRejection, Reply},
+    entity::{Agent, Channel, NoChannel},
     ids::{AgentId, TenantId},
     name::Name,
+    settings::AgentEntry,
     time::Millis,
 };
 use tonic::{Request, Response, Status};
 
 use super::{
-    Api, name, narrow,
+    Api, name,
     queues::put,
     read::View,
+    settings,
     survey::{Found, Gathering, Look, Page, Seen},
     tenancy::{phone_user, refused},
+    wire::Wire,
 };
 use crate::{entropy::random_bytes, rpc::agents_server::Agents};
 
@@ -64,10 +64,9 @@ impl Agents for Api {
                 IDEMPOTENCY_KEY_LEN_MAX - PASSWORD_KEY.len()
             )));
         }
-        let (agent, rules) = agent_of(&asked)?;
-        let who = agent.name.clone();
+        let who = name("name", &asked.name)?;
         let tenant = self.tenant(&asked.tenant).await?;
-        let command = QueueCommand::ConfigureAgent { tenant, agent, rules };
+        let command = put_command(tenant, &asked)?;
         let reply = self.change(command, asked.idempotency_key.clone(), within).await?;
         if !asked.password.is_empty() {
             let user =
@@ -185,45 +184,19 @@ impl Agents for Api {
     }
 }
 
-/// An agent as the queue takes them.
-pub(super) fn agent_of(asked: &PutAgentRequest) -> Result<(AgentSpec, AgentRules), Status> {
-    let agent = AgentSpec {
-        name: name("name", &asked.name)?,
-        site: name("site", &asked.site)?,
-        skills: asked
-            .skills
-            .iter()
-            .map(|(skill, level)| Ok((name("skills", skill)?, narrow("skills", *level)?)))
-            .collect::<Result<_, Status>>()?,
-        queues: asked
-            .queues
-            .iter()
-            .map(|queue| name("queues", queue))
-            .collect::<Result<_, Status>>()?,
+/// What sets an agent.
+pub(super) fn put_command(
+    tenant: TenantId,
+    asked: &PutAgentRequest,
+) -> Result<QueueCommand, Status> {
+    let mut asked = asked.clone();
+    asked.beside.append(&mut asked.interruptible_by);
+    let plain = |AgentEntry { spec, rules, .. }| QueueCommand::ConfigureAgent {
+        tenant,
+        agent: spec,
+        rules,
     };
-    let tiers = asked
-        .tiers
-        .iter()
-        .map(|(queue, tier)| {
-            let level = narrow("level of a tier", tier.level)?;
-            let position = narrow("position in a tier", tier.position)?;
-            Ok((name("tiers", queue)?, Tier { level, position }))
-        })
-        .collect::<Result<_, Status>>()?;
-    let reserves = asked
-        .reserve
-        .iter()
-        .map(|(queue, level)| Ok((name("reserve", queue)?, narrow("reserve level", *level)?)))
-        .collect::<Result<_, Status>>()?;
-    let attributes = asked
-        .attributes
-        .iter()
-        .map(|(key, value)| Ok((name("attributes", key)?, name("attributes", value)?)))
-        .collect::<Result<_, Status>>()?;
-    let abroad = asked.abroad.iter().map(abroad).collect::<Result<_, Status>>()?;
-    let capacity = capacity(&asked.capacity, &asked.beside)?;
-    let rules = AgentRules { tiers, reserves, attributes, abroad, capacity };
-    Ok((agent, rules))
+    settings::put_command(tenant, &asked.values(), &asked.settings, plain)
 }
 
 impl Api {
@@ -264,7 +237,6 @@ impl Api {
     }
 }
 
-/// A tenant's agents, or the one of this name.
 /// A page of a tenant's agents, or one of them.
 pub(super) fn agents(
     only: Option<Name>,
@@ -282,40 +254,6 @@ pub(super) fn agents(
         let show = |row: &Agent| (row.tenant == view.tenant).then(|| view.agent(row));
         Ok(found.go_on(look, state.agents(), show))
     }
-}
-
-/// What an agent does for another tenant.
-fn abroad(
-    (tenant, service): (&String, &api::ServiceAbroad),
-) -> Result<(Name, ServiceAbroad), Status> {
-    let skill = |(skill, level): (&String, &u32)| {
-        Ok::<_, Status>((name("skills abroad", skill)?, narrow("skills abroad", *level)?))
-    };
-    let service = ServiceAbroad {
-        queues: service
-            .queues
-            .iter()
-            .map(|queue| name("queues abroad", queue))
-            .collect::<Result<_, Status>>()?,
-        skills: service.skills.iter().map(skill).collect::<Result<_, Status>>()?,
-    };
-    Ok((name("abroad", tenant)?, service))
-}
-
-/// How many contacts of each channel an agent takes at once, and what beside what.
-fn capacity(
-    most: &BTreeMap<String, u32>,
-    beside: &BTreeMap<String, api::Channels>,
-) -> Result<Capacity, Status> {
-    let mut capacity = Capacity::default();
-    for (by, most) in most {
-        capacity.most.set(channel(by)?, narrow("capacity", *most)?);
-    }
-    for (by, others) in beside {
-        let others = others.channels.iter().map(|other| channel(other));
-        capacity.interruptible_by.set(channel(by)?, others.collect::<Result<Channels, Status>>()?);
-    }
-    Ok(capacity)
 }
 
 /// A channel in a request.

@@ -6,6 +6,7 @@ use tandem_cluster::{
     command::{Command, Outcome, Rejection, Reply},
     limits::IDEMPOTENCY_KEY_LEN_MAX,
 };
+use tandem_routing::NoOutcome;
 use tandem_routing::command::{
     Command as QueueCommand, Rejection as QueueRejection, Reply as QueueReply,
 };
@@ -22,7 +23,24 @@ impl Api {
         idempotency_key: String,
         within: Duration,
     ) -> Result<QueueReply, Status> {
-        match self.propose(Command::Queue(command), idempotency_key, within).await? {
+        let settings = match &command {
+            QueueCommand::ChangeSettings { tenant, spec } => Some((*tenant, spec.clone())),
+            _ => None,
+        };
+        let result = self.send(Command::Queue(command), idempotency_key, within).await?;
+        // The log says only that settings do not fit. This node works out why.
+        if let (
+            Ok(Err(Rejection::Queue(QueueRejection::SettingsMustFit { .. }))),
+            Some((tenant, spec)),
+        ) = (&result, settings)
+            && let Err(NoOutcome::Unfit(cause)) = self
+                .core()?
+                .store
+                .read(|replica, _| replica.0.queue().settings_outcome(tenant, &spec))
+        {
+            return Err(Status::invalid_argument(format!("{cause}; nothing was changed")));
+        }
+        match outcome(result)? {
             Reply::Queue(reply) => Ok(reply),
             Reply::Done => Ok(QueueReply::Done),
             other => Err(Status::internal(format!("an unexpected reply of the log: {other:?}"))),
@@ -85,6 +103,7 @@ pub(super) fn refusal(rejection: &Rejection) -> Status {
         Rejection::Queue(
             QueueRejection::OutOfRange { .. }
             | QueueRejection::BadRequirement(_)
+            | QueueRejection::SettingsMustFit { .. }
             | QueueRejection::CallbackNumberMustBePlausible(_),
         )
         | Rejection::Malformed(_) => Status::invalid_argument(text),

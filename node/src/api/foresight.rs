@@ -10,7 +10,7 @@ use tonic::Status;
 
 use super::{
     Api, agents, calendars, configuration::aside, name, queues, read::View,
-    rebalance::stranded_queues, sites,
+    rebalance::stranded_queues, settings, sites,
 };
 use crate::configuration::warnings;
 
@@ -23,39 +23,44 @@ impl Api {
         let change = asked.change.ok_or_else(|| Status::invalid_argument("change is missing"))?;
         let command = self.command_of(self.tenant(&asked.tenant).await?, change)?;
         let consistency = api::Consistency::Linearizable.into();
+        let spec = settings::spec_of(&command);
         let copy = |view: View<'_>| {
-            let can_call_out = view.machine.can_call_out();
-            let (state, twins) = (view.machine.queue(), self.other_spellings(view, &command));
-            Ok((
-                view.tenant,
-                (!only_adds(state, &command)).then(|| state.rows()),
-                can_call_out,
-                twins,
-            ))
-        };
-        let (as_of, (tenant, rows, can_call_out, twins)) =
-            self.look(&asked.tenant, consistency, copy).await?;
-        let Some(rows) = rows else {
-            return Ok(api::ChangePreview {
-                as_of: Some(as_of),
-                warnings: twins,
-                ..<_>::default()
+            let state = view.machine.queue();
+            let outcome =
+                spec.as_ref().and_then(|spec| state.settings_outcome(view.tenant, spec).ok());
+            let changes = spec.as_ref().zip(outcome.as_ref()).and_then(|(spec, outcome)| {
+                Some(settings::differences(spec.kind, outcome.before.as_ref()?, &outcome.after))
             });
+            let plain = match &command {
+                Command::ChangeSettings { .. } => outcome.map(|it| it.commands).unwrap_or_default(),
+                other => vec![other.clone()],
+            };
+            let can_call_out = view.machine.can_call_out();
+            let twins = plain.iter().flat_map(|command| self.other_spellings(view, command));
+            let vain =
+                plain.iter().filter_map(|command| warnings::vain_callbacks(command, can_call_out));
+            let (warnings, changes) = (twins.chain(vain).collect(), changes.unwrap_or_default());
+            let may_strand = !plain.iter().all(|command| strands_nobody(state, command));
+            let preview = api::ChangePreview { warnings, changes, ..<_>::default() };
+            Ok((view.tenant, may_strand.then(|| state.rows()), preview))
         };
+        let (as_of, (tenant, rows, mut preview)) =
+            self.look(&asked.tenant, consistency, copy).await?;
+        preview.as_of = Some(as_of);
+        let Some(rows) = rows else { return Ok(preview) };
         // It is tried where nobody waits for it.
         let trial = move || {
             let state = rows.into_state();
             // What the log refuses it tells itself.
             let found = state.foresee(GroupId(0), &command).unwrap_or_default();
-            let mut warnings = warnings::stranding(&state, tenant, &found);
-            warnings.extend(twins);
-            warnings.extend(warnings::vain_callbacks(&command, can_call_out));
+            let warnings = warnings::stranding(&state, tenant, &found);
             (found.stranded, warnings)
         };
         let (stranded, warnings) = aside(trial).await?;
+        preview.warnings.splice(0..0, warnings);
         let show = |view: View<'_>| Ok(stranded_queues(view, &stranded));
-        let (_, stranded_queues) = self.look(&asked.tenant, 0, show).await?;
-        Ok(api::ChangePreview { as_of: Some(as_of), stranded_queues, warnings })
+        (_, preview.stranded_queues) = self.look(&asked.tenant, 0, show).await?;
+        Ok(preview)
     }
 
     /// The same called number may be there in another spelling, and lead elsewhere.
@@ -89,14 +94,9 @@ impl Api {
                 Command::RemoveAgent { tenant, agent: name("name", &asked.name)? }
             }
             Change::PutQueue(asked) => queues::put_command(tenant, asked.queue)?,
-            Change::PutAgent(asked) => {
-                let (agent, rules) = agents::agent_of(&asked)?;
-                Command::ConfigureAgent { tenant, agent, rules }
-            }
-            Change::PutNumber(asked) => {
-                let (number, rules) = queues::number_of(asked.number)?;
-                Command::ConfigureNumber { tenant, number, rules }
-            }
+            Change::PutAgent(asked) => agents::put_command(tenant, &asked)?,
+            Change::PutNumber(asked) => queues::number_command(tenant, asked.number)?,
+            Change::ChangeSettings(asked) => self.change_command(tenant, &asked)?,
             Change::PutCalendar(asked) => {
                 calendars::put_command(tenant, &asked, &calendars::source(&asked)?, self.utc()?)?
             }
@@ -105,12 +105,13 @@ impl Api {
 }
 
 /// A new agent or number strands nobody. Scripts put thousands, and a trial for each would grow with those before it.
-fn only_adds(state: &State, command: &Command) -> bool {
+fn strands_nobody(state: &State, command: &Command) -> bool {
     match command {
         Command::ConfigureAgent { tenant, agent, .. } => {
             state.agent_named(*tenant, &agent.name).is_none()
         }
         Command::ConfigureNumber { number, .. } => !state.numbers().contains(&number.number),
+        Command::PutTenant { .. } => true,
         _ => false,
     }
 }

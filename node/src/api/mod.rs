@@ -24,7 +24,7 @@ pub(crate) mod read;
 mod rebalance;
 mod records;
 mod retire;
-mod rules;
+mod settings;
 mod sites;
 mod skills;
 mod statistics;
@@ -34,6 +34,7 @@ mod tenancy;
 mod tenants;
 #[cfg(test)]
 mod tenants_apart;
+pub(crate) mod wire;
 
 pub(crate) use callers::entry;
 pub(crate) use configuration::{DOCUMENTS_BYTES_MAX, DOCUMENTS_MESSAGE_BYTES_MAX};

@@ -8,23 +8,23 @@ use tandem_proto::api::v1::{
     RemoveNumberRequest, RemoveQueueRequest, RetirePreview, RetireQueueReply, RetireQueueRequest,
 };
 use tandem_routing::{
-    command::{Command, NumberRules, NumberSpec, QueueSpec, Rejection, Reply},
-    entity::{LoginState, Queue, Site, SiteChoice},
+    command::{Command, NumberRules, Rejection, Reply},
+    entity::{LoginState, Queue, Site},
     ids::{QueueId, TenantId},
     name::Name,
     reach::Newcomers,
-    requirement::NamedRequirement,
-    time::Millis,
+    settings::{Entry, Kind, NumberEntry, QueueEntry},
 };
 use tandem_sip::numbering::NumberPlan;
 use tonic::{Request, Response, Status};
 
 use super::{
-    Api, name, narrow,
+    Api, name,
     read::{Counts, View},
-    retire, rules,
+    retire, settings,
     survey::{Cursor, Gathering, Look, Page, Seen},
     tenancy::refused,
+    wire::{self, Wire},
 };
 use crate::rpc::queues_server::Queues;
 
@@ -113,14 +113,8 @@ impl Queues for Api {
         request: Request<PutNumberRequest>,
     ) -> Result<Response<PutReply>, Status> {
         let (asked, within) = Self::admit_change(request)?;
-        let (spec, rules) = number_of(asked.number)?;
-        let tenant = self.tenant(&asked.tenant).await?;
-        if !rules.lists.is_empty() {
-            // One that is named for the first time is mostly a spelling mistake.
-            let consistency = Consistency::Linearizable.into();
-            self.look(&asked.tenant, consistency, |view| known_lists(view, &rules)).await?;
-        }
-        let command = Command::ConfigureNumber { tenant, number: spec, rules };
+        let command = number_command(self.tenant(&asked.tenant).await?, asked.number)?;
+        self.check_lists(&asked.tenant, &command).await?;
         self.change(command, asked.idempotency_key, within).await.map(put)
     }
 
@@ -139,29 +133,37 @@ impl Queues for Api {
 /// What sets a queue.
 pub(super) fn put_command(tenant: TenantId, queue: Option<api::Queue>) -> Result<Command, Status> {
     let queue = queue.ok_or_else(|| Status::invalid_argument("queue is missing"))?;
-    let spec = QueueSpec {
-        name: name("name", &queue.name)?,
-        requirement: requirement(&queue.requirement)?,
-        weight: narrow("weight", queue.weight)?,
-        site_choice: match queue.site_choice.as_str() {
-            "any" | "" => SiteChoice::Any,
-            "nearest" => SiteChoice::Nearest,
-            "weighted" => SiteChoice::Weighted,
-            "balanced" => SiteChoice::Balanced,
-            other => {
-                return Err(Status::invalid_argument(format!(
-                    "site_choice {other:?} is none of any, nearest, weighted, balanced"
-                )));
-            }
-        },
-        widen_after: Millis(queue.widen_after_ms),
-        ring: Millis(queue.ring_ms),
-        wrap_up: Millis(queue.wrap_up_ms),
-        length_max: queue.length_max,
-        wait_max: Millis(queue.wait_max_ms),
+    let plain = |QueueEntry { spec, rules, .. }| Command::ConfigureQueue {
+        tenant,
+        queue: spec,
+        rules: Box::new(rules),
     };
-    let rules = Box::new(rules::queue(&queue)?);
-    Ok(Command::ConfigureQueue { tenant, queue: spec, rules })
+    settings::put_command(tenant, &queue.values(), &queue.settings, plain)
+}
+
+impl Api {
+    /// A list that a number names for the first time is mostly a spelling mistake.
+    pub(super) async fn check_lists(&self, tenant: &str, command: &Command) -> Result<(), Status> {
+        let consistency = Consistency::Linearizable.into();
+        match command {
+            Command::ConfigureNumber { rules, .. } if !rules.lists.is_empty() => {
+                self.look(tenant, consistency, |view| known_lists(view, rules)).await?;
+            }
+            Command::ChangeSettings { spec, .. } if spec.kind == Kind::Number => {
+                let check = |view: View<'_>| {
+                    // The log tells what else is wrong.
+                    let outcome = view.machine.queue().settings_outcome(view.tenant, spec).ok();
+                    match outcome.as_ref().and_then(|outcome| outcome.commands.first()) {
+                        Some(Command::ConfigureNumber { rules, .. }) => known_lists(view, rules),
+                        _ => Ok(()),
+                    }
+                };
+                self.look(tenant, consistency, check).await?;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
 }
 
 /// Refuses a list that nobody is in and no number goes by yet.
@@ -179,31 +181,20 @@ fn known_lists(view: View<'_>, rules: &NumberRules) -> Result<(), Status> {
 }
 
 /// What is called: a name, or a telephone number with its blanks and brackets.
-fn called(text: &str) -> Result<Name, Status> {
+pub(super) fn called(text: &str) -> Result<Name, Status> {
     name("number", text).or_else(|refusal| match NumberPlan::default().read(text) {
         Ok(read) => name("number", read.number.expose()),
         Err(_) => Err(refusal),
     })
 }
 
-/// A called number as the queue takes it.
-pub(super) fn number_of(number: Option<Number>) -> Result<(NumberSpec, NumberRules), Status> {
-    let number = number.ok_or_else(|| Status::invalid_argument("number is missing"))?;
-    let spec = NumberSpec {
-        number: called(&number.number)?,
-        queue: name("queue", &number.queue)?,
-        requirement: requirement(&number.requirement)?,
-        priority: narrow("priority", number.priority)?,
-    };
-    let prefers = match number.prefers_agent.as_str() {
-        "" => None,
-        agent => Some((name("prefers_agent", agent)?, Millis(number.prefers_patience_ms))),
-    };
-    let rules = NumberRules {
-        prefers,
-        lists: number.lists.iter().map(rules::list_rule).collect::<Result<_, _>>()?,
-    };
-    Ok((spec, rules))
+/// What sets a called number.
+pub(super) fn number_command(tenant: TenantId, number: Option<Number>) -> Result<Command, Status> {
+    let mut number = number.ok_or_else(|| Status::invalid_argument("number is missing"))?;
+    number.number = called(&number.number)?.to_string();
+    let plain =
+        |NumberEntry { spec, rules, .. }| Command::ConfigureNumber { tenant, number: spec, rules };
+    settings::put_command(tenant, &number.values(), &number.settings, plain)
 }
 
 /// A page of a tenant's numbers.
@@ -211,17 +202,9 @@ pub(super) fn numbers(page: Page<Name>) -> impl FnMut(View<'_>, &Look) -> Seen<N
     let mut found = Gathering::new(page);
     move |view, look| {
         let show = |row: &tandem_routing::entity::Number| {
-            (row.tenant == view.tenant).then(|| Number {
-                number: row.number.to_string(),
-                queue: view.queue_name(row.queue),
-                requirement: view.requirement(&row.requirement),
-                priority: u32::from(row.priority),
-                prefers_agent: row
-                    .prefers
-                    .map(|(agent, _)| view.agent_name(agent))
-                    .unwrap_or_default(),
-                prefers_patience_ms: row.prefers.map_or(0, |(_, patience)| patience.0),
-                lists: row.lists.iter().map(rules::show_list_rule).collect(),
+            (row.tenant == view.tenant).then(|| {
+                let entry = NumberEntry::of(view.machine.queue(), row);
+                Number { settings: wire::texts(&entry.extras), ..Number::of_values(entry.values()) }
             })
         };
         Ok(found.go_on(look, view.machine.queue().numbers(), show))
@@ -295,23 +278,15 @@ struct Staff {
 /// What a queue's own row says of it.
 fn status(view: View<'_>, row: &Queue) -> QueueStatus {
     let (state, retires_to) = retire::state(view, row);
+    let entry = QueueEntry::of(view.machine.queue(), row);
+    let settings = wire::texts(&entry.extras);
     QueueStatus {
-        queue: Some(view.queue(row)),
+        queue: Some(api::Queue { settings, ..Wire::of_values(entry.values()) }),
         expected_wait_ms: view.machine.queue().expected_wait(row).map(|wait| wait.0),
         state: state.to_owned(),
         retires_to,
         ..QueueStatus::default()
     }
-}
-
-/// A requirement as people write it; empty: anybody.
-pub(super) fn requirement(text: &str) -> Result<NamedRequirement, Status> {
-    if text.trim().is_empty() {
-        return Ok(NamedRequirement::anybody());
-    }
-    text.parse().map_err(|error: tandem_routing::requirement::RequirementError| {
-        Status::invalid_argument(error.to_string())
-    })
 }
 
 /// The reply to changed configuration.

@@ -1,5 +1,7 @@
 //! The state in the API's words. Callers' numbers are shown redacted.
 
+use std::collections::BTreeMap;
+
 use tandem_cluster::{
     history::EndedContact,
     ids::ContactId,
@@ -10,15 +12,15 @@ use tandem_proto::api::v1 as api;
 use tandem_routing::{
     entity::{
         Agent, Channel, Contact, ContactState, DeviceState, EndReason, LoginState, LogoutAfter,
-        NotReadyReason, Queue, SiteChoice, WorkState, WrittenContact, WrittenState,
+        NotReadyReason, WorkState, WrittenContact, WrittenState,
     },
-    ids::{CalendarId, QueueId, SiteId, SkillId, TenantId},
+    ids::{QueueId, SiteId, SkillId, TenantId},
     rules::Urgent,
+    settings::{Kind, Spelling},
     time::{ClusterTime, Millis},
 };
 
-use super::rules;
-use crate::configuration::Spelling;
+use super::wire;
 
 /// The state with the time at which it is looked at.
 #[derive(Debug, Clone, Copy)]
@@ -88,11 +90,6 @@ impl View<'_> {
         queue.map(|queue| queue.name.to_string()).unwrap_or_default()
     }
 
-    pub(super) fn calendar_name(&self, calendar: CalendarId) -> String {
-        let calendar = self.machine.queue().calendars().get(&calendar);
-        calendar.map(|calendar| calendar.name.to_string()).unwrap_or_default()
-    }
-
     fn skill_name(&self, skill: SkillId) -> String {
         let skill = self.machine.queue().skills().get(&skill);
         skill.map(|skill| skill.name.to_string()).unwrap_or_default()
@@ -106,29 +103,6 @@ impl View<'_> {
         let queue = self.machine.queue();
         let named = bound.translate(&mut Spelling(queue));
         named.map(|named| named.to_string()).unwrap_or_default()
-    }
-
-    pub(super) fn queue(&self, queue: &Queue) -> api::Queue {
-        let mut row = api::Queue {
-            name: queue.name.to_string(),
-            requirement: self.requirement(&queue.requirement),
-            weight: u32::from(queue.weight),
-            site_choice: match queue.site_choice {
-                SiteChoice::Any => "any",
-                SiteChoice::Nearest => "nearest",
-                SiteChoice::Weighted => "weighted",
-                SiteChoice::Balanced => "balanced",
-            }
-            .to_owned(),
-            widen_after_ms: queue.widen_after.0,
-            ring_ms: queue.ring.0,
-            wrap_up_ms: queue.wrap_up.0,
-            length_max: queue.length_max,
-            wait_max_ms: queue.wait_max.0,
-            ..api::Queue::default()
-        };
-        rules::show(self, &queue.rules, &mut row);
-        row
     }
 
     pub(super) fn agent(&self, agent: &Agent) -> api::Agent {
@@ -148,6 +122,15 @@ impl View<'_> {
             row.is_some_and(|row| row.tenant == agent.tenant)
         };
         let skills = agent.skills.iter().filter(|(skill, _)| own(skill));
+        let interruptible_by: BTreeMap<_, _> = Channel::ALL
+            .into_iter()
+            .filter(|channel| !agent.capacity.interruptible_by(*channel).is_empty())
+            .map(|channel| {
+                let others = agent.capacity.interruptible_by(channel).iter();
+                let channels = others.map(|other| other.to_string()).collect();
+                (channel.to_string(), api::Channels { channels })
+            })
+            .collect();
         api::Agent {
             name: agent.name.to_string(),
             site: self.site_name(agent.site),
@@ -213,15 +196,13 @@ impl View<'_> {
                 .filter(|channel| agent.capacity.most(*channel) > 0)
                 .map(|channel| (channel.to_string(), u32::from(agent.capacity.most(channel))))
                 .collect(),
-            beside: Channel::ALL
-                .into_iter()
-                .filter(|channel| !agent.capacity.interruptible_by(*channel).is_empty())
-                .map(|channel| {
-                    let others = agent.capacity.interruptible_by(channel).iter();
-                    let channels = others.map(|other| other.to_string()).collect();
-                    (channel.to_string(), api::Channels { channels })
-                })
-                .collect(),
+            beside: interruptible_by.clone(),
+            interruptible_by,
+            settings: wire::texts(&self.machine.queue().extras_of(
+                Kind::Agent,
+                agent.tenant,
+                &agent.name,
+            )),
             at_hand: agent.hand.iter().map(|item| self.at_hand(item)).collect(),
             then: match (agent.logout_after, &agent.next_not_ready) {
                 (LogoutAfter::Contact, _) => "logged-out",

@@ -5,10 +5,11 @@ use tandem_routing::{
     command::Command,
     entity::{Quotas, Tenant},
     ids::TenantId,
+    settings::{Entry, Kind, TenantEntry},
 };
 use tonic::{Request, Response, Status};
 
-use super::{Api, name};
+use super::{Api, name, wire::Wire};
 use crate::rpc::tenants_server::Tenants;
 
 #[tonic::async_trait]
@@ -56,14 +57,11 @@ impl Tenants for Api {
         request: Request<api::PutTenantRequest>,
     ) -> Result<Response<api::PutTenantReply>, Status> {
         let (asked, within) = Self::admit_change(request)?;
-        let quotas = asked.quotas.unwrap_or_default();
-        let quotas = Quotas {
-            queues: quotas.queues,
-            numbers: quotas.numbers,
-            agents: quotas.agents,
-            contacts: quotas.contacts,
-        };
-        let command = Command::PutTenant { name: name("name", &asked.name)?, quotas };
+        let mut values = asked.quotas.unwrap_or_default().values();
+        values.insert(Kind::Tenant.named_by().to_owned(), asked.name.as_str().into());
+        let TenantEntry { name, quotas, .. } =
+            Entry::checked(&values).map_err(Status::invalid_argument)?;
+        let command = Command::PutTenant { name, quotas };
         self.change(command, asked.idempotency_key, within).await?;
         Ok(Response::new(api::PutTenantReply {}))
     }

@@ -1,23 +1,24 @@
 //! `tandem agent`.
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use tandem_proto::api::v1::{
-    Agent, AgentStateReply, Channels, ExtendWrapUpRequest, ListAgentsReply, ListAgentsRequest,
-    LogInRequest, LogOutRequest, PutAgentRequest, ReleaseRequest, RemoveAgentRequest,
-    ServiceAbroad, SetNotReadyRequest, SetPasswordRequest, SetReadyRequest, Tier,
-    preview_change_request::Change,
+    Agent, AgentStateReply, ExtendWrapUpRequest, ListAgentsReply, ListAgentsRequest, LogInRequest,
+    LogOutRequest, PutAgentRequest, ReleaseRequest, RemoveAgentRequest, SetNotReadyRequest,
+    SetPasswordRequest, SetReadyRequest, preview_change_request::Change,
 };
+use tandem_routing::settings::{AgentEntry, Kind, agent::DISPLAY_NAME};
 
 use super::{
-    CliError, Connection, PAGE, Reading,
+    CliError, Connection, PAGE, Reading, agent_sheet,
     connect::{Session, block_on},
     foresight,
+    options::{Put, Set},
     output::{self, duration, or_dash},
-    queue::put,
+    settings::{self, done, tell_removed},
 };
-use crate::{lines, rpc::agents_client::AgentsClient};
+use crate::{api::wire::Wire, lines, rpc::agents_client::AgentsClient};
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
@@ -25,50 +26,6 @@ pub(super) struct Arguments {
     command: Command,
     #[command(flatten)]
     connection: Connection,
-}
-
-/// What `tandem agent put` takes.
-#[derive(Debug, clap::Args)]
-struct PutArguments {
-    /// Name; also the user of their phone.
-    name: String,
-    /// Where they sit.
-    #[arg(long)]
-    site: String,
-    /// A skill with its level, 1-10; may be repeated.
-    #[arg(long = "skill", value_name = "SKILL=LEVEL", value_parser = skill)]
-    skills: Vec<(String, u32)>,
-    /// A queue that they serve; may be repeated.
-    #[arg(long = "queue", value_name = "QUEUE")]
-    queues: Vec<String>,
-    /// Where they stand in a queue with the strategy linear, as level (1-100) and position (1-10000);
-    /// may be repeated.
-    #[arg(long = "tier", value_name = "QUEUE=LEVEL[:POSITION]", value_parser = tier)]
-    tiers: Vec<(String, Tier)>,
-    /// Their reserve level (1-5) in a queue, which asks them only when a contact has waited for a while
-    /// (`tandem queue put --reserve-after`); may be repeated.
-    #[arg(long = "reserve", value_name = "QUEUE=LEVEL", value_parser = skill)]
-    reserve: Vec<(String, u32)>,
-    /// What else requirements may ask of them; may be repeated.
-    #[arg(long = "attribute", value_name = "NAME=VALUE", value_parser = attribute)]
-    attributes: Vec<(String, String)>,
-    /// A queue of another tenant that they serve too; may be repeated.
-    #[arg(long, value_name = "TENANT:QUEUE", value_parser = of_tenant)]
-    abroad: Vec<(String, String)>,
-    /// A skill in another tenant's words, with its level; may be repeated.
-    #[arg(long = "abroad-skill", value_name = "TENANT:SKILL=LEVEL", value_parser = abroad_skill)]
-    abroad_skills: Vec<(String, (String, u32))>,
-    /// How many contacts of a channel (voice, chat, email, task) they have at once: voice 0-1, the others
-    /// 0-10; may be repeated [default: voice=1].
-    #[arg(long = "capacity", value_name = "CHANNEL=MOST", value_parser = most)]
-    capacity: Vec<(String, u32)>,
-    /// What may come while they have a contact of a channel, besides more of the same; may be repeated
-    /// [default: nothing].
-    #[arg(long = "beside", value_name = "CHANNEL=CHANNEL[,CHANNEL]", value_parser = beside)]
-    beside: Vec<(String, Channels)>,
-    /// File with the password of their phone, "-" for standard input; unchanged when not given.
-    #[arg(long, value_name = "FILE")]
-    password_file: Option<PathBuf>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -82,11 +39,48 @@ enum Command {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Create or change an agent.
+    /// Create an agent, or replace their settings. What is not given gets its default.
     #[command(
-        after_help = "Examples:\n  printf %s \"$SECRET\" | tandem agent put amy --site lon --skill spanish=7 --skill billing=3 --queue sales --tier sales=2:1 --password-file -\n  tandem agent put amy --site lon --queue sales --abroad acme:sales --abroad-skill acme:expert=3\n  tandem agent put amy --site lon --queue support --capacity chat=3 --beside chat=voice   (three chats; a call may come beside them)"
+        after_help = "Examples:\n  printf %s \"$SECRET\" | tandem agent put amy --site lon --skill spanish=7 --skill billing=3 --queue sales --tier sales=2:1 --password-file -\n  tandem agent put amy --site lon --queue sales --abroad acme:sales --abroad-skill acme:expert=3\n  tandem agent put amy --site lon --queue support --capacity chat=3 --interruptible-by chat=voice   (three chats; a call may interrupt them)"
     )]
-    Put(Box<PutArguments>),
+    Put {
+        /// Name; also the user of their phone.
+        name: String,
+        /// File with the password of their phone, "-" for standard input; unchanged when not given.
+        #[arg(long, value_name = "FILE")]
+        password_file: Option<PathBuf>,
+        #[command(flatten)]
+        settings: Put<AgentEntry>,
+    },
+    /// Change some settings of an agent; the others stay.
+    #[command(
+        after_help = "Examples:\n  tandem agent set amy --skill +french=5 --queue -sales\n  tandem agent set amy --skill -french --display-name 'Amy Pond'\n  tandem agent set amy --reset queue --queue support\n\nAn option that may be repeated adds or replaces one item; with - in front of its value it takes one out."
+    )]
+    Set {
+        /// Who.
+        name: String,
+        #[command(flatten)]
+        settings: Set<AgentEntry>,
+    },
+    /// All settings of an agent.
+    #[command(after_help = "Example:\n  tandem agent show amy")]
+    Show {
+        /// Who.
+        name: String,
+        #[command(flatten)]
+        reading: Reading,
+    },
+    /// Create and change agents from a spreadsheet: all of them, or none. Shows what would change, and asks before.
+    #[command(
+        after_help = "Examples:\n  tandem agent import agents.csv\n  tandem agent import staff.csv --ignore-column desk --yes\n\nA file, with its columns in any order:\n  name,display_name,site,queues,skills\n  amy,Amy Pond,lon,sales support,english=7 french=3\n\nSettings without a column stay as they are; an empty cell gives the default."
+    )]
+    Import(agent_sheet::Arguments),
+    /// Print all agents as CSV, as `import` takes them. Passwords are not in it.
+    #[command(after_help = "Example:\n  tandem agent export > agents.csv")]
+    Export {
+        #[command(flatten)]
+        reading: Reading,
+    },
     /// Give an agent's phone another password; nothing else of them changes.
     #[command(
         after_help = "Example:\n  printf %s \"$SECRET\" | tandem agent password amy --file -"
@@ -189,45 +183,32 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 }
                 output::print(form, &whole, table)
             }
-            Command::Put(arguments) => {
-                let PutArguments {
-                    name,
-                    site,
-                    skills,
-                    queues,
-                    tiers,
-                    reserve,
-                    attributes,
-                    abroad,
-                    abroad_skills,
-                    capacity,
-                    beside,
-                    password_file,
-                } = *arguments;
+            Command::Set { name, settings } => settings::set(&session, form, name, &settings).await,
+            Command::Show { name, reading } => {
+                settings::show(&session, form, (Kind::Agent, name), reading).await
+            }
+            Command::Import(arguments) => agent_sheet::import(&session, form, arguments).await,
+            Command::Export { reading } => agent_sheet::export(&session, reading.consistency).await,
+            Command::Put { name, password_file, settings } => {
+                let (values, settings) = settings::to_put(&session, &settings).await?;
                 let request = PutAgentRequest {
-                    capacity: capacity.into_iter().collect(),
-                    beside: beside.into_iter().collect(),
-                    abroad: abroad_of(abroad, abroad_skills),
-                    tenant: session.tenant(),
                     name,
-                    site,
-                    skills: skills.into_iter().collect::<BTreeMap<_, _>>(),
-                    queues,
-                    tiers: tiers.into_iter().collect(),
-                    reserve: reserve.into_iter().collect(),
-                    attributes: attributes.into_iter().collect(),
+                    settings,
                     password: password_file.map(password).transpose()?.unwrap_or_default(),
                     idempotency_key: session.key(),
+                    tenant: session.tenant(),
+                    ..Wire::of_values(values)
                 };
                 let tried = PutAgentRequest { password: String::new(), ..request.clone() };
-                foresight::warn(&session, Change::PutAgent(tried)).await?;
+                let changes = foresight::warn(&session, Change::PutAgent(tried)).await?;
                 let reply = session
                     .change(|channel| {
                         let request = request.clone();
                         async { AgentsClient::new(channel).put(request).await }
                     })
                     .await?;
-                output::print(form, &reply, put)
+                tell_removed::<AgentEntry>(&changes);
+                output::print(form, &reply, done)
             }
             Command::Password { name, file } => {
                 let (password, idempotency_key) = (password(file)?, session.key());
@@ -254,7 +235,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                         async { AgentsClient::new(channel).remove(request).await }
                     })
                     .await?;
-                output::print(form, &reply, put)
+                output::print(form, &reply, done)
             }
             change => {
                 if let Command::Logout { name } = &change {
@@ -318,7 +299,11 @@ async fn set_state(session: &Session, change: Command) -> Result<AgentStateReply
                     client.release(request).await
                 }
                 Command::List { .. }
-                | Command::Put(_)
+                | Command::Put { .. }
+                | Command::Set { .. }
+                | Command::Show { .. }
+                | Command::Import(_)
+                | Command::Export { .. }
                 | Command::Password { .. }
                 | Command::Remove { .. } => Err(tonic::Status::internal("not a change of state")),
             }
@@ -336,68 +321,6 @@ fn password(file: PathBuf) -> Result<String, CliError> {
         return Err(CliError::Local("the password is empty".to_owned()));
     }
     Ok(password.to_owned())
-}
-
-fn skill(text: &str) -> Result<(String, u32), String> {
-    let (name, level) = text.split_once('=').ok_or("write it as skill=level, such as spanish=7")?;
-    let level = level.parse().map_err(|_| format!("{level:?} is no level from 1 to 10"))?;
-    Ok((name.to_owned(), level))
-}
-
-fn most(text: &str) -> Result<(String, u32), String> {
-    let (channel, most) = text.split_once('=').ok_or("write it as channel=most, such as chat=3")?;
-    let most = most.parse().map_err(|_| format!("{most:?} is no number of contacts"))?;
-    Ok((channel.to_owned(), most))
-}
-
-fn beside(text: &str) -> Result<(String, Channels), String> {
-    let (channel, others) =
-        text.split_once('=').ok_or("write it as channel=others, such as chat=voice,email")?;
-    let channels = others.split(',').map(str::to_owned).collect();
-    Ok((channel.to_owned(), Channels { channels }))
-}
-
-/// What stands before a colon, and behind it.
-fn of_tenant(text: &str) -> Result<(String, String), String> {
-    let (tenant, name) =
-        text.split_once(':').ok_or("write it as tenant:name, such as acme:sales")?;
-    Ok((tenant.to_owned(), name.to_owned()))
-}
-
-fn abroad_skill(text: &str) -> Result<(String, (String, u32)), String> {
-    let (tenant, rest) = of_tenant(text)?;
-    Ok((tenant, skill(&rest)?))
-}
-
-/// What an agent does for other tenants, by their names.
-fn abroad_of(
-    queues: Vec<(String, String)>,
-    skills: Vec<(String, (String, u32))>,
-) -> BTreeMap<String, ServiceAbroad> {
-    let mut abroad: BTreeMap<String, ServiceAbroad> = BTreeMap::new();
-    for (tenant, queue) in queues {
-        abroad.entry(tenant).or_default().queues.push(queue);
-    }
-    for (tenant, (skill, level)) in skills {
-        abroad.entry(tenant).or_default().skills.insert(skill, level);
-    }
-    abroad
-}
-
-fn attribute(text: &str) -> Result<(String, String), String> {
-    let (name, value) = text.split_once('=').ok_or("write it as name=value, such as team=red")?;
-    Ok((name.to_owned(), value.to_owned()))
-}
-
-fn tier(text: &str) -> Result<(String, Tier), String> {
-    let (queue, tier) =
-        text.split_once('=').ok_or("write it as queue=level[:position], such as sales=2:1")?;
-    let (level, position) = tier.split_once(':').unwrap_or((tier, "1"));
-    let number = |text: &str, what: &str| {
-        text.parse::<u32>().map_err(|_| format!("{text:?} is no {what} of a tier"))
-    };
-    let tier = Tier { level: number(level, "level")?, position: number(position, "position")? };
-    Ok((queue.to_owned(), tier))
 }
 
 fn state(reply: &AgentStateReply) -> String {
@@ -437,8 +360,19 @@ fn takes(agent: &Agent) -> String {
 }
 
 fn table(reply: &ListAgentsReply) -> String {
-    let head =
-        ["agent", "site", "login", "work", "for", "phone", "contacts", "takes", "skills", "queues"];
+    let head = [
+        "agent",
+        "site",
+        "login",
+        "work",
+        "for",
+        "phone",
+        "contacts",
+        "takes",
+        "skills",
+        "queues",
+        "display name",
+    ];
     let rows = reply.agents.iter().map(|agent| {
         let state = |state: &str, reason: &str| match reason {
             "" => state.to_owned(),
@@ -464,7 +398,8 @@ fn table(reply: &ListAgentsReply) -> String {
             or_dash(&takes(agent)),
             or_dash(&skills.join(" ")),
             or_dash(&served(agent)),
+            agent.settings.get(DISPLAY_NAME.key).cloned().unwrap_or_default(),
         ]
     });
-    output::table(head, rows)
+    output::table_without_empty_end(head, rows)
 }

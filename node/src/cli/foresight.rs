@@ -2,13 +2,19 @@
 
 use std::io::IsTerminal;
 
-use tandem_proto::api::v1::{PreviewChangeRequest, preview_change_request::Change};
+use tandem_proto::api::v1::{
+    ConfigFieldChange, PreviewChangeRequest, preview_change_request::Change,
+};
 
 use super::{CliError, connect::Session, output};
 use crate::rpc::queues_client::QueuesClient;
 
-/// Warns, and asks at a terminal whether to go on. A script is not held up: it may know.
-pub(super) async fn warn(session: &Session, change: Change) -> Result<(), CliError> {
+/// Warns, and asks at a terminal whether to go on. A script is not held up: it may know. Returns the settings that
+/// would change.
+pub(super) async fn warn(
+    session: &Session,
+    change: Change,
+) -> Result<Vec<ConfigFieldChange>, CliError> {
     let request = PreviewChangeRequest { tenant: session.tenant(), change: Some(change) };
     let reply = session
         .look_around(|channel| {
@@ -17,12 +23,12 @@ pub(super) async fn warn(session: &Session, change: Change) -> Result<(), CliErr
         })
         .await;
     // Of an older node, or when all are away, nothing can be learned; what forbids the change, the change itself tells.
-    let warnings = reply.map(|reply| reply.warnings).unwrap_or_default();
-    if warnings.is_empty() {
-        return Ok(());
-    }
-    for warning in &warnings {
+    let preview = reply.unwrap_or_default();
+    for warning in &preview.warnings {
         output::say(&format!("warning: {warning}"));
     }
-    if std::io::stdin().is_terminal() { output::confirm() } else { Ok(()) }
+    if !preview.warnings.is_empty() && std::io::stdin().is_terminal() {
+        output::confirm()?;
+    }
+    Ok(preview.changes)
 }

@@ -5,8 +5,8 @@
 //! first try is not known.
 
 mod agent;
+mod agent_sheet;
 mod calendar;
-mod callback;
 mod caller_files;
 mod callers;
 mod certs;
@@ -20,12 +20,14 @@ mod explain;
 mod foresight;
 mod joining;
 mod members;
+mod options;
 mod output;
 mod probe;
 mod queue;
 mod queue_log;
 mod rebalance;
 mod retire;
+mod settings;
 mod site;
 mod skill;
 mod stats;

@@ -7,6 +7,7 @@ use comfy_table::{ContentArrangement, Table, presets::NOTHING};
 use serde::Serialize;
 
 use super::CliError;
+use crate::lines;
 
 /// Form of the answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
@@ -67,9 +68,23 @@ pub(super) fn table<const N: usize>(
     head: [&str; N],
     rows: impl IntoIterator<Item = [String; N]>,
 ) -> String {
+    columns(&head, rows.into_iter().map(Vec::from))
+}
+
+/// The same without its last column when no row has something in it.
+pub(super) fn table_without_empty_end<const N: usize>(
+    head: [&str; N],
+    rows: impl IntoIterator<Item = [String; N]>,
+) -> String {
+    let rows: Vec<[String; N]> = rows.into_iter().collect();
+    let used = if rows.iter().all(|row| row[N - 1].is_empty()) { N - 1 } else { N };
+    columns(&head[..used], rows.iter().map(|row| row[..used].to_vec()))
+}
+
+fn columns(head: &[&str], rows: impl Iterator<Item = Vec<String>>) -> String {
     let mut table = Table::new();
     table.load_style(NOTHING).set_content_arrangement(ContentArrangement::Disabled);
-    table.set_header(head.map(str::to_uppercase));
+    table.set_header(head.iter().map(|title| title.to_uppercase()));
     for row in rows {
         table.add_row(row);
     }
@@ -83,11 +98,22 @@ pub(super) fn csv<const N: usize>(
     head: [&str; N],
     rows: impl IntoIterator<Item = [String; N]>,
 ) -> Result<(), CliError> {
+    let rows = [head.map(str::to_owned)].into_iter().chain(rows);
+    write_csv("", rows.map(Vec::from))
+}
+
+/// Prints comma-separated values for a spreadsheet. Excel reads UTF-8 only behind a byte order mark.
+pub(super) fn sheet(rows: Vec<Vec<String>>) -> Result<(), CliError> {
+    let is_ascii = rows.iter().flatten().all(|cell| cell.is_ascii());
+    write_csv(if is_ascii { "" } else { "\u{feff}" }, rows.into_iter())
+}
+
+fn write_csv(mark: &str, rows: impl Iterator<Item = Vec<String>>) -> Result<(), CliError> {
     let mut writer = csv::Writer::from_writer(std::io::stdout());
     let write = || {
-        writer.write_record(head)?;
+        std::io::stdout().write_all(mark.as_bytes())?;
         for row in rows {
-            writer.write_record(row.map(as_text))?;
+            writer.write_record(row.into_iter().map(lines::guarded))?;
         }
         writer.flush().map_err(csv::Error::from)
     };
@@ -98,11 +124,6 @@ pub(super) fn csv<const N: usize>(
             _ => Err(CliError::Local(format!("the answer cannot be written: {error}"))),
         },
     }
-}
-
-/// What begins like a formula is made a text, or a spreadsheet would carry it out.
-fn as_text(cell: String) -> String {
-    if cell.starts_with(['=', '+', '-', '@', '\t', '\r']) { format!("'{cell}") } else { cell }
 }
 
 /// A duration in a short form.

@@ -7,11 +7,14 @@ use tandem_proto::api::v1::{
     ListSitesReply, ListSitesRequest, SetSiteCapRequest, SetSiteStateRequest, SetSiteWeightRequest,
     Site, SiteChangedReply, preview_change_request::Change,
 };
+use tandem_routing::settings::SiteEntry;
 
 use super::{
     CliError, Connection, Consistency, Form, Reading,
     connect::{Session, block_on},
-    foresight, output,
+    foresight,
+    options::Set,
+    output, settings,
 };
 use crate::rpc::sites_client::SitesClient;
 
@@ -67,6 +70,14 @@ enum Command {
         #[arg(value_name = "CONTACTS|none", value_parser = cap)]
         contacts_max: Cap,
     },
+    /// Change some settings of a site; the others stay.
+    #[command(after_help = "Example:\n  tandem site set lon --weight 50 --reset contacts-max")]
+    Set {
+        /// Which site.
+        name: String,
+        #[command(flatten)]
+        settings: Set<SiteEntry>,
+    },
     /// Set the share of a site for queues with --site-choice weighted; 0 takes no contact.
     #[command(after_help = "Example:\n  tandem site weight lon 50")]
     Weight {
@@ -98,6 +109,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 let reply = list(&session, reading.consistency).await?;
                 output::print(form, &reply, table)
             }
+            Command::Set { name, settings } => settings::set(&session, form, name, &settings).await,
             Command::Open { site } => set_state(&session, form, site, "open").await,
             Command::Close { site } => set_state(&session, form, site, "closed").await,
             Command::Drain { site, wait: false } => {

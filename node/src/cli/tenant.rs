@@ -2,15 +2,19 @@
 
 use clap::{Args, Subcommand};
 use tandem_proto::api::v1::{
-    ListTenantsReply, ListTenantsRequest, PutTenantRequest, Quotas, RemoveTenantRequest,
+    ListTenantsReply, ListTenantsRequest, PutTenantRequest, RemoveTenantRequest,
+    preview_change_request::Change,
 };
+use tandem_routing::settings::{Entry, Kind, SettingsSpec, TenantEntry};
 
 use super::{
     CliError, Connection, Reading,
     connect::{Session, block_on},
-    output,
+    foresight,
+    options::{Put, Set},
+    output, settings,
 };
-use crate::rpc::tenants_client::TenantsClient;
+use crate::{api::wire::Wire, rpc::tenants_client::TenantsClient};
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
@@ -22,25 +26,23 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Create a tenant or change its quotas; what is not given has none.
+    /// Create a tenant or replace its quotas; what is not given has none.
     #[command(
         after_help = "Examples:\n  tandem tenant put acme --queues 20 --numbers 50 --agents 200 --contacts 500\n  tandem queue list --tenant acme      (everything else takes --tenant, or TANDEM_TENANT)"
     )]
     Put {
         /// Its name.
         name: String,
-        /// Queues at most.
-        #[arg(long, value_name = "N")]
-        queues: Option<u32>,
-        /// Called numbers at most.
-        #[arg(long, value_name = "N")]
-        numbers: Option<u32>,
-        /// Agents of its own at most.
-        #[arg(long, value_name = "N")]
-        agents: Option<u32>,
-        /// Contacts at once at most, waiting or talking; further callers hear busy (486).
-        #[arg(long, value_name = "N")]
-        contacts: Option<u32>,
+        #[command(flatten)]
+        settings: Put<TenantEntry>,
+    },
+    /// Change some quotas of a tenant; the others stay.
+    #[command(after_help = "Example:\n  tandem tenant set acme --agents 300 --reset contacts")]
+    Set {
+        /// Its name.
+        name: String,
+        #[command(flatten)]
+        settings: Set<TenantEntry>,
     },
     /// Tenants, what they have, and what they may have.
     #[command(after_help = "Example:\n  tandem tenant list")]
@@ -62,8 +64,19 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     let key = session.key();
     block_on(async {
         match arguments.command {
-            Command::Put { name, queues, numbers, agents, contacts } => {
-                let quotas = Some(Quotas { queues, numbers, agents, contacts });
+            Command::Set { name, settings } => settings::set(&session, form, name, &settings).await,
+            Command::Put { name, settings } => {
+                let (values, _) = settings.values()?;
+                let all =
+                    TenantEntry::of_values(&values).map(|entry| SettingsSpec::put(&entry).changes);
+                let tried = settings::request(
+                    &session,
+                    Kind::Tenant,
+                    name.clone(),
+                    &all.unwrap_or_default(),
+                );
+                let changes = foresight::warn(&session, Change::ChangeSettings(tried)).await?;
+                let quotas = Some(Wire::of_values(values));
                 let request = PutTenantRequest { name, quotas, idempotency_key: key };
                 let reply = session
                     .change(|channel| {
@@ -71,6 +84,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                         async { TenantsClient::new(channel).put(request).await }
                     })
                     .await?;
+                settings::tell_removed::<TenantEntry>(&changes);
                 output::print(form, &reply, |_| "done".to_owned())
             }
             Command::List { reading } => {

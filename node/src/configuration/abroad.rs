@@ -4,9 +4,9 @@
 //! a tenant that has no queue yet is left out, with a warning; applying it once more brings it in.
 
 use tandem_cluster::ids::TenantId;
-use tandem_routing::{name::Name, state::State};
+use tandem_routing::{name::Name, settings::Kind, state::State};
 
-use super::{Problem, current::Whole, document::Said, reader::Kind, source::Texts};
+use super::{Problem, current::Whole, document::Said, source::Texts};
 
 /// An agent whose service abroad is left out for now.
 pub(super) struct NotYet {

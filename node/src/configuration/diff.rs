@@ -6,17 +6,17 @@ use tandem_routing::{
     command::{CalendarSpec, Command, QueueSpec},
     entity::Quotas,
     ids::TenantId,
+    limits::SITE_WEIGHT_MAX,
     name::Name,
     requirement::{NamedRequirement, Requirement},
     rules::{Overflow, Target},
+    settings::{Entry, Kind, QueueEntry, SettingsSpec, Values},
     time::UtcMillis,
 };
 
 use super::{
     current::Whole,
-    entries::{Entry, QueueEntry, SiteEntry},
-    form::Fields,
-    reader::Kind,
+    text::{exported_key, fields},
 };
 use crate::calendar;
 
@@ -93,7 +93,7 @@ fn put<T: Entry>(
             None => Action::Add,
         };
         let mut fields = fields_of(old.unwrap_or(&T::blank()), new);
-        fields.retain(|field| field.key != T::NAMED_BY);
+        fields.retain(|field| field.key != T::KIND.named_by());
         found.push(Difference { kind: T::KIND, name: name.clone(), action, fields });
     }
 }
@@ -112,13 +112,12 @@ fn gone<T: Entry>(
     }));
 }
 
-fn fields_of<T: Fields>(before: &T, after: &T) -> Vec<FieldChange> {
-    let shown = |row: &T| -> BTreeMap<&'static str, toml::Value> {
-        row.show_fields().into_iter().collect()
-    };
+fn fields_of<T: Entry>(before: &T, after: &T) -> Vec<FieldChange> {
+    let shown =
+        |row: &T| -> BTreeMap<&'static str, toml::Value> { fields(row).into_iter().collect() };
     let (old, new) = (shown(before), shown(after));
     let mut changes = Vec::new();
-    for key in T::KEYS {
+    for key in T::KIND.settings().iter().map(exported_key) {
         compare(key, old.get(key), new.get(key), &mut changes);
     }
     changes
@@ -171,6 +170,12 @@ pub(super) fn steps(
     steps.queues(&later);
     steps.numbers();
     steps.weights();
+    steps.extras(&current.tenants, &target.tenants);
+    steps.extras(&current.sites, &target.sites);
+    steps.extras(&current.calendars, &target.calendars);
+    steps.extras(&current.queues, &target.queues);
+    steps.extras(&current.numbers, &target.numbers);
+    steps.extras(&current.agents, &target.agents);
     steps.removals();
     steps.steps.extend(tighter);
     steps.steps
@@ -221,10 +226,10 @@ impl Steps<'_> {
 
     fn calendars(&mut self, now: UtcMillis) {
         for (name, calendar) in &self.target.calendars {
-            if self.current.calendars.get(name) == Some(calendar) {
+            if is_alike(self.current.calendars.get(name), calendar) {
                 continue;
             }
-            let source = calendar.source.0.clone();
+            let source = calendar.source.clone();
             // What documents say was read, and what the cluster has does not change.
             let Ok(compiled) = calendar::Source::parse(&source).map(|hours| hours.compile(now))
             else {
@@ -249,7 +254,7 @@ impl Steps<'_> {
     fn weights(&mut self) {
         for (name, site) in &self.target.sites {
             let known =
-                self.current.sites.get(name).map_or(Some(SiteEntry::WEIGHT), |site| site.weight);
+                self.current.sites.get(name).map_or(Some(SITE_WEIGHT_MAX), |site| site.weight);
             if let Some(weight) = site.weight.filter(|weight| known != Some(*weight)) {
                 let site = name.clone();
                 self.push(Kind::Site, name, Command::SetSiteWeight { site, weight });
@@ -277,7 +282,7 @@ impl Steps<'_> {
             });
             let queues = queues.chain(queue.rules.also.iter().map(|also| &also.queue));
             let mut agents = BTreeSet::new();
-            asked_of(queue).for_each(|asked| agents_in(asked, &mut agents));
+            queue.requirements().for_each(|asked| agents_in(asked, &mut agents));
             let all_there = queues.into_iter().all(|to| there.contains(to))
                 && agents.iter().all(|agent| self.current.agents.contains_key(*agent));
             if all_there {
@@ -294,7 +299,8 @@ impl Steps<'_> {
 
     fn queues(&mut self, later: &BTreeSet<Name>) {
         for (name, queue) in &self.target.queues {
-            let changes = self.current.queues.get(name).is_some_and(|known| known != queue);
+            let changes =
+                self.current.queues.get(name).is_some_and(|known| !is_alike(Some(known), queue));
             if changes || later.contains(name) {
                 self.configure_queue(queue);
             }
@@ -303,7 +309,7 @@ impl Steps<'_> {
 
     fn agents(&mut self) {
         for (name, agent) in &self.target.agents {
-            if self.current.agents.get(name) != Some(agent) {
+            if !is_alike(self.current.agents.get(name), agent) {
                 let (tenant, rules) = (self.tenant, agent.rules.clone());
                 let agent = agent.spec.clone();
                 self.push(Kind::Agent, name, Command::ConfigureAgent { tenant, agent, rules });
@@ -313,10 +319,21 @@ impl Steps<'_> {
 
     fn numbers(&mut self) {
         for (name, number) in &self.target.numbers {
-            if self.current.numbers.get(name) != Some(number) {
+            if !is_alike(self.current.numbers.get(name), number) {
                 let (tenant, rules) = (self.tenant, number.rules.clone());
                 let number = number.spec.clone();
                 self.push(Kind::Number, name, Command::ConfigureNumber { tenant, number, rules });
+            }
+        }
+    }
+
+    fn extras<E: Entry>(&mut self, current: &BTreeMap<Name, E>, target: &BTreeMap<Name, E>) {
+        let none = Values::new();
+        for (name, entry) in target {
+            let before = current.get(name).map_or(&none, Entry::extras);
+            if before != entry.extras() {
+                let (tenant, spec) = (self.tenant, Box::new(SettingsSpec::extras(before, entry)));
+                self.push(E::KIND, name, Command::ChangeSettings { tenant, spec });
             }
         }
     }
@@ -357,6 +374,17 @@ impl Steps<'_> {
     }
 }
 
+/// True when they differ in their extras at most, which have a command of their own.
+fn is_alike<E: Entry>(known: Option<&E>, entry: &E) -> bool {
+    known.is_some_and(|known| {
+        known == entry || {
+            let mut known = known.clone();
+            known.extras_mut().clone_from(entry.extras());
+            known == *entry
+        }
+    })
+}
+
 /// What fits both.
 fn looser(a: Quotas, b: Quotas) -> Quotas {
     let most = |a: Option<u32>, b: Option<u32>| a.zip(b).map(|(a, b)| a.max(b));
@@ -366,12 +394,6 @@ fn looser(a: Quotas, b: Quotas) -> Quotas {
         agents: most(a.agents, b.agents),
         contacts: most(a.contacts, b.contacts),
     }
-}
-
-/// Everything that a queue asks of agents, sooner or later.
-pub(super) fn asked_of(queue: &QueueEntry) -> impl Iterator<Item = &NamedRequirement> {
-    let steps = queue.rules.steps.iter().map(|step| &step.requirement);
-    std::iter::once(&queue.spec.requirement).chain(steps)
 }
 
 fn agents_in<'a>(requirement: &'a NamedRequirement, found: &mut BTreeSet<&'a Name>) {

@@ -1,15 +1,20 @@
 //! Reading documents: every problem of all of them at once, each at its place.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, convert::identity};
 
-use tandem_routing::name::Name;
+use tandem_routing::{
+    name::Name,
+    settings::{
+        AgentEntry, CalendarEntry, Entry, Kind, NumberEntry, QueueEntry, SiteEntry, TenantEntry,
+    },
+};
 use toml::de::{DeTable, DeValue};
 
 use super::{
     Prune,
     current::Whole,
-    entries::{AgentEntry, CalendarEntry, Entry, NumberEntry, QueueEntry, SiteEntry, TenantEntry},
-    reader::{Kind, Reader, Reference, Value, unknown},
+    form,
+    reader::{Reader, Reference, Toml, unknown},
     source::{At, Texts},
 };
 
@@ -54,8 +59,6 @@ pub(super) struct Placed<T> {
     pub(super) references: Vec<Reference>,
 }
 
-/// The tables of a document.
-const TABLES: &[&str] = &["tenant", "site", "calendar", "queue", "number", "agent"];
 /// Tables that people may look for here.
 const ELSEWHERE: &[(&str, &str)] = &[
     ("node", "the settings of a node are another file (docs/operating/configuration.md)"),
@@ -66,6 +69,25 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("skill", "skills need no table: they are there once somebody has or asks for one"),
     ("trunk", "trunks are in the settings of each node ([[sip.trunk]])"),
 ];
+
+/// Keys that people may try in a table, and where they belong.
+fn elsewhere(kind: Kind) -> &'static [(&'static str, &'static str)] {
+    match kind {
+        Kind::Site => {
+            &[("state", "a site's state is no configuration: use tandem site open, drain or close")]
+        }
+        Kind::Agent => &[
+            (
+                "password",
+                "secrets do not belong into documents (tandem agent password NAME --file FILE)",
+            ),
+            ("skill", "say skills = { spanish = 7 }"),
+            ("queue", "say queues = [\"sales\"]"),
+            ("tier", "say tiers = { sales = { level = 2, position = 1 } }"),
+        ],
+        Kind::Tenant | Kind::Calendar | Kind::Queue | Kind::Number => &[],
+    }
+}
 
 /// Reads documents.
 pub(super) fn read(texts: &Texts<'_>) -> Said {
@@ -93,38 +115,47 @@ fn read_one(texts: &Texts<'_>, file: usize, document: &DeTable<'_>, said: &mut S
     for (table, value) in document {
         let at = reader.at(table.span().start);
         let word = table.get_ref().as_ref();
-        if !TABLES.contains(&word) {
-            reader.problem(at, unknown("table", word, TABLES, ELSEWHERE));
+        let Some(kind) = Kind::ALL.into_iter().find(|kind| kind.word() == word) else {
+            reader.problem(at, unknown("table", word, &Kind::ALL.map(Kind::word), ELSEWHERE));
             continue;
-        }
+        };
         let DeValue::Array(rows) = value.get_ref() else {
             reader.problem(at, format!("write [[{word}]] with two brackets: there may be several"));
             continue;
         };
         for row in rows.iter() {
-            match word {
-                "tenant" => read_row(row, &mut reader, &mut said.tenants),
-                "site" => read_row(row, &mut reader, &mut said.sites),
-                "calendar" => read_row(row, &mut reader, &mut said.calendars),
-                "queue" => read_row(row, &mut reader, &mut said.queues),
-                "number" => read_row(row, &mut reader, &mut said.numbers),
-                _ => read_row(row, &mut reader, &mut said.agents),
+            let reader = &mut reader;
+            match kind {
+                Kind::Tenant => read_row(row, reader, &mut said.tenants, identity),
+                Kind::Site => read_row(row, reader, &mut said.sites, identity),
+                Kind::Calendar => read_row(row, reader, &mut said.calendars, identity),
+                Kind::Queue => read_row(row, reader, &mut said.queues, QueueEntry::canonical),
+                Kind::Number => read_row(row, reader, &mut said.numbers, NumberEntry::canonical),
+                Kind::Agent => read_row(row, reader, &mut said.agents, identity),
             }
         }
     }
     said.problems.append(&mut reader.problems);
 }
 
-fn read_row<T: Entry>(value: &Value<'_>, reader: &mut Reader<'_>, entries: &mut Entries<T>) {
+fn read_row<T: Entry>(
+    value: &Toml<'_>,
+    reader: &mut Reader<'_>,
+    entries: &mut Entries<T>,
+    canonical: fn(T) -> T,
+) {
     reader.references.clear();
-    let Some(entry) = reader.table::<T>(value) else { return };
+    let values = form::record(T::KIND.settings(), elsewhere(T::KIND), value, reader);
+    let Some(entry) = values.and_then(|values| T::of_values(&values)).map(canonical) else {
+        return;
+    };
     let references = std::mem::take(&mut reader.references);
     let DeValue::Table(table) = value.get_ref() else { return };
     let keys: BTreeMap<String, At> =
         table.iter().map(|(key, value)| (key.get_ref().to_string(), reader.start(value))).collect();
     // One without a name that can be read was noted.
-    let Some(named_at) = keys.get(T::NAMED_BY).copied() else { return };
-    let said = table.iter().find(|(key, _)| key.get_ref() == T::NAMED_BY);
+    let Some(named_at) = keys.get(T::KIND.named_by()).copied() else { return };
+    let said = table.iter().find(|(key, _)| key.get_ref() == T::KIND.named_by());
     if said.and_then(|(_, value)| value.get_ref().as_str()) != Some(entry.name().as_str()) {
         return;
     }

@@ -4,8 +4,9 @@
 use std::fmt::Write;
 
 use tandem_cluster::ids::TenantId;
+use tandem_routing::settings::Entry;
 
-use super::{current::Whole, entries::Entry};
+use super::{current::Whole, text::fields};
 
 /// What stands before everything.
 const HEAD: &str = "# The configuration of a center: tandem config plan FILE shows what applying it would change.\n\
@@ -25,10 +26,10 @@ pub(super) fn text(tenant: TenantId, whole: &Whole) -> String {
     text
 }
 
-fn entry<T: Entry>(text: &mut String, row: &T) {
+pub(super) fn entry<T: Entry>(text: &mut String, row: &T) {
     // Writing into a string cannot fail.
     writeln!(text, "\n[[{}]]", T::KIND.word()).ok();
-    for (key, value) in row.show_fields() {
+    for (key, value) in fields(row) {
         match value {
             // Rules stand one on a line.
             toml::Value::Array(rows) if rows.first().is_some_and(toml::Value::is_table) => {

@@ -1,23 +1,27 @@
 //! The configuration of a center as documents: TOML read with all its problems, compared with what there is,
 //! and turned into one change of the replicated state.
 //!
-//! `entries` says what may stand in documents (a new field is a line there), `form` how values stand,
-//! `reader` notes what is wrong, `document` reads whole documents, `current` gives the configuration of a state in the same words, `diff`
-//! leads from one to the other, `export` writes, `pack` is how the log keeps documents. What is decided by
-//! the log (one version after the other, all or nothing) is in `tandem_cluster::configuration`; what
-//! operators and applications say and hear, in `api/configuration.rs`. Settings of a node are something
-//! else: `config`.
+//! `tandem_routing::settings` defines what may stand in documents. `document`, `form` and `reader` read them, `current`
+//! gives the configuration of a state, `diff` leads from one configuration to another, `export` and `text` write, and
+//! `pack` compresses a document for the log. `notation` and `sheet` are the same settings as people type them.
+//!
+//! The log decides that versions follow each other and are applied as a whole: `tandem_cluster::configuration`. The API
+//! is in `api/configuration.rs`. A node's own settings file is `config`.
 
 mod abroad;
 mod current;
 mod diff;
 mod document;
-mod entries;
 mod export;
 mod form;
+pub(crate) mod notation;
 mod pack;
 mod reader;
+#[cfg(test)]
+mod reference;
+pub(crate) mod sheet;
 mod source;
+pub(crate) mod text;
 pub(crate) mod warnings;
 
 #[cfg(test)]
@@ -32,9 +36,15 @@ use tandem_cluster::{
     },
     ids::{GroupId, TenantId},
 };
-use tandem_routing::{command::Command, name::Name, state::State, time::UtcMillis};
+use tandem_routing::{
+    command::{Command, Rejection},
+    limits::SITE_WEIGHT_MAX,
+    name::Name,
+    settings::{Kind, SiteEntry},
+    state::State,
+    time::UtcMillis,
+};
 
-pub(crate) use current::Spelling;
 pub use diff::{Action, FieldChange};
 pub(crate) use pack::UNPACKED_BYTES_MAX;
 pub use source::{Place, Problem, Source};
@@ -42,8 +52,6 @@ pub use source::{Place, Problem, Source};
 use current::Whole;
 use diff::{Difference, Step};
 use document::{Said, Syntax};
-use entries::SiteEntry;
-use reader::Kind;
 use source::{At, Texts};
 
 /// Problems that are told at a time.
@@ -133,6 +141,10 @@ pub fn plan(
     let differences = diff::differences(&current, &target);
     let steps = diff::steps(tenant, &current, &target, now);
     let commands: Vec<Command> = steps.iter().map(|step| step.command.clone()).collect();
+    let twins = letter_case(state, &steps, &differences);
+    if !twins.is_empty() {
+        return Err(NoPlan::Refused(refusals(&said, &texts, &steps, &twins)));
+    }
     let found = trial(state, GroupId(0), tenant, &commands)
         .map_err(|refused| NoPlan::Refused(refusals(&said, &texts, &steps, &refused)))?;
     let after = Whole::of(&found.after, tenant);
@@ -194,6 +206,30 @@ pub fn compare(before: &str, after: &str) -> Vec<Change> {
         place: None,
     };
     diff::differences(&whole(before), &whole(after)).into_iter().map(change).collect()
+}
+
+/// New names that differ from an existing one only by letter case, unless that one is removed. Two new ones may: the
+/// export of an older cluster can have both.
+fn letter_case(
+    state: &State,
+    steps: &[Step],
+    differences: &[Difference],
+) -> Vec<(usize, Rejection)> {
+    let removed = differences.iter().filter(|one| one.action == Action::Remove);
+    let removed: BTreeSet<(&str, &Name)> =
+        removed.map(|one| (one.kind.word(), &one.name)).collect();
+    let stays = |rejection: &Rejection| match rejection {
+        Rejection::NameMustDiffer { what, existing, .. } => {
+            let is_known =
+                what != "skill" || state.skills().iter().any(|row| row.name == *existing);
+            is_known && !removed.contains(&(what.as_str(), existing))
+        }
+        _ => true,
+    };
+    let twin = |(at, step): (usize, &Step)| {
+        Some((at, state.check_letter_case(&step.command).err().filter(stays)?))
+    };
+    steps.iter().enumerate().filter_map(twin).take(PROBLEMS_MAX).collect()
 }
 
 /// A site that nobody knows has no region; sites are everybody's, and stand with the tenant that every
@@ -273,8 +309,8 @@ impl Said {
             let site = SiteEntry {
                 name: name.clone(),
                 region: site.entry.region.clone().or_else(|| known?.region.clone()),
-                weight: site.entry.weight.or_else(|| known?.weight).or(Some(SiteEntry::WEIGHT)),
-                contacts_max: site.entry.contacts_max,
+                weight: site.entry.weight.or_else(|| known?.weight).or(Some(SITE_WEIGHT_MAX)),
+                ..site.entry.clone()
             };
             target.sites.insert(name.clone(), site);
         }
@@ -309,9 +345,8 @@ fn refusals(
     said: &Said,
     texts: &Texts<'_>,
     steps: &[Step],
-    refused: &[(usize, tandem_routing::command::Rejection)],
+    refused: &[(usize, Rejection)],
 ) -> Vec<Problem> {
-    use tandem_routing::command::Rejection;
     let mut problems = Vec::new();
     for (index, rejection) in refused.iter().take(PROBLEMS_MAX) {
         let Some(step) = steps.get(*index) else { continue };

@@ -1,64 +1,16 @@
 //! Reads documents, and notes every problem at its place.
 
 use tandem_media_relay::config::nearest;
-use tandem_routing::name::Name;
-use toml::de::{DeTable, DeValue};
-
-use super::{
-    form::{Fields, Form},
-    source::{At, Texts, inside_string},
+use tandem_routing::{
+    name::Name,
+    settings::{Kind, Shape, Value},
 };
+use toml::de::DeValue;
+
+use super::source::{At, Texts, inside_string};
 
 /// A value of a document with its place.
-pub(super) type Value<'a> = toml::Spanned<DeValue<'a>>;
-
-/// What a value must be beside its form.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Rule {
-    pub(super) within: Option<(u64, u64)>,
-    pub(super) refers: Option<Kind>,
-}
-
-/// Numbers between these, both included.
-pub(super) fn within(min: impl Into<u64>, max: impl Into<u64>) -> Rule {
-    Rule { within: Some((min.into(), max.into())), refers: None }
-}
-
-/// Names of things of this kind.
-pub(super) fn refers(to: Kind) -> Rule {
-    Rule { within: None, refers: Some(to) }
-}
-
-impl Rule {
-    pub(super) fn within(self, min: impl Into<u64>, max: impl Into<u64>) -> Self {
-        Self { within: Some((min.into(), max.into())), ..self }
-    }
-}
-
-/// What may be spoken of by name.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Kind {
-    Tenant,
-    Site,
-    Calendar,
-    Queue,
-    Number,
-    Agent,
-}
-
-impl Kind {
-    /// The word for one of them, and the name of its table.
-    pub(super) fn word(self) -> &'static str {
-        match self {
-            Self::Tenant => "tenant",
-            Self::Site => "site",
-            Self::Calendar => "calendar",
-            Self::Queue => "queue",
-            Self::Number => "number",
-            Self::Agent => "agent",
-        }
-    }
-}
+pub(super) type Toml<'a> = toml::Spanned<DeValue<'a>>;
 
 /// A name in a document that must be one of something.
 #[derive(Debug, Clone)]
@@ -83,7 +35,7 @@ impl Reader<'_> {
         At { file: self.file, byte }
     }
 
-    pub(super) fn start(&self, value: &Value<'_>) -> At {
+    pub(super) fn start(&self, value: &Toml<'_>) -> At {
         self.at(value.span().start)
     }
 
@@ -92,7 +44,7 @@ impl Reader<'_> {
     }
 
     /// The value has another form than is wanted.
-    pub(super) fn must_be<T>(&mut self, value: &Value<'_>, wanted: &str) -> Option<T> {
+    pub(super) fn must_be<T>(&mut self, value: &Toml<'_>, wanted: &str) -> Option<T> {
         let found = match value.get_ref() {
             DeValue::String(_) => "a text",
             DeValue::Integer(_) => "a whole number",
@@ -106,50 +58,24 @@ impl Reader<'_> {
         None
     }
 
-    /// Reads into a field; it stays as it is when there is a problem.
-    pub(super) fn read<T: Form>(&mut self, field: &mut T, value: &Value<'_>, rule: Rule) {
-        if let Some(read) = T::read(value, rule, self) {
-            *field = read;
+    /// Checks a text, and notes what it names.
+    pub(super) fn text(&mut self, shape: &Shape, text: &str, at: At) -> Option<Value> {
+        let value = Value::from(text);
+        if let Err(fault) = shape.check(&value) {
+            self.problem(
+                at,
+                if fault.starts_with("must") { format!("this {fault}") } else { fault },
+            );
+            return None;
         }
-    }
-
-    pub(super) fn name(&mut self, text: &str, at: At, rule: Rule) -> Option<Name> {
-        match text.parse::<Name>() {
-            Ok(name) => {
-                if let Some(kind) = rule.refers {
-                    self.references.push(Reference { kind, name: name.clone(), at });
-                }
-                Some(name)
-            }
-            Err(error) => {
-                self.problem(at, error.to_string());
-                None
-            }
+        if let (Shape::Name(Some(kind)), Ok(name)) = (shape, text.parse()) {
+            self.references.push(Reference { kind: *kind, name, at });
         }
-    }
-
-    /// Reads a table into its fields; `None` when it is no table.
-    pub(super) fn table<T: Fields>(&mut self, value: &Value<'_>) -> Option<T> {
-        let DeValue::Table(table) = value.get_ref() else { return self.must_be(value, "a table") };
-        let mut row = T::blank();
-        for (key, inner) in table {
-            if T::KEYS.contains(&key.get_ref().as_ref()) {
-                row.read_field(key.get_ref(), inner, self);
-            } else {
-                let text = unknown("key", key.get_ref(), T::KEYS, T::ELSEWHERE);
-                self.problem(self.at(key.span().start), text);
-            }
-        }
-        for needed in T::NEEDED {
-            if !has(table, needed) {
-                self.problem(self.start(value), format!("{needed} is missing"));
-            }
-        }
-        Some(row)
+        Some(value)
     }
 
     /// Notes what a requirement speaks of, with the place of each word.
-    pub(super) fn words_of(&mut self, text: &str, value: &Value<'_>) {
+    pub(super) fn words_of(&mut self, text: &str, value: &Toml<'_>) {
         for (index, word) in words(text) {
             let (kind, name) = match (word.strip_prefix("site:"), word.strip_prefix("agent:")) {
                 (Some(name), _) => (Kind::Site, name),
@@ -164,15 +90,11 @@ impl Reader<'_> {
     }
 
     /// The place of a character of what a string says.
-    pub(super) fn within_string(&self, value: &Value<'_>, index: usize) -> At {
+    pub(super) fn within_string(&self, value: &Toml<'_>, index: usize) -> At {
         let span = value.span();
         let written = self.texts.text(self.file).get(span.clone()).unwrap_or("");
         self.at(span.start + inside_string(written, index))
     }
-}
-
-fn has(table: &DeTable<'_>, key: &str) -> bool {
-    table.keys().any(|known| known.get_ref() == key)
 }
 
 /// Words as requirements have them, with the index of their first character.

@@ -9,16 +9,12 @@ use tandem_routing::{
     name::Name,
     preview::Consequences,
     requirement::{NamedRequirement, Requirement},
+    settings::{AgentEntry, Kind, QueueEntry},
     state::State,
 };
 
 use super::{
-    Action, Plan, Problem,
-    current::Whole,
-    diff::{Difference, asked_of},
-    document::Said,
-    reader::Kind,
-    source::Texts,
+    Action, Plan, Problem, current::Whole, diff::Difference, document::Said, source::Texts,
 };
 
 /// Queues that have a warning of their own.
@@ -153,7 +149,7 @@ fn unmet(
     warnings: &mut Vec<Problem>,
 ) {
     let has = |skill: &Name, level: u8| {
-        let level_of = |agent: &super::entries::AgentEntry| agent.spec.skills.get(skill).copied();
+        let level_of = |agent: &AgentEntry| agent.spec.skills.get(skill).copied();
         target.agents.values().filter_map(level_of).any(|known| known >= level)
     };
     for one in differences {
@@ -161,7 +157,10 @@ fn unmet(
         match one.kind {
             Kind::Queue => {
                 let queue = target.queues.get(&one.name);
-                queue.into_iter().flat_map(asked_of).for_each(|term| skills(term, &mut asked));
+                queue
+                    .into_iter()
+                    .flat_map(QueueEntry::requirements)
+                    .for_each(|term| skills(term, &mut asked));
             }
             Kind::Number => {
                 let number = target.numbers.get(&one.name);

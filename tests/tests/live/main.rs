@@ -22,6 +22,7 @@ mod readings;
 mod rebalance;
 mod recovery;
 mod released;
+mod settings;
 mod sipp;
 mod support;
 mod surface;

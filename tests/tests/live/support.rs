@@ -150,14 +150,17 @@ impl Lab {
         ] {
             fs::copy(own.join(from), certs.path().join(to)).unwrap();
         }
-        let api = |index: &usize| format!("{}:{API_PORT}", self.cluster.sip(*index).ip());
-        let nodes: Vec<String> = nodes.iter().map(api).collect();
+        let nodes: Vec<String> = nodes.iter().map(|index| self.api_address(*index)).collect();
         Command::new(self.cluster.plan().programs.join("tandem"))
             .args(words)
             .args(["--node", &nodes.join(","), "--certs"])
             .arg(certs.path())
             .output()
             .unwrap()
+    }
+
+    pub(crate) fn api_address(&self, node: usize) -> String {
+        format!("{}:{API_PORT}", self.cluster.sip(node).ip())
     }
 
     /// What a node, and the relay that it started, have logged.

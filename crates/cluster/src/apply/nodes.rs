@@ -276,6 +276,7 @@ impl Machine {
             }
             _ => None,
         };
+        self.queue.check_letter_case(command).map_err(Rejection::Queue)?;
         let before = events.len();
         let goes_on = self.only_goes_on(command);
         let taken = self.queue.apply(self.group, command, events);

@@ -191,6 +191,7 @@ pub fn subject(command: &QueueCommand) -> Option<String> {
         QueueCommand::RemoveCalendar { calendar, .. } => format!("calendar {calendar} removed"),
         QueueCommand::PutTenant { name, .. } => format!("tenant {name}"),
         QueueCommand::RemoveTenant { name } => format!("tenant {name} removed"),
+        QueueCommand::ChangeSettings { spec, .. } => format!("{} {}", spec.kind.word(), spec.name),
         // Its steps are counted when they are taken.
         QueueCommand::ApplyPlan { .. } | QueueCommand::UndoPlan { .. } => return None,
         QueueCommand::SetSiteState { .. }
@@ -233,6 +234,7 @@ pub(crate) fn owner(command: &QueueCommand) -> TenantId {
         | QueueCommand::ConfigureQueue { tenant, .. }
         | QueueCommand::ConfigureAgent { tenant, .. }
         | QueueCommand::ConfigureNumber { tenant, .. } => *tenant,
+        QueueCommand::ChangeSettings { tenant, spec } => spec.kind.owner(*tenant),
         _ => TenantId::CLUSTER,
     }
 }

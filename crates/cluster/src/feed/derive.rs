@@ -568,6 +568,9 @@ impl<'a> Noting<'a> {
             }
             QueueCommand::ChangeList { tenant, change } => (*tenant, Thing::List, &change.list),
             QueueCommand::RemoveSkill { tenant, skill, .. } => (*tenant, Thing::Skill, skill),
+            QueueCommand::ChangeSettings { tenant, spec } => {
+                (spec.kind.owner(*tenant), spec.kind.into(), &spec.name)
+            }
             QueueCommand::LogIn { .. }
             | QueueCommand::LogOut { .. }
             | QueueCommand::SetReadiness { .. }

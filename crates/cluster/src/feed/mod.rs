@@ -20,6 +20,7 @@ use tandem_routing::{
     entity::{Channel, DeviceState, EndReason, NotReadyReason, SiteState, Unreached},
     name::{CallerNumber, Name},
     row_map::Ordered,
+    settings::Kind,
     table::{Row, RowChange, TableTag, Was, row_key},
     time::{ClusterTime, Millis, UtcMillis},
 };
@@ -231,6 +232,19 @@ pub enum Thing {
     Tenant,
     List,
     Skill,
+}
+
+impl From<Kind> for Thing {
+    fn from(kind: Kind) -> Self {
+        match kind {
+            Kind::Tenant => Self::Tenant,
+            Kind::Site => Self::Site,
+            Kind::Calendar => Self::Calendar,
+            Kind::Queue => Self::Queue,
+            Kind::Number => Self::Number,
+            Kind::Agent => Self::Agent,
+        }
+    }
 }
 
 /// Up to where the feed goes: one row of the state, so that a node which lacks rows of the history knows.

@@ -28,6 +28,7 @@ use tandem_routing::{
         AfterDecline, Also, AtClose, Balance, CallbackRule, Hours, LastAgentRule, Load,
         NamedQueueRules, Overflow, OwnRequirement, Step, Target, Trigger, Urgency,
     },
+    settings::{Change, Edit, IfMissing, Kind, SettingsSpec, Value},
     strategy::Strategy,
     time::{Millis, UtcMillis},
 };
@@ -86,6 +87,7 @@ pub(crate) fn label(command: &Command) -> &'static str {
             QueueCommand::EnqueueWritten { .. } => "queue.enqueue_written",
             QueueCommand::AnswerWritten { .. } => "queue.answer_written",
             QueueCommand::CallBack { .. } => "queue.call_back",
+            QueueCommand::ChangeSettings { .. } => "queue.change_settings",
         },
         Command::AdmitCall(_) => "admit_call",
         Command::LegRinging(_) => "leg_ringing",
@@ -107,7 +109,7 @@ pub(crate) fn label(command: &Command) -> &'static str {
 }
 
 /// How many labels there are: a command whose sample is missing below is noticed.
-pub(crate) const LABELS: usize = 66;
+pub(crate) const LABELS: usize = 67;
 
 pub(crate) fn queue_commands() -> Vec<QueueCommand> {
     let (tenant, contact) = (TENANT, ContactId { group: GROUP, ordinal: Ordinal(77) });
@@ -386,5 +388,20 @@ pub(crate) fn commands() -> Vec<Command> {
         Command::HandOverLeg(LegFact { leg, epoch, fact: () }),
     ];
     commands.extend(queue_commands().into_iter().map(Command::Queue));
+    commands.push(Command::Queue(change_settings()));
     commands
+}
+
+/// With each kind of edit and of value.
+fn change_settings() -> QueueCommand {
+    let edits = [
+        ("display_name", Edit::Set("Sales Ö".into())),
+        ("ring_ms", Edit::Reset),
+        ("hours", Edit::Add(Value::table([("leave_at_close", Value::Flag(true))]))),
+        ("reserve_after_ms", Edit::Remove(Value::List(vec![Value::Whole(30_000)]))),
+    ];
+    let changes = edits.map(|(key, edit)| Change { key: key.to_owned(), edit }).into();
+    let (kind, if_missing) = (Kind::Queue, IfMissing::Create);
+    let spec = Box::new(SettingsSpec { kind, name: name("sales"), changes, if_missing });
+    QueueCommand::ChangeSettings { tenant: TENANT, spec }
 }

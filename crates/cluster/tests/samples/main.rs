@@ -44,6 +44,7 @@ use tandem_routing::{
     },
     name::CallerNumber,
     rules::{Stage, Urgent},
+    settings::{Change, Edit, Extras, IfMissing, Kind, SettingsSpec},
     strategy::Strategy,
     table::{Row, TableTag, decode_row, encode_row, table_byte},
     time::{ClusterTime, Millis, UtcMillis},
@@ -112,10 +113,15 @@ fn batch(command: Command) -> Batch {
 fn log_entries_keep_their_encoding() {
     let mut released = Samples::read("batch-1.hex");
     let mut of_3 = Samples::read("batch-1-since-3.hex");
+    let mut of_5 = Samples::read("batch-1-since-5.hex");
     let mut seen = std::collections::BTreeSet::new();
     for command in commands() {
         let label = label(&command);
-        let samples = if command.since() < 3 { &mut released } else { &mut of_3 };
+        let samples = match command.since() {
+            ..3 => &mut released,
+            3..5 => &mut of_3,
+            5.. => &mut of_5,
+        };
         seen.insert(label);
         let batch = batch(command);
         let now = batch.encode().unwrap();
@@ -170,10 +176,61 @@ fn outcomes_since_3() -> Vec<(&'static str, Outcome)> {
     vec![("rows_must_be_converted", Err(Rejection::RowsMustBeConverted { to: 4, in_force: 3 }))]
 }
 
+/// Those that machine version 5 has brought.
+fn outcomes_since_5() -> Vec<(&'static str, Outcome)> {
+    let (what, new, existing) = ("queue".to_owned(), name("Sales"), name("sales"));
+    vec![
+        (
+            "settings_must_fit",
+            Err(Rejection::Queue(QueueRejection::SettingsMustFit {
+                kind: Kind::Agent,
+                name: name("amy"),
+            })),
+        ),
+        (
+            "name_must_differ",
+            Err(Rejection::Queue(QueueRejection::NameMustDiffer { what, new, existing })),
+        ),
+    ]
+}
+
+// Goal: extra settings are read and written as they always were, for each kind of thing, and a start finds them again.
+#[test]
+fn extras_keep_their_encoding() {
+    let mut samples = Samples::read("extras-1.hex");
+    for kind in Kind::ALL {
+        let values = Arc::new([("display_name".to_owned(), "Sales Ö".into())].into());
+        let row = Extras { owner: kind.owner(TENANT), kind, name: name("sales"), values };
+        let now = encode_row(&row);
+        let kept = samples.expect(kind.word(), &now);
+        assert_eq!(decode_row::<Extras>(&kept), Ok(row), "{kind:?} is read differently");
+        assert_eq!(hex(&kept), hex(&now), "{kind:?} is written differently");
+    }
+    let mut sim = Sim::center();
+    let changes = vec![Change { key: "display_name".into(), edit: Edit::Set("Amy Ö".into()) }];
+    let spec = SettingsSpec {
+        kind: Kind::Agent,
+        name: name("amy"),
+        changes,
+        if_missing: IfMissing::Refuse,
+    };
+    sim.queue(QueueCommand::ChangeSettings { tenant: TENANT, spec: Box::new(spec) }).unwrap();
+    let loaded = Machine::load(GROUP, sim.machine.stored_rows().map(Ok::<_, ()>)).unwrap();
+    assert_eq!(loaded.digest(), sim.machine.digest());
+    assert_eq!(
+        loaded.queue().extras_of(Kind::Agent, TENANT, &name("amy"))["display_name"],
+        "Amy Ö".into()
+    );
+}
+
 // Goal: remembered outcomes, which answer retries after an upgrade, keep their encoding.
 #[test]
 fn outcomes_keep_their_encoding() {
-    let files = [("outcome-1.hex", outcomes()), ("outcome-1-since-3.hex", outcomes_since_3())];
+    let files = [
+        ("outcome-1.hex", outcomes()),
+        ("outcome-1-since-3.hex", outcomes_since_3()),
+        ("outcome-1-since-5.hex", outcomes_since_5()),
+    ];
     for (file, outcomes) in files {
         let mut samples = Samples::read(file);
         for (label, outcome) in outcomes {

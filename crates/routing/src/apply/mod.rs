@@ -9,16 +9,19 @@ mod calendar;
 mod callback;
 mod config;
 mod contacts;
+mod letter_case;
 mod losses;
 mod overflow;
 mod rebalance;
 mod retire;
+mod settings;
 mod skills;
 mod tenants;
 mod work;
 mod written;
 
 pub use losses::{AgentPhone, CallerLeg, Hold};
+pub use settings::{NoOutcome, SettingsOutcome};
 
 use crate::{
     command::{Command, Event, Rejection, Reply, Unfinished},
@@ -146,6 +149,9 @@ impl State {
                 self.remove_skill(*tenant, skill, users)
             }
             Command::CallBack { contact, to } => self.call_back(*contact, to.as_ref(), events),
+            Command::ChangeSettings { tenant, spec } => {
+                self.change_settings(group, *tenant, spec, events)
+            }
         }
     }
 }

@@ -8,6 +8,7 @@ use crate::{
     ids::{CalendarId, SkillId, TenantId},
     limits::{LISTED_CALLERS_MAX, TENANTS_MAX},
     name::{CallerNumber, Name},
+    settings::Kind,
     state::State,
     table::Row,
 };
@@ -54,6 +55,7 @@ impl State {
         }
         self.index.tenant_by_name.remove(name);
         self.tenants.remove(&id);
+        self.drop_extras(Kind::Tenant, id, name.clone());
         // The default tenant has only lost its quotas.
         if id != TenantId::DEFAULT {
             self.add_work(WorkItem::ForgetTenant { tenant: id });

@@ -10,16 +10,14 @@ use crate::{
     entity::{Channel, ListUse, Tier},
     limits::{
         ALSO_MAX, ATTRIBUTES_PER_AGENT_MAX, CALENDAR_SOURCE_LEN_MAX, CALENDAR_SPANS_MAX,
-        CALLBACK_DIGITS_MAX, CALLBACK_DIGITS_MIN, CALLBACK_RING_MS_MAX, CALLBACK_TRIES_MAX,
-        CALLBACK_WITHIN_MS_MAX, CAPACITY_MAX, HYSTERESIS_PERCENT_MAX, LEVEL_MAX, LIST_CHANGES_MAX,
-        LISTS_PER_NUMBER_MAX, OVERFLOWS_MAX, PLAN_AGENTS_MAX, PLAN_STEPS_MAX, PRIORITY_MAX,
-        QUEUE_LENGTH_MAX, QUEUE_WEIGHT_MAX, QUEUES_PER_AGENT_MAX, RESERVE_LEVELS_MAX,
-        RULE_AFTER_MS_MAX, SITE_WEIGHT_MAX, SKILLS_PER_AGENT_MAX, STEPS_MAX, TIER_LEVEL_MAX,
-        TIER_POSITION_MAX,
+        CALLBACK_DIGITS_MAX, CALLBACK_DIGITS_MIN, LIST_CHANGES_MAX, LISTS_PER_NUMBER_MAX,
+        OVERFLOWS_MAX, PLAN_AGENTS_MAX, PLAN_STEPS_MAX, QUEUES_PER_AGENT_MAX, RESERVE_LEVELS_MAX,
+        SKILLS_PER_AGENT_MAX, STEPS_MAX,
     },
     name::{CallerNumber, Name},
     requirement::NamedRequirement,
     rules::{CallbackRule, NamedQueueRules, Trigger},
+    settings::{Setting, agent, center, number, queue},
     time::Millis,
 };
 
@@ -29,56 +27,62 @@ fn requirement(requirement: &NamedRequirement) -> Result<(), Rejection> {
 
 pub fn queue(spec: &QueueSpec) -> Result<(), Rejection> {
     requirement(&spec.requirement)?;
-    within("weight", spec.weight, 0, QUEUE_WEIGHT_MAX)?;
-    within("length_max", spec.length_max, 1, QUEUE_LENGTH_MAX)?;
-    within("ring_ms", spec.ring.0, 1_000, 300_000)?;
-    within("wrap_up_ms", spec.wrap_up.0, 0, 3_600_000)?;
-    within("widen_after_ms", spec.widen_after.0, 0, 3_600_000)?;
-    within("wait_max_ms", spec.wait_max.0, 0, 86_400_000)
+    in_range("weight", spec.weight, &queue::WEIGHT)?;
+    in_range("length_max", spec.length_max, &queue::LENGTH_MAX)?;
+    in_range("ring_ms", spec.ring.0, &queue::RING_MS)?;
+    in_range("wrap_up_ms", spec.wrap_up.0, &queue::WRAP_UP_MS)?;
+    in_range("widen_after_ms", spec.widen_after.0, &queue::WIDEN_AFTER_MS)?;
+    in_range("wait_max_ms", spec.wait_max.0, &queue::WAIT_MAX_MS)
 }
 
 pub fn queue_rules(rules: &NamedQueueRules) -> Result<(), Rejection> {
     within("steps", rules.steps.len() as u64, 0, STEPS_MAX as u64)?;
     for step in &rules.steps {
         requirement(&step.requirement)?;
-        within("step_after_ms", step.after.0, 1, RULE_AFTER_MS_MAX)?;
+        in_range("step_after_ms", step.after.0, &queue::STEP_AFTER_MS)?;
     }
     rising("steps", rules.steps.iter().map(|step| step.after))?;
     within("reserve_after", rules.reserve_after.len() as u64, 0, RESERVE_LEVELS_MAX as u64)?;
     for after in &rules.reserve_after {
-        within("reserve_after_ms", after.0, 1, RULE_AFTER_MS_MAX)?;
+        in_range("reserve_after_ms", after.0, &queue::RESERVE_AFTER_MS)?;
     }
     rising("reserve_after", rules.reserve_after.iter().copied())?;
     if let Some(urgency) = rules.urgency {
-        within("urgency_after_ms", urgency.after.0, 1, RULE_AFTER_MS_MAX)?;
-        within("urgency_advance_ms", urgency.advance.0, 1, RULE_AFTER_MS_MAX)?;
+        in_range("urgency_after_ms", urgency.after.0, &queue::URGENCY_AFTER_MS)?;
+        in_range("urgency_advance_ms", urgency.advance.0, &queue::URGENCY_ADVANCE_MS)?;
     }
     let pauses = rules.after_decline;
-    for pause in [pauses.not_answered, pauses.refused, pauses.busy, pauses.unreachable] {
-        within("after_decline_ms", pause.0, 0, 3_600_000)?;
+    let pauses = [pauses.not_answered, pauses.refused, pauses.busy, pauses.unreachable];
+    for (pause, setting) in pauses.into_iter().zip(queue::AFTER_DECLINE_FIELDS) {
+        in_range("after_decline_ms", pause.0, setting)?;
     }
-    within("wrap_up_max_ms", rules.wrap_up_max.0, 0, RULE_AFTER_MS_MAX)?;
+    in_range("wrap_up_max_ms", rules.wrap_up_max.0, &queue::WRAP_UP_MAX_MS)?;
     if let Some(last) = rules.last_agent {
-        within("last_agent_patience_ms", last.patience.0, 1, 3_600_000)?;
-        within("last_agent_remembered_ms", last.remembered.0, 1, 366 * RULE_AFTER_MS_MAX)?;
+        in_range("last_agent_patience_ms", last.patience.0, &queue::LAST_AGENT_PATIENCE_MS)?;
+        in_range("last_agent_remembered_ms", last.remembered.0, &queue::LAST_AGENT_REMEMBERED_MS)?;
     }
     within("overflow", rules.overflow.len() as u64, 0, OVERFLOWS_MAX as u64)?;
     for rule in &rules.overflow {
         match rule.when {
-            Trigger::Length(length) => within("overflow_length", length, 1, QUEUE_LENGTH_MAX)?,
-            Trigger::ExpectedWait(after) | Trigger::Waited(after) => {
-                within("overflow_after_ms", after.0, 1, RULE_AFTER_MS_MAX)?;
+            Trigger::Length(length) => {
+                in_range("overflow_length", length, &queue::OVERFLOW_LENGTH)?
+            }
+            Trigger::ExpectedWait(wait) => {
+                in_range("overflow_after_ms", wait.0, &queue::OVERFLOW_EXPECTED_WAIT_MS)?
+            }
+            Trigger::Waited(after) => {
+                in_range("overflow_after_ms", after.0, &queue::OVERFLOW_WAITED_MS)?
             }
             Trigger::Unstaffed | Trigger::Closed => {}
         }
     }
     within("also", rules.also.len() as u64, 0, ALSO_MAX as u64)?;
     for also in &rules.also {
-        within("also_after_ms", also.after.0, 0, RULE_AFTER_MS_MAX)?;
+        in_range("also_after_ms", also.after.0, &queue::ALSO_AFTER_MS)?;
     }
     callback(&rules.callback)?;
-    within("hysteresis_percent", rules.balance.hysteresis_percent, 0, HYSTERESIS_PERCENT_MAX)?;
-    within("answer_within_ms", rules.answer_within.0, 1, RULE_AFTER_MS_MAX)
+    in_range("hysteresis_percent", rules.balance.hysteresis_percent, &queue::HYSTERESIS_PERCENT)?;
+    in_range("answer_within_ms", rules.answer_within.0, &queue::ANSWER_WITHIN_MS)
 }
 
 fn callback(rule: &CallbackRule) -> Result<(), Rejection> {
@@ -86,10 +90,10 @@ fn callback(rule: &CallbackRule) -> Result<(), Rejection> {
         let given = rule.key.map_or(0, u32::from);
         return Err(Rejection::range("callback_key", "one of 0-9, * and #", given));
     }
-    within("callback_tries", rule.tries, 1, CALLBACK_TRIES_MAX)?;
-    within("callback_pause_ms", rule.pause.0, 1_000, RULE_AFTER_MS_MAX)?;
-    within("callback_ring_ms", rule.ring.0, 1_000, CALLBACK_RING_MS_MAX)?;
-    within("callback_within_ms", rule.within.0, 1_000, CALLBACK_WITHIN_MS_MAX)
+    in_range("callback_tries", rule.tries, &queue::CALLBACK_TRIES)?;
+    in_range("callback_pause_ms", rule.pause.0, &queue::CALLBACK_PAUSE_MS)?;
+    in_range("callback_ring_ms", rule.ring.0, &queue::CALLBACK_RING_MS)?;
+    in_range("callback_within_ms", rule.within.0, &queue::CALLBACK_WITHIN_MS)
 }
 
 /// A number that somebody can be called back at.
@@ -121,12 +125,12 @@ pub fn number(spec: &NumberSpec) -> Result<(), Rejection> {
 }
 
 pub(crate) fn priority(priority: u8) -> Result<(), Rejection> {
-    within("priority", priority, 0, PRIORITY_MAX)
+    in_range("priority", priority, &number::PRIORITY)
 }
 
 pub fn number_rules(rules: &NumberRules) -> Result<(), Rejection> {
     if let Some((_, patience)) = &rules.prefers {
-        within("patience_ms", patience.0, 1, 3_600_000)?;
+        in_range("patience_ms", patience.0, &number::PREFER_PATIENCE_MS)?;
     }
     within("lists", rules.lists.len() as u64, 0, LISTS_PER_NUMBER_MAX as u64)?;
     rules.lists.iter().try_for_each(|(_, rule)| match rule {
@@ -162,21 +166,19 @@ pub fn list(spec: &ListSpec) -> Result<(), Rejection> {
 pub fn agent_rules(rules: &AgentRules) -> Result<(), Rejection> {
     rules.tiers.values().try_for_each(|tier_of_queue| tier(*tier_of_queue))?;
     for level in rules.reserves.values() {
-        within("reserve level", u64::from(*level), 1, RESERVE_LEVELS_MAX as u64)?;
+        in_range("reserve level", *level, &agent::RESERVE)?;
     }
     for abroad in rules.abroad.values() {
         levels(&abroad.skills)?;
     }
-    for channel in Channel::ALL {
-        // Nobody talks with two.
-        let most = if channel == Channel::Voice { 1 } else { CAPACITY_MAX };
-        within("capacity", u64::from(rules.capacity.most(channel)), 0, u64::from(most))?;
+    for (channel, setting) in Channel::ALL.into_iter().zip(agent::CAPACITY_FIELDS) {
+        in_range("capacity", rules.capacity.most(channel), setting)?;
     }
     within("attributes", rules.attributes.len() as u64, 0, ATTRIBUTES_PER_AGENT_MAX as u64)
 }
 
 fn levels(skills: &BTreeMap<Name, u8>) -> Result<(), Rejection> {
-    skills.values().try_for_each(|level| within("level", *level, 1, LEVEL_MAX))
+    skills.values().try_for_each(|level| in_range("level", *level, &agent::SKILLS))
 }
 
 pub fn agent(spec: &AgentSpec) -> Result<(), Rejection> {
@@ -190,8 +192,8 @@ pub(crate) fn skills_of_agent(count: usize) -> Result<(), Rejection> {
 }
 
 fn tier(tier: Tier) -> Result<(), Rejection> {
-    within("level of a tier", tier.level, 1, TIER_LEVEL_MAX)?;
-    within("position in a tier", tier.position, 1, TIER_POSITION_MAX)
+    in_range("level of a tier", tier.level, &agent::TIER_LEVEL)?;
+    in_range("position in a tier", tier.position, &agent::TIER_POSITION)
 }
 
 pub(crate) fn queues_of_agent(count: usize) -> Result<(), Rejection> {
@@ -206,12 +208,18 @@ pub fn plan(plan: &PlanSpec) -> Result<(), Rejection> {
 }
 
 pub(crate) fn site_weight(weight: u16) -> Result<(), Rejection> {
-    within("weight", weight, 0, SITE_WEIGHT_MAX)
+    in_range("weight", weight, &center::SITE_WEIGHT)
 }
 
 /// Room for one more of `what`.
 pub(crate) fn room(what: &str, len: usize, limit: usize) -> Result<(), Rejection> {
     if len < limit { Ok(()) } else { Err(Rejection::limit(what, limit)) }
+}
+
+/// `field` is stored with the refusal, so it keeps the words of the first release.
+fn in_range(field: &str, given: impl Into<u64>, setting: &Setting) -> Result<(), Rejection> {
+    let (min, max) = setting.shape.range();
+    within(field, given.into(), min, max)
 }
 
 fn within<T: Into<u64>>(field: &str, given: T, min: T, max: T) -> Result<(), Rejection> {

@@ -23,6 +23,7 @@ use crate::{
     ids::{AgentId, ContactId, OfferNumber, Ordinal, TenantId},
     name::{CallerNumber, Name},
     rules::{NamedQueueRules, Target},
+    settings::{EXTRAS_SINCE, SettingsSpec},
     time::{Millis, UtcMillis},
 };
 
@@ -311,6 +312,8 @@ pub enum Command {
         /// Where they are called; `None`: at the number that they call from.
         to: Option<CallerNumber>,
     },
+    /// Changes the settings that it names, of one thing; all others stay.
+    ChangeSettings { tenant: TenantId, spec: Box<SettingsSpec> },
 }
 
 impl Command {
@@ -357,6 +360,7 @@ impl Command {
             | Self::EnqueueWritten { .. }
             | Self::AnswerWritten { .. }
             | Self::CallBack { .. } => 2,
+            Self::ChangeSettings { .. } => EXTRAS_SINCE,
         }
     }
 }

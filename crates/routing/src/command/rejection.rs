@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     ids::{ContactId, OfferNumber, Ordinal},
     name::Name,
+    settings::Kind,
 };
 
 /// Why a command was not carried out. Each names the rule that it broke; nothing was changed.
@@ -43,7 +44,7 @@ pub enum Rejection {
     #[error("queue {0} must not be in use: number {1} leads to it; point that elsewhere first")]
     QueueMustBeUnused(Name, Name),
     /// The queue holds as many as it may.
-    #[error("queue {0} is full: {1} contacts wait, its limit; raise it with `tandem queue put`")]
+    #[error("queue {0} is full: {1} contacts wait, its limit; raise it with `tandem queue set`")]
     QueueMustHaveRoom(Name, u32),
     /// The site takes no callers.
     #[error("site {0} is closed for new callers; `tandem site open {0}` opens it")]
@@ -199,6 +200,17 @@ pub enum Rejection {
         "a node must be able to call out: none that runs has a trunk with `calls_to` (docs/operating/callbacks.md)"
     )]
     CallbackMustBePossible,
+    /// Rejections are stored, and nodes of two releases must store the same. So this one has no text of its own;
+    /// [`State::settings_outcome`](crate::state::State::settings_outcome) gives the cause.
+    #[error(
+        "a setting of {} {name} does not fit its definition, or needs every node upgraded first; nothing was changed",
+        .kind.word()
+    )]
+    SettingsMustFit { kind: Kind, name: Name },
+    #[error(
+        "{what} {new} differs from {what} {existing} only by letter case: write {existing}, or choose another name"
+    )]
+    NameMustDiffer { what: String, new: Name, existing: Name },
 }
 
 impl Rejection {

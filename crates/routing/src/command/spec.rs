@@ -8,6 +8,7 @@ use crate::{
     entity::{Capacity, ListUse, Matches, OpenHours, SiteChoice, Tier},
     name::{CallerNumber, Name},
     requirement::NamedRequirement,
+    settings::queue,
     time::{Millis, UtcMillis},
 };
 
@@ -35,20 +36,19 @@ pub struct QueueSpec {
 }
 
 impl QueueSpec {
-    /// A queue with the defaults: anybody may serve it, 15 s of ringing, 10 s of wrap-up, 1000
-    /// waiting, no limit on the wait.
+    /// A queue with the defaults.
     #[must_use]
     pub fn named(name: Name) -> Self {
         Self {
             name,
             requirement: NamedRequirement::anybody(),
-            weight: 0,
+            weight: queue::WEIGHT.whole() as u8,
             site_choice: SiteChoice::Any,
-            widen_after: Millis(0),
-            ring: Millis(15_000),
-            wrap_up: Millis(10_000),
-            length_max: 1_000,
-            wait_max: Millis(0),
+            widen_after: queue::WIDEN_AFTER_MS.millis(),
+            ring: queue::RING_MS.millis(),
+            wrap_up: queue::WRAP_UP_MS.millis(),
+            length_max: queue::LENGTH_MAX.whole() as u32,
+            wait_max: queue::WAIT_MAX_MS.millis(),
         }
     }
 }

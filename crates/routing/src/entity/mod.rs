@@ -28,6 +28,7 @@ use crate::{
     name::{CallerNumber, Name},
     requirement::SharedRequirement,
     row_map::{Numbered, Ordered},
+    settings::{Extras, Kind},
     table::{Row, TableTag},
     time::{ClusterTime, Millis},
 };
@@ -536,6 +537,15 @@ row!(
     |r| (r.tenant, r.list.clone(), r.caller.clone()),
     |r| r.tenant,
     |id| [id.1.as_str().as_bytes(), b"\0", id.2.expose().as_bytes()].concat()
+);
+row!(
+    Extras,
+    Extras,
+    Ordered,
+    (TenantId, Kind, Name),
+    |r| (r.owner, r.kind, r.name.clone()),
+    |r| r.owner,
+    |id| [&[id.1 as u8], id.2.as_str().as_bytes()].concat()
 );
 row!(Plan, Plan, Ordered, Ordinal, |r| r.id, |r| r.tenant, |id| id.0.to_be_bytes());
 row!(Work, Work, Ordered, u64, |r| r.number, |_| TenantId::CLUSTER, |id| id.to_be_bytes());

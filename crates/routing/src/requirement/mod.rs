@@ -226,6 +226,17 @@ impl<S: Clone + Ord, P: Clone + Ord, A: Clone + Ord> Requirement<S, P, A> {
         }
     }
 
+    /// Every skill that it names, also under a `not`.
+    #[must_use]
+    pub fn skills(&self) -> Vec<&S> {
+        match self {
+            Self::Skill { skill, .. } => vec![skill],
+            Self::All(terms) | Self::Any(terms) => terms.iter().flat_map(Self::skills).collect(),
+            Self::Not(term) => term.skills(),
+            Self::Site(_) | Self::Attribute { .. } | Self::Agent(_) => Vec::new(),
+        }
+    }
+
     /// The requirement without a skill, canonical: where it stood, another one stands at the same level, or
     /// nothing. A group of which nothing is left is left out as well; what asks for nothing any more, everybody
     /// meets.

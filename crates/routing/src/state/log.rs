@@ -134,6 +134,7 @@ impl State {
         const CALENDAR: u8 = TableTag::Calendar as u8;
         const TENANT: u8 = TableTag::Tenant as u8;
         const LISTED_CALLER: u8 = TableTag::ListedCaller as u8;
+        const EXTRAS: u8 = TableTag::Extras as u8;
         let common = &mut self.common;
         Some(match tag {
             COUNTERS => self.counters_row.load(key, value, digest),
@@ -157,6 +158,7 @@ impl State {
             CALENDAR => self.calendars.load(key, value, digest),
             TENANT => self.tenants.load(key, value, digest),
             LISTED_CALLER => self.listed.load(key, value, digest),
+            EXTRAS => self.extras.load(key, value, digest),
             _ => return None,
         })
     }
@@ -191,6 +193,7 @@ impl State {
             .chain(self.calendars.stored_rows(group))
             .chain(self.tenants.stored_rows(group))
             .chain(self.listed.stored_rows(group))
+            .chain(self.extras.stored_rows(group))
     }
 
     /// Indexes built from the rows alone.

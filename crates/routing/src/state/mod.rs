@@ -16,6 +16,7 @@ use crate::{
         indexed::{IndexedAgent, IndexedContact},
     },
     name::{CallerNumber, Name},
+    settings::{Extras, Kind},
     table::{MACHINE_VERSION, Table},
     time::ClusterTime,
 };
@@ -46,6 +47,7 @@ pub struct State {
     pub(crate) calendars: Table<Calendar>,
     pub(crate) tenants: Table<Tenant>,
     pub(crate) listed: Table<ListedCaller>,
+    pub(crate) extras: Table<Extras>,
     pub(crate) plans: Table<Plan>,
     pub(crate) work: Table<Work>,
     pub(crate) index: Index,
@@ -72,7 +74,7 @@ macro_rules! each_table {
         each_table! { in $state, $table, $body,
             counters_row sites skills queues numbers agents contacts offers reservations work
             last_agents queue_intervals site_intervals plans agent_intervals calendars tenants
-            listed
+            listed extras
         }
     };
     (in $state:expr, $table:ident, $body:expr, $($name:ident)*) => {{
@@ -382,7 +384,9 @@ impl State {
             self.index.remove_agent(agent);
             self.index.use_of(agent.tenant).agents -= 1;
             let counted = (!agent.counted.is_empty()).then_some(agent.counted);
+            let (tenant, name) = (agent.tenant, agent.name.clone());
             self.keep_counted(counted);
+            self.drop_extras(Kind::Agent, tenant, name);
         }
     }
 
@@ -433,6 +437,8 @@ impl State {
         if let Some(queue) = self.queues.remove(&id) {
             self.index.name_agents(queue.named_agents(), -1);
             self.index.remove_queue(queue);
+            let (tenant, name) = (queue.tenant, queue.name.clone());
+            self.drop_extras(Kind::Queue, tenant, name);
         }
     }
 
@@ -526,6 +532,8 @@ impl State {
         if let Some(number) = self.numbers.remove(number) {
             self.index.name_agents(number.named_agents(), -1);
             self.index.use_of(number.tenant).numbers -= 1;
+            let (tenant, name) = (number.tenant, number.number.clone());
+            self.drop_extras(Kind::Number, tenant, name);
         }
     }
 
@@ -546,7 +554,9 @@ impl State {
             if let Some(deadline) = Index::calendar_deadline(calendar, self.counters.wall) {
                 self.index.deadlines.remove(&deadline);
             }
-            self.index.calendar_by_name.remove(&(calendar.tenant, calendar.name.clone()));
+            let (tenant, name) = (calendar.tenant, calendar.name.clone());
+            self.index.calendar_by_name.remove(&(tenant, name.clone()));
+            self.drop_extras(Kind::Calendar, tenant, name);
         }
     }
 

@@ -35,6 +35,7 @@ impl State {
             calendars: self.calendars.clone(),
             tenants: self.tenants.clone(),
             listed: Table::default(),
+            extras: self.extras.clone(),
             plans: self.plans.clone(),
             work: self.work.clone(),
             index: Index::default(),

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 5 } else { 4 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 6 } else { 5 };
 
 /// An entity of the replicated state that is kept as one row.
 ///
@@ -91,6 +91,7 @@ pub enum TableTag {
     Calendar = 16,
     Tenant = 17,
     ListedCaller = 18,
+    Extras = 19,
     // crates/cluster
     Header = 32,
     Node = 33,

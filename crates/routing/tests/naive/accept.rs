@@ -101,6 +101,9 @@ impl Judge {
                 self.lets_in(group, (enqueue, super::channels::of(command)), state)
             }
             Command::CallBack { contact, to } => self.promises(*contact, to.as_ref(), state),
+            Command::ChangeSettings { .. } => {
+                unreachable!("histories use the commands that it is turned into")
+            }
             Command::Accept { offer, contact } => self.connects(*offer, *contact),
             Command::Decline { offer, contact, .. } => {
                 self.offers.get(offer).is_some_and(|(of, ..)| of == contact)

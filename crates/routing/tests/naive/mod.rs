@@ -291,6 +291,9 @@ impl Judge {
                 self.answer((*tenant, agent), *contact, *answer);
             }
             Command::CallBack { contact, to } => self.promise(*contact, to.as_ref()),
+            Command::ChangeSettings { .. } => {
+                unreachable!("histories use the commands that it is turned into")
+            }
             Command::ExpireDue => self.expire(),
         }
     }

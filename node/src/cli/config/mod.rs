@@ -12,7 +12,7 @@ use tandem_proto::api::v1::{
 };
 
 use super::{
-    CliError, Connection, Reading,
+    CliError, Connection, Consistency, Reading,
     connect::{Session, Way, block_on},
     output,
 };
@@ -93,7 +93,7 @@ struct Documents {
 }
 
 #[derive(Debug, Args)]
-struct Meant {
+pub(super) struct Meant {
     /// Refuse when another version than this is in force: what `plan` said.
     #[arg(long, value_name = "VERSION")]
     base: Option<u64>,
@@ -108,6 +108,13 @@ struct Meant {
     yes: bool,
 }
 
+impl Meant {
+    /// For this version, unless the person has named one.
+    pub(super) fn for_version(self, version: u64) -> Self {
+        Self { base: self.base.or(Some(version)), ..self }
+    }
+}
+
 pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     let form = arguments.connection.output;
     let session = Session::new(&arguments.connection)?;
@@ -120,14 +127,14 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             }
             Command::Apply { documents, meant } => {
                 let request = documents.request(&session)?;
-                let reply = apply(&session, request, meant).await?;
+                let reply = apply(&session, request, meant, |_| {}).await?;
                 output::print(form, &reply, applied)
             }
             Command::Rollback { to, keep_new, meant } => {
                 let (tenant, version) = (session.tenant(), Some(to));
                 let request =
                     ConfigPlanRequest { prune: !keep_new, version, tenant, documents: Vec::new() };
-                let reply = apply(&session, request, meant).await?;
+                let reply = apply(&session, request, meant, |_| {}).await?;
                 output::print(form, &reply, applied)
             }
             Command::History { of, reading } => {
@@ -145,14 +152,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 })
             }
             Command::Export { of, reading } => {
-                let (consistency, tenant) = (reading.consistency.into(), session.tenant());
-                let request = ConfigExportRequest { consistency, version: of, tenant };
-                let reply = session
-                    .look(|channel| {
-                        let request = request.clone();
-                        async { client(channel).export(request).await }
-                    })
-                    .await?;
+                let reply = export(&session, reading.consistency, of).await?;
                 output::print(form, &reply, |reply: &ConfigExport| reply.document.clone())
             }
         }
@@ -170,6 +170,21 @@ impl Documents {
 fn client(channel: Way) -> ConfigClient<Way> {
     // A history or an export may be larger than what a message usually is.
     ConfigClient::new(channel).max_decoding_message_size(2 * UNPACKED_BYTES_MAX)
+}
+
+pub(super) async fn export(
+    session: &Session,
+    consistency: Consistency,
+    version: Option<u64>,
+) -> Result<ConfigExport, CliError> {
+    let request =
+        ConfigExportRequest { consistency: consistency.into(), version, tenant: session.tenant() };
+    session
+        .look(|channel| {
+            let request = request.clone();
+            async { client(channel).export(request).await }
+        })
+        .await
 }
 
 async fn plan(session: &Session, request: ConfigPlanRequest) -> Result<ConfigPlan, CliError> {
@@ -192,13 +207,15 @@ fn sound(plan: &ConfigPlan) -> Result<(), CliError> {
     }
 }
 
-/// Plans, shows, asks, and applies for the version that was planned for.
-async fn apply(
+/// Plans, shows, asks, and applies for the version that was planned for. `adapt` changes the plan before it is shown.
+pub(super) async fn apply(
     session: &Session,
     request: ConfigPlanRequest,
     meant: Meant,
+    adapt: impl FnOnce(&mut ConfigPlan),
 ) -> Result<ConfigApplied, CliError> {
-    let plan = plan(session, request.clone()).await?;
+    let mut plan = plan(session, request.clone()).await?;
+    adapt(&mut plan);
     output::say(&show::plan(&plan));
     sound(&plan)?;
     if plan.changes.is_empty() {
@@ -249,7 +266,7 @@ async fn apply(
     }
 }
 
-fn applied(reply: &ConfigApplied) -> String {
+pub(super) fn applied(reply: &ConfigApplied) -> String {
     match reply.changes {
         0 => format!("nothing to change: version {} is what is asked for", reply.version),
         _ => format!(

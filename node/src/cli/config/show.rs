@@ -35,7 +35,11 @@ fn lines(lines: impl Iterator<Item = String>) -> String {
 
 fn problem(problem: &ConfigProblem) -> String {
     let ConfigProblem { file, line, column, message } = problem;
-    if file.is_empty() { message.clone() } else { format!("{file}:{line}:{column}: {message}") }
+    match column {
+        _ if file.is_empty() => message.clone(),
+        0 => format!("{file}:{line}: {message}"),
+        _ => format!("{file}:{line}:{column}: {message}"),
+    }
 }
 
 fn changes(changes: &[ConfigChange]) -> String {

@@ -148,11 +148,11 @@ fn every_mistake_has_its_place() {
         // Overflow says two things.
         (
             "[[queue]]\nname='a'\noverflow = [{ length = 5, unstaffed = true, away = true }]\n",
-            "a.toml:3:13: an overflow says one thing of",
+            "a.toml:3:13: this must say when by exactly one of waited_ms, length, expected_wait_ms, unstaffed = true",
         ),
         (
             "[[queue]]\nname='a'\noverflow = [{ length = 5 }]\n",
-            "a.toml:3:13: an overflow says one thing of",
+            "a.toml:3:13: this must say where by exactly one of to, away = true",
         ),
         // Requirements: the very character, in every way to write a string.
         (
@@ -395,4 +395,53 @@ fn documents_are_compared() {
         ),
         "{found:?}"
     );
+}
+
+// Goal: extras stand in documents like any other setting: they are planned, exported and taken away, each by one command.
+// A key of an earlier release means the same as the new one.
+#[test]
+fn extras_and_renamed_keys() {
+    let mut state = center();
+    let bob = "[[agent]]\nname = 'bob'\nsite = 'fra'\nqueues = ['sales']\nskills.english = 5\n";
+    let made = apply(&mut state, &[&format!("{bob}display_name = 'Bob \"Ö\"'\n")], Prune::No);
+    assert_eq!(lines(&made.changes), ["agent bob : display_name - -> 'Bob \"Ö\"'"]);
+    assert_eq!(made.commands.len(), 1);
+    let mut copy = tandem_routing::state::State::default();
+    apply(&mut copy, &[&export(&state, TENANT)], Prune::No);
+    assert_eq!(export(&copy, TENANT), export(&state, TENANT));
+    let made =
+        apply(&mut state, &[&format!("{bob}interruptible_by.chat = ['voice']\n")], Prune::No);
+    assert_eq!(
+        lines(&made.changes),
+        ["agent bob : display_name 'Bob \"Ö\"' -> -, beside.chat - -> [\"voice\"]"]
+    );
+    assert!(
+        apply(&mut state, &[&format!("{bob}beside.chat = ['voice']\n")], Prune::No)
+            .changes
+            .is_empty()
+    );
+    let both =
+        problems(&state, &[&format!("{bob}beside = {{}}\ninterruptible_by = {{}}\n")], Prune::No);
+    assert!(both[0].contains("under its earlier name too"), "{both:?}");
+}
+
+// Goal: a new name must differ from the cluster's by more than letter case; the export of an older cluster with both is
+// taken, and so is a name that replaces its twin.
+#[test]
+fn letter_case_in_documents() {
+    let found = problems(&center(), &["[[queue]]\nname = 'Sales'\n"], Prune::No);
+    assert!(
+        found[0].starts_with("a.toml:1:1: queue Sales: queue Sales differs from queue sales"),
+        "{found:?}"
+    );
+    let mut state = tandem_routing::state::State::default();
+    apply(
+        &mut state,
+        &[
+            "[[queue]]\nname = 'a'\nrequirement = 'x or X'\n[[queue]]\nname = 'A'\n[[queue]]\nname = 'b'\n",
+        ],
+        Prune::No,
+    );
+    apply(&mut state, &["[[queue]]\nname = 'B'\n"], Prune::Yes);
+    assert_eq!(state.queues().iter().map(|queue| queue.name.as_str()).collect::<Vec<_>>(), ["B"]);
 }

@@ -3,6 +3,7 @@
 mod documents;
 mod page;
 mod ranges;
+mod sheets;
 mod whole;
 
 use tandem_cluster::ids::{GroupId, TenantId};

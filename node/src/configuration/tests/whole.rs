@@ -1,5 +1,5 @@
 //! Whole configurations at random: written, read again, and led from one to another. Every field of every
-//! type is made up here, without a default, so that a new field without a line in `entries` is found.
+//! type is made up here, without a default, so that a new field without a definition is found.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,6 +13,10 @@ use tandem_routing::{
         AfterDecline, Also, AtClose, Balance, CallbackRule, Hours, LastAgentRule, Load,
         NamedQueueRules, Overflow, OwnRequirement, Step, Target, Trigger, Urgency,
     },
+    settings::{
+        self, AgentEntry, CalendarEntry, Change, Edit, Entry, Kind, NumberEntry, QueueEntry,
+        Setting, Shape, SiteEntry, TenantEntry, Values,
+    },
     state::State,
     strategy::Strategy as Asked,
     time::Millis,
@@ -22,9 +26,9 @@ use super::{TENANT, apply, apply_for, plan, sources};
 use crate::configuration::{
     NoPlan, Prune,
     current::Whole,
-    entries::{AgentEntry, CalendarEntry, NumberEntry, QueueEntry, SiteEntry, TenantEntry},
     export,
-    form::HoursText,
+    notation::{give, notations},
+    text as api_text,
 };
 
 /// Names as odd as names may be, also such as TOML writes in quotes.
@@ -70,6 +74,27 @@ fn requirement() -> impl Strategy<Value = NamedRequirement> {
         ]
     });
     tree.prop_map(|term| term.canonical()).prop_filter("too large", |term| term.check().is_ok())
+}
+
+/// Some of a kind's extras, whichever there are.
+fn extras(kind: Kind) -> impl Strategy<Value = Values> {
+    let one = |setting: &'static Setting| {
+        let value = match setting.shape {
+            Shape::Text(_) => "[^\\pC\\s]\\PC{0,8}[a-z]".prop_map(settings::Value::Text).boxed(),
+            Shape::Whole(min, max) | Shape::Millis(min, max) => {
+                (min..=max).prop_map(settings::Value::Whole).boxed()
+            }
+            Shape::OneOf(words) => proptest::sample::select(words).prop_map(Into::into).boxed(),
+            Shape::Flag => Just(settings::Value::Flag(true)).boxed(),
+            other => panic!("make values of {other:?} up"),
+        };
+        proptest::option::of(value).prop_map(move |value| {
+            let value = value.filter(|value| Some(value) != setting.default_value().as_ref());
+            value.map(|value| (setting.key.to_owned(), value))
+        })
+    };
+    let all: Vec<_> = kind.settings().iter().filter(|it| it.is_extra()).map(one).collect();
+    all.prop_map(|all| all.into_iter().flatten().collect())
 }
 
 fn rising(count: usize) -> impl Strategy<Value = Vec<Millis>> {
@@ -159,6 +184,7 @@ prop_compose! {
         times in (0..3_600_000u64, 1_000..300_000u64, 0..3_600_000u64, 0..86_400_000u64),
         length_max in 1..100_000u32,
         rules in rules(),
+        extras in extras(Kind::Queue),
     ) -> QueueEntry {
         let spec = QueueSpec {
             requirement,
@@ -171,7 +197,7 @@ prop_compose! {
             wait_max: Millis(times.3),
             name: name("-"),
         };
-        QueueEntry { spec, rules }
+        QueueEntry { spec, rules, extras }
     }
 }
 
@@ -185,6 +211,7 @@ prop_compose! {
         reserves in proptest::collection::vec(0..=5u8, 5),
         attributes in proptest::collection::btree_map(one_of(&["team", "x.y"]), one_of(&["red", "5"]), 0..3),
         abroad in proptest::collection::btree_map(one_of(SKILLS), 1..=10u8, 0..2),
+        extras in extras(Kind::Agent),
         most in proptest::array::uniform4(0..=10u8),
         beside in proptest::array::uniform4(proptest::sample::subsequence(&Channel::ALL[..], 0..=4)),
     ) -> AgentEntry {
@@ -201,7 +228,7 @@ prop_compose! {
         let reserves = queues.iter().cloned().zip(reserves).filter(|(_, level)| *level > 0).collect();
         let skills = skills.into_iter().zip(levels).collect();
         let spec = AgentSpec { name: name("-"), site, skills, queues };
-        AgentEntry { spec, rules: AgentRules { tiers, reserves, attributes, abroad, capacity } }
+        AgentEntry { spec, rules: AgentRules { tiers, reserves, attributes, abroad, capacity }, extras }
     }
 }
 
@@ -227,8 +254,11 @@ fn calendar() -> impl Strategy<Value = CalendarEntry> {
         "\n\tzone America/New_York\r\nmon 00:00-24:00\r\n",
         "zone UTC; mon 09:00-10:00 # \u{7f} \"\"\" '''",
     ]);
-    source
-        .prop_map(|source| CalendarEntry { name: name("-"), source: HoursText(source.to_owned()) })
+    source.prop_map(|source| CalendarEntry {
+        name: name("-"),
+        source: source.to_owned(),
+        extras: Values::new(),
+    })
 }
 
 prop_compose! {
@@ -240,7 +270,7 @@ prop_compose! {
         lists in proptest::collection::vec((one_of(&["pests", "a.b"]), list_use()), 0..3),
     ) -> NumberEntry {
         let spec = NumberSpec { number: name("-"), queue, requirement, priority };
-        NumberEntry { spec, rules: NumberRules { prefers, lists } }
+        NumberEntry { spec, rules: NumberRules { prefers, lists }, extras: Values::new() }
     }
 }
 
@@ -264,10 +294,10 @@ prop_compose! {
     ) -> Whole {
         let site = |(site, ((weight, contacts_max), region)): (&&str, ((u16, Option<u32>), Name))| {
             let (region, weight) = (Some(region), Some(weight));
-            (name(site), SiteEntry { name: name(site), region, weight, contacts_max })
+            (name(site), SiteEntry { name: name(site), region, weight, contacts_max, extras: Values::new() })
         };
         let tenant = |(tenant, quotas): (&str, Quotas)| {
-            (name(tenant), TenantEntry { name: name(tenant), quotas })
+            (name(tenant), TenantEntry { name: name(tenant), quotas, extras: Values::new() })
         };
         let tenants = ["default", "acme"].into_iter().zip(tenants).map(tenant).collect();
         calendars.iter_mut().for_each(|(name, calendar)| calendar.name = name.clone());
@@ -451,5 +481,50 @@ proptest! {
                 prop_assert!((1..=line_count + 1).contains(&line));
             }
         }
+    }
+}
+
+/// Goes through the API's message, through its texts, and through the options of the command line.
+fn comes_back<E: Entry + std::fmt::Debug, M: crate::api::wire::Wire>(
+    entry: &E,
+    canonical: fn(E) -> E,
+) {
+    let values = entry.values();
+    let back = |values: &Values| canonical(E::checked(values).expect("it fits"));
+    let mut sent = M::of_values(values.clone()).values();
+    sent.extend(entry.extras().clone());
+    assert_eq!(&back(&sent), entry, "by the message");
+    for setting in E::KIND.settings() {
+        let Some(value) = values.get(setting.key) else { continue };
+        assert_eq!(
+            api_text::read(setting, &api_text::write(value)).as_ref(),
+            Ok(value),
+            "by a text"
+        );
+    }
+    let mut typed = Values::from([(E::KIND.named_by().to_owned(), entry.name().as_str().into())]);
+    for notation in notations(E::KIND) {
+        for item in notation.items(&values) {
+            let edit = Edit::Add(notation.read(&item).expect("what is shown can be typed"));
+            give(E::KIND, &mut typed, &Change { key: notation.key(), edit }).expect("a setting");
+        }
+    }
+    let again = back(&typed).values();
+    for notation in notations(E::KIND) {
+        let items = |values: &Values| notation.items(values);
+        assert_eq!(items(&again), items(&values), "by --{}", notation.option.name);
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(48))]
+
+    // Goal: every setting comes back as it was from the API and from the command line.
+    #[test]
+    fn settings_come_back(queue in queue(), agent in agent(), number in number()) {
+        use tandem_proto::api::v1 as api;
+        comes_back::<_, api::Queue>(&queue, QueueEntry::canonical);
+        comes_back::<_, api::PutAgentRequest>(&agent, std::convert::identity);
+        comes_back::<_, api::Number>(&number, NumberEntry::canonical);
     }
 }

@@ -1,0 +1,334 @@
+//! What a definition says of a setting, and the check of a value against it.
+
+use super::{EXTRAS_SINCE, Kind, Value, Values};
+use crate::{name::Name, requirement::NamedRequirement, time::Millis};
+
+/// The definition of one setting.
+#[derive(Debug, Clone, Copy)]
+pub struct Setting {
+    /// In files and in the API. Times end with their unit.
+    pub key: &'static str,
+    pub shape: Shape,
+    pub preset: Preset,
+    pub need: Need,
+    /// The machine version that introduced it; 2 stands for all of the first release.
+    pub since: u16,
+    pub options: Options,
+    /// Its key and option in an earlier release. Both are still accepted, and exports keep this key.
+    pub former: Option<&'static str>,
+    help: &'static str,
+}
+
+/// The type, unit and range of a value.
+#[derive(Debug, Clone, Copy)]
+pub enum Shape {
+    Flag,
+    /// From the first to the second, both included.
+    Whole(u64, u64),
+    /// The same for a time in milliseconds. The command line takes seconds.
+    Millis(u64, u64),
+    /// One line of at most so many characters.
+    Text(usize),
+    /// A name; with a kind, that of something that must exist.
+    Name(Option<Kind>),
+    OneOf(&'static [&'static str]),
+    Requirement,
+    /// Opening hours. Only a node can read them: it has the time zones.
+    Hours,
+    /// Items, their order, and how many at most.
+    List(&'static Shape, Order, usize),
+    /// Keys, values, and how many at most.
+    Map(&'static Shape, &'static Shape, usize),
+    Record(&'static [Setting]),
+}
+
+/// Where an added item goes in a list. A record is known by its first field, or by what it has in its place.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Order {
+    /// To the end.
+    AsGiven,
+    /// To the end, or in the place of the same one.
+    Unique,
+    /// To the place that its time gives it.
+    Rising,
+}
+
+/// What holds when a setting is not given.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Preset {
+    /// It has no value; the words say what that means.
+    Unset(&'static str),
+    Whole(u64),
+    Word(&'static str),
+}
+
+/// Whether a setting must be given.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Need {
+    Optional,
+    Required,
+    /// Exactly one of the fields that answer this question.
+    OneFor(&'static str),
+}
+
+/// How the command line takes a setting.
+#[derive(Debug, Clone, Copy)]
+pub enum Options {
+    /// Not by an option of its own.
+    None,
+    One(Opt),
+    /// Each field of the record has its own.
+    PerField,
+    Several(&'static [Opt]),
+}
+
+/// An option of the command line.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Opt {
+    pub name: &'static str,
+    /// How help shows its value; empty where the shape says it.
+    pub form: &'static str,
+}
+
+impl Setting {
+    pub(super) const fn new(key: &'static str, shape: Shape) -> Self {
+        let (preset, need, options) = (Preset::Unset(""), Need::Optional, Options::None);
+        Self { key, shape, preset, need, since: 2, options, former: None, help: "" }
+    }
+
+    pub(super) const fn help(self, help: &'static str) -> Self {
+        Self { help: help.trim_ascii(), ..self }
+    }
+
+    pub(super) const fn default(self, value: u64) -> Self {
+        Self { preset: Preset::Whole(value), ..self }
+    }
+
+    pub(super) const fn default_word(self, word: &'static str) -> Self {
+        Self { preset: Preset::Word(word), ..self }
+    }
+
+    pub(super) const fn unset_means(self, words: &'static str) -> Self {
+        Self { preset: Preset::Unset(words), ..self }
+    }
+
+    pub(super) const fn required(self) -> Self {
+        Self { need: Need::Required, ..self }
+    }
+
+    pub(super) const fn one_for(self, question: &'static str) -> Self {
+        Self { need: Need::OneFor(question), ..self }
+    }
+
+    pub(super) const fn since(self, machine_version: u16) -> Self {
+        Self { since: machine_version, ..self }
+    }
+
+    pub(super) const fn formerly(self, name: &'static str) -> Self {
+        Self { former: Some(name), ..self }
+    }
+
+    pub(super) const fn option(self, name: &'static str) -> Self {
+        self.option_as(name, "")
+    }
+
+    pub(super) const fn option_as(self, name: &'static str, form: &'static str) -> Self {
+        self.options(Options::One(Opt { name, form }))
+    }
+
+    pub(super) const fn options(self, options: Options) -> Self {
+        Self { options, ..self }
+    }
+
+    #[must_use]
+    pub const fn help_text(&self) -> &'static str {
+        self.help
+    }
+
+    /// True when the state keeps it in [`Extras`](super::Extras), and not in a field of a row.
+    #[must_use]
+    pub const fn is_extra(&self) -> bool {
+        self.since >= EXTRAS_SINCE
+    }
+
+    /// Its default as a number; 0 when it has none.
+    #[must_use]
+    pub const fn whole(&self) -> u64 {
+        match self.preset {
+            Preset::Whole(value) => value,
+            Preset::Unset(_) | Preset::Word(_) => 0,
+        }
+    }
+
+    /// Its default as a time.
+    #[must_use]
+    pub const fn millis(&self) -> Millis {
+        Millis(self.whole())
+    }
+
+    #[must_use]
+    pub fn default_value(&self) -> Option<Value> {
+        match self.preset {
+            Preset::Unset(_) => None,
+            Preset::Whole(value) => Some(Value::Whole(value)),
+            Preset::Word(word) => Some(word.into()),
+        }
+    }
+
+    /// The setting with this key, or with this former one.
+    #[must_use]
+    pub fn find(among: &'static [Self], key: &str) -> Option<&'static Self> {
+        among.iter().find(|setting| setting.key == key || setting.former == Some(key))
+    }
+
+    /// Checks a value.
+    ///
+    /// # Errors
+    /// What is wrong, beginning with the key.
+    pub fn check(&self, value: &Value) -> Result<(), String> {
+        self.shape.check(value).map_err(|fault| match self.shape {
+            Shape::Record(_) if !fault.starts_with("must") => format!("{}.{fault}", self.key),
+            _ if fault.starts_with("must") => format!("{} {fault}", self.key),
+            _ => format!("{}: {fault}", self.key),
+        })
+    }
+}
+
+impl Shape {
+    /// The lowest and the highest of its numbers.
+    #[must_use]
+    pub const fn range(&self) -> (u64, u64) {
+        match self {
+            Self::Whole(min, max) | Self::Millis(min, max) => (*min, *max),
+            Self::List(of, ..) | Self::Map(_, of, _) => of.range(),
+            _ => (0, u64::MAX),
+        }
+    }
+
+    /// True when its value is a [`Value::Text`].
+    #[must_use]
+    pub const fn is_text(&self) -> bool {
+        matches!(
+            self,
+            Self::Text(_) | Self::Name(_) | Self::OneOf(_) | Self::Requirement | Self::Hours
+        )
+    }
+
+    /// What a value must be, in a few words.
+    #[must_use]
+    pub fn wanted(&self) -> String {
+        match self {
+            Self::Flag => "true or false",
+            Self::Whole(..) | Self::Millis(..) => "a whole number",
+            Self::Text(_) => "a text in quotes",
+            Self::Name(_) => "a name in quotes",
+            Self::OneOf(words) => return format!("one of {}", words.join(", ")),
+            Self::Requirement => "a requirement in quotes, as \"spanish >= 5\"",
+            Self::Hours => {
+                "opening hours in quotes, as \"zone Europe/Berlin; mon-fri 09:00-17:30\""
+            }
+            Self::List(..) => "a list in brackets",
+            Self::Map(..) => "a table, as { sales = 2 }",
+            Self::Record(_) => "a table",
+        }
+        .to_owned()
+    }
+
+    /// Checks a value.
+    ///
+    /// # Errors
+    /// What is wrong. A text that begins with "must" lacks its subject.
+    pub fn check(&self, value: &Value) -> Result<(), String> {
+        match (self, value) {
+            (Self::Flag, Value::Flag(_)) | (Self::Hours, Value::Text(_)) => Ok(()),
+            (Self::Whole(min, max) | Self::Millis(min, max), Value::Whole(given)) => {
+                must((*min..=*max).contains(given), || format!("be {min} to {max}, not {given}"))
+            }
+            (Self::Text(max), Value::Text(text)) => {
+                let length = text.chars().count();
+                must(length <= *max, || format!("have at most {max} characters, not {length}"))?;
+                // They would let a text move a terminal's cursor, or begin a line of a log.
+                let plain = !text.contains(char::is_control);
+                must(plain, || "be one line without control characters".to_owned())
+            }
+            (Self::Name(_), Value::Text(text)) => {
+                text.parse::<Name>().map(drop).map_err(|error| error.to_string())
+            }
+            (Self::OneOf(words), Value::Text(text)) if words.contains(&text.as_str()) => Ok(()),
+            (Self::OneOf(words), Value::Text(text)) => {
+                Err(format!("{text:?} is none of {}", words.join(", ")))
+            }
+            (Self::Requirement, Value::Text(text)) if text.trim().is_empty() => Ok(()),
+            (Self::Requirement, Value::Text(text)) => {
+                text.parse::<NamedRequirement>().map(drop).map_err(|error| error.to_string())
+            }
+            (Self::List(of, _, max), Value::List(items)) => {
+                at_most(items.len(), *max)?;
+                items.iter().try_for_each(|item| of.check(item))
+            }
+            (Self::Map(keys, of, max), Value::Table(pairs)) => {
+                at_most(pairs.len(), *max)?;
+                pairs.iter().try_for_each(|(key, value)| {
+                    keys.check(&key.as_str().into())?;
+                    of.check(value).map_err(|fault| match fault.starts_with("must") {
+                        true => format!("{key} {fault}"),
+                        false => format!("{key}: {fault}"),
+                    })
+                })
+            }
+            (Self::Record(fields), Value::Table(values)) => check_record(fields, values),
+            _ => Err(format!("must be {}", self.wanted())),
+        }
+    }
+}
+
+fn must(holds: bool, what: impl FnOnce() -> String) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(format!("must {}", what())) }
+}
+
+fn at_most(count: usize, max: usize) -> Result<(), String> {
+    must(count <= max, || format!("have at most {max} entries, not {count}"))
+}
+
+/// Checks all values of a record, and that none is missing.
+pub(super) fn check_record(fields: &'static [Setting], values: &Values) -> Result<(), String> {
+    for (key, value) in values {
+        let field = fields.iter().find(|field| field.key == key);
+        field.ok_or_else(|| format!("{key} is no setting"))?.check(value)?;
+    }
+    let is_missing =
+        |field: &&Setting| field.need == Need::Required && !values.contains_key(field.key);
+    if let Some(field) = fields.iter().find(is_missing) {
+        return Err(format!("{} is missing", field.key));
+    }
+    unmet_choice(fields, values).map_or(Ok(()), Err)
+}
+
+/// What to say when a record does not have exactly one of the fields that exclude each other.
+#[must_use]
+pub fn unmet_choice(fields: &[Setting], values: &Values) -> Option<String> {
+    fields.iter().find_map(|field| {
+        let Need::OneFor(question) = field.need else { return None };
+        let choices = fields.iter().filter(|other| other.need == field.need);
+        let is_given =
+            |other: &&Setting| values.get(other.key).is_some_and(|it| *it != Value::Flag(false));
+        let spelled = |other: &Setting| match other.shape {
+            Shape::Flag => format!("{} = true", other.key),
+            _ => other.key.to_owned(),
+        };
+        (choices.clone().filter(is_given).count() != 1).then(|| {
+            let choices: Vec<String> = choices.map(spelled).collect();
+            format!("must say {question} by exactly one of {}", choices.join(", "))
+        })
+    })
+}
+
+/// The words of a table of values and words.
+pub(super) const fn words<T: Copy, const N: usize>(all: &[(T, &'static str)]) -> [&'static str; N] {
+    let (mut words, mut at) = ([""; N], 0);
+    while at < N {
+        words[at] = all[at].1;
+        at += 1;
+    }
+    words
+}

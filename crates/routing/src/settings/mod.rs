@@ -1,0 +1,117 @@
+//! Every setting of tenants, sites, calendars, queues, numbers and agents, defined once.
+//!
+//! A definition is a constant in [`queue`], [`agent`], [`number`] or [`center`]. The keys of files, the API, the
+//! options of the command line, the columns of spreadsheets, `docs/settings.md`, range checks and differences follow
+//! from it (`docs/adr/0025-one-definition-per-setting.md`).
+//!
+//! **To add a setting,** write its definition with `.since(VERSION)` and run
+//! `UPDATE=1 cargo test -p tandem-node reference`. It is then an *extra*: the state keeps it by its key in a row of
+//! [`Extras`], so no row, command or message changes. A rule reads it with
+//! [`State::extra`](crate::state::State::extra).
+
+/// Makes a constant of each definition, with its comment as help text, and a list of them all.
+macro_rules! settings {
+    ($all:ident: $($(#[doc = $help:literal])+ $name:ident = $definition:expr;)+) => {
+        $($(#[doc = $help])+ pub const $name: Setting = $definition.help(concat!($($help),+));)+
+        pub const $all: &[Setting] = &[$($name),+];
+    };
+}
+
+pub mod agent;
+pub mod center;
+pub mod number;
+pub mod queue;
+
+mod change;
+mod current;
+mod definition;
+mod entry;
+mod field;
+#[cfg(test)]
+mod tests;
+mod value;
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::{
+    change::{Change, Edit, IfMissing, SettingsSpec, add, edit},
+    current::Spelling,
+    definition::{Need, Opt, Options, Order, Preset, Setting, Shape, unmet_choice},
+    entry::{
+        AgentEntry, CalendarEntry, Entry, NumberEntry, QueueEntry, SiteEntry, TenantEntry, normal,
+    },
+    value::{Value, Values},
+};
+use crate::{ids::TenantId, name::Name};
+
+/// The machine version that brought [`Extras`] and the command that changes single settings.
+pub const EXTRAS_SINCE: u16 = 5;
+
+/// What has settings. Appended to, never reordered: the position is the encoding.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Kind {
+    Tenant,
+    Site,
+    Calendar,
+    Queue,
+    Number,
+    Agent,
+}
+
+impl Kind {
+    pub const ALL: [Self; 6] =
+        [Self::Tenant, Self::Site, Self::Calendar, Self::Queue, Self::Number, Self::Agent];
+
+    /// The word for one of them, and the name of its table in files.
+    #[must_use]
+    pub const fn word(self) -> &'static str {
+        match self {
+            Self::Tenant => "tenant",
+            Self::Site => "site",
+            Self::Calendar => "calendar",
+            Self::Queue => "queue",
+            Self::Number => "number",
+            Self::Agent => "agent",
+        }
+    }
+
+    /// Its settings. The first one names it.
+    #[must_use]
+    pub const fn settings(self) -> &'static [Setting] {
+        match self {
+            Self::Tenant => center::TENANT,
+            Self::Site => center::SITE,
+            Self::Calendar => center::CALENDAR,
+            Self::Queue => queue::QUEUE,
+            Self::Number => number::NUMBER,
+            Self::Agent => agent::AGENT,
+        }
+    }
+
+    /// The key that names one.
+    #[must_use]
+    pub const fn named_by(self) -> &'static str {
+        self.settings()[0].key
+    }
+
+    /// Who owns one that this tenant speaks of: sites and tenants belong to the cluster.
+    #[must_use]
+    pub const fn owner(self, tenant: TenantId) -> TenantId {
+        match self {
+            Self::Tenant | Self::Site => TenantId::CLUSTER,
+            Self::Calendar | Self::Queue | Self::Number | Self::Agent => tenant,
+        }
+    }
+}
+
+/// The settings of one thing that have no field in its own row. Only those that differ from their default are kept.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Extras {
+    pub owner: TenantId,
+    pub kind: Kind,
+    pub name: Name,
+    /// Shared, because decisions wait while a trial copies the rows.
+    pub values: Arc<Values>,
+}
