@@ -144,7 +144,6 @@ pub enum Standing {
 /// A fault that was made.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fault {
-    /// What.
     pub kind: FaultKind,
     /// At which site.
     pub site: String,

@@ -43,7 +43,6 @@ pub enum DataDirError {
          [relay] data_dir"
     )]
     InUse {
-        /// Which folder.
         path: PathBuf,
         /// " (process 123)" when it is known.
         pid: String,
@@ -51,7 +50,6 @@ pub enum DataDirError {
     /// The system refuses.
     #[error("the data folder {path} cannot be used: {error}; check the path and its permissions")]
     Unusable {
-        /// Which folder.
         path: PathBuf,
         /// What the system said.
         error: io::Error,

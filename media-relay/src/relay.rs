@@ -49,9 +49,7 @@ use crate::{
 
 /// What the parts of a relay know of the whole.
 pub struct Vitals {
-    /// Its name.
     pub relay: RelayId,
-    /// Its clock.
     pub clock: RelayClock,
     /// Counts of packets.
     pub counters: Arc<Counters>,
@@ -105,7 +103,6 @@ pub enum StartError {
          it, or [relay] control is no address of this machine"
     )]
     ControlPort {
-        /// Which port.
         address: SocketAddr,
         /// What the system said.
         error: io::Error,
@@ -113,7 +110,6 @@ pub enum StartError {
     /// The media address does not belong to this machine.
     #[error("media sockets cannot be opened on {address}: {error}; correct [relay] media_address")]
     MediaAddress {
-        /// Which address.
         address: IpAddr,
         /// What the system said.
         error: io::Error,

@@ -33,7 +33,6 @@ pub enum TlsError {
     /// A file cannot be read.
     #[error("{path} cannot be read: {error}; check [tls] and the file's permissions")]
     Unreadable {
-        /// Which file.
         path: PathBuf,
         /// What the system said.
         error: io::Error,
@@ -41,7 +40,6 @@ pub enum TlsError {
     /// A file does not hold what it should.
     #[error("{path} holds no usable {what}: {error}; write it anew as PEM")]
     Unusable {
-        /// Which file.
         path: PathBuf,
         /// Certificate or key.
         what: &'static str,

@@ -29,7 +29,6 @@ pub enum TlsError {
     /// A file cannot be read.
     #[error("{path} cannot be read: {error}; check [tls] and the file's permissions")]
     Unreadable {
-        /// Which file.
         path: PathBuf,
         /// What the system said.
         error: std::io::Error,
@@ -37,7 +36,6 @@ pub enum TlsError {
     /// A file holds no certificate.
     #[error("{path} holds no usable certificate: {error}; write it anew as PEM")]
     Unusable {
-        /// Which file.
         path: PathBuf,
         /// What the parser said.
         error: String,

@@ -40,7 +40,6 @@ pub enum OpenError {
         dir: PathBuf,
         /// The node that is there.
         node: NodeId,
-        /// Its cluster.
         cluster: ClusterId,
     },
     /// Creating began here once and did not come to its end.
@@ -110,7 +109,6 @@ pub enum OpenError {
     NewerFormat {
         /// The data directory.
         dir: PathBuf,
-        /// Which record.
         what: &'static str,
         /// Its format version.
         found: u16,
@@ -245,7 +243,6 @@ impl fmt::Display for DamagedPart {
 /// (invariant D3).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Damage {
-    /// Which part.
     pub part: DamagedPart,
     /// File, record or log index.
     pub place: String,
@@ -412,7 +409,6 @@ pub enum SnapshotError {
          nothing was replaced; upgrade this node before it can catch up"
     )]
     NewerFormat {
-        /// Which record.
         what: &'static str,
         /// Its format version.
         found: u16,

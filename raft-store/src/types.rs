@@ -178,19 +178,13 @@ pub enum InvalidNodeRecord {
          use a shorter address, name or label",
         limit = NODE_TEXT_BYTES
     )]
-    TextTooLong {
-        /// Its length.
-        bytes: usize,
-    },
+    TextTooLong { bytes: usize },
     /// There are too many labels.
     #[error(
         "{count} labels in a node's record are more than {limit}; the record was not made; use fewer",
         limit = NODE_LABELS
     )]
-    TooManyLabels {
-        /// How many.
-        count: usize,
-    },
+    TooManyLabels { count: usize },
 }
 
 /// The data of one entry: an opaque batch of commands. Shows only its length, because commands hold

@@ -22,7 +22,6 @@ const CONSEQUENCE_MS: u64 = 15_000;
 pub struct HeardGap {
     /// Label of the phone.
     pub who: String,
-    /// Begin.
     pub at_us: RunTime,
     /// Length without what the measuring process itself slept through, milliseconds.
     pub gap_ms: u64,

@@ -12,7 +12,6 @@ use tandem_proto::api::v1 as api;
 /// What a node said of its state.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct DigestSeen {
-    /// Which node.
     pub node: u64,
     /// The log index that it had applied.
     pub index: u64,

@@ -55,7 +55,6 @@ pub struct IgnoredInvite {
 pub struct AgentFacts {
     /// Name, and label of the phone.
     pub name: String,
-    /// Site.
     pub site: String,
     /// Lines whose requirement the agent meets.
     pub lines: BTreeSet<String>,
@@ -71,7 +70,6 @@ pub struct Evidence {
     /// Invitations that a phone will never answer.
     #[serde(default)]
     pub ignored: Vec<IgnoredInvite>,
-    /// Agents.
     pub agents: Vec<AgentFacts>,
     /// Faults in the order in which they were made.
     pub faults: Vec<Fault>,

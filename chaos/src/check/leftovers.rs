@@ -33,7 +33,6 @@ pub struct Scope {
 pub enum Thing {
     /// A process that runs, told from others with its number by its start.
     Process {
-        /// Its number.
         pid: u32,
         /// When it began, in ticks since the machine did.
         start_ticks: u64,
@@ -41,21 +40,11 @@ pub enum Thing {
         command: String,
     },
     /// A mount.
-    Mount {
-        /// Where.
-        at: String,
-        /// Of what.
-        source: String,
-    },
+    Mount { at: String, source: String },
     /// A namespace: `net:[4026532000]`.
     Namespace(String),
     /// A loop device and its file.
-    LoopDevice {
-        /// Which.
-        device: String,
-        /// Its file.
-        file: String,
-    },
+    LoopDevice { device: String, file: String },
     /// A cgroup.
     Cgroup(String),
     /// A file or folder.

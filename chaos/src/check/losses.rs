@@ -18,7 +18,6 @@ use crate::faults::Fault;
 pub struct Share {
     /// Those for whom it held.
     pub kept: usize,
-    /// All.
     pub of: usize,
 }
 

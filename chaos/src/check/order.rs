@@ -32,7 +32,6 @@ pub struct Inversion {
     pub earlier: usize,
     /// Index of the caller who was served first.
     pub later: usize,
-    /// When.
     pub at_us: RunTime,
     /// Why it could happen.
     pub cause: Cause,

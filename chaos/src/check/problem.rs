@@ -12,28 +12,18 @@ use super::conversation::HeardBy;
 #[serde(rename_all = "snake_case", tag = "problem")]
 pub enum Problem {
     /// A call that had a place ended by nobody's choice.
-    CallerLost {
-        /// Who.
-        caller: String,
-        /// When.
-        at_us: RunTime,
-        /// How.
-        end: String,
-    },
+    CallerLost { caller: String, at_us: RunTime, end: String },
     /// A caller waits still at the end of the watch.
     NeverServed {
-        /// Who.
         caller: String,
         /// For how long.
         waited_ms: u64,
     },
     /// The agent was cut off while the caller stayed.
     ConversationCut {
-        /// Who.
         caller: String,
         /// With whom.
         agent: String,
-        /// When.
         at_us: RunTime,
     },
     /// Served before somebody who came earlier.
@@ -42,12 +32,10 @@ pub enum Problem {
         earlier: String,
         /// By whom.
         later: String,
-        /// When.
         at_us: RunTime,
     },
     /// Given to a second agent after the first.
     DeliveredTwice {
-        /// Who.
         caller: String,
         /// To whom.
         agents: [String; 2],
@@ -56,7 +44,6 @@ pub enum Problem {
     },
     /// Given to two agents at the same time.
     TwoAgentsAtOnce {
-        /// Who.
         caller: String,
         /// To whom.
         agents: [String; 2],
@@ -65,14 +52,12 @@ pub enum Problem {
     },
     /// An agent with two answered calls.
     AgentWithTwoCalls {
-        /// Who.
         agent: String,
         /// When the second was answered.
         at_us: RunTime,
     },
     /// The agent does not meet the requirement.
     SkillMismatch {
-        /// Who.
         caller: String,
         /// On which line.
         line: String,
@@ -85,7 +70,6 @@ pub enum Problem {
         agent: String,
         /// For whom, where that is known.
         caller: Option<String>,
-        /// When.
         at_us: RunTime,
     },
     /// A pause longer than allowed.
@@ -94,7 +78,6 @@ pub enum Problem {
         who: String,
         /// When it began.
         at_us: RunTime,
-        /// Its length.
         gap_ms: u64,
         /// The longest that is allowed there.
         gap_ms_max: u64,
@@ -103,7 +86,6 @@ pub enum Problem {
     SequenceFault {
         /// Who received them.
         who: String,
-        /// How many packets.
         packets: u64,
     },
     /// The two heard each other too late after the agent had answered, or after the last fault.
@@ -133,14 +115,11 @@ pub enum Problem {
         who: String,
         /// Whose it was, where that is known.
         voice: Option<String>,
-        /// When.
         at_us: RunTime,
     },
     /// An agent met two callers in one call.
     LegWithTwoCallers {
-        /// Who.
         agent: String,
-        /// Whom.
         callers: [String; 2],
         /// When the second came.
         at_us: RunTime,
@@ -156,16 +135,12 @@ pub enum Problem {
     StreamBroken {
         /// Who received it.
         who: String,
-        /// When.
         at_us: RunTime,
-        /// How.
         what: String,
     },
     /// A figure of the cluster that is not what phones experienced.
     WrongFigure {
-        /// Which.
         what: String,
-        /// When.
         at_us: RunTime,
         /// What the cluster said.
         said: u64,
@@ -175,10 +150,7 @@ pub enum Problem {
         most: u64,
     },
     /// A contact that ended in two ways.
-    ContactEndedTwice {
-        /// Which.
-        contact: String,
-    },
+    ContactEndedTwice { contact: String },
     /// A leg of a lost node was not taken over in time.
     NotReinvited {
         /// Whose leg.

@@ -67,7 +67,6 @@ pub struct Plan {
     pub dir: PathBuf,
     /// Folder with the programs `tandem` and `tandem-relay`.
     pub programs: PathBuf,
-    /// Its sites.
     pub sites: Vec<Site>,
     /// Heartbeats, elections, leases.
     pub timing: Timing,

@@ -55,7 +55,6 @@ impl Default for Timing {
 /// A carrier's trunk.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Trunk {
-    /// Its name.
     pub name: String,
     /// Where its calls come from.
     pub network: String,

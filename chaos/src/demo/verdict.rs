@@ -23,7 +23,6 @@ pub(super) struct Document<'a> {
     pub(super) summary: String,
     /// Callers and agents asked for.
     pub(super) callers: u32,
-    /// Agents.
     pub(super) agents: u32,
     /// The seed of the day.
     pub(super) seed: u64,

@@ -58,7 +58,6 @@ pub struct Plan {
     pub prefix: String,
     /// Sites of the cluster: their weights are changed.
     pub sites: Vec<String>,
-    /// Clients.
     pub clients: u32,
     /// Queues whose settings are changed.
     pub queues: u32,
@@ -166,9 +165,7 @@ enum Preparation {
 /// What came of a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Done.
     pub ok: u64,
-    /// Refused.
     pub refused: u64,
     /// Without an answer.
     pub unknown: u64,

@@ -88,10 +88,7 @@ pub enum Action {
         lies_ms: u64,
     },
     /// The node is killed, and a bit of one of its files is another one when it starts again.
-    BitFlip {
-        /// Which file.
-        file: Damaged,
-    },
+    BitFlip { file: Damaged },
     /// The node's wall clock jumps, and is right again. Its relay goes by the same clock.
     ClockStep {
         /// How far, seconds; negative is the past.
@@ -122,10 +119,7 @@ pub enum Action {
         syncs: Vec<u64>,
     },
     /// Every SIP datagram of phones and carriers leaves so many times.
-    SipStorm {
-        /// How many times.
-        copies: u32,
-    },
+    SipStorm { copies: u32 },
     /// The phones of its agents say nothing to new calls, as if they had been unplugged; calls that
     /// they have go on.
     PhonesSilent,

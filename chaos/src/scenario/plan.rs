@@ -173,7 +173,6 @@ pub struct Step {
     /// Where.
     #[serde(default)]
     pub target: Target,
-    /// What.
     pub fault: Action,
     /// How long it stays, once it shows, before it is mended, milliseconds.
     #[serde(default)]
@@ -217,7 +216,6 @@ pub enum PlanError {
     /// A value that makes no sense.
     #[error("scenario {name}: {what}")]
     Senseless {
-        /// Its name.
         name: String,
         /// What is wrong, and what would be right.
         what: String,

@@ -56,7 +56,6 @@ pub struct Episode {
     pub step: String,
     /// Where it was made.
     pub sites: Vec<String>,
-    /// Its life.
     pub life: Life,
 }
 

@@ -219,9 +219,7 @@ impl Wan {
 /// See [`Wan::done`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Done {
-    /// Packets.
     pub(super) carried: u64,
-    /// Packets.
     pub(super) harmed: u64,
 }
 

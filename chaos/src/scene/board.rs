@@ -62,7 +62,6 @@ pub struct Snapshot {
     pub sample: Option<Sample>,
     /// Callers in the queue, one value a second, the newest last.
     pub queue: Vec<u64>,
-    /// Counters.
     pub pulse: Pulse,
     /// Notes, the newest last.
     pub notes: Vec<Note>,

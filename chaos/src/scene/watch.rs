@@ -43,7 +43,6 @@ pub struct Sample {
 /// One site at one moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct SiteSample {
-    /// Name.
     pub name: String,
     /// open, draining, drained, closed.
     pub state: String,

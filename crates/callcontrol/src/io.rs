@@ -71,23 +71,16 @@ pub enum Input {
     ConnectionClosed(ConnectionId),
     /// A leg changed in the log; `None`: its row is gone.
     LegChanged {
-        /// Which.
         leg: LegId,
         /// As it is now.
         view: Option<Box<LegView>>,
     },
     /// A proposal came to an end.
-    Proposed {
-        /// Which.
-        ticket: Ticket,
-        /// How.
-        result: Result<Outcome, NoOutcome>,
-    },
+    Proposed { ticket: Ticket, result: Result<Outcome, NoOutcome> },
     /// A relay answered, or did not.
     Media {
         /// To which request.
         ticket: Ticket,
-        /// What.
         reply: MediaReply,
     },
     /// Something happened to a session at a relay.
@@ -96,26 +89,18 @@ pub enum Input {
         leg: LegId,
         /// Under which ownership.
         epoch: LegEpoch,
-        /// What.
         event: MediaEvent,
     },
     /// A relay is about to end. It goes on with its sessions until others have them.
     RelayLeaves {
-        /// Which.
         relay: Name,
         /// The relays of the other nodes that are up, the nearest first.
         others: Vec<RelayRecord>,
     },
     /// A relay that was about to end stays after all.
-    RelayStays {
-        /// Which.
-        relay: Name,
-    },
+    RelayStays { relay: Name },
     /// A relay runs anew: all its sessions are gone.
-    RelayRestarted {
-        /// Which.
-        relay: Name,
-    },
+    RelayRestarted { relay: Name },
     /// The agent that was looked up.
     AgentFound {
         /// For which question.
@@ -153,11 +138,9 @@ pub enum Input {
 /// An epoch that the log granted, with leg ids to begin with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Grant {
-    /// Its number.
     pub epoch: Epoch,
     /// First of the reserved leg ids.
     pub first_leg: LegId,
-    /// How many.
     pub leg_ids: u32,
 }
 
@@ -206,9 +189,7 @@ impl LegState {
 /// What a registrar needs of an agent.
 #[derive(Debug, Clone)]
 pub struct AgentEntry {
-    /// Who.
     pub agent: AgentId,
-    /// Whose.
     pub tenant: TenantId,
     /// What their phone proves itself with; `None`: it cannot register.
     pub credential: Option<Credential>,
@@ -243,7 +224,6 @@ pub enum Output {
     LookUpLeg {
         /// For the answer.
         ticket: Ticket,
-        /// Which.
         leg: LegId,
     },
     /// Something to log and count.
@@ -255,9 +235,7 @@ pub enum Output {
 pub struct MediaRequest {
     /// For the answer.
     pub ticket: Ticket,
-    /// Which relay.
     pub relay: RelayRecord,
-    /// What.
     pub what: MediaOperation,
 }
 
@@ -268,7 +246,6 @@ pub enum MediaOperation {
     Put(Box<SessionSpec>),
     /// End a session.
     Remove {
-        /// Whose.
         leg: LegId,
         /// Under which ownership.
         epoch: LegEpoch,
@@ -278,7 +255,6 @@ pub enum MediaOperation {
 /// A session as it should be.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SessionSpec {
-    /// Whose.
     pub leg: LegId,
     /// Under which ownership.
     pub epoch: LegEpoch,
@@ -292,7 +268,6 @@ pub struct SessionSpec {
     pub learn_from: Option<String>,
     /// From which networks they may come as well: those of its trunk.
     pub networks: Arc<[Network]>,
-    /// Coding.
     pub codec: Codec,
     /// Its payload type.
     pub payload_type: u8,

@@ -17,7 +17,6 @@ use tandem_sip::{
 /// Settings of one node's call control.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// Which node.
     pub node: NodeId,
     /// Its site: where callers come in.
     pub site: Name,
@@ -52,14 +51,12 @@ pub struct Settings {
 pub struct Rates {
     /// INVITEs outside of dialogs.
     pub invites: Option<NonZeroU32>,
-    /// REGISTERs.
     pub registers: Option<NonZeroU32>,
 }
 
 /// A carrier's trunk.
 #[derive(Debug, Clone)]
 pub struct Trunk {
-    /// Its name.
     pub name: String,
     /// Where its calls come from, and their audio.
     pub networks: Arc<[Network]>,

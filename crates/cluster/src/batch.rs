@@ -170,7 +170,6 @@ pub enum BatchError {
     /// Larger than the limits.
     #[error("a batch of {commands} commands and {bytes} bytes is over the limits")]
     TooLarge {
-        /// How many commands.
         commands: usize,
         /// How many bytes.
         bytes: usize,

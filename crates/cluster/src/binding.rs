@@ -20,7 +20,6 @@ use crate::{
 pub struct PhoneTarget {
     /// Its Contact URI.
     pub contact_uri: String,
-    /// How.
     pub transport: Transport,
     /// Source of its REGISTER: where packets go when the Contact is behind NAT.
     pub source: String,
@@ -37,7 +36,6 @@ impl std::fmt::Debug for PhoneTarget {
 /// One registered contact of an agent's phone.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Binding {
-    /// Owner.
     pub tenant: TenantId,
     /// Whose phone.
     pub agent: AgentId,
@@ -76,9 +74,7 @@ impl Row for Binding {
 /// they are proposed. The password itself is nowhere.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Credential {
-    /// Owner.
     pub tenant: TenantId,
-    /// Whose.
     pub agent: AgentId,
     /// The realm that the digests were made for.
     pub realm: String,

@@ -46,9 +46,7 @@ pub enum Command {
     RegisterNode(RegisterNode),
     /// Ends a node's epoch, which starts the takeover of its legs.
     NodeLost {
-        /// Whose.
         node: NodeId,
-        /// Which epoch.
         epoch: Epoch,
         /// How it is known.
         evidence: Evidence,
@@ -56,15 +54,9 @@ pub enum Command {
     /// A node ends its own epoch in an orderly stop.
     StopNode,
     /// Takes a node out of the cluster; its number is never used again.
-    RemoveNode {
-        /// Which.
-        node: NodeId,
-    },
+    RemoveNode { node: NodeId },
     /// Raises the machine version; every member must support it, also those that are down.
-    RaiseMachineVersion {
-        /// To what.
-        to: u16,
-    },
+    RaiseMachineVersion { to: u16 },
     /// The proposer's digest after this log index.
     ReportDigest {
         /// After which index.
@@ -73,10 +65,7 @@ pub enum Command {
         digest: Digest,
     },
     /// Reserves leg ids for the proposer.
-    ReserveLegIds {
-        /// How many.
-        count: u32,
-    },
+    ReserveLegIds { count: u32 },
     /// Processes all deadlines that are due. Proposed by the leader.
     ExpireDue,
     /// Goes on with unfinished work. Proposed by the leader.
@@ -101,23 +90,16 @@ pub enum Command {
     PutBinding(PutBinding),
     /// An agent's phone unregistered, or its registration ran out at its edge.
     RemoveBinding {
-        /// Owner.
         tenant: TenantId,
-        /// Whose.
         agent: AgentId,
         /// Which; empty: all of them.
         contact_uri: String,
     },
     /// An agent's phone that was in doubt showed a sign of life.
-    DeviceAlive {
-        /// Whose.
-        agent: AgentId,
-    },
+    DeviceAlive { agent: AgentId },
     /// What an agent's phone proves itself with.
     PutCredential {
-        /// Owner.
         tenant: TenantId,
-        /// Whose.
         agent: Name,
         /// For which realm.
         realm: String,
@@ -135,7 +117,6 @@ pub enum Command {
     LegPressed(LegFact<char>),
     /// Says whether a node takes new work. An operator empties it before maintenance.
     SetDuty {
-        /// Which node.
         node: NodeId,
         /// What it is to do.
         duty: DutySpec,
@@ -177,15 +158,12 @@ impl Command {
 /// See [`Command::AdmitNode`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdmitNode {
-    /// Its number.
     pub node: NodeId,
-    /// Its name.
     pub name: Name,
     /// Its site; created if it is new.
     pub site: Name,
     /// The site's region.
     pub region: Name,
-    /// Its disk.
     pub disk: DiskId,
     /// Where peers reach it.
     pub cluster_address: Endpoint,
@@ -194,7 +172,6 @@ pub struct AdmitNode {
 /// See [`Command::RegisterNode`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegisterNode {
-    /// Which node.
     pub node: NodeId,
     /// On which disk.
     pub disk: DiskId,
@@ -235,11 +212,9 @@ pub enum Evidence {
 /// A fact about a leg, from its owner. Refused unless the leg has this owner and epoch.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LegFact<T> {
-    /// Which leg.
     pub leg: LegId,
     /// Under which ownership.
     pub epoch: LegEpoch,
-    /// What.
     pub fact: T,
 }
 
@@ -270,13 +245,11 @@ pub struct Ringing {
 /// See [`Command::LegAnswered`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Answered {
-    /// Which offer.
     pub offer: OfferNumber,
     /// How long it rang.
     pub ring: Millis,
     /// The established dialog.
     pub dialog: DialogRecord,
-    /// Its media.
     pub media: MediaRecord,
 }
 
@@ -314,7 +287,6 @@ pub enum LegEnd {
 /// See [`Command::PutBinding`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PutBinding {
-    /// Owner.
     pub tenant: TenantId,
     /// Whose phone.
     pub agent: AgentId,
@@ -338,7 +310,6 @@ pub enum Reply {
     Done,
     /// An epoch was granted.
     Registered {
-        /// Its number.
         epoch: Epoch,
         /// First of the reserved leg ids.
         first_leg: LegId,
@@ -443,17 +414,13 @@ pub enum Rejection {
     /// The leg has another owner or epoch: the proposer must stop acting for it.
     #[error("{leg} is not owned by the proposer under epoch {epoch:?}")]
     LegMustBeOwned {
-        /// Which.
         leg: LegId,
         /// Under which ownership it proposed.
         epoch: LegEpoch,
     },
     /// The leg is not in the phase that the fact belongs to.
     #[error("{leg} is not in the phase that this fact belongs to")]
-    LegPhaseMustFit {
-        /// Which.
-        leg: LegId,
-    },
+    LegPhaseMustFit { leg: LegId },
     /// No such agent.
     #[error("there is no such agent")]
     AgentMustExist,
@@ -462,12 +429,7 @@ pub enum Rejection {
     BindingMustBeNewer,
     /// A limit of the cluster.
     #[error("there are {limit} {what} already, the most that one cluster holds (docs/limits.md)")]
-    LimitReached {
-        /// Of what.
-        what: String,
-        /// How many.
-        limit: u64,
-    },
+    LimitReached { what: String, limit: u64 },
     /// A field is out of range.
     #[error("{0}")]
     Malformed(String),
@@ -487,7 +449,6 @@ pub enum Rejection {
          new number with an empty data directory"
     )]
     NodeMustBeTrusted {
-        /// Which node.
         node: NodeId,
         /// After which entry.
         index: u64,
@@ -507,7 +468,6 @@ pub enum Rejection {
          Tandem on it"
     )]
     NodeMustSupportVersion {
-        /// Which node.
         node: NodeId,
         /// What its program can.
         supports: u16,
@@ -533,7 +493,6 @@ pub enum Rejection {
         "{node} has had its life {epoch} since this registration was made; it registers again with that"
     )]
     LifeMustBeTheLast {
-        /// Whose.
         node: NodeId,
         /// Its latest epoch.
         epoch: Epoch,
@@ -565,7 +524,6 @@ pub enum Rejection {
     ConfigurationChangeRefused {
         /// Its place among the changes, from 0.
         change: u32,
-        /// Why.
         rejection: QueueRejection,
     },
     /// Stored rows still follow the last raise of the machine version.

@@ -20,9 +20,7 @@ const FORMAT: u8 = 2;
 pub struct EndedContact {
     /// Its row when it ended.
     pub contact: Contact,
-    /// Why.
     pub reason: EndReason,
-    /// When.
     pub ended: ClusterTime,
 }
 

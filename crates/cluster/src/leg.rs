@@ -23,7 +23,6 @@ use crate::{
 /// The node that acts for a leg.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Owner {
-    /// Which node.
     pub node: NodeId,
     /// The node's epoch.
     pub epoch: Epoch,
@@ -176,7 +175,6 @@ pub struct DialogRecord<Text = String> {
     pub stage: DialogStage,
     /// Plain or secured.
     pub hops: Hops,
-    /// Call-ID.
     pub call_id: Text,
     /// Our URI: To of an incoming call, From of an outgoing one.
     pub local_uri: Text,

@@ -141,8 +141,5 @@ pub enum LoadError<E> {
         "a stored row belongs to no known table (key {key}): the data was written by a newer \
          Tandem, or the directory holds something else"
     )]
-    UnknownRow {
-        /// Its key.
-        key: String,
-    },
+    UnknownRow { key: String },
 }

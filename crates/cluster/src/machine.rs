@@ -60,12 +60,7 @@ pub enum Effect {
     /// A leg's row or its goal changed, or the row is gone.
     LegChanged(LegId),
     /// An epoch ended: that process must stop acting for what it owned, and register anew.
-    EpochEnded {
-        /// Whose.
-        node: NodeId,
-        /// Which epoch.
-        epoch: Epoch,
-    },
+    EpochEnded { node: NodeId, epoch: Epoch },
     /// The node should report this digest.
     DigestDue {
         /// After which entry.
@@ -75,7 +70,6 @@ pub enum Effect {
     },
     /// A node's digest differed from the majority's: it must leave service.
     Diverged {
-        /// Which node.
         node: NodeId,
         /// After which entry.
         index: u64,

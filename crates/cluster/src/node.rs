@@ -60,21 +60,12 @@ pub enum NodeState {
     /// Running, as far as its lease tells.
     Up,
     /// Declared lost; it must register anew to act again.
-    Lost {
-        /// When.
-        since: ClusterTime,
-    },
+    Lost { since: ClusterTime },
     /// Said goodbye in order.
-    Stopped {
-        /// When.
-        since: ClusterTime,
-    },
+    Stopped { since: ClusterTime },
     /// Taken out of the cluster for ever. The row stays, so that its number and its disk are never
     /// used again (D1).
-    Removed {
-        /// When.
-        since: ClusterTime,
-    },
+    Removed { since: ClusterTime },
 }
 
 /// Whether a node's state is trusted.
@@ -83,10 +74,7 @@ pub enum Verdict {
     /// Yes.
     Trusted,
     /// Its digest differed from the majority's at this log index: it leaves service (R7).
-    Diverged {
-        /// Where.
-        index: u64,
-    },
+    Diverged { index: u64 },
 }
 
 /// Whether a node takes new work.
@@ -106,7 +94,6 @@ pub enum Duty {
 pub struct Node {
     /// Its number, never reused.
     pub id: NodeId,
-    /// Its name.
     pub name: Name,
     /// Where it stands.
     pub site: SiteId,
@@ -249,7 +236,6 @@ impl Node {
 /// The trunk through which a node places callbacks.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutboundTrunk {
-    /// Whose.
     pub node: NodeId,
     /// The node sets its trunk again in each epoch.
     pub epoch: Epoch,
@@ -260,7 +246,6 @@ pub struct OutboundTrunk {
 /// Exactly-once window of one node: sequences below `ack_below` are forgotten.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Window {
-    /// Whose.
     pub node: NodeId,
     /// In which epoch.
     pub epoch: Epoch,

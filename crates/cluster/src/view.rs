@@ -48,7 +48,6 @@ pub enum Goal {
     End {
         /// What there is to end.
         from: EndingFrom,
-        /// Why.
         cause: EndCause,
     },
 }
@@ -73,7 +72,6 @@ pub struct Ring {
 pub struct Bridge {
     /// The other side's leg.
     pub leg: LegId,
-    /// Its media.
     pub media: MediaRecord,
     /// The relay that holds its media.
     pub relay: Option<RelayRecord>,

@@ -141,9 +141,7 @@ pub type BoundQueueRules = QueueRules<SharedRequirement, QueueId, CalendarId>;
 /// has left.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Overflow<Q> {
-    /// When.
     pub when: Trigger,
-    /// Where to.
     pub to: Target<Q>,
 }
 

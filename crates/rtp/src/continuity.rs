@@ -22,18 +22,11 @@ pub enum ContinuityBroken {
     Malformed(#[from] RtpError),
     /// A number came twice.
     #[error("invariant M1: sequence number {sequence} of {ssrc:?} was used twice")]
-    Reused {
-        /// Whose.
-        ssrc: Ssrc,
-        /// Which.
-        sequence: u16,
-    },
+    Reused { ssrc: Ssrc, sequence: u16 },
     /// A number came from further back than the reorder window.
     #[error("invariant M1: {ssrc:?} stepped back by {back} to sequence number {sequence}")]
     SteppedBack {
-        /// Whose.
         ssrc: Ssrc,
-        /// Which.
         sequence: u16,
         /// How far, in packets.
         back: u64,
@@ -41,9 +34,7 @@ pub enum ContinuityBroken {
     /// A step that receivers take for a new source.
     #[error("invariant M1: {ssrc:?} jumped ahead by {ahead} to sequence number {sequence}")]
     JumpedAhead {
-        /// Whose.
         ssrc: Ssrc,
-        /// Which.
         sequence: u16,
         /// How far, in packets.
         ahead: u64,
@@ -51,9 +42,7 @@ pub enum ContinuityBroken {
     /// A later number with audio that begins before the earlier audio ends.
     #[error("audio of {ssrc:?} overlaps by {samples} samples at sequence number {sequence}")]
     Overlap {
-        /// Whose.
         ssrc: Ssrc,
-        /// Where.
         sequence: u16,
         /// How much.
         samples: i32,

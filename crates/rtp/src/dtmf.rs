@@ -37,7 +37,6 @@ impl fmt::Debug for Digit {
 /// One key press.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DtmfEvent {
-    /// Which key.
     pub digit: Digit,
     /// How long it was held, in milliseconds, as far as it was heard.
     pub duration_ms: u32,

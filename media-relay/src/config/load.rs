@@ -17,7 +17,6 @@ pub enum ConfigError {
     /// The file cannot be read.
     #[error("the settings file {path} cannot be read: {error}; check the path and its permissions")]
     Unreadable {
-        /// Which file.
         path: PathBuf,
         /// What the system said.
         error: io::Error,

@@ -61,30 +61,17 @@ pub(super) enum LinkRefused {
     #[error(
         "the relay belongs to cluster {theirs:?} and this one to {ours:?}; correct [relay] cluster"
     )]
-    Cluster {
-        /// Its cluster.
-        theirs: String,
-        /// Ours.
-        ours: String,
-    },
+    Cluster { theirs: String, ours: String },
     /// Another group.
     #[error(
         "the relay serves group {theirs} and this one group {GROUP}; link it with its own kind"
     )]
-    Group {
-        /// Its group.
-        theirs: u32,
-    },
+    Group { theirs: u32 },
     /// No version in common.
     #[error(
         "the relay speaks link versions {lowest} to {highest}, this one others; upgrade one of them"
     )]
-    Version {
-        /// Its oldest.
-        lowest: u16,
-        /// Its newest.
-        highest: u16,
-    },
+    Version { lowest: u16, highest: u16 },
     /// Another relay than the one that was dialled.
     #[error("relay {found} answered instead of {wanted}; correct its link address")]
     OtherRelay {

@@ -57,9 +57,7 @@ pub use peer::LinkFlow;
 /// Who this relay is towards others.
 #[derive(Debug, Clone)]
 pub struct LinkIdentity {
-    /// Its name.
     pub relay: RelayId,
-    /// Its cluster.
     pub cluster: String,
     /// This run of its process.
     pub incarnation: u64,
@@ -117,7 +115,6 @@ pub enum LinkStartError {
          or [relay] link is no address of this machine"
     )]
     Port {
-        /// Which port.
         address: SocketAddr,
         /// What the system said.
         error: io::Error,
@@ -150,7 +147,6 @@ pub struct LinkSetup<'a> {
     pub counters: Arc<Counters>,
     /// Where datagrams go.
     pub plane: &'a Arc<MediaPlane>,
-    /// Certificates.
     pub tls: &'a TlsMaterial,
 }
 

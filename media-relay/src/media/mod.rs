@@ -85,7 +85,6 @@ pub struct PlaneSetup {
     pub counters: Arc<Counters>,
     /// Who listens to events.
     pub events: Arc<EventHub>,
-    /// Threads.
     pub workers: usize,
 }
 

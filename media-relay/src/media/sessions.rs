@@ -52,10 +52,7 @@ pub enum PutRefused {
     Fenced,
     /// The wanted port is in use.
     #[error("port {port} is in use by another session or program; ask for any port (0)")]
-    PortTaken {
-        /// Which port.
-        port: u16,
-    },
+    PortTaken { port: u16 },
     /// No port is free.
     #[error("no pair of [relay] media_ports is free; widen the range")]
     NoPortFree,

@@ -75,7 +75,6 @@ pub enum StartError {
     Port {
         /// The setting.
         key: &'static str,
-        /// Its value.
         address: SocketAddr,
         /// What the system said.
         error: io::Error,

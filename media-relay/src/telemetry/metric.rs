@@ -35,7 +35,6 @@ pub enum Scope {
 pub struct Metric {
     /// Its name, with the unit last.
     pub name: &'static str,
-    /// Its type.
     pub kind: Kind,
     /// Whom it describes.
     pub scope: Scope,
@@ -50,7 +49,6 @@ pub struct Metric {
 pub struct Group {
     /// The heading.
     pub title: &'static str,
-    /// Its metrics.
     pub metrics: &'static [Metric],
 }
 

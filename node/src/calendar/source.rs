@@ -35,7 +35,6 @@ pub enum SourceError {
     /// One sentence of it.
     #[error("{sentence:?}: {why}")]
     Sentence {
-        /// Which.
         sentence: String,
         /// What is wrong.
         why: String,

@@ -57,7 +57,7 @@ enum Command {
         after_help = "Examples:\n  tandem agent set amy --skill +french=5 --queue -sales\n  tandem agent set amy --skill -french --display-name 'Amy Pond'\n  tandem agent set amy --reset queue --queue support\n\nAn option that may be repeated adds or replaces one item; with - in front of its value it takes one out."
     )]
     Set {
-        /// Who.
+        /// Name of the agent.
         name: String,
         #[command(flatten)]
         settings: Set<AgentEntry>,
@@ -65,7 +65,7 @@ enum Command {
     /// All settings of an agent.
     #[command(after_help = "Example:\n  tandem agent show amy")]
     Show {
-        /// Who.
+        /// Name of the agent.
         name: String,
         #[command(flatten)]
         reading: Reading,
@@ -86,7 +86,7 @@ enum Command {
         after_help = "Example:\n  printf %s \"$SECRET\" | tandem agent password amy --file -"
     )]
     Password {
-        /// Who.
+        /// Name of the agent.
         name: String,
         /// File with the password, "-" for standard input.
         #[arg(long)]
@@ -95,7 +95,7 @@ enum Command {
     /// Remove an agent who is logged out.
     #[command(after_help = "Example:\n  tandem agent remove amy")]
     Remove {
-        /// Who.
+        /// Name of the agent.
         name: String,
     },
     /// Log an agent in: ready at once, or not ready with a reason.
@@ -103,7 +103,7 @@ enum Command {
         after_help = "Examples:\n  tandem agent login amy\n  tandem agent login amy --not-ready training"
     )]
     Login {
-        /// Who.
+        /// Name of the agent.
         name: String,
         /// Log in as not ready, for this reason.
         #[arg(long, value_name = "REASON")]
@@ -112,19 +112,19 @@ enum Command {
     /// Log an agent out, after the contact that they have.
     #[command(after_help = "Example:\n  tandem agent logout amy")]
     Logout {
-        /// Who.
+        /// Name of the agent.
         name: String,
     },
     /// Make an agent ready; ends after-contact work.
     #[command(after_help = "Example:\n  tandem agent ready amy")]
     Ready {
-        /// Who.
+        /// Name of the agent.
         name: String,
     },
     /// Make an agent not ready, after the contact that they have.
     #[command(after_help = "Example:\n  tandem agent not-ready amy --reason break")]
     NotReady {
-        /// Who.
+        /// Name of the agent.
         name: String,
         /// The center's reason.
         #[arg(long, default_value = "")]
@@ -133,7 +133,7 @@ enum Command {
     /// Give an agent more time for after-contact work, up to what the queue allows.
     #[command(after_help = "Example:\n  tandem agent extend amy --by 60")]
     Extend {
-        /// Who.
+        /// Name of the agent.
         name: String,
         /// How much more, in seconds.
         #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=86400))]
@@ -145,7 +145,7 @@ enum Command {
         after_help = "Examples:\n  tandem agent release amy\n  tandem agent release amy --not-ready broken-phone"
     )]
     Release {
-        /// Who.
+        /// Name of the agent.
         name: String,
         /// Leave them not ready, for this reason; ready when not given.
         #[arg(long, value_name = "REASON")]

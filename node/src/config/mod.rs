@@ -32,7 +32,6 @@ pub struct Config {
     pub security: SecurityConfig,
     /// The media relay beside this node.
     pub relay: RelayConfig,
-    /// Certificates.
     pub tls: TlsConfig,
     /// The log on standard error.
     #[serde(default)]

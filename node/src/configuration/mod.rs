@@ -94,11 +94,9 @@ pub struct Plan {
 pub struct Change {
     /// `tenant`, `site`, `calendar`, `queue`, `number` or `agent`.
     pub kind: &'static str,
-    /// Which.
     pub name: Name,
     /// New, changed or removed.
     pub action: Action,
-    /// In what.
     pub fields: Vec<FieldChange>,
     /// Where in the documents; `None` for what is in none.
     pub place: Option<Place>,

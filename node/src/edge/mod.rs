@@ -36,9 +36,7 @@ pub type Inbox = mpsc::Sender<Input>;
 /// The sockets for phones and trunks, bound but not yet receiving.
 #[derive(Debug)]
 pub struct Sockets {
-    /// Datagrams.
     pub udp: UdpEdge,
-    /// Streams.
     pub tcp: TcpEdge,
 }
 

@@ -11,31 +11,20 @@ pub enum FormatError {
          version; run that version or a newer one"
     )]
     Newer {
-        /// Which record.
         what: &'static str,
-        /// Its version.
         found: u16,
         /// Newest version known here.
         known: u16,
     },
     /// Ends too early.
     #[error("{what} ends too early")]
-    Short {
-        /// Which record.
-        what: &'static str,
-    },
+    Short { what: &'static str },
     /// Has bytes after its end.
     #[error("{what} has {extra} bytes after its end")]
-    Trailing {
-        /// Which record.
-        what: &'static str,
-        /// How many.
-        extra: usize,
-    },
+    Trailing { what: &'static str, extra: usize },
     /// Its checksum does not fit.
     #[error("{what} has checksum {found:08x} instead of {expected:08x}")]
     Checksum {
-        /// Which record.
         what: &'static str,
         /// Computed from the bytes.
         expected: u32,
@@ -44,12 +33,7 @@ pub enum FormatError {
     },
     /// A field has a value that it cannot have.
     #[error("{what} has an impossible {field}")]
-    Invalid {
-        /// Which record.
-        what: &'static str,
-        /// Which field.
-        field: &'static str,
-    },
+    Invalid { what: &'static str, field: &'static str },
 }
 
 /// Appends explicit bytes to a buffer.

@@ -42,7 +42,6 @@ pub struct MarkValue {
 pub struct ManifestPoint {
     /// Which manifest: RocksDB numbers its files and never uses a number again.
     pub number: u64,
-    /// Its length.
     pub bytes: u64,
     /// CRC32C of all of it.
     pub crc: u32,

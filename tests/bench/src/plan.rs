@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 pub struct Size {
     /// Agents, evenly over the sites.
     pub agents: usize,
-    /// Sites.
     pub sites: usize,
     /// Skills that there are; an agent has six of them.
     pub skills: usize,
@@ -96,7 +95,6 @@ impl Person {
 pub struct Plan {
     /// How large.
     pub size: Size,
-    /// Its agents.
     pub people: Vec<Person>,
     /// What callers ask for; each is a requirement of its own.
     pub asked: Vec<Asked>,

@@ -29,16 +29,10 @@ pub enum PhoneError {
     },
     /// A limit of the phone is reached.
     #[error("{what} reached its limit of {limit}: end some first, or start another process")]
-    Limit {
-        /// What.
-        what: &'static str,
-        /// How many.
-        limit: usize,
-    },
+    Limit { what: &'static str, limit: usize },
     /// A setting makes no sense.
     #[error("{what}: {why}")]
     Setting {
-        /// Which.
         what: &'static str,
         /// What to write instead.
         why: &'static str,
@@ -69,7 +63,6 @@ pub enum PhoneError {
     /// What was waited for did not happen in time.
     #[error("waited {waited_ms} ms in vain for: {what}{}", describe(.report.as_deref()))]
     Deadline {
-        /// What.
         what: String,
         /// How long.
         waited_ms: u64,

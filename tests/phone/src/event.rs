@@ -62,7 +62,6 @@ pub enum EventKind {
     },
     /// A phone got an INVITE for a new call.
     InviteReceived {
-        /// Its source.
         from: SocketAddr,
         /// The tag that this side will send.
         sender_tag: SenderTag,
@@ -76,7 +75,6 @@ pub enum EventKind {
     },
     /// A caller sent its INVITE.
     InviteSent {
-        /// Where to.
         to: SocketAddr,
         /// The tag that this side will send.
         sender_tag: SenderTag,
@@ -91,10 +89,7 @@ pub enum EventKind {
         reason: String,
     },
     /// A provisional response was sent or came.
-    Ringing {
-        /// Its code.
-        code: u16,
-    },
+    Ringing { code: u16 },
     /// 200 sent or received.
     Answered,
     /// The ACK came.
@@ -111,7 +106,6 @@ pub enum EventKind {
     },
     /// BYE received.
     Bye {
-        /// Its source.
         from: SocketAddr,
         /// Its Reason header, verbatim.
         reason: Option<String>,
@@ -130,7 +124,6 @@ pub enum EventKind {
     },
     /// From here on something else is heard.
     Hears {
-        /// What.
         heard: Heard,
         /// The label of the sender, when it lives in this world.
         label: Option<String>,
@@ -146,22 +139,11 @@ pub enum EventKind {
         digit: char,
     },
     /// Something that a strict phone does not expect.
-    Anomaly {
-        /// What.
-        anomaly: Anomaly,
-    },
+    Anomaly { anomaly: Anomaly },
     /// The audio that was heard lies in a file now.
-    WavWritten {
-        /// Its path.
-        path: String,
-    },
+    WavWritten { path: String },
     /// The file could not be written.
-    WavFailed {
-        /// Its path.
-        path: String,
-        /// Why.
-        why: String,
-    },
+    WavFailed { path: String, why: String },
     /// The call is over: its final summary.
     Ended {
         /// The summary.

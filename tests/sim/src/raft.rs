@@ -33,7 +33,6 @@ pub struct Group<E> {
 /// An entry that became committed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Committed<E> {
-    /// Its index.
     pub index: u64,
     /// What it carries; `None` for the blank entry of a term.
     pub entry: Option<E>,

@@ -74,7 +74,6 @@ pub enum DiskError {
     /// A file or folder could not be used.
     #[error("{path}: {source}")]
     File {
-        /// Which one.
         path: PathBuf,
         /// What the system said.
         source: io::Error,

@@ -123,7 +123,6 @@ pub enum LabError {
     /// The kernel refused something.
     #[error("host {host:?} could not be made: {cause}")]
     Host {
-        /// Which host.
         host: String,
         /// What the kernel said.
         cause: io::Error,

@@ -80,7 +80,6 @@ pub enum ClockError {
     /// The file that programs read their time from.
     #[error("the clock's file {path}: {source}")]
     File {
-        /// Which file.
         path: PathBuf,
         /// What the system said.
         source: std::io::Error,

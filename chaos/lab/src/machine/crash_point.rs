@@ -55,7 +55,6 @@ pub enum When {
 pub struct Injection {
     /// On which calls.
     pub call: Call,
-    /// What.
     pub effect: Effect,
     /// On which of them.
     pub when: When,

@@ -78,7 +78,6 @@ pub enum LimitsError {
     /// A file of the group.
     #[error("{path}: {source} (control groups need root)")]
     File {
-        /// Which file.
         path: PathBuf,
         /// What the system said.
         source: std::io::Error,
@@ -86,7 +85,6 @@ pub enum LimitsError {
     /// A file of the group says something unknown.
     #[error("{path} does not tell `{field}`: another kernel than this was written for")]
     Unknown {
-        /// Which file.
         path: PathBuf,
         /// What was looked for.
         field: &'static str,

@@ -8,7 +8,6 @@ use std::process::Command;
 pub struct Invocation {
     /// The program: a path, or a name to be found by `PATH`.
     pub program: OsString,
-    /// Its arguments.
     pub args: Vec<OsString>,
     /// Variables added to the environment that it inherits.
     pub env: Vec<(OsString, OsString)>,

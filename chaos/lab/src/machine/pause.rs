@@ -27,17 +27,13 @@ pub enum PauseError {
     /// The kernel refused.
     #[error("process {process}: {source}; it has ended, or belongs to another user")]
     Signal {
-        /// Its id.
         process: i32,
         /// What the system said.
         source: Errno,
     },
     /// It goes on all the same.
     #[error("process {process} did not stop within {} s: it waits for a disk, see its state in /proc", STOP_WAIT_MAX.as_secs())]
-    StillRuns {
-        /// Its id.
-        process: i32,
-    },
+    StillRuns { process: i32 },
     /// Its warden did not end as told.
     #[error("the warden of a pause: {0}")]
     Warden(std::io::Error),

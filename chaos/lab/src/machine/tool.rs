@@ -9,7 +9,6 @@ pub enum ToolError {
     /// It is not installed, or may not be run.
     #[error("{program} could not be started ({source}): install it (Debian package {package})")]
     Start {
-        /// Its name.
         program: &'static str,
         /// The Debian package that brings it.
         package: &'static str,

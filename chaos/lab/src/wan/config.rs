@@ -33,7 +33,6 @@ pub struct Config {
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct HostConfig {
-    /// Its name.
     pub name: String,
     /// The process that runs the router is this host itself.
     #[serde(default)]
@@ -92,7 +91,6 @@ pub enum ConfigError {
     Read {
         /// The file.
         path: String,
-        /// Why.
         cause: std::io::Error,
     },
     /// The file is too long to be one.

@@ -57,20 +57,11 @@ pub enum Request {
         change: Map<String, Value>,
     },
     /// The delays of a matrix of measured round trips.
-    Preset {
-        /// Its name.
-        name: String,
-    },
+    Preset { name: String },
     /// A cut between a party and everybody else.
-    Isolate {
-        /// Who.
-        party: Party,
-    },
+    Isolate { party: Party },
     /// The end of such a cut.
-    Rejoin {
-        /// Who.
-        party: Party,
-    },
+    Rejoin { party: Party },
     /// The end of every cut.
     Heal,
     /// What links did so far.
@@ -85,9 +76,7 @@ pub enum Request {
 /// A host, as [`Request::Hosts`] tells of it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct HostEntry {
-    /// Its name.
     pub name: String,
-    /// Its endpoints.
     pub endpoints: Vec<Endpoint>,
     /// Where its namespace can be opened while the router runs.
     pub namespace: PathBuf,

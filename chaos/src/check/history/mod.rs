@@ -44,9 +44,7 @@ pub struct Judgement {
 /// The verdict on one subject.
 #[derive(Debug, Clone, Serialize)]
 pub struct SubjectVerdict {
-    /// Which.
     pub subject: Subject,
-    /// Its operations.
     pub operations: usize,
     /// What was found.
     pub verdict: Verdict,

@@ -36,7 +36,6 @@ pub struct ConfigurationVersion {
     pub tenant: TenantId,
     /// When the last one came to be.
     pub at: ClusterTime,
-    /// How.
     pub made: Made,
     /// Gives `last` again; none where nobody has exported it, or where it was too large.
     pub document: Option<Document>,

@@ -53,7 +53,6 @@ pub struct Impact {
 /// What changes do to one queue.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct QueueImpact {
-    /// Its name.
     pub name: Name,
     /// As it is.
     pub before: Standing,

@@ -276,7 +276,6 @@ pub struct RowHead {
     pub first: u64,
     /// The last entry before this one that has records.
     pub previous: u64,
-    /// When.
     pub time: ClusterTime,
     /// When, for people; `None` as long as nobody has said what time it is.
     pub utc: Option<UtcMillis>,

@@ -16,7 +16,6 @@ pub enum Event {
     ContactEnqueued(ContactId),
     /// A contact prefers another site now.
     ContactMoved {
-        /// Which.
         contact: ContactId,
         /// From where.
         from: SiteId,
@@ -25,7 +24,6 @@ pub enum Event {
     },
     /// A contact left for another queue by a rule.
     ContactOverflowed {
-        /// Which.
         contact: ContactId,
         /// From where.
         from: QueueId,
@@ -36,25 +34,20 @@ pub enum Event {
     OfferMade {
         /// The new offer.
         offer: OfferNumber,
-        /// Of what.
         contact: ContactId,
         /// To whom.
         agent: AgentId,
     },
     /// An offer is over.
     OfferEnded {
-        /// Which.
         offer: OfferNumber,
-        /// Of what.
         contact: ContactId,
         /// To whom.
         agent: AgentId,
-        /// How.
         how: OfferEnd,
     },
     /// A contact talks with an agent.
     ContactConnected {
-        /// Which.
         contact: ContactId,
         /// With whom.
         agent: AgentId,
@@ -63,7 +56,6 @@ pub enum Event {
     },
     /// A caller is back in the line because the agent's leg was lost.
     ContactRequeued {
-        /// Which.
         contact: ContactId,
         /// Who talked with it.
         agent: AgentId,
@@ -76,14 +68,12 @@ pub enum Event {
     ContactEnded {
         /// The last state of the row.
         contact: Box<Contact>,
-        /// Why.
         reason: EndReason,
     },
     /// A waiting caller is to be called back: they have no leg from here on.
     CallbackPromised(ContactId),
     /// An agent has taken a callback: its caller is to be called.
     CallbackBegun {
-        /// Which.
         contact: ContactId,
         /// Who is to talk with them.
         agent: AgentId,
@@ -92,11 +82,9 @@ pub enum Event {
     },
     /// The caller was not reached: the contact is back at its place for another try, or ends.
     CallbackFailed {
-        /// Which.
         contact: ContactId,
         /// Who was to talk with them; `None`: nobody had been rung for it.
         agent: Option<AgentId>,
-        /// Why.
         why: Unreached,
     },
     /// Who was called back has answered.

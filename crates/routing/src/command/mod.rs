@@ -32,88 +32,54 @@ use crate::{
 pub enum Command {
     /// Creates a site or changes its region.
     PutSite {
-        /// Which.
         name: Name,
         /// Failure domain.
         region: Name,
     },
     /// Opens, drains or closes a site. Waiting contacts that preferred it move at once.
-    SetSiteState {
-        /// Which.
-        site: Name,
-        /// To what.
-        state: SiteState,
-    },
+    SetSiteState { site: Name, state: SiteState },
     /// Sets the share of a site. Waiting contacts in queues that spread by weight move too.
     SetSiteWeight {
-        /// Which.
         site: Name,
         /// 0-100; 0 takes no contact.
         weight: u16,
     },
     /// Creates or changes a queue.
     PutQueue {
-        /// Owner.
         tenant: TenantId,
         /// Everything that is configured.
         queue: QueueSpec,
     },
     /// Removes a queue that is empty.
-    RemoveQueue {
-        /// Owner.
-        tenant: TenantId,
-        /// Which.
-        queue: Name,
-    },
+    RemoveQueue { tenant: TenantId, queue: Name },
     /// Points a called number at a queue.
     PutNumber {
-        /// Owner.
         tenant: TenantId,
         /// Everything that is configured.
         number: NumberSpec,
     },
     /// Takes a called number out of service.
-    RemoveNumber {
-        /// Owner.
-        tenant: TenantId,
-        /// Which.
-        number: Name,
-    },
+    RemoveNumber { tenant: TenantId, number: Name },
     /// Creates or changes an agent; states are kept.
     PutAgent {
-        /// Owner.
         tenant: TenantId,
         /// Everything that is configured.
         agent: AgentSpec,
     },
     /// Removes an agent who is logged out.
-    RemoveAgent {
-        /// Owner.
-        tenant: TenantId,
-        /// Which.
-        agent: Name,
-    },
+    RemoveAgent { tenant: TenantId, agent: Name },
     /// Logs an agent in, in the given state: no moment between in which the phone could ring.
     LogIn {
-        /// Owner.
         tenant: TenantId,
-        /// Who.
         agent: Name,
         /// Ready, or not ready with a reason.
         as_state: Readiness,
     },
     /// Logs an agent out: at once, or after the contact they have.
-    LogOut {
-        /// Owner.
-        tenant: TenantId,
-        /// Who.
-        agent: Name,
-    },
+    LogOut { tenant: TenantId, agent: Name },
     /// Makes an agent ready or not ready: at once, or after the contact they have. Ends wrap-up.
     SetReadiness {
-        /// Owner.
         tenant: TenantId,
-        /// Who.
         agent: Name,
         /// Ready, or not ready with a reason.
         to: Readiness,
@@ -122,14 +88,12 @@ pub enum Command {
     Enqueue(Enqueue),
     /// The agent of this offer took it.
     Accept {
-        /// Its number.
         offer: OfferNumber,
         /// The contact that it was for.
         contact: ContactId,
     },
     /// The agent of this offer did not take it.
     Decline {
-        /// Its number.
         offer: OfferNumber,
         /// The contact that it was for.
         contact: ContactId,
@@ -137,19 +101,13 @@ pub enum Command {
         cause: DeclineCause,
     },
     /// Ends a contact, whatever state it is in.
-    End {
-        /// Which.
-        contact: ContactId,
-        /// Why.
-        reason: EndReason,
-    },
+    End { contact: ContactId, reason: EndReason },
     /// Processes deadlines that are due at the entry's time. Proposed by the leader.
     ExpireDue,
     /// Goes on with the work list. Proposed by the leader.
     ContinueWork,
     /// Creates or changes a queue with all its rules. [`Command::PutQueue`] leaves the rules as they are.
     ConfigureQueue {
-        /// Owner.
         tenant: TenantId,
         /// As in [`Command::PutQueue`].
         queue: QueueSpec,
@@ -159,7 +117,6 @@ pub enum Command {
     /// Creates or changes an agent with all that is configured. [`Command::PutAgent`] leaves the rules as
     /// they are.
     ConfigureAgent {
-        /// Owner.
         tenant: TenantId,
         /// As in [`Command::PutAgent`].
         agent: AgentSpec,
@@ -169,7 +126,6 @@ pub enum Command {
     /// Points a called number at a queue, with all that is configured. [`Command::PutNumber`] leaves the
     /// rules as they are.
     ConfigureNumber {
-        /// Owner.
         tenant: TenantId,
         /// As in [`Command::PutNumber`].
         number: NumberSpec,
@@ -178,23 +134,19 @@ pub enum Command {
     },
     /// Changes the priority of a waiting contact; a place that a supervisor gave it is given up.
     SetPriority {
-        /// Which.
         contact: ContactId,
         /// 0-10, higher first.
         priority: u8,
     },
     /// Puts a waiting contact before another one, or to the front of its queue.
     Place {
-        /// Which.
         contact: ContactId,
         /// Before this one of the same queue; `None`: before everybody in it.
         before: Option<ContactId>,
     },
     /// Gives an agent more time for after-contact work, up to what the queue allows.
     ExtendWrapUp {
-        /// Owner.
         tenant: TenantId,
-        /// Who.
         agent: Name,
         /// How much more.
         by: Millis,
@@ -202,9 +154,7 @@ pub enum Command {
     /// Sets an agent free from whatever they are in: an offer is withdrawn, a conversation ends, wrap-up is
     /// over. The last resort when a phone or a person does not answer any more.
     Release {
-        /// Owner.
         tenant: TenantId,
-        /// Who.
         agent: Name,
         /// What they are then.
         to: Readiness,
@@ -217,17 +167,10 @@ pub enum Command {
         plan: Box<PlanSpec>,
     },
     /// Takes a rebalance plan back, step by step.
-    UndoPlan {
-        /// Owner.
-        tenant: TenantId,
-        /// Which.
-        plan: Ordinal,
-    },
+    UndoPlan { tenant: TenantId, plan: Ordinal },
     /// Removes a queue with all that leads to it; who waits goes elsewhere.
     RetireQueue {
-        /// Owner.
         tenant: TenantId,
-        /// Which.
         queue: Name,
         /// Where those who wait go, and numbers lead from then on; away: they are ended with a reason, and
         /// the numbers are out of service.
@@ -240,49 +183,35 @@ pub enum Command {
     },
     /// Creates or changes opening hours.
     PutCalendar {
-        /// Owner.
         tenant: TenantId,
         /// The hours.
         calendar: CalendarSpec,
     },
     /// Removes opening hours that no queue goes by.
-    RemoveCalendar {
-        /// Owner.
-        tenant: TenantId,
-        /// Which.
-        calendar: Name,
-    },
+    RemoveCalendar { tenant: TenantId, calendar: Name },
     /// Creates a tenant or changes its quotas.
     PutTenant {
-        /// Which.
         name: Name,
         /// What it may have at most.
         quotas: Quotas,
     },
     /// Removes a tenant that owns nothing.
-    RemoveTenant {
-        /// Which.
-        name: Name,
-    },
+    RemoveTenant { name: Name },
     /// Puts callers into a list and takes others out.
     ChangeList {
-        /// Owner.
         tenant: TenantId,
         /// What changes.
         change: ListSpec,
     },
     /// Limits how many contacts a site's agents have at once.
     SetSiteCap {
-        /// Which.
         site: Name,
         /// How many; `None`: one each.
         contacts_max: Option<u32>,
     },
     /// Removes a skill, with all that names it.
     RemoveSkill {
-        /// Owner.
         tenant: TenantId,
-        /// Which.
         skill: Name,
         /// What becomes of those who ask for it or have it.
         users: SkillUsers,
@@ -298,16 +227,12 @@ pub enum Command {
     AnswerWritten {
         /// Owner of the agent.
         tenant: TenantId,
-        /// Who.
         agent: Name,
-        /// Which.
         contact: ContactId,
-        /// What.
         answer: Answer,
     },
     /// Promises a waiting caller to call them back: their contact keeps its place without a leg.
     CallBack {
-        /// Which.
         contact: ContactId,
         /// Where they are called; `None`: at the number that they call from.
         to: Option<CallerNumber>,
@@ -421,7 +346,6 @@ pub enum Reply {
     },
     /// The contact is in the queue.
     Enqueued {
-        /// Its id.
         contact: ContactId,
         /// Contacts in the line of its queue at this moment, itself included.
         queue_len: u32,
@@ -441,13 +365,9 @@ pub enum Reply {
     /// It takes effect when the agent's contact has ended.
     AfterContact,
     /// A rebalance plan goes forward or back.
-    PlanBegun {
-        /// Which.
-        plan: Ordinal,
-    },
+    PlanBegun { plan: Ordinal },
     /// A rebalance plan goes back, but for what somebody has changed since.
     PlanTakenBack {
-        /// Which.
         plan: Ordinal,
         /// Sites whose weight is another one by now, and stays.
         left_sites: Vec<Name>,

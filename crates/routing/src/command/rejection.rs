@@ -55,7 +55,6 @@ pub enum Rejection {
     /// A value is out of range.
     #[error("{field} must be {allowed}, not {given}")]
     OutOfRange {
-        /// Which value.
         field: String,
         /// What is allowed.
         allowed: String,
@@ -67,20 +66,10 @@ pub enum Rejection {
     BadRequirement(String),
     /// A limit of the cluster.
     #[error("there are {limit} {what} already, the most that one cluster holds (docs/limits.md)")]
-    LimitReached {
-        /// Of what.
-        what: String,
-        /// How many.
-        limit: u64,
-    },
+    LimitReached { what: String, limit: u64 },
     /// A tier or reserve level names a queue that the agent does not serve.
     #[error("agent {agent} must serve queue {queue} to have a tier or reserve level in it")]
-    QueueMustBeServed {
-        /// Who.
-        agent: Name,
-        /// Which queue.
-        queue: Name,
-    },
+    QueueMustBeServed { agent: Name, queue: Name },
     /// The contact talks already, or is somewhere else.
     #[error("contact {0} must be waiting: it talks with an agent already")]
     ContactMustBeWaiting(ContactId),

@@ -150,7 +150,6 @@ pub struct CalendarSpec {
 /// A change of a list of callers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ListSpec {
-    /// Which list.
     pub list: Name,
     /// Who comes in, or is in it another way.
     pub add: BTreeMap<CallerNumber, Matches>,

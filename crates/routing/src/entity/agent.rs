@@ -105,7 +105,6 @@ pub enum DeviceState {
 pub struct Agent {
     /// Given at creation.
     pub id: AgentId,
-    /// Owner.
     pub tenant: TenantId,
     /// Unique in the tenant; also the user name of their phone.
     pub name: Name,

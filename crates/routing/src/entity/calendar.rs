@@ -25,7 +25,6 @@ pub struct OpenHours {
 pub struct Calendar {
     /// Given at creation.
     pub id: CalendarId,
-    /// Owner.
     pub tenant: TenantId,
     /// Unique in the tenant.
     pub name: Name,

@@ -106,7 +106,6 @@ pub enum ContactState {
 pub struct Contact {
     /// Its name for ever.
     pub id: ContactId,
-    /// Owner.
     pub tenant: TenantId,
     /// Where it waits.
     pub queue: QueueId,
@@ -189,7 +188,6 @@ pub struct Contact {
 /// A contact's place in a further queue: the first agent of any of its queues takes it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
-    /// Which queue.
     pub queue: QueueId,
     /// What an agent of that queue must meet.
     pub requirement: SharedRequirement,
@@ -202,7 +200,6 @@ pub struct Entry {
 /// An agent for whom alone a contact waits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Preferred {
-    /// Who.
     pub agent: AgentId,
     /// Until when.
     pub until: ClusterTime,

@@ -15,7 +15,6 @@ use crate::{
 pub struct Decision {
     /// The offer that it made.
     pub offer: OfferNumber,
-    /// When.
     pub at: ClusterTime,
     /// Who was chosen.
     pub agent: AgentId,
@@ -42,7 +41,6 @@ pub struct Decision {
 /// An agent who was ready and might have served a contact, and where they stood.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rival {
-    /// Who.
     pub agent: AgentId,
     /// By the queue's strategy: the lowest is asked first.
     pub rank: u64,
@@ -77,12 +75,10 @@ pub enum Choice {
 /// An offer that came to nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailedOffer {
-    /// Its number.
     pub offer: OfferNumber,
     /// To whom.
     pub agent: AgentId,
     /// When it ended.
     pub at: ClusterTime,
-    /// How.
     pub how: OfferEnd,
 }

@@ -25,9 +25,7 @@ pub fn interval_of(now: ClusterTime) -> ClusterTime {
 pub struct QueueInterval {
     /// When it began.
     pub start: ClusterTime,
-    /// Which queue.
     pub queue: QueueId,
-    /// Owner.
     pub tenant: TenantId,
     /// Contacts that came into the queue.
     pub offered: u32,
@@ -88,7 +86,6 @@ pub struct QueueInterval {
 pub struct SiteInterval {
     /// When it began.
     pub start: ClusterTime,
-    /// Which site.
     pub site: SiteId,
     /// Contacts that its agents took.
     pub answered: u32,
@@ -111,9 +108,7 @@ pub struct SiteInterval {
 pub struct AgentInterval {
     /// When it began.
     pub start: ClusterTime,
-    /// Who.
     pub agent: AgentId,
-    /// Owner.
     pub tenant: TenantId,
     /// Offers made to them.
     pub offers: u32,

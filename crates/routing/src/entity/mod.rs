@@ -114,7 +114,6 @@ pub enum SiteState {
 pub struct Site {
     /// Given at creation.
     pub id: SiteId,
-    /// Unique.
     pub name: Name,
     /// Failure domain for replication.
     pub region: Name,
@@ -162,7 +161,6 @@ impl Site {
 pub struct Skill {
     /// Given at creation.
     pub id: SkillId,
-    /// Owner.
     pub tenant: TenantId,
     /// Unique in the tenant.
     pub name: Name,
@@ -171,7 +169,6 @@ pub struct Skill {
 /// A called number: which queue it leads to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Number {
-    /// Owner.
     pub tenant: TenantId,
     /// As it stands in the request URI, normalised. Unique in the cluster.
     pub number: Name,
@@ -224,7 +221,6 @@ pub struct Offer {
     pub contact: ContactId,
     /// To whom.
     pub agent: AgentId,
-    /// When.
     pub made: ClusterTime,
     /// The log's backstop; the owner of the agent's leg times the ringing.
     pub expires: ClusterTime,
@@ -233,11 +229,9 @@ pub struct Offer {
 /// A caller whose leg was lost by us: who calls again in time gets the old arrival.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reservation {
-    /// Owner.
     pub tenant: TenantId,
     /// Where they waited.
     pub queue: QueueId,
-    /// Who.
     pub caller: CallerNumber,
     /// Since when they had waited.
     pub arrival: ClusterTime,
@@ -248,7 +242,6 @@ pub struct Reservation {
 /// Whom a caller talked with last in a queue that remembers it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastAgent {
-    /// Owner.
     pub tenant: TenantId,
     /// Where they waited.
     pub queue: QueueId,
@@ -290,7 +283,6 @@ pub enum WorkItem {
     },
     /// Let contacts of this queue, from this id on, go where its rule says when nobody is at work for them.
     Unstaffed {
-        /// Which queue.
         queue: QueueId,
         /// The next contact to look at.
         next: ContactId,
@@ -302,26 +294,20 @@ pub enum WorkItem {
     },
     /// Let contacts of this queue, from this id on, leave: it has closed.
     Close {
-        /// Which queue.
         queue: QueueId,
         /// The next contact to look at.
         next: ContactId,
     },
     /// Take a queue out, phase by phase.
     Retire {
-        /// Which queue.
         queue: QueueId,
         /// What comes next.
         phase: Retiring,
     },
     /// Drop what a tenant who was removed has left: lists of callers, opening hours, words for skills.
-    ForgetTenant {
-        /// Which tenant.
-        tenant: TenantId,
-    },
+    ForgetTenant { tenant: TenantId },
     /// Take a skill out, phase by phase.
     Forget {
-        /// Which skill.
         skill: SkillId,
         /// What is asked for instead; `None`: nothing.
         instead: Option<SkillId>,

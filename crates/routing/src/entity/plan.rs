@@ -16,7 +16,6 @@ pub struct Plan {
     pub id: Ordinal,
     /// Owner of the agents that it moves.
     pub tenant: TenantId,
-    /// When.
     pub began: ClusterTime,
     /// What it makes of sites' weights.
     pub weights: Vec<WeightChange>,
@@ -37,7 +36,6 @@ pub struct Plan {
 /// What a plan makes of one site's weight.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WeightChange {
-    /// Which site.
     pub site: SiteId,
     /// Its weight before.
     pub from: u16,
@@ -48,7 +46,6 @@ pub struct WeightChange {
 /// What a plan makes of one agent's queues.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MembershipChange {
-    /// Who.
     pub agent: AgentId,
     /// Queues that they did not serve before.
     pub join: BTreeSet<QueueId>,

@@ -33,7 +33,6 @@ pub enum SiteChoice {
 pub struct Queue {
     /// Given at creation.
     pub id: QueueId,
-    /// Owner.
     pub tenant: TenantId,
     /// Unique in the tenant.
     pub name: Name,
@@ -69,7 +68,6 @@ pub struct Queue {
 pub struct Moves {
     /// Which minute of ClusterTime.
     pub minute: u64,
-    /// How many.
     pub count: u32,
 }
 

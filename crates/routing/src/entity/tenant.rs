@@ -22,7 +22,6 @@ pub struct Tenant {
 /// What a tenant may have at most; `None`: as much as the cluster holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Quotas {
-    /// Queues.
     pub queues: Option<u32>,
     /// Called numbers.
     pub numbers: Option<u32>,
@@ -35,7 +34,6 @@ pub struct Quotas {
 /// What a tenant has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Usage {
-    /// Queues.
     pub queues: u32,
     /// Called numbers.
     pub numbers: u32,
@@ -48,9 +46,7 @@ pub struct Usage {
 /// A caller, or all whose numbers begin alike, in a tenant's list: refused callers, known customers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ListedCaller {
-    /// Owner.
     pub tenant: TenantId,
-    /// Which list.
     pub list: Name,
     /// The number, or how it begins.
     pub caller: CallerNumber,

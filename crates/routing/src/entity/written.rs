@@ -11,7 +11,6 @@ use crate::{
 /// A contact in writing that an agent has, or is offered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WrittenContact {
-    /// Which.
     pub contact: ContactId,
     /// Of which channel.
     pub channel: Channel,

@@ -23,7 +23,6 @@ use crate::{
 pub enum Requirement<S, P, A> {
     /// The agent has the skill at this level (1-10) or a higher one.
     Skill {
-        /// Which skill.
         skill: S,
         /// Lowest level that meets it.
         level_min: u8,
@@ -38,7 +37,6 @@ pub enum Requirement<S, P, A> {
     Not(Box<Requirement<S, P, A>>),
     /// The agent has this attribute with this value.
     Attribute {
-        /// Which attribute.
         key: Name,
         /// The only value that meets it.
         value: Name,
@@ -339,7 +337,6 @@ pub trait Translate<S, P, A> {
 /// What a requirement asks of a person.
 #[derive(Debug, Clone, Copy)]
 pub struct Abilities<'a> {
-    /// Who.
     pub agent: AgentId,
     /// Where they sit.
     pub site: SiteId,

@@ -25,7 +25,6 @@ pub struct Owner {
 /// The owner's wishes for one leg.
 #[derive(Clone)]
 pub struct SessionDescription {
-    /// Which leg.
     pub leg: LegId,
     /// Ownership epoch of the caller.
     pub epoch: LegEpoch,
@@ -104,7 +103,6 @@ pub enum Source {
 /// The other leg of a bridge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Peer {
-    /// Which leg.
     pub leg: LegId,
     /// The relay that is sent what this leg's phone says; `None`: this one has the other session, too.
     pub relay: Option<RelayId>,

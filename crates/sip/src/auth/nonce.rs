@@ -55,7 +55,6 @@ const FORMER_KEYS_MAX: usize = 2;
 /// What tells one nonce from another: when it was made, and its random part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct NonceId {
-    /// When.
     pub made: WallSeconds,
     /// Random part.
     pub random: [u8; 8],

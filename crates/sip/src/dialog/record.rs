@@ -11,7 +11,6 @@ use std::fmt;
 /// do not show in `Debug` output.
 #[derive(Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct DialogRecord {
-    /// Call-ID.
     pub call_id: String,
     /// Our tag.
     pub local_tag: String,
@@ -45,17 +44,13 @@ pub enum AdoptError {
         "the {field} of the dialog record cannot be read ({fault}): the leg cannot be taken over"
     )]
     Field {
-        /// Which.
         field: &'static str,
         /// What is wrong with it.
         fault: SyntaxError,
     },
     /// A number is out of range.
     #[error("the {field} of the dialog record is out of range: the leg cannot be taken over")]
-    Range {
-        /// Which.
-        field: &'static str,
-    },
+    Range { field: &'static str },
 }
 
 /// The parts of a record, read.

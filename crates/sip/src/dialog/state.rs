@@ -13,7 +13,6 @@ use bytes::Bytes;
 /// What a dialog is found by (section 12): Call-ID and both tags, seen from this side.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DialogId {
-    /// Call-ID.
     pub call_id: CallId,
     /// Our tag.
     pub local_tag: SipText,

@@ -9,60 +9,38 @@ use crate::text::SipText;
 pub enum SyntaxError {
     /// A token should stand here.
     #[error("a token is expected at byte {at}")]
-    TokenExpected {
-        /// Offset.
-        at: usize,
-    },
+    TokenExpected { at: usize },
     /// A number should stand here.
     #[error("a number is expected at byte {at}")]
-    NumberExpected {
-        /// Offset.
-        at: usize,
-    },
+    NumberExpected { at: usize },
     /// A number is over its bound.
     #[error("the number at byte {at} is larger than {max}")]
     NumberTooLarge {
-        /// Offset.
         at: usize,
         /// Largest value allowed.
         max: u64,
     },
     /// A quoted string should start here.
     #[error("a quoted string is expected at byte {at}")]
-    QuoteExpected {
-        /// Offset.
-        at: usize,
-    },
+    QuoteExpected { at: usize },
     /// A quoted string has no end.
     #[error("the quoted string that starts at byte {at} is not closed")]
-    QuoteNotClosed {
-        /// Offset.
-        at: usize,
-    },
+    QuoteNotClosed { at: usize },
     /// A control byte stands where text should.
     #[error("control byte at byte {at}")]
-    ControlByte {
-        /// Offset.
-        at: usize,
-    },
+    ControlByte { at: usize },
     /// An angle bracket has no partner.
     #[error("an angle bracket is not closed or not opened")]
     AngleNotClosed,
     /// Something follows a complete element.
     #[error("unexpected data at byte {at} after a complete value")]
-    TrailingData {
-        /// Offset.
-        at: usize,
-    },
+    TrailingData { at: usize },
     /// The value is empty.
     #[error("the value is empty")]
     Empty,
     /// A parameter has no value after its `=` or an unreadable one.
     #[error("the parameter at byte {at} has no readable value")]
-    BadParameter {
-        /// Offset.
-        at: usize,
-    },
+    BadParameter { at: usize },
     /// A parameter stands twice (RFC 3261 section 7.3.1).
     #[error("a parameter appears more than once")]
     RepeatedParameter,
@@ -79,16 +57,10 @@ pub enum SyntaxError {
     NoScheme,
     /// A byte that a URI cannot hold.
     #[error("byte {at} cannot stand in a URI")]
-    BadUriByte {
-        /// Offset.
-        at: usize,
-    },
+    BadUriByte { at: usize },
     /// `%` without two hexadecimal digits.
     #[error("the escape at byte {at} lacks its two hexadecimal digits")]
-    BadEscape {
-        /// Offset.
-        at: usize,
-    },
+    BadEscape { at: usize },
     /// Not a host name or address.
     #[error("the host is neither a name nor an IPv4 address nor an IPv6 address in brackets")]
     BadHost,
@@ -100,10 +72,7 @@ pub enum SyntaxError {
     UriNeedsAngles,
     /// A display name with a byte that needs quotes.
     #[error("the display name holds a byte that needs quotes at byte {at}")]
-    BadDisplayName {
-        /// Offset.
-        at: usize,
-    },
+    BadDisplayName { at: usize },
     /// Via with a protocol version other than 2.0.
     #[error("the Via is not SIP/2.0")]
     BadVia,
@@ -146,7 +115,6 @@ pub enum ParseError {
     /// Over [`crate::limits::MESSAGE_BYTES_MAX`] or [`crate::limits::HEAD_BYTES_MAX`].
     #[error("the message or its head is {len} bytes long, more than {max}")]
     TooLarge {
-        /// Its length.
         len: usize,
         /// The limit.
         max: usize,

@@ -13,7 +13,6 @@ use std::fmt;
 /// One header field: name and unfolded value.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Header {
-    /// Name.
     pub name: HeaderName,
     /// Value, without the blanks around it.
     pub value: SipText,

@@ -11,18 +11,13 @@ use std::fmt;
 /// type always has them; everything else is in `headers`.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Request {
-    /// Method.
     pub method: Method,
-    /// Request-URI.
     pub uri: Uri,
     /// Via values, top first. Never empty after parsing; empty while we build a request of our own,
     /// until the transaction layer puts its Via on top.
     pub vias: Vec<Via>,
-    /// From.
     pub from: NameAddr,
-    /// To.
     pub to: NameAddr,
-    /// Call-ID.
     pub call_id: CallId,
     /// CSeq; its method is `method`.
     pub cseq: CSeq,
@@ -30,7 +25,6 @@ pub struct Request {
     pub max_forwards: Option<u8>,
     /// All other headers, in order.
     pub headers: Headers,
-    /// Body.
     pub body: Bytes,
 }
 

@@ -25,7 +25,6 @@ pub struct Response {
     pub cseq: CSeq,
     /// All other headers, in order.
     pub headers: Headers,
-    /// Body.
     pub body: Bytes,
 }
 

@@ -36,17 +36,14 @@ pub enum SipScheme {
 /// RFC 3261 section 19.1.4 see [`Uri::is_equivalent`].
 #[derive(Clone, PartialEq, Eq)]
 pub struct SipUri {
-    /// Scheme.
     pub scheme: SipScheme,
     /// User part with its escapes; personal data.
     pub user: Option<SipText>,
     /// Password part; never use it (RFC 3261 section 19.1.1 advises against it).
     pub password: Option<SipText>,
-    /// Host.
     pub host: Host,
     /// Port; `None` means the default of the transport.
     pub port: Option<u16>,
-    /// Parameters.
     pub params: Params,
     /// What follows `?`, raw.
     pub headers: Option<SipText>,

@@ -51,7 +51,6 @@ impl CallId {
 pub struct CSeq {
     /// Number, below 2^31.
     pub number: u32,
-    /// Method.
     pub method: Method,
 }
 

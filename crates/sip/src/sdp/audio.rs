@@ -132,7 +132,6 @@ impl Codec {
 pub struct Format {
     /// RTP payload type, 0 to 127.
     pub payload_type: u8,
-    /// Codec.
     pub codec: Codec,
     /// Value of `fmtp` behind the payload type.
     pub parameters: Option<String>,
@@ -236,7 +235,6 @@ pub struct AudioMedia {
     pub address: MediaAddress,
     /// Its port, not 0.
     pub port: u16,
-    /// Profile.
     pub profile: Profile,
     /// Audio formats in the peer's order of preference, without telephone-event.
     pub formats: Vec<Format>,

@@ -17,7 +17,6 @@ pub enum SdpError {
     /// Over [`SDP_BYTES_MAX`].
     #[error("the session description is {len} bytes long, more than {max}: answer 413")]
     TooLong {
-        /// Its length.
         len: usize,
         /// The limit.
         max: usize,
@@ -25,7 +24,6 @@ pub enum SdpError {
     /// Over a limit of lines or streams.
     #[error("the session description has more than {max} {what}: answer 413")]
     TooMany {
-        /// What.
         what: &'static str,
         /// The limit.
         max: usize,
@@ -53,7 +51,6 @@ pub struct StreamLine {
     pub port: u16,
     /// Transport: `RTP/AVP`, …
     pub proto: String,
-    /// Formats.
     pub formats: String,
 }
 

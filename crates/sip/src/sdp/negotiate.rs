@@ -147,7 +147,6 @@ pub struct Negotiated {
     pub receive_events: Option<TelephoneEvent>,
     /// Seen from us.
     pub direction: Direction,
-    /// Agreed.
     pub rtcp_mux: RtcpMux,
     /// Packet length to send, in ms.
     pub ptime_ms: Option<u32>,
@@ -220,7 +219,6 @@ pub struct OfferedMedia {
     pub formats: Vec<Format>,
     /// DTMF with our payload types, one for each clock rate among the formats.
     pub telephone_events: Vec<TelephoneEvent>,
-    /// Profile.
     pub profile: Profile,
     /// Whether rtcp-mux was offered.
     pub rtcp_mux: RtcpMux,

@@ -50,7 +50,6 @@ pub struct ConnectionId(pub u64);
 /// leaves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Flow {
-    /// Transport.
     pub transport: Transport,
     /// Our socket.
     pub local: SocketAddr,
@@ -74,7 +73,6 @@ pub struct Hop {
     pub flow: Flow,
     /// Host that the peer can answer to; not always the socket's (NAT, floating addresses).
     pub sent_by_host: Host,
-    /// Its port.
     pub sent_by_port: Option<u16>,
     /// For a stream whose connection is gone: where the peer takes a new one.
     pub reconnect: Option<SocketAddr>,

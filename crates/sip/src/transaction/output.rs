@@ -83,7 +83,6 @@ impl std::fmt::Debug for Transmit {
 pub enum Event {
     /// A new request, to be answered by [`super::TransactionLayer::respond`].
     Request {
-        /// Its transaction.
         server_tx: ServerTx,
         /// The request; its top Via has `received` and `rport` filled in.
         request: Box<Request>,
@@ -111,7 +110,6 @@ pub enum Event {
     Response {
         /// The request's transaction.
         client_tx: ClientTx,
-        /// Its owner.
         owner: Owner,
         /// The response.
         response: Box<Response>,
@@ -131,14 +129,12 @@ pub enum Event {
     Timeout {
         /// The transaction.
         client_tx: ClientTx,
-        /// Its owner.
         owner: Owner,
     },
     /// The request could not be sent; counts as a 503 (section 8.1.3.1).
     TransportFailed {
         /// The transaction.
         client_tx: ClientTx,
-        /// Its owner.
         owner: Owner,
     },
     /// A failure response was never acknowledged, or the core never answered.
@@ -152,10 +148,7 @@ pub enum Event {
         server_tx: ServerTx,
     },
     /// A transaction is gone; its identifier means nothing any more.
-    Terminated {
-        /// Which.
-        transaction: TransactionId,
-    },
+    Terminated { transaction: TransactionId },
 }
 
 /// Why a request was not sent.
@@ -181,7 +174,6 @@ pub enum SendError {
     /// Longer than a message may be.
     #[error("the request is {len} bytes long, more than {max}: shorten its headers or body")]
     TooLarge {
-        /// Its length.
         len: usize,
         /// The limit.
         max: usize,

@@ -44,7 +44,6 @@ pub(crate) const STEP_WITHIN: Duration = Duration::from_secs(10);
 pub struct Core {
     /// This node's identity.
     pub member: Member,
-    /// Timings.
     pub config: ClusterConfig,
     /// Raft itself.
     pub raft: Raft,

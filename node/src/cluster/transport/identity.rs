@@ -25,7 +25,6 @@ pub struct Member {
     pub cluster: ClusterId,
     /// The node.
     pub node: NodeId,
-    /// Its disk.
     pub disk: DiskId,
 }
 

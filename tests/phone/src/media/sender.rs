@@ -32,10 +32,7 @@ pub enum SentAudio {
     /// Bytes that name the sender and count packets: exact as long as nobody transcodes.
     Tagged,
     /// A sine, 50 to 3,900 Hz: survives transcoding, mixing and WAV files.
-    Tone {
-        /// Frequency.
-        hz: u16,
-    },
+    Tone { hz: u16 },
     /// Silence.
     Silence,
 }

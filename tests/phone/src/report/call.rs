@@ -108,7 +108,6 @@ pub enum EndCause {
 pub struct Attempt {
     /// When the INVITE left.
     pub at_us: RunTime,
-    /// Where to.
     pub node: SocketAddr,
     /// Why the next address was tried (`503`, `timeout`, `transport`), or the final status.
     pub outcome: Option<String>,
@@ -117,7 +116,6 @@ pub struct Attempt {
 /// A re-INVITE or UPDATE that came in.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Modification {
-    /// When.
     pub at_us: RunTime,
     /// `INVITE` or `UPDATE`.
     pub method: String,
@@ -169,10 +167,7 @@ pub enum Anomaly {
         code: u16,
     },
     /// A request or response could not be parsed.
-    Malformed {
-        /// Why.
-        why: String,
-    },
+    Malformed { why: String },
     /// A response to something that this phone did not ask, or asked too long ago.
     StrayResponse {
         /// Its status code.
@@ -183,7 +178,6 @@ pub enum Anomaly {
 /// An anomaly and its time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AnomalySeen {
-    /// When.
     pub at_us: RunTime,
     /// What.
     #[serde(flatten)]
@@ -195,7 +189,6 @@ pub struct AnomalySeen {
 pub struct CallReport {
     /// Label of the phone or caller.
     pub phone: String,
-    /// Which end.
     pub role: Role,
     /// The call on this side.
     pub call: CallKey,
@@ -215,7 +208,6 @@ pub struct CallReport {
     pub established_us: Option<RunTime>,
     /// This side hung up, declined or gave up: the other one may confirm it much later, or never.
     pub let_go_us: Option<RunTime>,
-    /// End.
     pub ended_us: Option<RunTime>,
     /// Why it ended.
     pub end: Option<EndCause>,

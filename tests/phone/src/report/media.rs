@@ -12,20 +12,14 @@ use crate::time::RunTime;
 #[serde(rename_all = "snake_case", tag = "kind")]
 pub enum Heard {
     /// Tagged audio of this sender.
-    Sender {
-        /// Its tag.
-        tag: SenderTag,
-    },
+    Sender { tag: SenderTag },
     /// A single tone.
     Tone {
         /// Frequency, rounded to 5 Hz.
         hz: u16,
     },
     /// One of the world's known sounds.
-    Known {
-        /// Its name.
-        name: String,
-    },
+    Known { name: String },
     /// Other audio: speech, unknown music.
     Other,
     /// Packets without sound.
@@ -167,14 +161,12 @@ pub struct SourceReport {
     pub first_us: RunTime,
     /// Last packet.
     pub last_us: RunTime,
-    /// Packets.
     pub packets: u64,
 }
 
 /// One tagged sender as heard in this call.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SenderReport {
-    /// Who.
     pub tag: SenderTag,
     /// The label of that phone or caller, when it lives in this world.
     pub label: Option<String>,

@@ -150,7 +150,6 @@ fn challenge_of_group(group: &[(String, String)]) -> Option<Challenge> {
 pub struct Credentials {
     /// User name.
     pub username: String,
-    /// Password.
     pub password: Secret,
     /// Answer only challenges of this algorithm.
     pub algorithm: Option<DigestAlgorithm>,

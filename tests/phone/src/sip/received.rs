@@ -13,13 +13,9 @@ pub struct Received {
     pub message: Message,
     /// The topmost Via.
     pub via: Via,
-    /// From.
     pub from: NameAddr,
-    /// To.
     pub to: NameAddr,
-    /// Call-ID.
     pub call_id: String,
-    /// CSeq.
     pub cseq: CSeq,
 }
 

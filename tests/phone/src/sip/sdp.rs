@@ -137,7 +137,6 @@ pub struct MediaDescription {
     pub formats: Vec<String>,
     /// Address of its own `c=` line.
     pub connection: Option<IpAddr>,
-    /// Attributes.
     pub attributes: Vec<(String, Option<String>)>,
 }
 

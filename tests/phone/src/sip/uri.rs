@@ -70,7 +70,6 @@ pub struct SipUri {
     pub secure: bool,
     /// User part (with a password, if there is one), verbatim.
     pub user: Option<String>,
-    /// Host.
     pub host: Host,
     /// Port, when written.
     pub port: Option<u16>,

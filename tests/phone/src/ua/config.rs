@@ -188,13 +188,11 @@ pub struct PhoneConfig {
     pub failover_after_ms: Option<u64>,
     /// After the whole list failed: wait this long, ms, and begin again.
     pub retry_after_ms: u64,
-    /// Keep-alive.
     pub keep_alive: KeepAlive,
     /// What it does with calls; may be changed later.
     pub policy: AnswerPolicy,
     /// Calls at once; more get 486.
     pub lines: usize,
-    /// Audio.
     pub audio: AudioConfig,
     /// Write what each call heard to this folder, one file a call, named by its call key.
     pub wav_folder: Option<PathBuf>,
@@ -272,7 +270,6 @@ pub struct CallerConfig {
     pub failover_identity: FailoverIdentity,
     /// Digest credentials, for trunks that ask for them.
     pub credentials: Option<Credentials>,
-    /// Audio.
     pub audio: AudioConfig,
 }
 
@@ -329,15 +326,9 @@ pub enum HangUp {
     #[default]
     WhenTold,
     /// After a time from the 200.
-    AfterAnswer {
-        /// ms.
-        ms: u64,
-    },
+    AfterAnswer { ms: u64 },
     /// After a time from the first tagged audio, which only agents send.
-    AfterAgentHeard {
-        /// ms.
-        ms: u64,
-    },
+    AfterAgentHeard { ms: u64 },
 }
 
 /// One call to be placed.

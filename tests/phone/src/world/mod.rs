@@ -94,7 +94,6 @@ impl WorldOptions {
 /// How busy a world is and was.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WorldReport {
-    /// Phones.
     pub phones: usize,
     /// Calls alive.
     pub calls: usize,

@@ -20,7 +20,6 @@ use crate::ua::{
 /// A phone's own record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PhoneReport {
-    /// Label.
     pub phone: String,
     /// Where it is registered.
     pub registered_at: Option<SocketAddr>,

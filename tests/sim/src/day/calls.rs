@@ -15,7 +15,6 @@ use super::{
 pub struct Call {
     /// Where it comes in.
     pub city: CityId,
-    /// When.
     pub arrival: Millis,
     /// How long the agent's phone rings for it.
     pub answer: Millis,

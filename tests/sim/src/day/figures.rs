@@ -33,7 +33,6 @@ pub const TOO_LONG: Millis = Millis(60_000);
 /// Counts of calls by the city and half hour in which they came in, and of time by that in which it passed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
 pub struct Counts {
-    /// Callers.
     pub offered: u64,
     /// Talked with an agent.
     pub answered: u64,

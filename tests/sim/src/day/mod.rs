@@ -171,7 +171,6 @@ impl Habits {
 /// A center and what is to happen to it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Center {
-    /// Its cities.
     pub cities: Vec<City>,
     /// Agents who can work at once in each: as many as the peak needs.
     pub seats: u32,
@@ -215,7 +214,6 @@ impl Center {
 /// All that happens in a day, whatever the arrangement.
 #[derive(Debug, Clone)]
 pub struct Day {
-    /// Where.
     pub center: Center,
     /// Who calls, in the order of arrival.
     pub calls: Vec<Call>,
@@ -246,12 +244,7 @@ impl Day {
 pub enum DayError {
     /// The queue refused a command that the day needs.
     #[error("the queue refused {command}: {rejection}")]
-    Refused {
-        /// Which one.
-        command: String,
-        /// Why.
-        rejection: Rejection,
-    },
+    Refused { command: String, rejection: Rejection },
     /// A name that the queue does not take.
     #[error("{0:?} is no name")]
     BadName(String),

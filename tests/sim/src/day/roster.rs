@@ -15,9 +15,7 @@ const SICK_SEED: u64 = 0x51c4_1ea7e;
 /// One person at work, once a day. Times are since the day's begin.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Shift {
-    /// Where.
     pub city: CityId,
-    /// From when.
     pub from: Millis,
     /// Until when, and to the end of a contact that they have then; `None`: beyond the day.
     pub to: Option<Millis>,

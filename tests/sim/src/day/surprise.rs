@@ -9,9 +9,7 @@ use super::{City, CityId, HALF_HOUR, HalfHour};
 pub enum Surprise {
     /// More callers than forecast.
     Busier {
-        /// Where.
         city: CityId,
-        /// From when.
         from: HalfHour,
         /// For how long.
         half_hours: usize,
@@ -20,16 +18,13 @@ pub enum Surprise {
     },
     /// A site drains: its agents finish their talks and take nothing new. Its trunks still take callers.
     Drains {
-        /// Where.
         city: CityId,
-        /// From when.
         from: HalfHour,
         /// For how long.
         half_hours: usize,
     },
     /// Agents who were planned do not come.
     Sick {
-        /// Where.
         city: CityId,
         /// Of a hundred, how many.
         percent: u32,

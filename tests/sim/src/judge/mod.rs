@@ -38,15 +38,11 @@ const WHOLE_EVERY: u64 = 4;
 /// The rows that judges look at.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Picture {
-    /// ClusterTime.
     pub now: ClusterTime,
     /// Live contacts.
     pub contacts: BTreeMap<ContactId, Contact>,
-    /// Agents.
     pub agents: BTreeMap<AgentId, Agent>,
-    /// Queues.
     pub queues: BTreeMap<QueueId, Queue>,
-    /// Sites.
     pub sites: BTreeMap<SiteId, Site>,
     /// True while work is left from an entry: matches may be outstanding.
     pub unfinished: bool,

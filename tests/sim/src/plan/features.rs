@@ -24,7 +24,6 @@ pub struct Features {
     pub nearest: bool,
     /// How many agents there are.
     pub agents: usize,
-    /// How many callers.
     pub callers: usize,
     /// The cluster was founded by the release before this one, and its machine version rises after so long, in ms.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -179,7 +179,6 @@ pub enum NodeInput {
     Plain(Input),
     /// A relay answered; its incarnation.
     Media {
-        /// Which relay.
         relay: String,
         /// Which start of it.
         incarnation: u64,

@@ -40,7 +40,6 @@ pub const REALM: &str = "tandem.example";
 
 /// A machine on which a node runs, or does not.
 pub struct Node {
-    /// Its number.
     pub id: u64,
     /// Where it speaks SIP.
     pub udp: SocketAddr,
@@ -62,7 +61,6 @@ pub struct Node {
 pub struct Process {
     /// Which start of its node.
     pub number: u64,
-    /// Its legs.
     pub control: CallControl,
     /// Its life in the log.
     pub epoch: Option<Epoch>,

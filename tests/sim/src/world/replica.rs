@@ -81,7 +81,6 @@ impl Disk {
 pub struct Replica {
     /// The state after the last applied entry.
     pub machine: Machine,
-    /// Its index.
     pub applied: u64,
     /// When it was applied, by the node's clock, in ms.
     pub applied_at: u64,

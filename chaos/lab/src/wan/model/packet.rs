@@ -7,9 +7,7 @@ use super::settings::Protocol;
 /// What a link may decide by.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header {
-    /// Sender.
     pub source: IpAddr,
-    /// Receiver.
     pub destination: IpAddr,
     /// Protocol above IP. Extension headers of IPv6 are not followed: the first one counts.
     pub protocol: Protocol,

@@ -135,7 +135,6 @@ pub struct Call {
     pub call_id: String,
     /// Our tag.
     pub local_tag: String,
-    /// Theirs.
     pub remote_tag: String,
     /// True when we called.
     pub outgoing: bool,
