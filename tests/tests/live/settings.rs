@@ -73,6 +73,14 @@ async fn a_new_administrator_follows_the_page() {
     );
     assert_eq!(agent("ana")["settings"]["display_name"], "Ana Sánchez");
     says("tandem queue set helpdesk --reset hours --reset display-name", 0, "hours: office -> -");
+    for thing in ["queue set helpdesk", "agent set ben"] {
+        says(
+            &format!("tandem {thing} --description 'Second level'"),
+            0,
+            "description: - -> Second level",
+        );
+    }
+    says("tandem config export | grep -c '^description = \"Second level\"'", 0, "2\n");
     says("tandem queue set-number 8100 --priority 3", 0, "priority: 0 -> 3");
     let repeated = "tandem agent put cy --site lon --beside chat=voice --beside chat=email; tandem agent show cy";
     says(repeated, 0, "  chat=email\n");

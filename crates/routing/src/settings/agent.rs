@@ -20,6 +20,8 @@ settings! { AGENT:
     /// The name that people read.
     DISPLAY_NAME = Setting::new("display_name", Text(DISPLAY_NAME_LEN_MAX))
         .option("display-name").since(5);
+    /// A note about the agent.
+    DESCRIPTION = Setting::new("description", Text(1_000)).option("description").since(5);
     /// Where they sit.
     SITE = Setting::new("site", Name(Some(Kind::Site))).required().option("site");
     /// The queues that they serve.

@@ -38,6 +38,8 @@ settings! { QUEUE:
     /// The name that people read.
     DISPLAY_NAME = Setting::new("display_name", Text(DISPLAY_NAME_LEN_MAX))
         .option("display-name").since(5);
+    /// What the queue is for.
+    DESCRIPTION = Setting::new("description", Text(1_000)).option("description").since(5);
     /// What an agent must meet, as `spanish>=5 and (billing or sales)`.
     REQUIREMENT = Setting::new("requirement", Requirement)
         .default_word("anybody").option("requirement");
