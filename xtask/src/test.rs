@@ -71,7 +71,7 @@ const STEPS: &[Step] = &[
         what: "real clusters, real calls, processes killed",
         run: live,
         speed: Speed::Live,
-        builds: None,
+        builds: Some(released_programs),
     },
     Step {
         name: "chaos",
@@ -108,12 +108,9 @@ const STEPS: &[Step] = &[
     Step {
         name: "doc",
         what: "documentation, warnings as errors",
-        run: |_| {
-            let arguments = ["doc", "--workspace", "--no-deps", "--quiet"];
-            run::cargo_with(&arguments, &[("RUSTDOCFLAGS", "--deny warnings")])
-        },
+        run: |_| run::check(&mut doc()?),
         speed: Speed::Quick,
-        builds: None,
+        builds: Some(doc),
     },
 ];
 
@@ -138,14 +135,35 @@ fn house() -> Result<Command, Failure> {
     Ok(command)
 }
 
+fn doc() -> Result<Command, Failure> {
+    let mut command = run::cargo_command()?;
+    command
+        .args(["doc", "--workspace", "--no-deps", "--quiet"])
+        .env("RUSTDOCFLAGS", "--deny warnings");
+    Ok(command)
+}
+
+fn released_programs() -> Result<Command, Failure> {
+    let mut command = Command::new(std::env::current_exe().map_err(Failure::new)?);
+    command.arg("released");
+    Ok(command)
+}
+
 fn live(ahead: &mut Ahead) -> Result<(), Failure> {
     // Not started by cargo: that would wait for its lock, which whoever builds ahead holds.
     let program = run::live_tests()?;
-    released::build_newest()?;
+    let run = |filter: &[&str]| {
+        // One cluster at a time: they share the machine's cores.
+        let mut tests = Command::new(&program);
+        run::check(
+            tests.arg("--test-threads=1").args(filter).current_dir(crate::root().join("tests")),
+        )
+    };
     ahead.begin();
-    // One cluster at a time: they share the machine's cores.
-    let mut tests = Command::new(program);
-    run::check(tests.arg("--test-threads=1").current_dir(crate::root().join("tests")))
+    // The released programs are built meanwhile, so their tests come last.
+    run(&["--skip", "released::"])?;
+    released::build_newest()?;
+    run(&["released::"])
 }
 
 /// Runs all steps, or the one that is named.
@@ -200,7 +218,9 @@ fn builds(steps: &[&Step]) -> Result<Vec<Command>, Failure> {
     let builds = steps.iter().filter_map(|step| step.builds);
     let build = |command: fn() -> Result<Command, Failure>| {
         let mut command = command()?;
-        command.arg("--no-run");
+        if command.get_args().any(|word| word == "test") {
+            command.arg("--no-run");
+        }
         Ok(command)
     };
     builds.map(build).collect()
