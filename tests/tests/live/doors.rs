@@ -173,7 +173,7 @@ async fn a_member_is_ready_with_its_lease() {
     let heard = hear(PATIENCE_MS);
     node.kill().unwrap();
     node.wait().unwrap();
-    assert!(matches!(&alone, [Some(said), None] if said.contains("STATUS=waits")), "{alone:?}");
+    assert!(matches!(&alone, [Some(said), None] if said.contains("STATUS=waiting")), "{alone:?}");
     assert!(heard.as_ref().is_some_and(|said| said.contains("READY=1")), "{heard:?}");
     let journal = fs::read_to_string(place.path().join("journal")).unwrap();
     let runs = journal.lines().find(|line| line.contains("the node runs"));
