@@ -8,13 +8,13 @@ use std::net::{IpAddr, SocketAddr};
 use tandem_routing::{
     command::{Command as QueueCommand, Event, Rejection as QueueRejection},
     entity::{ContactState, Unreached},
-    name::CallerNumber,
+    name::{CallerNumber, Name},
 };
 
 use crate::{
     binding::PhoneTarget,
     command::{Answered, LegFact, Outcome, Rejection, Reply},
-    ids::{AgentId, ContactId, LegEpoch, LegId, OfferNumber, SiteId},
+    ids::{AgentId, ContactId, LegEpoch, LegId, OfferNumber, SiteId, TenantId},
     leg::{
         Control, EndCause, EndingFrom, Endpoint, Invitation, Leg, LegPhase, LegRole, Owner,
         Transport,
@@ -26,6 +26,21 @@ use crate::{
 };
 
 use super::legs::renew;
+
+/// A call to an outside number.
+pub(crate) struct OutgoingCall {
+    pub(crate) tenant: TenantId,
+    pub(crate) contact: ContactId,
+    pub(crate) role: LegRole,
+    pub(crate) number: CallerNumber,
+    /// The center's number that the other side sees.
+    pub(crate) shown: Name,
+    /// The agent for whom it is made, and their site.
+    pub(crate) agent: Name,
+    pub(crate) site: SiteId,
+    /// The owner of that agent's leg, which makes the call if it can.
+    pub(crate) near: Option<Owner>,
+}
 
 impl Machine {
     pub(crate) fn set_outbound_trunk(
@@ -133,39 +148,48 @@ impl Machine {
         if self.callers_leg(id).is_some() {
             return;
         }
-        let (tenant, name, called) = (contact.tenant, row.name.clone(), contact.called.clone());
-        let (number, site) = (callback.to.expose().to_owned(), row.site);
-        let agent_node = self.index.leg_by_offer.get(&offer).and_then(|leg| self.legs.get(leg));
-        let route = self.nearest_outbound_trunk(agent_node.map(|leg| leg.owner), site);
-        let Some((owner, at)) = route else {
-            return self.queue.unreached(id, Unreached::NotCalled, events);
+        let agent_leg = self.index.leg_by_offer.get(&offer).and_then(|leg| self.legs.get(leg));
+        let call = OutgoingCall {
+            tenant: contact.tenant,
+            contact: id,
+            role: LegRole::Caller,
+            number: callback.to.clone(),
+            shown: contact.called.clone(),
+            agent: row.name.clone(),
+            site: row.site,
+            near: agent_leg.map(|leg| leg.owner),
         };
+        if self.dial_out(call).is_none() {
+            self.queue.unreached(id, Unreached::NotCalled, events);
+        }
+    }
+
+    /// Creates the leg of a call through a trunk; `None` when no running node has a trunk for it.
+    pub(crate) fn dial_out(&mut self, call: OutgoingCall) -> Option<LegId> {
+        let (owner, at) = self.nearest_outbound_trunk(call.near, call.site)?;
         let target = PhoneTarget {
-            contact_uri: format!("sip:{number}@{at}"),
+            contact_uri: format!("sip:{}@{at}", call.number.expose()),
             transport: Transport::Udp,
             source: at.to_string(),
             edge: owner,
         };
-        let caller = CallerNumber::new(called.as_str());
-        let ordinal = self.queue.reserve_ordinals(1);
+        let caller = CallerNumber::new(call.shown.as_str());
+        let invitation =
+            Invitation { target, agent: call.agent, caller, called: call.shown, by: owner };
+        let id = LegId { group: self.group, ordinal: self.queue.reserve_ordinals(1) };
         self.insert_leg(Leg {
-            id: LegId { group: self.group, ordinal },
-            tenant,
-            contact: id,
-            role: LegRole::Caller,
+            id,
+            tenant: call.tenant,
+            contact: call.contact,
+            role: call.role,
             owner,
             epoch: LegEpoch(1),
             control: Control::Held,
             phase: LegPhase::Inviting,
-            invitation: Some(Box::new(Invitation {
-                target,
-                agent: name,
-                caller,
-                called,
-                by: owner,
-            })),
+            invitation: Some(Box::new(invitation)),
             records: Records::default(),
         });
+        Some(id)
     }
 
     fn nearest_outbound_trunk(

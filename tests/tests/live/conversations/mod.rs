@@ -1,0 +1,1 @@
+//! Transfers, consultations and shared phones, with real phones.

@@ -1,0 +1,1 @@
+//! Carriers that demand registration, fail over and send early media.
