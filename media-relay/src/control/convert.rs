@@ -125,6 +125,7 @@ pub fn event(leg: LegId, epoch: u64, event: &SessionEvent) -> RelayEvent {
         SessionEvent::Dtmf(press) => Event::Dtmf(tandem_proto::relay::v1::Dtmf {
             digit: press.digit.as_char().to_string(),
             duration_ms: press.duration_ms,
+            number: 0,
         }),
         SessionEvent::Restarted(stream) => Event::Restarted(StreamRestarted {
             ssrc: stream.ssrc.0,
@@ -280,6 +281,7 @@ mod tests {
                 cname: "c".to_owned(),
             }),
             source: Some(session::Source::Silence(Default::default())),
+            ..Default::default()
         }
     }
 

@@ -190,7 +190,7 @@ async fn sources_change_without_a_break() {
     let wanted = node.session(2, &agent, local_peer(1));
     let agent_leg = node.put_done(wanted).await;
     tokio::time::sleep(Duration::from_millis(700)).await;
-    for source in [Source::Beep(Beep {}), local_peer(2)] {
+    for source in [Source::Beep(Beep::default()), local_peer(2)] {
         let wanted = node.session(1, &caller, source);
         assert_eq!(node.put_done(wanted).await, caller_leg, "the port stays");
         tokio::time::sleep(Duration::from_millis(300)).await;

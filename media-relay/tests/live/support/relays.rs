@@ -151,6 +151,7 @@ impl Node {
                 cname: "relay@test".to_owned(),
             }),
             source: Some(source),
+            ..Default::default()
         }
     }
 
