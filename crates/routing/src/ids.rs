@@ -57,6 +57,9 @@ id!(
     /// A person who takes contacts.
     AgentId(u32), "agent_");
 id!(
+    /// A phone. Agents and phones draw their ids from one counter, so an agent's own phone has the agent's id.
+    PhoneId(u32), "phone_");
+id!(
     /// Replicated counter: one per applied command. Ids and ties come from it.
     Ordinal(u64), "ord_");
 id!(
@@ -73,6 +76,12 @@ impl TenantId {
     pub const DEFAULT: Self = Self(1);
     /// What people call it.
     pub const DEFAULT_NAME: &str = "default";
+}
+
+impl From<AgentId> for PhoneId {
+    fn from(agent: AgentId) -> Self {
+        Self(agent.0)
+    }
 }
 
 impl Ordinal {

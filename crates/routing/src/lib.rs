@@ -27,6 +27,7 @@ pub mod state;
 pub mod strategy;
 pub mod table;
 pub mod time;
+pub mod trunk;
 
 mod apply;
 mod index;

@@ -27,6 +27,22 @@ pub const QUEUES_MAX: usize = 10_000;
 /// Agents of all tenants.
 /// At the limit: refused.
 pub const AGENTS_MAX: usize = 200_000;
+/// Phones of all tenants, besides the agents' own.
+/// At the limit: refused.
+pub const PHONES_MAX: usize = 200_000;
+/// Trunks in the cluster's configuration.
+/// At the limit: refused.
+pub const TRUNKS_MAX: usize = 256;
+/// Hosts of one trunk.
+pub const TRUNK_HOSTS_MAX: usize = 8;
+/// Further networks from which one trunk's calls come.
+pub const TRUNK_NETWORKS_MAX: usize = 64;
+/// The shortest time between two health checks of a trunk.
+pub const TRUNK_CHECK_MS_MIN: u64 = 200;
+/// Digits of an agent's number, or of a prefix (E.164).
+pub const DIGITS_MAX: usize = 15;
+/// Prefixes to which one queue's callers may be transferred.
+pub const OUTSIDE_NUMBERS_MAX: usize = 100;
 /// Called numbers of all tenants.
 /// At the limit: refused.
 pub const NUMBERS_MAX: usize = 100_000;

@@ -96,6 +96,8 @@ pub(super) fn refusal(rejection: &Rejection) -> Status {
             | QueueRejection::CalendarMustExist(_)
             | QueueRejection::TenantMustExist(_)
             | QueueRejection::SkillMustExist(_)
+            | QueueRejection::TrunkMustExist(_)
+            | QueueRejection::PhoneMustExist(_)
             | QueueRejection::ListMustExist(_),
         )
         | Rejection::NodeMustBeMember(_)

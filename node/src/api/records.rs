@@ -398,6 +398,8 @@ fn thing_name(thing: Thing) -> &'static str {
         Thing::Tenant => "tenant",
         Thing::List => "list",
         Thing::Skill => "skill",
+        Thing::Trunk => "trunk",
+        Thing::Phone => "phone",
     }
 }
 

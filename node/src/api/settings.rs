@@ -94,10 +94,11 @@ impl Api {
         Ok(Command::ChangeSettings { tenant, spec })
     }
 
-    /// Sites and tenants are the cluster's: a request in the name of a customer does not reach them.
+    /// Sites, tenants and trunks are the cluster's: a request in the name of a customer does not reach them.
     async fn tenant_for(&self, kind: &str, asked: &str) -> Result<TenantId, Status> {
         let tenant = self.tenant(asked).await?;
-        if tenant != TenantId::DEFAULT && [Kind::Tenant, Kind::Site].map(Kind::word).contains(&kind)
+        if tenant != TenantId::DEFAULT
+            && [Kind::Tenant, Kind::Site, Kind::Trunk].map(Kind::word).contains(&kind)
         {
             return Err(Status::invalid_argument(format!(
                 "a {kind} belongs to no tenant: leave the tenant out"

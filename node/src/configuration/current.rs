@@ -6,7 +6,8 @@ use tandem_routing::{
     ids::TenantId,
     name::Name,
     settings::{
-        AgentEntry, CalendarEntry, Entry, Kind, NumberEntry, QueueEntry, SiteEntry, TenantEntry,
+        AgentEntry, CalendarEntry, Entry, Kind, NumberEntry, PhoneEntry, QueueEntry, SiteEntry,
+        TenantEntry, TrunkEntry,
     },
     state::State,
 };
@@ -20,6 +21,8 @@ pub(super) struct Whole {
     pub(super) queues: BTreeMap<Name, QueueEntry>,
     pub(super) numbers: BTreeMap<Name, NumberEntry>,
     pub(super) agents: BTreeMap<Name, AgentEntry>,
+    pub(super) trunks: BTreeMap<Name, TrunkEntry>,
+    pub(super) phones: BTreeMap<Name, PhoneEntry>,
 }
 
 fn by_name<E: Entry>(entries: impl Iterator<Item = E>) -> BTreeMap<Name, E> {
@@ -33,6 +36,8 @@ impl Whole {
         let queues = state.queues().iter().filter(|row| row.tenant == tenant);
         let numbers = state.numbers().iter().filter(|row| row.tenant == tenant);
         let agents = state.agents().iter().filter(|row| row.tenant == tenant);
+        // Trunks are the cluster's, and stand with the tenant that every cluster has.
+        let trunks = state.trunks().filter(|_| tenant == TenantId::DEFAULT);
         Self {
             tenants: by_name(state.tenants().iter().map(|row| TenantEntry::of(state, row))),
             sites: by_name(state.sites().iter().map(|row| SiteEntry::of(state, row))),
@@ -40,6 +45,8 @@ impl Whole {
             queues: by_name(queues.map(|row| QueueEntry::of(state, row).canonical())),
             numbers: by_name(numbers.map(|row| NumberEntry::of(state, row).canonical())),
             agents: by_name(agents.map(|row| AgentEntry::of(state, row))),
+            trunks: by_name(trunks.map(|row| TrunkEntry::of(state, row))),
+            phones: by_name(state.phones_of(tenant).map(|row| PhoneEntry::of(state, row))),
         }
     }
 
@@ -52,6 +59,8 @@ impl Whole {
             Kind::Queue => self.queues.contains_key(name),
             Kind::Number => self.numbers.contains_key(name),
             Kind::Agent => self.agents.contains_key(name),
+            Kind::Trunk => self.trunks.contains_key(name),
+            Kind::Phone => self.phones.contains_key(name),
         }
     }
 }

@@ -10,7 +10,9 @@ use tandem_routing::{
     name::Name,
     requirement::{NamedRequirement, Requirement},
     rules::{Overflow, Target},
-    settings::{Entry, Kind, QueueEntry, SettingsSpec, Values},
+    settings::{
+        AgentEntry, Entry, IfMissing, Kind, QueueEntry, SettingsSpec, Value, Values, agent,
+    },
     time::UtcMillis,
 };
 
@@ -71,6 +73,10 @@ pub(super) fn differences(before: &Whole, after: &Whole) -> Vec<Difference> {
     put(&before.queues, &after.queues, &mut found);
     put(&before.numbers, &after.numbers, &mut found);
     put(&before.agents, &after.agents, &mut found);
+    put(&before.trunks, &after.trunks, &mut found);
+    put(&before.phones, &after.phones, &mut found);
+    gone(&before.trunks, &after.trunks, &mut found);
+    gone(&before.phones, &after.phones, &mut found);
     gone(&before.sites, &after.sites, &mut found);
     gone(&before.numbers, &after.numbers, &mut found);
     gone(&before.queues, &after.queues, &mut found);
@@ -166,6 +172,8 @@ pub(super) fn steps(
     steps.sites();
     steps.calendars(now);
     let later = steps.new_queues();
+    // An agent may take the name of a phone that goes, and the reverse.
+    steps.remove_trunks_and_phones();
     steps.agents();
     steps.queues(&later);
     steps.numbers();
@@ -175,8 +183,11 @@ pub(super) fn steps(
     steps.extras(&current.calendars, &target.calendars);
     steps.extras(&current.queues, &target.queues);
     steps.extras(&current.numbers, &target.numbers);
+    steps.free_agents_numbers();
     steps.extras(&current.agents, &target.agents);
     steps.removals();
+    steps.extras(&current.trunks, &target.trunks);
+    steps.extras(&current.phones, &target.phones);
     steps.steps.extend(tighter);
     steps.steps
 }
@@ -332,9 +343,43 @@ impl Steps<'_> {
         for (name, entry) in target {
             let before = current.get(name).map_or(&none, Entry::extras);
             if before != entry.extras() {
-                let (tenant, spec) = (self.tenant, Box::new(SettingsSpec::extras(before, entry)));
+                let (tenant, mut spec) =
+                    (self.tenant, Box::new(SettingsSpec::extras(before, entry)));
+                // They have no other command that could create them.
+                if matches!(E::KIND, Kind::Trunk | Kind::Phone) {
+                    spec.if_missing = IfMissing::Create;
+                }
                 self.push(E::KIND, name, Command::ChangeSettings { tenant, spec });
             }
+        }
+    }
+
+    /// Takes their number from agents whose number goes to another, so that two can swap.
+    fn free_agents_numbers(&mut self) {
+        fn number(entry: &AgentEntry) -> Option<&Value> {
+            entry.extras.get(agent::NUMBER.key)
+        }
+        let (current, target) = (&self.current.agents, &self.target.agents);
+        let wanted: BTreeSet<&Value> = target.values().filter_map(number).collect();
+        for (name, known) in current {
+            let gives_up = |own: &Value| target.get(name).and_then(number) != Some(own);
+            if number(known).is_some_and(|own| wanted.contains(own) && gives_up(own)) {
+                let mut without = known.clone();
+                without.extras.remove(agent::NUMBER.key);
+                let (tenant, spec) =
+                    (self.tenant, SettingsSpec::extras(&known.extras, &without).into());
+                self.push(Kind::Agent, name, Command::ChangeSettings { tenant, spec });
+            }
+        }
+    }
+
+    fn remove_trunks_and_phones(&mut self) {
+        let (tenant, current, target) = (self.tenant, self.current, self.target);
+        for name in current.trunks.keys().filter(|name| !target.trunks.contains_key(*name)) {
+            self.push(Kind::Trunk, name, Command::RemoveTrunk { trunk: name.clone() });
+        }
+        for name in current.phones.keys().filter(|name| !target.phones.contains_key(*name)) {
+            self.push(Kind::Phone, name, Command::RemovePhone { tenant, phone: name.clone() });
         }
     }
 

@@ -5,7 +5,8 @@ use std::{collections::BTreeMap, convert::identity};
 use tandem_routing::{
     name::Name,
     settings::{
-        AgentEntry, CalendarEntry, Entry, Kind, NumberEntry, QueueEntry, SiteEntry, TenantEntry,
+        AgentEntry, CalendarEntry, Entry, Kind, NumberEntry, PhoneEntry, QueueEntry, SiteEntry,
+        TenantEntry, TrunkEntry, normal,
     },
 };
 use toml::de::{DeTable, DeValue};
@@ -30,6 +31,8 @@ pub(super) struct Said {
     pub(super) queues: Entries<QueueEntry>,
     pub(super) numbers: Entries<NumberEntry>,
     pub(super) agents: Entries<AgentEntry>,
+    pub(super) trunks: Entries<TrunkEntry>,
+    pub(super) phones: Entries<PhoneEntry>,
     /// Problems, in no order.
     pub(super) problems: Vec<(At, String)>,
     /// Whether all documents could be read: only then it is known what they do not speak of.
@@ -67,7 +70,6 @@ const ELSEWHERE: &[(&str, &str)] = &[
         "callers' numbers are personal data and have a file of their own (tandem callers export)",
     ),
     ("skill", "skills need no table: they are there once somebody has or asks for one"),
-    ("trunk", "trunks are in the settings of each node ([[sip.trunk]])"),
 ];
 
 /// Keys that people may try in a table, and where they belong.
@@ -84,6 +86,21 @@ fn elsewhere(kind: Kind) -> &'static [(&'static str, &'static str)] {
             ("skill", "say skills = { spanish = 7 }"),
             ("queue", "say queues = [\"sales\"]"),
             ("tier", "say tiers = { sales = { level = 2, position = 1 } }"),
+        ],
+        Kind::Trunk => &[
+            (
+                "password",
+                "secrets do not belong into documents (tandem trunk password NAME --file FILE)",
+            ),
+            ("addresses", "say hosts, or accept_from for sources that take no calls"),
+            ("calls_to", "say hosts and outbound = true"),
+        ],
+        Kind::Phone => &[
+            (
+                "password",
+                "secrets do not belong into documents (tandem phone password NAME --file FILE)",
+            ),
+            ("agent", "who sits at a phone is no configuration: use tandem phone seat"),
         ],
         Kind::Tenant | Kind::Calendar | Kind::Queue | Kind::Number => &[],
     }
@@ -132,6 +149,8 @@ fn read_one(texts: &Texts<'_>, file: usize, document: &DeTable<'_>, said: &mut S
                 Kind::Queue => read_row(row, reader, &mut said.queues, QueueEntry::canonical),
                 Kind::Number => read_row(row, reader, &mut said.numbers, NumberEntry::canonical),
                 Kind::Agent => read_row(row, reader, &mut said.agents, identity),
+                Kind::Trunk => read_row(row, reader, &mut said.trunks, identity),
+                Kind::Phone => read_row(row, reader, &mut said.phones, identity),
             }
         }
     }
@@ -145,6 +164,7 @@ fn read_row<T: Entry>(
     canonical: fn(T) -> T,
 ) {
     reader.references.clear();
+    let problems = reader.problems.len();
     let values = form::record(T::KIND.settings(), elsewhere(T::KIND), value, reader);
     let Some(entry) = values.and_then(|values| T::of_values(&values)).map(canonical) else {
         return;
@@ -167,6 +187,13 @@ fn read_row<T: Entry>(
         reader.problem(named_at, text);
         return;
     }
+    // A trunk's settings depend on each other. After another problem, a value may be missing that was said.
+    if T::KIND == Kind::Trunk
+        && reader.problems.len() == problems
+        && let Err(fault) = normal(T::KIND, &entry.values())
+    {
+        reader.problem(at, format!("{kind} {name}: {fault}"));
+    }
     entries.insert(name, Placed { entry, at, keys, references });
 }
 
@@ -182,6 +209,8 @@ impl Said {
                 Kind::Queue => self.queues.contains_key(name),
                 Kind::Number => self.numbers.contains_key(name),
                 Kind::Agent => self.agents.contains_key(name),
+                Kind::Trunk => self.trunks.contains_key(name),
+                Kind::Phone => self.phones.contains_key(name),
             };
             let there = current.has(*kind, name);
             let stays = there && (prune == Prune::No || *kind == Kind::Site);
@@ -211,6 +240,8 @@ impl Said {
         look!(queues);
         look!(numbers);
         look!(agents);
+        look!(trunks);
+        look!(phones);
         self.problems.append(&mut found);
     }
 }

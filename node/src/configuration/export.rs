@@ -18,11 +18,13 @@ pub(super) fn text(tenant: TenantId, whole: &Whole) -> String {
     if tenant == TenantId::DEFAULT {
         whole.tenants.values().for_each(|row| entry(&mut text, row));
         whole.sites.values().for_each(|row| entry(&mut text, row));
+        whole.trunks.values().for_each(|row| entry(&mut text, row));
     }
     whole.calendars.values().for_each(|row| entry(&mut text, row));
     whole.queues.values().for_each(|row| entry(&mut text, row));
     whole.numbers.values().for_each(|row| entry(&mut text, row));
     whole.agents.values().for_each(|row| entry(&mut text, row));
+    whole.phones.values().for_each(|row| entry(&mut text, row));
     text
 }
 

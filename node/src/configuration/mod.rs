@@ -57,7 +57,7 @@ use source::{At, Texts};
 /// Problems that are told at a time.
 const PROBLEMS_MAX: usize = 100;
 
-/// What becomes of calendars, queues, numbers and agents that no document speaks of.
+/// What becomes of calendars, queues, numbers, agents, phones and trunks that no document speaks of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Prune {
     /// They stay as they are.
@@ -92,7 +92,7 @@ pub struct Plan {
 /// What becomes of one thing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
-    /// `tenant`, `site`, `calendar`, `queue`, `number` or `agent`.
+    /// `tenant`, `site`, `calendar`, `queue`, `number`, `agent`, `trunk` or `phone`.
     pub kind: &'static str,
     pub name: Name,
     /// New, changed or removed.
@@ -177,7 +177,7 @@ pub fn plan(
     Ok(plan)
 }
 
-/// The whole configuration of a tenant as one document; sites and tenants with the one that every cluster has.
+/// The whole configuration of a tenant as one document; sites, tenants and trunks with the one that every cluster has.
 #[must_use]
 pub fn export(state: &State, tenant: TenantId) -> String {
     export::text(tenant, &Whole::of(state, tenant))
@@ -248,16 +248,18 @@ fn check_sites(said: &mut Said, tenant: TenantId, current: &Whole) {
     }
 }
 
-/// What tenants there are, and may have, is not theirs to say.
+/// What tenants and trunks there are, and what tenants may have, is not theirs to say.
 fn check_tenants(said: &mut Said, tenant: TenantId) {
     if tenant == TenantId::DEFAULT {
         return;
     }
-    for (name, row) in &said.tenants {
+    let tenants = said.tenants.iter().map(|(name, row)| ("tenant", name, row.at));
+    let trunks = said.trunks.iter().map(|(name, row)| ("trunk", name, row.at));
+    for (kind, name, at) in tenants.chain(trunks) {
         let text = format!(
-            "tenant {name} is not a tenant's to change: configure it without --tenant, in a file of its own"
+            "{kind} {name} is not a tenant's to change: configure it without --tenant, in a file of its own"
         );
-        said.problems.push((row.at, text));
+        said.problems.push((at, text));
     }
 }
 
@@ -271,6 +273,8 @@ impl Said {
             Kind::Queue => self.queues.get(name).map(|row| row.at),
             Kind::Number => self.numbers.get(name).map(|row| row.at),
             Kind::Agent => self.agents.get(name).map(|row| row.at),
+            Kind::Trunk => self.trunks.get(name).map(|row| row.at),
+            Kind::Phone => self.phones.get(name).map(|row| row.at),
         }
     }
 
@@ -283,6 +287,8 @@ impl Said {
             Kind::Queue => self.queues.get(name).map(|row| &row.keys),
             Kind::Number => self.numbers.get(name).map(|row| &row.keys),
             Kind::Agent => self.agents.get(name).map(|row| &row.keys),
+            Kind::Trunk => self.trunks.get(name).map(|row| &row.keys),
+            Kind::Phone => self.phones.get(name).map(|row| &row.keys),
         };
         let is_like = |key: &String| key.starts_with(like) || like.starts_with(key.as_str());
         keys?.iter().find(|(key, _)| is_like(key)).map(|(_, at)| *at)
@@ -318,6 +324,10 @@ impl Said {
         target.numbers.extend(numbers);
         let agents = self.agents.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
         target.agents.extend(agents);
+        let trunks = self.trunks.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
+        target.trunks.extend(trunks);
+        let phones = self.phones.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
+        target.phones.extend(phones);
         target
     }
 }
@@ -352,6 +362,7 @@ fn refusals(
             Rejection::OutOfRange { field, .. } => field,
             Rejection::BadRequirement(_) => "requirement",
             Rejection::QueueMustBeServed { .. } => "queues",
+            Rejection::AgentNumberMustBeFree { .. } => "number",
             _ => "",
         };
         let at = Some(key).filter(|key| !key.is_empty());

@@ -2,11 +2,11 @@
 
 use std::{fmt::Write, fs};
 
-use tandem_routing::settings::{Kind, Need, Options, Preset, Setting, Shape};
+use tandem_routing::settings::{EXTRAS_SINCE, Kind, Need, Options, Preset, Setting, Shape};
 
 const HEAD: &str = "# Settings
 
-Every setting of tenants, sites, calendars, queues, numbers and agents. [Files](operating/configuration-as-files.md) and the API use the key, with times in milliseconds.
+Every setting of tenants, sites, calendars, queues, numbers, agents, trunks and phones. [Files](operating/configuration-as-files.md) and the API use the key, with times in milliseconds.
 [`put`, `set` and spreadsheets](operating/queues-and-agents.md) use the option, with times in seconds. A key with a dot is a field of the table above it.
 \"Since\" names the machine version that a setting needs. Generated from `crates/routing/src/settings`: `UPDATE=1 cargo test -p tandem-node reference`.
 ";
@@ -17,6 +17,7 @@ fn values(shape: &Shape) -> String {
         Shape::Whole(0, max) if *max == u64::from(u32::MAX) => "number".to_owned(),
         Shape::Whole(min, max) | Shape::Millis(min, max) => format!("{min}-{max}"),
         Shape::Text(max) => format!("{max} characters"),
+        Shape::Written(syntax) => syntax.word().to_owned(),
         Shape::Name(kind) => kind.map_or("name", Kind::word).to_owned(),
         Shape::OneOf(words) if words.iter().all(|word| word.len() == 1) => {
             format!("`{}`", words.concat())
@@ -27,12 +28,14 @@ fn values(shape: &Shape) -> String {
         Shape::Record(_) => "table".to_owned(),
         Shape::List(of @ Shape::OneOf(_), ..) => format!("[{}]", values(of)),
         Shape::List(of, _, max) => format!("[{}] ×{max}", values(of)),
+        Shape::Map(Shape::OneOf(["0", ..]), of, _) => format!("{{digit={}}}", values(of)),
         Shape::Map(Shape::OneOf(_), of, _) => format!("{{channel={}}}", values(of)),
         Shape::Map(keys, of, max) => format!("{{{}={}}} ×{max}", values(keys), values(of)),
     }
 }
 
-fn row(page: &mut String, prefix: &str, setting: &Setting) {
+/// `since` is the machine version that the heading has named.
+fn row(page: &mut String, prefix: &str, since: u16, setting: &Setting) {
     let options = match &setting.options {
         Options::One(option) => std::slice::from_ref(option),
         Options::Several(options) => options,
@@ -47,7 +50,7 @@ fn row(page: &mut String, prefix: &str, setting: &Setting) {
         (_, Preset::Whole(whole)) => whole.to_string(),
     };
     let mut help = setting.help_text().to_owned();
-    if setting.is_extra() {
+    if setting.is_extra() && setting.since > since {
         write!(help, " Since {}.", setting.since).unwrap();
     }
     if let Some(former) = setting.former {
@@ -61,7 +64,7 @@ fn row(page: &mut String, prefix: &str, setting: &Setting) {
         shape => shape,
     };
     if let Shape::Record(fields) = inner {
-        fields.iter().for_each(|field| row(page, &format!("{key}."), field));
+        fields.iter().for_each(|field| row(page, &format!("{key}."), since, field));
     }
 }
 
@@ -71,8 +74,10 @@ fn the_page_is_current() {
     let mut page = HEAD.to_owned();
     for kind in Kind::ALL {
         let head = "|key|option|values|default|meaning|\n|---|---|---|---|---|";
-        writeln!(page, "\n## `[[{}]]`\n\n{head}", kind.word()).unwrap();
-        kind.settings().iter().for_each(|setting| row(&mut page, "", setting));
+        let since = if kind.since() > EXTRAS_SINCE { kind.since() } else { 0 };
+        let note = if since > 0 { format!("Since {since}.\n\n") } else { String::new() };
+        writeln!(page, "\n## `[[{}]]`\n\n{note}{head}", kind.word()).unwrap();
+        kind.settings().iter().for_each(|setting| row(&mut page, "", since, setting));
     }
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/settings.md");
     if std::env::var_os("UPDATE").is_some() {

@@ -166,7 +166,12 @@ fn unmet(
                 let number = target.numbers.get(&one.name);
                 number.into_iter().for_each(|row| skills(&row.spec.requirement, &mut asked));
             }
-            Kind::Tenant | Kind::Site | Kind::Calendar | Kind::Agent => {}
+            Kind::Tenant
+            | Kind::Site
+            | Kind::Calendar
+            | Kind::Agent
+            | Kind::Trunk
+            | Kind::Phone => {}
         }
         for (skill, level) in asked.into_iter().filter(|(skill, level)| !has(skill, *level)) {
             let at = said.at_key(one.kind, &one.name, "requirement");

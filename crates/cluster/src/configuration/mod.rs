@@ -191,6 +191,8 @@ pub fn subject(command: &QueueCommand) -> Option<String> {
         QueueCommand::PutTenant { name, .. } => format!("tenant {name}"),
         QueueCommand::RemoveTenant { name } => format!("tenant {name} removed"),
         QueueCommand::ChangeSettings { spec, .. } => format!("{} {}", spec.kind.word(), spec.name),
+        QueueCommand::RemoveTrunk { trunk } => format!("trunk {trunk} removed"),
+        QueueCommand::RemovePhone { phone, .. } => format!("phone {phone} removed"),
         // Its steps are counted when they are taken.
         QueueCommand::ApplyPlan { .. } | QueueCommand::UndoPlan { .. } => return None,
         QueueCommand::SetSiteState { .. }
@@ -230,6 +232,7 @@ pub(crate) fn owner(command: &QueueCommand) -> TenantId {
         | QueueCommand::RemoveNumber { tenant, .. }
         | QueueCommand::PutAgent { tenant, .. }
         | QueueCommand::RemoveAgent { tenant, .. }
+        | QueueCommand::RemovePhone { tenant, .. }
         | QueueCommand::ConfigureQueue { tenant, .. }
         | QueueCommand::ConfigureAgent { tenant, .. }
         | QueueCommand::ConfigureNumber { tenant, .. } => *tenant,

@@ -568,6 +568,8 @@ impl<'a> Noting<'a> {
             }
             QueueCommand::ChangeList { tenant, change } => (*tenant, Thing::List, &change.list),
             QueueCommand::RemoveSkill { tenant, skill, .. } => (*tenant, Thing::Skill, skill),
+            QueueCommand::RemoveTrunk { trunk } => (TenantId::CLUSTER, Thing::Trunk, trunk),
+            QueueCommand::RemovePhone { tenant, phone } => (*tenant, Thing::Phone, phone),
             QueueCommand::ChangeSettings { tenant, spec } => {
                 (spec.kind.owner(*tenant), spec.kind.into(), &spec.name)
             }

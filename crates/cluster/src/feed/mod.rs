@@ -232,6 +232,8 @@ pub enum Thing {
     Tenant,
     List,
     Skill,
+    Trunk,
+    Phone,
 }
 
 impl From<Kind> for Thing {
@@ -243,6 +245,8 @@ impl From<Kind> for Thing {
             Kind::Queue => Self::Queue,
             Kind::Number => Self::Number,
             Kind::Agent => Self::Agent,
+            Kind::Trunk => Self::Trunk,
+            Kind::Phone => Self::Phone,
         }
     }
 }

@@ -88,6 +88,8 @@ pub(crate) fn label(command: &Command) -> &'static str {
             QueueCommand::AnswerWritten { .. } => "queue.answer_written",
             QueueCommand::CallBack { .. } => "queue.call_back",
             QueueCommand::ChangeSettings { .. } => "queue.change_settings",
+            QueueCommand::RemoveTrunk { .. } => "queue.remove_trunk",
+            QueueCommand::RemovePhone { .. } => "queue.remove_phone",
         },
         Command::AdmitCall(_) => "admit_call",
         Command::LegRinging(_) => "leg_ringing",
@@ -109,7 +111,7 @@ pub(crate) fn label(command: &Command) -> &'static str {
 }
 
 /// How many labels there are: a command whose sample is missing below is noticed.
-pub(crate) const LABELS: usize = 67;
+pub(crate) const LABELS: usize = 69;
 
 pub(crate) fn queue_commands() -> Vec<QueueCommand> {
     let (tenant, contact) = (TENANT, ContactId { group: GROUP, ordinal: Ordinal(77) });
@@ -389,6 +391,9 @@ pub(crate) fn commands() -> Vec<Command> {
     ];
     commands.extend(queue_commands().into_iter().map(Command::Queue));
     commands.push(Command::Queue(change_settings()));
+    commands.push(Command::Queue(QueueCommand::RemoveTrunk { trunk: name("carrier") }));
+    commands
+        .push(Command::Queue(QueueCommand::RemovePhone { tenant: TENANT, phone: name("desk") }));
     commands
 }
 

@@ -39,12 +39,13 @@ use tandem_routing::{
     digest::{Digest, row_hash},
     entity::{
         Agent, AgentInterval, Callback, Channel, Choice, Contact, ContactState, Decision,
-        FailedOffer, NotReadyReason, Occasion, Preferred, Rival, Tally, WorkState, WrittenContact,
-        WrittenState,
+        FailedOffer, NotReadyReason, Occasion, Phone, Preferred, Rival, Tally, WorkState,
+        WrittenContact, WrittenState,
     },
+    ids::PhoneId,
     name::CallerNumber,
     rules::{Stage, Urgent},
-    settings::{Change, Edit, Extras, IfMissing, Kind, SettingsSpec},
+    settings::{Change, Edit, Extras, IfMissing, Kind, SettingsSpec, Value},
     strategy::Strategy,
     table::{Row, TableTag, decode_row, encode_row, table_byte},
     time::{ClusterTime, Millis, UtcMillis},
@@ -114,13 +115,15 @@ fn log_entries_keep_their_encoding() {
     let mut released = Samples::read("batch-1.hex");
     let mut of_3 = Samples::read("batch-1-since-3.hex");
     let mut of_5 = Samples::read("batch-1-since-5.hex");
+    let mut of_6 = Samples::read("batch-1-since-6.hex");
     let mut seen = std::collections::BTreeSet::new();
     for command in commands() {
         let label = label(&command);
         let samples = match command.since() {
             ..3 => &mut released,
             3..5 => &mut of_3,
-            5.. => &mut of_5,
+            5 => &mut of_5,
+            6.. => &mut of_6,
         };
         seen.insert(label);
         let batch = batch(command);
@@ -197,8 +200,9 @@ fn outcomes_since_5() -> Vec<(&'static str, Outcome)> {
 // Goal: extra settings are read and written as they always were, for each kind of thing, and a start finds them again.
 #[test]
 fn extras_keep_their_encoding() {
-    let mut samples = Samples::read("extras-1.hex");
     for kind in Kind::ALL {
+        let file = if kind.since() < 6 { "extras-1.hex" } else { "extras-1-since-6.hex" };
+        let mut samples = Samples::read(file);
         let values = Arc::new([("display_name".to_owned(), "Sales Ö".into())].into());
         let row = Extras { owner: kind.owner(TENANT), kind, name: name("sales"), values };
         let now = encode_row(&row);
@@ -653,4 +657,36 @@ fn foreign_formats_are_refused() {
     for damaged in [&good[..good.len() - 1], &[], &[good.as_slice(), &[0]].concat()] {
         assert!(matches!(Batch::decode(damaged), Err(BatchError::Damaged(_))), "{damaged:?}");
     }
+}
+
+// Goal: a phone's row and the refusals about phones and trunks keep their encoding, and a start finds both again.
+#[test]
+fn phones_and_trunks_keep_their_encoding() {
+    let mut samples = Samples::read("phone-1.hex");
+    let row = Phone { id: PhoneId(7), tenant: TENANT, name: name("desk"), site: SiteId(2) };
+    let kept = samples.expect("row", &encode_row(&row));
+    assert_eq!(hex(&kept), hex(&encode_row(&row)));
+    assert_eq!(decode_row::<Phone>(&kept), Ok(row));
+    let (number, agent) = ("007".to_owned(), name("amy"));
+    for (label, rejection) in [
+        ("trunk_must_exist", QueueRejection::TrunkMustExist(name("carrier"))),
+        ("phone_must_exist", QueueRejection::PhoneMustExist(name("desk"))),
+        ("user_must_be_free", QueueRejection::UserMustBeFree(name("desk"))),
+        ("agent_number_must_be_free", QueueRejection::AgentNumberMustBeFree { number, agent }),
+    ] {
+        let now = encode_outcome(&Err(Rejection::Queue(rejection)));
+        assert_eq!(hex(&samples.expect(label, &now)), hex(&now), "{label} is written differently");
+    }
+    let mut sim = Sim::center();
+    let site = sim.machine.queue().sites().iter().next().unwrap().name.as_str().into();
+    let hosts = Value::List(vec!["192.0.2.1".into()]);
+    for (kind, key, value) in [(Kind::Phone, "site", site), (Kind::Trunk, "hosts", hosts)] {
+        let changes = vec![Change { key: key.into(), edit: Edit::Set(value) }];
+        let spec = SettingsSpec { kind, name: name("x"), changes, if_missing: IfMissing::Create };
+        sim.queue(QueueCommand::ChangeSettings { tenant: TENANT, spec: Box::new(spec) }).unwrap();
+    }
+    let loaded = Machine::load(GROUP, sim.machine.stored_rows().map(Ok::<_, ()>)).unwrap();
+    assert_eq!(loaded.digest(), sim.machine.digest());
+    assert!(loaded.queue().phone_named(TENANT, &name("x")).is_some());
+    assert!(loaded.queue().trunks().eq(sim.machine.queue().trunks()));
 }

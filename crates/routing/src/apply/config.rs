@@ -234,6 +234,7 @@ impl State {
         if existing.is_none() {
             check::room("agents", self.agents.len(), AGENTS_MAX)?;
             self.quota(tenant, "agents", |usage| usage.agents, |quotas| quotas.agents)?;
+            self.check_no_phone_is(tenant, &spec.name)?;
         }
         let abroad = self.abroad(tenant, existing, rules)?;
         queues.extend(abroad.queues);

@@ -7,6 +7,7 @@ use crate::{
     ids::TenantId,
     name::Name,
     requirement::NamedRequirement,
+    settings::Kind,
     state::State,
 };
 
@@ -60,6 +61,12 @@ impl State {
                     let other = self.tenant_named(other);
                     other.map_or(Ok(()), |other| self.skills_differ(other, service.skills.keys()))
                 })
+            }
+            Command::ChangeSettings { spec, .. } if spec.kind == Kind::Trunk => {
+                differs("trunk", &spec.name, |from| first(&index.extras.trunks, from))
+            }
+            Command::ChangeSettings { tenant, spec } if spec.kind == Kind::Phone => {
+                differs_in("phone", &index.phone_by_name, *tenant, &spec.name)
             }
             Command::ChangeSettings { tenant, spec } => {
                 // A change that does not fit is refused for that.

@@ -12,6 +12,7 @@ mod contacts;
 mod letter_case;
 mod losses;
 mod overflow;
+mod phones;
 mod rebalance;
 mod retire;
 mod settings;
@@ -152,6 +153,8 @@ impl State {
             Command::ChangeSettings { tenant, spec } => {
                 self.change_settings(group, *tenant, spec, events)
             }
+            Command::RemoveTrunk { trunk } => self.remove_trunk(trunk),
+            Command::RemovePhone { tenant, phone } => self.remove_phone(*tenant, phone),
         }
     }
 }

@@ -1,15 +1,16 @@
 //! Changes of single settings. Each is turned into the commands that set a whole thing, so both have the same rules.
 
 use crate::{
-    command::{Command, Event, Rejection, Reply},
+    command::{Command, Event, Rejection, Reply, check},
     ids::{GroupId, TenantId},
-    limits::{SETTING_VALUES_MAX, SITE_WEIGHT_MAX},
+    limits::{SETTING_VALUES_MAX, SITE_WEIGHT_MAX, TRUNKS_MAX},
     name::Name,
     settings::{
         AgentEntry, Change, Entry, Extras, IfMissing, Kind, NumberEntry, QueueEntry, SettingsSpec,
-        SiteEntry, TenantEntry, Values, edit, normal,
+        SiteEntry, TenantEntry, Value, Values, agent, edit, normal, phone,
     },
     state::State,
+    trunk::Trunk,
 };
 
 /// What a change of settings comes to.
@@ -51,6 +52,9 @@ impl State {
         if spec.size() > SETTING_VALUES_MAX {
             return Err(unfit(format!("one change holds at most {SETTING_VALUES_MAX} values")));
         }
+        if *kind == Kind::Phone && self.user_of(tenant, name).is_err() {
+            return Err(unfit("its user, TENANT+NAME, is too long for a name".to_owned()));
+        }
         let mut after = before.clone().unwrap_or_default();
         after.insert(kind.named_by().to_owned(), name.as_str().into());
         for change in changes {
@@ -84,27 +88,67 @@ impl State {
                     Rejection::SettingsMustFit { kind: spec.kind, name: spec.name.clone() }
                 }
             })?;
+        self.admit_extras(tenant, spec, &after)?;
         let mut reply = Reply::Done;
         for command in &commands {
             reply = self.carry_out(group, command, events)?;
         }
         let (kind, name) = (spec.kind, spec.name.clone());
         let values = part(kind, &after, Part::Extras);
-        if values.is_empty() {
-            self.drop_extras(kind, tenant, name);
-        } else {
-            self.extras.insert(Extras {
-                owner: kind.owner(tenant),
-                kind,
-                name,
-                values: values.into(),
-            });
+        self.drop_extras(kind, tenant, name.clone());
+        if !values.is_empty() {
+            let row = Extras { owner: kind.owner(tenant), kind, name, values: values.into() };
+            self.index.extras.add(&row);
+            self.extras.insert(row);
         }
         Ok(reply)
     }
 
+    /// Checks extras against the rest of the state. A phone gets its row: it has no command that could be refused later.
+    fn admit_extras(
+        &mut self,
+        tenant: TenantId,
+        SettingsSpec { kind, name, .. }: &SettingsSpec,
+        after: &Values,
+    ) -> Result<(), Rejection> {
+        let text = |key| after.get(key).and_then(Value::as_text);
+        match kind {
+            Kind::Agent => {
+                let Some(number) = text(agent::NUMBER.key) else { return Ok(()) };
+                let other = self.agent_numbered(tenant, number).filter(|row| row.name != *name);
+                other.map_or(Ok(()), |row| {
+                    let (number, agent) = (number.to_owned(), row.name.clone());
+                    Err(Rejection::AgentNumberMustBeFree { number, agent })
+                })
+            }
+            Kind::Trunk => {
+                if self.trunk_named(name).is_none() {
+                    check::room("trunks", self.trunks().len(), TRUNKS_MAX)?;
+                }
+                let sites = Trunk::of(name.clone(), after).sites;
+                sites.iter().try_for_each(|site| self.site_id(site).map(drop))
+            }
+            Kind::Phone => {
+                let site = text(phone::SITE.key).and_then(|site| site.parse().ok());
+                let unfit = || Rejection::SettingsMustFit { kind: *kind, name: name.clone() };
+                let site = self.site_id(&site.ok_or_else(unfit)?)?;
+                self.put_phone(tenant, name, site)
+            }
+            Kind::Tenant | Kind::Site | Kind::Calendar | Kind::Queue | Kind::Number => Ok(()),
+        }
+    }
+
+    /// A trunk is its row of extras, which is never empty: it says where the carrier is.
+    pub(super) fn remove_trunk(&mut self, name: &Name) -> Result<Reply, Rejection> {
+        self.trunk_named(name).ok_or_else(|| Rejection::TrunkMustExist(name.clone()))?;
+        self.drop_extras(Kind::Trunk, TenantId::CLUSTER, name.clone());
+        Ok(Reply::Done)
+    }
+
     pub(crate) fn drop_extras(&mut self, kind: Kind, tenant: TenantId, name: Name) {
-        self.extras.remove(&(kind.owner(tenant), kind, name));
+        if let Some(row) = self.extras.remove(&(kind.owner(tenant), kind, name)) {
+            self.index.extras.remove(row);
+        }
     }
 }
 
@@ -135,6 +179,7 @@ fn commands(
     let before = before.unwrap_or(&nothing);
     Some(match kind {
         Kind::Calendar => return None,
+        Kind::Trunk | Kind::Phone => Vec::new(),
         Kind::Tenant => {
             let TenantEntry { name, quotas, .. } = Entry::of_values(after)?;
             vec![Command::PutTenant { name, quotas }]

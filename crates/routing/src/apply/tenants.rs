@@ -49,6 +49,7 @@ impl State {
             ("numbers", usage.numbers),
             ("agents", usage.agents),
             ("contacts", usage.contacts),
+            ("phones", u32::try_from(self.phones_of(id).count()).unwrap_or(u32::MAX)),
         ];
         if let Some((what, count)) = owns.into_iter().find(|(_, count)| *count > 0) {
             return Err(Rejection::TenantMustOwnNothing(name.clone(), count, what.to_owned()));

@@ -23,7 +23,7 @@ use crate::{
     ids::{AgentId, ContactId, OfferNumber, Ordinal, TenantId},
     name::{CallerNumber, Name},
     rules::{NamedQueueRules, Target},
-    settings::{EXTRAS_SINCE, SettingsSpec},
+    settings::{SettingsSpec, TELEPHONY_SINCE},
     time::{Millis, UtcMillis},
 };
 
@@ -239,6 +239,10 @@ pub enum Command {
     },
     /// Changes the settings that it names, of one thing; all others stay.
     ChangeSettings { tenant: TenantId, spec: Box<SettingsSpec> },
+    /// Removes a trunk. [`Command::ChangeSettings`] creates one.
+    RemoveTrunk { trunk: Name },
+    /// Removes a phone that is no agent's own. [`Command::ChangeSettings`] creates one.
+    RemovePhone { tenant: TenantId, phone: Name },
 }
 
 impl Command {
@@ -285,7 +289,8 @@ impl Command {
             | Self::EnqueueWritten { .. }
             | Self::AnswerWritten { .. }
             | Self::CallBack { .. } => 2,
-            Self::ChangeSettings { .. } => EXTRAS_SINCE,
+            Self::ChangeSettings { spec, .. } => spec.kind.since(),
+            Self::RemoveTrunk { .. } | Self::RemovePhone { .. } => TELEPHONY_SINCE,
         }
     }
 }

@@ -200,6 +200,17 @@ pub enum Rejection {
         "{what} {new} differs from {what} {existing} only by letter case: write {existing}, or choose another name"
     )]
     NameMustDiffer { what: String, new: Name, existing: Name },
+    #[error("there is no trunk {0}; `tandem trunk list` shows them")]
+    TrunkMustExist(Name),
+    #[error("there is no phone {0}; `tandem phone list` shows them")]
+    PhoneMustExist(Name),
+    /// It does not say whose user it is: that may be another tenant's.
+    #[error("an agent or a phone registers as {0} already, and two cannot: choose another name")]
+    UserMustBeFree(Name),
+    #[error(
+        "agent {agent} has the number {number} already: choose another, or change theirs first"
+    )]
+    AgentNumberMustBeFree { number: String, agent: Name },
 }
 
 impl Rejection {

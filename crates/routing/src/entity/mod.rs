@@ -12,6 +12,7 @@ mod coming;
 mod contact;
 mod decision;
 mod interval;
+mod phone;
 mod plan;
 mod queue;
 mod tenant;
@@ -23,7 +24,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     ids::{
-        AgentId, CalendarId, ContactId, OfferNumber, Ordinal, QueueId, SiteId, SkillId, TenantId,
+        AgentId, CalendarId, ContactId, OfferNumber, Ordinal, PhoneId, QueueId, SiteId, SkillId,
+        TenantId,
     },
     name::{CallerNumber, Name},
     requirement::SharedRequirement,
@@ -44,6 +46,7 @@ pub use channel::{Capacity, Channel, Channels, InterruptibleBy, Most, NoChannel,
 pub use contact::{Contact, ContactState, ContactV1, EndReason, Entry, Preferred, WaitKey};
 pub use decision::{Choice, Decision, FailedOffer, Occasion, Rival};
 pub use interval::{AgentInterval, QueueInterval, SiteInterval, interval_of};
+pub use phone::Phone;
 pub use plan::{Direction, MembershipChange, Plan, WeightChange};
 pub use queue::{Moves, Progress, Queue, Retirement, SiteChoice};
 pub use tenant::{ListUse, ListedCaller, Matches, Quotas, Tenant, Usage};
@@ -533,6 +536,7 @@ row!(
     |r| r.owner,
     |id| [&[id.1 as u8], id.2.as_str().as_bytes()].concat()
 );
+row!(Phone, Phone, Ordered, PhoneId, |r| r.id, |r| r.tenant, |id| id.0.to_be_bytes());
 row!(Plan, Plan, Ordered, Ordinal, |r| r.id, |r| r.tenant, |id| id.0.to_be_bytes());
 row!(Work, Work, Ordered, u64, |r| r.number, |_| TenantId::CLUSTER, |id| id.to_be_bytes());
 

@@ -6,13 +6,14 @@ use super::{
     Deadline, Index, SiteLoad,
     board::ReadyKey,
     channel_agents::ChannelAgents,
+    extras::ExtrasIndex,
     filter::Attribute,
     queue_lines::{ClassId, ClassKey, KeptFor, Line, LineKind, QueueLines},
     site_seats::{Order, Seat},
 };
 use crate::{
     entity::{Usage, WaitKey},
-    ids::{AgentId, CalendarId, ContactId, QueueId, SiteId, SkillId, TenantId},
+    ids::{AgentId, CalendarId, ContactId, PhoneId, QueueId, SiteId, SkillId, TenantId},
     name::{CallerNumber, Name},
     strategy::Strategy,
     time::ClusterTime,
@@ -27,6 +28,8 @@ pub(crate) struct Comparable<'a> {
     agents: &'a BTreeMap<(TenantId, Name), AgentId>,
     calendars: &'a BTreeMap<(TenantId, Name), CalendarId>,
     tenants: &'a BTreeMap<Name, TenantId>,
+    phones: &'a BTreeMap<(TenantId, Name), PhoneId>,
+    extras: &'a ExtrasIndex,
     usage: BTreeMap<TenantId, Usage>,
     loads: BTreeMap<SiteId, SiteLoad>,
     deadlines: &'a BTreeSet<(ClusterTime, Deadline)>,
@@ -85,6 +88,8 @@ impl Index {
             agents: &self.agent_by_name,
             calendars: &self.calendar_by_name,
             tenants: &self.tenant_by_name,
+            phones: &self.phone_by_name,
+            extras: &self.extras,
             loads: self.loads.iter().map(|(site, load)| (SiteId(site), *load)).collect(),
             usage: self
                 .usage

@@ -13,6 +13,7 @@ mod classes;
 mod compare;
 mod contacts;
 mod dense;
+mod extras;
 pub(crate) mod filter;
 pub(crate) mod indexed;
 mod planes;
@@ -25,6 +26,7 @@ use self::{
     board::{Fit, ReadyKey, Scope, Sites},
     channel_agents::ChannelAgents,
     dense::Dense,
+    extras::ExtrasIndex,
     filter::{Attribute, Columns},
     indexed::{IndexedAgent, IndexedContact},
     planes::Column,
@@ -37,7 +39,8 @@ use crate::{
         WallAnchor,
     },
     ids::{
-        AgentId, CalendarId, ContactId, OfferNumber, Ordinal, QueueId, SiteId, SkillId, TenantId,
+        AgentId, CalendarId, ContactId, OfferNumber, Ordinal, PhoneId, QueueId, SiteId, SkillId,
+        TenantId,
     },
     name::{CallerNumber, Name},
     requirement::SharedRequirement,
@@ -82,6 +85,8 @@ pub(crate) struct Index {
     pub(crate) agent_by_name: BTreeMap<(TenantId, Name), AgentId>,
     pub(crate) calendar_by_name: BTreeMap<(TenantId, Name), CalendarId>,
     pub(crate) tenant_by_name: BTreeMap<Name, TenantId>,
+    pub(crate) phone_by_name: BTreeMap<(TenantId, Name), PhoneId>,
+    pub(crate) extras: ExtrasIndex,
     /// The load of each site. Empty entries are removed.
     loads: Dense<SiteLoad>,
     /// What each tenant has.

@@ -2,7 +2,8 @@
 
 use super::{
     Kind, Opt, Options, Order, Setting, Shape,
-    Shape::{List, Map, Name, OneOf, Record, Text, Whole},
+    Shape::{List, Map, Name, OneOf, Record, Text, Whole, Written},
+    Syntax,
 };
 use crate::limits::{
     ATTRIBUTES_PER_AGENT_MAX, CAPACITY_MAX, DISPLAY_NAME_LEN_MAX, LEVEL_MAX, QUEUES_PER_AGENT_MAX,
@@ -22,6 +23,8 @@ settings! { AGENT:
         .option("display-name").since(5);
     /// A note about the agent.
     DESCRIPTION = Setting::new("description", Text(1_000)).option("description").since(5);
+    /// Colleagues dial it, and the agent signs in with it. Unique in the tenant.
+    NUMBER = Setting::new("number", Written(Syntax::Digits)).option("number").since(6);
     /// Where they sit.
     SITE = Setting::new("site", Name(Some(Kind::Site))).required().option("site");
     /// The queues that they serve.

@@ -2,11 +2,12 @@
 
 use super::{
     Setting, Shape,
-    Shape::{Hours, Name, Whole},
+    Shape::{Hours, Map, Name, OneOf, Whole},
 };
 use crate::limits::SITE_WEIGHT_MAX;
 
 const COUNT: Shape = Whole(0, u32::MAX as u64);
+const DIGIT: Shape = OneOf(&["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"]);
 
 settings! { TENANT:
     /// The tenant's name. Every cluster has `default`.
@@ -19,6 +20,9 @@ settings! { TENANT:
     QUOTA_AGENTS = Setting::new("agents", COUNT).unset_means("no quota").option("agents");
     /// How many contacts, waiting or talking. Further callers hear busy (486).
     QUOTA_CONTACTS = Setting::new("contacts", COUNT).unset_means("no quota").option("contacts");
+    /// The not-ready reason for each digit after `*51`.
+    BREAK_REASONS = Setting::new("break_reasons", Map(&DIGIT, &Name(None), 10))
+        .option_as("break-reason", "DIGIT=REASON").since(6);
 }
 
 settings! { SITE:

@@ -3,18 +3,19 @@
 use std::collections::BTreeMap;
 
 use super::{
-    AgentEntry, CalendarEntry, Entry, Kind, NumberEntry, QueueEntry, Setting, SiteEntry,
-    TenantEntry, Value, Values,
+    AgentEntry, CalendarEntry, Entry, Kind, NumberEntry, PhoneEntry, QueueEntry, Setting,
+    SiteEntry, TenantEntry, TrunkEntry, Value, Values,
 };
 use crate::{
     command::{
         AgentRules, AgentSpec, NumberRules, NumberSpec, QueueSpec, Rejection, ServiceAbroad,
     },
-    entity::{Agent, Calendar, Number, Queue, Site, Tenant},
+    entity::{Agent, Calendar, Number, Phone, Queue, Site, Tenant},
     ids::{AgentId, QueueId, SiteId, SkillId, TenantId},
     name::Name,
     requirement::{BoundRequirement, NamedRequirement, Requirement, Translate},
     state::State,
+    trunk::Trunk,
 };
 
 impl State {
@@ -58,6 +59,14 @@ impl State {
             Kind::Agent => {
                 let row = self.agent_named(tenant, name);
                 (row.map(|row| AgentEntry::of(self, row).values()), Rejection::AgentMustExist)
+            }
+            Kind::Trunk => {
+                let row = self.trunk_named(name);
+                (row.map(|row| TrunkEntry::of(self, row).values()), Rejection::TrunkMustExist)
+            }
+            Kind::Phone => {
+                let row = self.phone_named(tenant, name);
+                (row.map(|row| PhoneEntry::of(self, row).values()), Rejection::PhoneMustExist)
             }
         };
         found.ok_or_else(|| missing(name.clone()))
@@ -206,6 +215,23 @@ impl AgentEntry {
             capacity: row.capacity,
         };
         Self { spec, rules, extras: state.extras_of(Kind::Agent, row.tenant, &row.name) }
+    }
+}
+
+impl TrunkEntry {
+    /// What the state says of a trunk.
+    #[must_use]
+    pub fn of(state: &State, trunk: &Trunk) -> Self {
+        let extras = state.extras_of(Kind::Trunk, TenantId::CLUSTER, &trunk.name);
+        Self { name: trunk.name.clone(), extras }
+    }
+}
+
+impl PhoneEntry {
+    /// What a row says.
+    #[must_use]
+    pub fn of(state: &State, row: &Phone) -> Self {
+        Self { name: row.name.clone(), extras: state.extras_of(Kind::Phone, row.tenant, &row.name) }
     }
 }
 

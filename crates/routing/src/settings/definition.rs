@@ -1,6 +1,6 @@
 //! What a definition says of a setting, and the check of a value against it.
 
-use super::{EXTRAS_SINCE, Kind, Value, Values};
+use super::{EXTRAS_SINCE, Kind, Syntax, Value, Values};
 use crate::{name::Name, requirement::NamedRequirement, time::Millis};
 
 /// The definition of one setting.
@@ -29,6 +29,8 @@ pub enum Shape {
     Millis(u64, u64),
     /// One line of at most so many characters.
     Text(usize),
+    /// A text with a syntax.
+    Written(Syntax),
     /// A name; with a kind, that of something that must exist.
     Name(Option<Kind>),
     OneOf(&'static [&'static str]),
@@ -210,7 +212,12 @@ impl Shape {
     pub const fn is_text(&self) -> bool {
         matches!(
             self,
-            Self::Text(_) | Self::Name(_) | Self::OneOf(_) | Self::Requirement | Self::Hours
+            Self::Text(_)
+                | Self::Written(_)
+                | Self::Name(_)
+                | Self::OneOf(_)
+                | Self::Requirement
+                | Self::Hours
         )
     }
 
@@ -221,6 +228,7 @@ impl Shape {
             Self::Flag => "true or false",
             Self::Whole(..) | Self::Millis(..) => "a whole number",
             Self::Text(_) => "a text in quotes",
+            Self::Written(syntax) => syntax.wanted(),
             Self::Name(_) => "a name in quotes",
             Self::OneOf(words) => return format!("one of {}", words.join(", ")),
             Self::Requirement => "a requirement in quotes, as \"spanish >= 5\"",
@@ -250,6 +258,9 @@ impl Shape {
                 // They would let a text move a terminal's cursor, or begin a line of a log.
                 let plain = !text.contains(char::is_control);
                 must(plain, || "be one line without control characters".to_owned())
+            }
+            (Self::Written(syntax), Value::Text(text)) => {
+                must(syntax.allows(text), || format!("be {}, not {text:?}", syntax.wanted()))
             }
             (Self::Name(_), Value::Text(text)) => {
                 text.parse::<Name>().map(drop).map_err(|error| error.to_string())

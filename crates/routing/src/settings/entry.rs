@@ -6,7 +6,7 @@ use super::{
     Kind, Value, Values, agent, center,
     definition::check_record,
     field::{Field, record, unnamed},
-    number, queue,
+    number, phone, queue, trunk,
 };
 use crate::{
     command::{AgentRules, AgentSpec, NumberRules, NumberSpec, QueueSpec},
@@ -91,6 +91,18 @@ pub struct AgentEntry {
     pub extras: Values,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TrunkEntry {
+    pub name: Name,
+    pub extras: Values,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PhoneEntry {
+    pub name: Name,
+    pub extras: Values,
+}
+
 impl QueueEntry {
     /// With its requirements in one spelling, so that equal queues compare equal.
     #[must_use]
@@ -140,6 +152,12 @@ pub fn normal(kind: Kind, values: &Values) -> Result<Values, String> {
         Kind::Queue => QueueEntry::checked(values)?.canonical().values(),
         Kind::Number => NumberEntry::checked(values)?.canonical().values(),
         Kind::Agent => AgentEntry::checked(values)?.values(),
+        Kind::Trunk => {
+            let values = TrunkEntry::checked(values)?.values();
+            trunk::check(&values)?;
+            values
+        }
+        Kind::Phone => PhoneEntry::checked(values)?.values(),
     })
 }
 
@@ -186,6 +204,14 @@ macro_rules! entry {
         }
     };
 }
+
+entry!(TrunkEntry, Trunk, name, Self { name: unnamed(), extras: Values::new() }, {
+    trunk::NAME => name;
+});
+
+entry!(PhoneEntry, Phone, name, Self { name: unnamed(), extras: Values::new() }, {
+    phone::NAME => name;
+});
 
 // The fields that the first release stored. These lists are closed: a later setting is an extra.
 

@@ -1,6 +1,6 @@
-//! Every setting of tenants, sites, calendars, queues, numbers and agents, defined once.
+//! Every setting of tenants, sites, calendars, queues, numbers, agents, trunks and phones, defined once.
 //!
-//! A definition is a constant in [`queue`], [`agent`], [`number`] or [`center`]. The keys of files, the API, the
+//! A definition is a constant in [`queue`], [`agent`], [`number`], [`trunk`], [`phone`] or [`center`]. The keys of files, the API, the
 //! options of the command line, the columns of spreadsheets, `docs/settings.md`, range checks and differences follow
 //! from it (`docs/adr/0025-one-definition-per-setting.md`).
 //!
@@ -20,13 +20,17 @@ macro_rules! settings {
 pub mod agent;
 pub mod center;
 pub mod number;
+pub mod phone;
 pub mod queue;
+pub mod trunk;
 
 mod change;
 mod current;
 mod definition;
 mod entry;
 mod field;
+mod read;
+mod syntax;
 #[cfg(test)]
 mod tests;
 mod value;
@@ -40,14 +44,19 @@ pub use self::{
     current::Spelling,
     definition::{Need, Opt, Options, Order, Preset, Setting, Shape, unmet_choice},
     entry::{
-        AgentEntry, CalendarEntry, Entry, NumberEntry, QueueEntry, SiteEntry, TenantEntry, normal,
+        AgentEntry, CalendarEntry, Entry, NumberEntry, PhoneEntry, QueueEntry, SiteEntry,
+        TenantEntry, TrunkEntry, normal,
     },
+    read::Answering,
+    syntax::Syntax,
     value::{Value, Values},
 };
 use crate::{ids::TenantId, name::Name};
 
 /// The machine version that brought [`Extras`] and the command that changes single settings.
 pub const EXTRAS_SINCE: u16 = 5;
+/// The machine version that brought trunks, phones, and the settings of transfers.
+pub const TELEPHONY_SINCE: u16 = 6;
 
 /// What has settings. Appended to, never reordered: the position is the encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -58,11 +67,35 @@ pub enum Kind {
     Queue,
     Number,
     Agent,
+    Trunk,
+    Phone,
 }
 
 impl Kind {
-    pub const ALL: [Self; 6] =
-        [Self::Tenant, Self::Site, Self::Calendar, Self::Queue, Self::Number, Self::Agent];
+    pub const ALL: [Self; 8] = [
+        Self::Tenant,
+        Self::Site,
+        Self::Calendar,
+        Self::Queue,
+        Self::Number,
+        Self::Agent,
+        Self::Trunk,
+        Self::Phone,
+    ];
+
+    /// The machine version that can change its settings one by one.
+    #[must_use]
+    pub const fn since(self) -> u16 {
+        match self {
+            Self::Tenant
+            | Self::Site
+            | Self::Calendar
+            | Self::Queue
+            | Self::Number
+            | Self::Agent => EXTRAS_SINCE,
+            Self::Trunk | Self::Phone => TELEPHONY_SINCE,
+        }
+    }
 
     /// The word for one of them, and the name of its table in files.
     #[must_use]
@@ -74,6 +107,8 @@ impl Kind {
             Self::Queue => "queue",
             Self::Number => "number",
             Self::Agent => "agent",
+            Self::Trunk => "trunk",
+            Self::Phone => "phone",
         }
     }
 
@@ -87,6 +122,8 @@ impl Kind {
             Self::Queue => queue::QUEUE,
             Self::Number => number::NUMBER,
             Self::Agent => agent::AGENT,
+            Self::Trunk => trunk::TRUNK,
+            Self::Phone => phone::PHONE,
         }
     }
 
@@ -96,12 +133,12 @@ impl Kind {
         self.settings()[0].key
     }
 
-    /// Who owns one that this tenant speaks of: sites and tenants belong to the cluster.
+    /// Who owns one that this tenant speaks of: sites, tenants and trunks belong to the cluster.
     #[must_use]
     pub const fn owner(self, tenant: TenantId) -> TenantId {
         match self {
-            Self::Tenant | Self::Site => TenantId::CLUSTER,
-            Self::Calendar | Self::Queue | Self::Number | Self::Agent => tenant,
+            Self::Tenant | Self::Site | Self::Trunk => TenantId::CLUSTER,
+            Self::Calendar | Self::Queue | Self::Number | Self::Agent | Self::Phone => tenant,
         }
     }
 }

@@ -2,10 +2,12 @@
 
 use super::{
     Kind, Opt, Options, Order, Setting,
-    Shape::{Flag, List, Millis, Name, Record, Requirement, Whole},
+    Shape::{Flag, List, Millis, Name, OneOf, Record, Requirement, Whole},
     queue::HOUR_MS,
 };
 use crate::limits::{LISTS_PER_NUMBER_MAX, PRIORITY_MAX};
+
+pub(super) const BY_AGENT: &str = "by-agent";
 
 settings! { NUMBER:
     /// The number as it is called.
@@ -26,6 +28,9 @@ settings! { NUMBER:
             Opt { name: "only", form: "LIST" },
             Opt { name: "list-priority", form: "LIST=PRIORITY" },
         ]));
+    /// When its calls are answered. With `by-agent`, callers wait in early media.
+    ANSWER = Setting::new("answer", OneOf(&["at-once", BY_AGENT]))
+        .default_word("at-once").option("answer").since(6);
 }
 
 settings! { PREFER_FIELDS:

@@ -2,15 +2,16 @@
 
 use super::{
     Kind, Options, Order, Setting,
-    Shape::{Flag, List, Millis, Name, OneOf, Record, Requirement, Text, Whole},
+    Shape::{Flag, List, Millis, Name, OneOf, Record, Requirement, Text, Whole, Written},
+    Syntax,
     definition::words,
 };
 use crate::{
     entity::SiteChoice,
     limits::{
         ALSO_MAX, CALLBACK_RING_MS_MAX, CALLBACK_TRIES_MAX, CALLBACK_WITHIN_MS_MAX,
-        DISPLAY_NAME_LEN_MAX, HYSTERESIS_PERCENT_MAX, OVERFLOWS_MAX, QUEUE_LENGTH_MAX,
-        QUEUE_WEIGHT_MAX, RESERVE_LEVELS_MAX, RULE_AFTER_MS_MAX, STEPS_MAX,
+        DISPLAY_NAME_LEN_MAX, HYSTERESIS_PERCENT_MAX, OUTSIDE_NUMBERS_MAX, OVERFLOWS_MAX,
+        QUEUE_LENGTH_MAX, QUEUE_WEIGHT_MAX, RESERVE_LEVELS_MAX, RULE_AFTER_MS_MAX, STEPS_MAX,
     },
     rules::Load,
     strategy::Strategy,
@@ -100,6 +101,15 @@ settings! { QUEUE:
         .option_as("also", "QUEUE[:SECONDS]");
     /// How callers are called back.
     CALLBACK = Setting::new("callback", Record(CALLBACK_FIELDS)).options(Options::PerField);
+    /// A caller on hold for longer is listed.
+    HOLD_MAX_MS = Setting::new("hold_max_ms", Millis(1_000, HOUR_MS))
+        .default(120_000).option("hold-max").since(6);
+    /// Its callers may be transferred to numbers that begin so, as `+49`.
+    OUTSIDE_NUMBERS = Setting::new(
+        "outside_numbers", List(&Written(Syntax::Prefix), Order::Unique, OUTSIDE_NUMBERS_MAX),
+    ).option("outside-number").since(6);
+    /// The Alert-Info header, by which phones choose a ring tone.
+    ALERT_INFO = Setting::new("alert_info", Text(200)).option("alert-info").since(6);
 }
 
 settings! { AFTER_DECLINE_FIELDS:

@@ -135,6 +135,7 @@ impl State {
         const TENANT: u8 = TableTag::Tenant as u8;
         const LISTED_CALLER: u8 = TableTag::ListedCaller as u8;
         const EXTRAS: u8 = TableTag::Extras as u8;
+        const PHONE: u8 = TableTag::Phone as u8;
         let common = &mut self.common;
         Some(match tag {
             COUNTERS => self.counters_row.load(key, value, digest),
@@ -159,6 +160,7 @@ impl State {
             TENANT => self.tenants.load(key, value, digest),
             LISTED_CALLER => self.listed.load(key, value, digest),
             EXTRAS => self.extras.load(key, value, digest),
+            PHONE => self.phones.load(key, value, digest),
             _ => return None,
         })
     }
@@ -194,6 +196,7 @@ impl State {
             .chain(self.tenants.stored_rows(group))
             .chain(self.listed.stored_rows(group))
             .chain(self.extras.stored_rows(group))
+            .chain(self.phones.stored_rows(group))
     }
 
     /// Indexes built from the rows alone.
@@ -239,6 +242,10 @@ impl State {
             index.name_agents(number.named_agents(), 1);
             index.use_of(number.tenant).numbers += 1;
         }
+        for phone in self.phones.iter() {
+            index.phone_by_name.insert((phone.tenant, phone.name.clone()), phone.id);
+        }
+        self.extras.iter().for_each(|row| index.extras.add(row));
         self.index = index;
         let sites: Vec<SiteId> = self.sites.iter().map(|site| site.id).collect();
         sites.into_iter().for_each(|site| self.follow_site(site));

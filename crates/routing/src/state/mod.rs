@@ -7,8 +7,8 @@ use self::{common::Common, counting::Spent};
 use crate::{
     entity::{
         Agent, AgentInterval, Calendar, Channel, Contact, Counters, LastAgent, ListedCaller,
-        Number, Offer, Plan, Queue, QueueInterval, Reservation, Site, SiteInterval, Skill, Tenant,
-        WaitKey, Work, WorkItem,
+        Number, Offer, Phone, Plan, Queue, QueueInterval, Reservation, Site, SiteInterval, Skill,
+        Tenant, WaitKey, Work, WorkItem,
     },
     ids::{AgentId, CalendarId, ContactId, OfferNumber, QueueId, SiteId, SkillId, TenantId},
     index::{
@@ -48,6 +48,7 @@ pub struct State {
     pub(crate) tenants: Table<Tenant>,
     pub(crate) listed: Table<ListedCaller>,
     pub(crate) extras: Table<Extras>,
+    pub(crate) phones: Table<Phone>,
     pub(crate) plans: Table<Plan>,
     pub(crate) work: Table<Work>,
     pub(crate) index: Index,
@@ -74,7 +75,7 @@ macro_rules! each_table {
         each_table! { in $state, $table, $body,
             counters_row sites skills queues numbers agents contacts offers reservations work
             last_agents queue_intervals site_intervals plans agent_intervals calendars tenants
-            listed extras
+            listed extras phones
         }
     };
     (in $state:expr, $table:ident, $body:expr, $($name:ident)*) => {{

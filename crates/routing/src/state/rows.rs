@@ -36,6 +36,7 @@ impl State {
             tenants: self.tenants.clone(),
             listed: Table::default(),
             extras: self.extras.clone(),
+            phones: self.phones.clone(),
             plans: self.plans.clone(),
             work: self.work.clone(),
             index: Index::default(),

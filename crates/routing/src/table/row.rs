@@ -92,6 +92,7 @@ pub enum TableTag {
     Tenant = 17,
     ListedCaller = 18,
     Extras = 19,
+    Phone = 20,
     // crates/cluster
     Header = 32,
     Node = 33,

@@ -104,6 +104,9 @@ impl Judge {
             Command::ChangeSettings { .. } => {
                 unreachable!("histories use the commands that it is turned into")
             }
+            Command::RemoveTrunk { .. } | Command::RemovePhone { .. } => {
+                unreachable!("histories have neither: they decide nothing in the queue")
+            }
             Command::Accept { offer, contact } => self.connects(*offer, *contact),
             Command::Decline { offer, contact, .. } => {
                 self.offers.get(offer).is_some_and(|(of, ..)| of == contact)

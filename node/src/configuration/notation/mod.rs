@@ -4,7 +4,7 @@
 //! has colons between its fields. A few options of the first release have their own (`irregular`).
 
 use tandem_routing::settings::{
-    Change, Edit, Kind, Need, Opt, Options, Setting, Shape, Value, Values, edit,
+    Change, Edit, Kind, Need, Opt, Options, Setting, Shape, Syntax, Value, Values, edit,
 };
 
 use super::text::bare;
@@ -79,6 +79,10 @@ impl Notation {
                 Shape::Name(Some(Kind::Site)) => "SITE",
                 Shape::Name(Some(Kind::Calendar)) => "CALENDAR",
                 Shape::Name(_) => "NAME",
+                Shape::Written(Syntax::Digits) => "DIGITS",
+                Shape::Written(Syntax::Prefix) => "PREFIX",
+                Shape::Written(Syntax::Host) => "HOST[:PORT]",
+                Shape::Written(Syntax::Network) => "NETWORK",
                 Shape::OneOf(_) => "WORD",
                 Shape::Requirement => "REQUIREMENT",
                 Shape::List(item, ..) => of(item),
@@ -220,9 +224,12 @@ fn read(shape: &Shape, text: &str) -> Result<Value, Unread> {
             }
             Value::Table(values)
         }
-        Shape::Text(_) | Shape::Name(_) | Shape::OneOf(_) | Shape::Requirement | Shape::Hours => {
-            text.into()
-        }
+        Shape::Text(_)
+        | Shape::Written(_)
+        | Shape::Name(_)
+        | Shape::OneOf(_)
+        | Shape::Requirement
+        | Shape::Hours => text.into(),
     })
 }
 

@@ -14,8 +14,8 @@ use tandem_routing::{
         NamedQueueRules, Overflow, OwnRequirement, Step, Target, Trigger, Urgency,
     },
     settings::{
-        self, AgentEntry, CalendarEntry, Change, Edit, Entry, Kind, NumberEntry, QueueEntry,
-        Setting, Shape, SiteEntry, TenantEntry, Values,
+        self, AgentEntry, CalendarEntry, Change, Edit, Entry, Kind, NumberEntry, PhoneEntry,
+        QueueEntry, Setting, Shape, SiteEntry, Syntax, TenantEntry, TrunkEntry, Values,
     },
     state::State,
     strategy::Strategy as Asked,
@@ -76,18 +76,43 @@ fn requirement() -> impl Strategy<Value = NamedRequirement> {
     tree.prop_map(|term| term.canonical()).prop_filter("too large", |term| term.check().is_ok())
 }
 
+fn value(shape: &Shape) -> BoxedStrategy<settings::Value> {
+    let word = |words: &'static [&'static str]| {
+        proptest::sample::select(words).prop_map(Into::into).boxed()
+    };
+    match *shape {
+        Shape::Text(_) => "[^\\pC\\s]\\PC{0,8}[a-z]".prop_map(settings::Value::Text).boxed(),
+        Shape::Whole(min, max) | Shape::Millis(min, max) => {
+            (min..=max).prop_map(settings::Value::Whole).boxed()
+        }
+        Shape::OneOf(words) => word(words),
+        Shape::Flag => Just(settings::Value::Flag(true)).boxed(),
+        Shape::Name(Some(Kind::Site)) => word(SITES),
+        Shape::Name(None) => word(SKILLS),
+        // So few that agents take each other's.
+        Shape::Written(Syntax::Digits) => word(&["1", "01", "1001"]),
+        Shape::Written(Syntax::Prefix) => word(&["+49", "+1"]),
+        Shape::Written(Syntax::Host) => {
+            word(&["192.0.2.1", "[2001:db8::1]:5070", "sip.example.net"])
+        }
+        Shape::Written(Syntax::Network) => word(&["192.0.2.0/24", "2001:db8::1"]),
+        Shape::List(of, ..) => proptest::collection::btree_set(value(of), 1..3)
+            .prop_map(|items| settings::Value::List(items.into_iter().collect()))
+            .boxed(),
+        Shape::Map(keys, of, _) => {
+            let key = value(keys).prop_map(|key| api_text::write(&key));
+            proptest::collection::btree_map(key, value(of), 1..3)
+                .prop_map(settings::Value::Table)
+                .boxed()
+        }
+        other => panic!("make values of {other:?} up"),
+    }
+}
+
 /// Some of a kind's extras, whichever there are.
 fn extras(kind: Kind) -> impl Strategy<Value = Values> {
     let one = |setting: &'static Setting| {
-        let value = match setting.shape {
-            Shape::Text(_) => "[^\\pC\\s]\\PC{0,8}[a-z]".prop_map(settings::Value::Text).boxed(),
-            Shape::Whole(min, max) | Shape::Millis(min, max) => {
-                (min..=max).prop_map(settings::Value::Whole).boxed()
-            }
-            Shape::OneOf(words) => proptest::sample::select(words).prop_map(Into::into).boxed(),
-            Shape::Flag => Just(settings::Value::Flag(true)).boxed(),
-            other => panic!("make values of {other:?} up"),
-        };
+        let value = value(&setting.shape);
         proptest::option::of(value).prop_map(move |value| {
             let value = value.filter(|value| Some(value) != setting.default_value().as_ref());
             value.map(|value| (setting.key.to_owned(), value))
@@ -268,9 +293,10 @@ prop_compose! {
         priority in 0..=10u8,
         prefers in proptest::option::of((one_of(AGENTS), ms(3_600_000))),
         lists in proptest::collection::vec((one_of(&["pests", "a.b"]), list_use()), 0..3),
+        extras in extras(Kind::Number),
     ) -> NumberEntry {
         let spec = NumberSpec { number: name("-"), queue, requirement, priority };
-        NumberEntry { spec, rules: NumberRules { prefers, lists }, extras: Values::new() }
+        NumberEntry { spec, rules: NumberRules { prefers, lists }, extras }
     }
 }
 
@@ -285,19 +311,21 @@ prop_compose! {
     /// A configuration in which everything that is spoken of is there.
     fn whole()(
         weights in proptest::collection::vec((0..=100u16, proptest::option::of(any::<u32>())), 2),
-        tenants in proptest::collection::vec(quotas(), 2),
+        tenants in proptest::collection::vec((quotas(), extras(Kind::Tenant)), 2),
         mut calendars in named(CALENDARS, calendar()),
         regions in proptest::collection::vec(one_of(&["eu", "us.1"]), 2),
         mut queues in named(QUEUES, queue()),
         mut agents in named(AGENTS, agent()),
         mut numbers in named(&["8000", "+4420", "x"], number()),
+        trunks in named(&["carrier", "1.2"], extras(Kind::Trunk)),
+        phones in named(&["desk", "amy", "7"], extras(Kind::Phone)),
     ) -> Whole {
         let site = |(site, ((weight, contacts_max), region)): (&&str, ((u16, Option<u32>), Name))| {
             let (region, weight) = (Some(region), Some(weight));
             (name(site), SiteEntry { name: name(site), region, weight, contacts_max, extras: Values::new() })
         };
-        let tenant = |(tenant, quotas): (&str, Quotas)| {
-            (name(tenant), TenantEntry { name: name(tenant), quotas, extras: Values::new() })
+        let tenant = |(tenant, (quotas, extras)): (&str, (Quotas, Values))| {
+            (name(tenant), TenantEntry { name: name(tenant), quotas, extras })
         };
         let tenants = ["default", "acme"].into_iter().zip(tenants).map(tenant).collect();
         calendars.iter_mut().for_each(|(name, calendar)| calendar.name = name.clone());
@@ -318,7 +346,9 @@ prop_compose! {
                 .chain(steps)
                 .for_each(|term| only_known(term, &known));
         }
+        let mut taken = BTreeSet::new();
         for (name, agent) in &mut agents {
+            agent.extras.retain(|key, value| key != "number" || taken.insert(value.clone()));
             agent.spec.name = name.clone();
             agent.spec.queues.retain(|queue| there.contains(queue));
             agent.rules.tiers.retain(|queue, _| there.contains(queue));
@@ -330,7 +360,11 @@ prop_compose! {
             number.rules.prefers = number.rules.prefers.take().filter(|(agent, _)| known.contains(agent));
             only_known(&mut number.spec.requirement, &known);
         }
-        Whole { tenants, sites, calendars, queues, numbers, agents }
+        let trunks = trunks.into_iter().map(|(name, extras)| (name.clone(), TrunkEntry { name, extras }));
+        let trunks = trunks.filter(|(_, trunk)| settings::trunk::check(&trunk.extras).is_ok()).collect();
+        let phones = phones.into_iter().filter(|(name, extras)| extras.contains_key("site") && !known.contains(name));
+        let phones = phones.map(|(name, extras)| (name.clone(), PhoneEntry { name, extras })).collect();
+        Whole { tenants, sites, calendars, queues, numbers, agents, trunks, phones }
     }
 }
 
@@ -443,7 +477,11 @@ proptest! {
 
     // Goal: what stands in several documents is what stands in one; without pruning nothing else is touched.
     #[test]
-    fn documents_add_up(first in whole(), second in whole()) {
+    fn documents_add_up(mut first in whole(), mut second in whole()) {
+        // Together they must not give one number or one user to two.
+        first.agents.values_mut().for_each(|agent| drop(agent.extras.remove("number")));
+        first.phones.retain(|phone, _| !second.agents.contains_key(phone));
+        second.phones.retain(|phone, _| !first.agents.contains_key(phone));
         let mut state = State::default();
         apply(&mut state, &[&text(&first)], Prune::No);
         let mut expected = Whole::of(&state, TENANT);
@@ -460,6 +498,8 @@ proptest! {
         expected.queues.extend(second.queues);
         expected.numbers.extend(second.numbers);
         expected.agents.extend(second.agents);
+        expected.trunks.extend(second.trunks);
+        expected.phones.extend(second.phones);
         prop_assert_eq!(Whole::of(&state, TENANT), expected);
     }
 

@@ -1,8 +1,9 @@
 //! Definitions agree with the typed fields, and changes change what they name.
 
 use super::{
-    AgentEntry, CalendarEntry, Change, Edit, Entry, IfMissing, Kind, NumberEntry, QueueEntry,
-    Setting, SettingsSpec, Shape, SiteEntry, TenantEntry, Value, Values, agent,
+    AgentEntry, CalendarEntry, Change, Edit, Entry, IfMissing, Kind, NumberEntry, PhoneEntry,
+    QueueEntry, Setting, SettingsSpec, Shape, SiteEntry, TenantEntry, TrunkEntry, Value, Values,
+    agent,
 };
 use crate::{
     NoOutcome,
@@ -12,6 +13,8 @@ use crate::{
     state::State,
     table::MACHINE_VERSION,
 };
+
+mod telephony;
 
 const TENANT: TenantId = TenantId::DEFAULT;
 
@@ -135,6 +138,8 @@ fn definitions_are_sound() {
         QueueEntry::blank().values(),
         NumberEntry::blank().values(),
         AgentEntry::blank().values(),
+        TrunkEntry::blank().values(),
+        PhoneEntry::blank().values(),
     ];
     assert_eq!(blanks[3].get("ring_ms"), Some(&Value::Whole(15_000)));
     for (kind, blank) in Kind::ALL.into_iter().zip(&blanks) {

@@ -1,0 +1,59 @@
+//! Texts that have a syntax of their own.
+
+use crate::{
+    limits::DIGITS_MAX,
+    trunk::{Host, Network},
+};
+
+/// How a text must be written.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Syntax {
+    /// What a phone's keys can dial. A text, because zeros in front count.
+    Digits,
+    /// The beginning of international numbers.
+    Prefix,
+    /// See [`Host`].
+    Host,
+    /// See [`Network`].
+    Network,
+}
+
+impl Syntax {
+    /// One word for it.
+    #[must_use]
+    pub const fn word(self) -> &'static str {
+        match self {
+            Self::Digits => "digits",
+            Self::Prefix => "prefix",
+            Self::Host => "host",
+            Self::Network => "network",
+        }
+    }
+
+    /// What such a text is, with an example.
+    #[must_use]
+    pub const fn wanted(self) -> &'static str {
+        match self {
+            Self::Digits => "1 to 15 digits, as \"1001\"",
+            Self::Prefix => "a plus and the first digits of numbers, as \"+49\"",
+            Self::Host => {
+                "an address or a DNS name with an optional port, as \"sip.example.net:5060\""
+            }
+            Self::Network => "an address or a network, as \"192.0.2.0/24\"",
+        }
+    }
+
+    pub(super) fn allows(self, text: &str) -> bool {
+        let digits = |text: &str| {
+            (1..=DIGITS_MAX).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit())
+        };
+        match self {
+            Self::Digits => digits(text),
+            Self::Prefix => {
+                text.strip_prefix('+').is_some_and(|rest| digits(rest) && !rest.starts_with('0'))
+            }
+            Self::Host => Host::parse(text).is_some(),
+            Self::Network => Network::parse(text).is_some(),
+        }
+    }
+}
