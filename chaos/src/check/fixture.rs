@@ -241,6 +241,7 @@ fn report(label: &str, role: Role, at_ms: u64) -> CallReport {
         modifications: Vec::new(),
         modifications_count: 0,
         takeovers: 0,
+        transfer_notices: Vec::new(),
         remote_target: None,
         anomalies: Vec::new(),
         anomalies_count: 0,

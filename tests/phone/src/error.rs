@@ -51,8 +51,8 @@ pub enum PhoneError {
         /// The state.
         state: String,
     },
-    /// The other side refused to change the session.
-    #[error("the other side refused to change the session with {code}; the call goes on unchanged")]
+    /// The other side refused a re-INVITE, REFER or INFO.
+    #[error("the other side refused the request with {code}; the call goes on unchanged")]
     Refused {
         /// Its status code; 0 when it did not answer.
         code: u16,

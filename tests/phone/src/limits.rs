@@ -77,6 +77,8 @@ pub const SOURCES_PER_CALL_MAX: usize = 32;
 pub const JUMPS_LISTED_MAX: usize = 128;
 /// Re-INVITEs and UPDATEs listed in one report; more are counted only.
 pub const MODIFICATIONS_LISTED_MAX: usize = 256;
+/// NOTIFYs about transfers listed in one report.
+pub const NOTICES_LISTED_MAX: usize = 64;
 /// Anomalies listed in one report; more are counted only.
 pub const ANOMALIES_LISTED_MAX: usize = 128;
 /// DTMF digits listed in one report, and digits waiting to be sent in one call.
@@ -88,6 +90,10 @@ pub const REORDER_WINDOW_PACKETS: usize = 128;
 pub const WAV_SAMPLES_MAX: usize = 30 * 60 * 8_000;
 /// Known sounds (queue music, prompts) that the receiver looks for.
 pub const KNOWN_SOUNDS_MAX: usize = 8;
+/// Voices that the receiver looks for in each packet.
+pub const VOICES_MAX: usize = 64;
+/// Packets of one call whose voices are remembered: three minutes.
+pub const MIXES_KEPT_MAX: usize = 9_000;
 /// Frequencies in one known sound.
 pub const KNOWN_SOUND_TONES_MAX: usize = 16;
 

@@ -4,6 +4,7 @@
 
 mod g711;
 mod hearing;
+mod mix;
 mod packet;
 mod receiver;
 mod rtcp;
@@ -23,6 +24,7 @@ use serde::{Deserialize, Serialize};
 
 pub use g711::{decode as g711_decode, encode as g711_encode, silence as g711_silence};
 pub(crate) use hearing::HearingChange;
+pub use mix::{Background, Mix, VOICE_STEP_HZ};
 pub use packet::{RTP_HEADER_BYTES, RtpHeader, TelephoneEvent, digit_code};
 pub(crate) use receiver::ReceiveChange;
 pub use sender::SentAudio;
@@ -80,10 +82,11 @@ pub(crate) struct MediaPlane {
     stalls: Stalls,
     events: Vec<MediaEvent>,
     known_sounds: Rc<[KnownSound]>,
+    voices_hz: Rc<[u16]>,
 }
 
 impl MediaPlane {
-    pub(crate) fn new(known_sounds: Vec<KnownSound>) -> Self {
+    pub(crate) fn new(known_sounds: Vec<KnownSound>, voices_hz: Vec<u16>) -> Self {
         Self {
             streams: BTreeMap::new(),
             slots: vec![Vec::new(); SLOTS as usize],
@@ -93,6 +96,7 @@ impl MediaPlane {
             stalls: Stalls::default(),
             events: Vec::new(),
             known_sounds: known_sounds.into(),
+            voices_hz: voices_hz.into(),
         }
     }
 
@@ -107,7 +111,9 @@ impl MediaPlane {
         if self.streams.is_empty() {
             self.last_alive = self.last_alive.max(options.opened);
         }
-        let stream = Stream::new(options, Rc::clone(&self.known_sounds), self.stalls.total_us());
+        let mut stream =
+            Stream::new(options, Rc::clone(&self.known_sounds), self.stalls.total_us());
+        *stream.mixes() = mix::Mixes::of(Rc::clone(&self.voices_hz));
         self.streams.insert(id, stream);
         if let Some(slot) = self.slots.iter_mut().min_by_key(|slot| slot.len()) {
             slot.push(id);

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 
 use super::hearing::{Hearing, HearingChange};
+use super::mix::Mixes;
 use super::packet::{RtpHeader, TelephoneEvent};
 use super::sequence::{Place, SsrcTracker, fingerprint};
 use super::stalls::Stalls;
@@ -43,6 +44,7 @@ pub(crate) struct RtpReceiver {
     current_ssrc: Option<u32>,
     ssrc_changes: u64,
     hearing: Hearing,
+    pub(super) mixes: Mixes,
     /// Timestamp of the last telephone event told.
     last_event: Option<u32>,
     digits: String,
@@ -69,6 +71,7 @@ impl RtpReceiver {
             current_ssrc: None,
             ssrc_changes: 0,
             hearing: Hearing::new(gap_ms_min),
+            mixes: Mixes::default(),
             last_event: None,
             digits: String::new(),
             wav: None,
@@ -249,7 +252,10 @@ impl RtpReceiver {
                 }
                 match tag {
                     Some((tag, counter)) => (Heard::Sender { tag }, Some(counter)),
-                    None => (self.name(timbre(&linear[..length], &self.known_sounds)), None),
+                    None => {
+                        self.mixes.hear(now, &linear[..length]);
+                        (self.name(timbre(&linear[..length], &self.known_sounds)), None)
+                    }
                 }
             }
         };

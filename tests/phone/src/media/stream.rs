@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::rc::Rc;
 
+use super::mix::Mixes;
 use super::receiver::{ReceiveChange, RtpReceiver};
 use super::rtcp::{
     Ending, ReportBlock, RtcpPacket, SenderInfo, is_rtcp, parse_compound, write_compound,
@@ -115,6 +116,10 @@ impl Stream {
 
     pub(crate) fn record(&mut self, now: RunTime) {
         self.receiver.record(now);
+    }
+
+    pub(crate) const fn mixes(&mut self) -> &mut Mixes {
+        &mut self.receiver.mixes
     }
 
     pub(crate) fn take_wav(&mut self) -> Option<Vec<u8>> {

@@ -70,7 +70,7 @@ pub fn goertzel_share(samples: &[i16], hz: f32) -> f32 {
     tone_share(samples, hz, energy)
 }
 
-fn tone_share(samples: &[i16], hz: f32, energy: f32) -> f32 {
+pub(super) fn tone_share(samples: &[i16], hz: f32, energy: f32) -> f32 {
     if samples.is_empty() || energy <= 0.0 {
         return 0.0;
     }

@@ -139,6 +139,23 @@ pub struct Modification {
     pub code: u16,
 }
 
+/// Whether more NOTIFYs about a transfer will come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Subscription {
+    Active,
+    Terminated,
+}
+
+/// A NOTIFY that told how a transfer of this side goes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TransferNotice {
+    pub at_us: RunTime,
+    /// The status code in its body.
+    pub code: u16,
+    pub subscription: Subscription,
+}
+
 /// Something that a strict phone would not expect from its peer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "what")]
@@ -219,6 +236,9 @@ pub struct CallReport {
     pub modifications_count: u64,
     /// Modifications accepted from another address than the signalling before: takeovers.
     pub takeovers: u64,
+    /// NOTIFYs about transfers; the first ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub transfer_notices: Vec<TransferNotice>,
     /// Where this side would send its next request.
     pub remote_target: Option<String>,
     /// What was strange; the first ones.

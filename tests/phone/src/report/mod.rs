@@ -8,6 +8,7 @@ mod media;
 
 pub use call::{
     Anomaly, AnomalySeen, Attempt, CallKey, CallReport, CallState, EndCause, Modification, Role,
+    Subscription, TransferNotice,
 };
 pub use media::{
     CounterJump, Gap, GapKind, Heard, HeardSpan, MediaReport, RtcpReport, SenderReport,

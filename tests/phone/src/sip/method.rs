@@ -21,6 +21,10 @@ pub enum Method {
     Update,
     /// RFC 6086.
     Info,
+    /// RFC 3515.
+    Refer,
+    /// RFC 6665.
+    Notify,
     /// Any other token, verbatim.
     Other(String),
 }
@@ -38,6 +42,8 @@ impl Method {
             "OPTIONS" => Self::Options,
             "UPDATE" => Self::Update,
             "INFO" => Self::Info,
+            "REFER" => Self::Refer,
+            "NOTIFY" => Self::Notify,
             other if is_token(other) => Self::Other(other.to_owned()),
             _ => return None,
         })
@@ -55,6 +61,8 @@ impl Method {
             Self::Options => "OPTIONS",
             Self::Update => "UPDATE",
             Self::Info => "INFO",
+            Self::Refer => "REFER",
+            Self::Notify => "NOTIFY",
             Self::Other(name) => name,
         }
     }

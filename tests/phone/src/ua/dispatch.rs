@@ -53,7 +53,7 @@ impl Core {
                 let response = self.ok_to_options(&request);
                 self.transactions.respond(self.now, &key, &response);
             }
-            Method::Bye | Method::Update => {
+            Method::Bye | Method::Update | Method::Notify => {
                 self.answer(&key, &request, 481, "Call/Transaction Does Not Exist");
             }
             other => self.answer_unsupported(&key, &request, &other),
@@ -80,6 +80,9 @@ impl Core {
             ResponseFate::For(TxUser::Invite(leg)) => self.on_invite_response(leg, flow, &response),
             ResponseFate::For(TxUser::Reinvite(leg)) => self.on_modify_response(leg, &response),
             ResponseFate::For(TxUser::Bye(leg)) => self.on_bye_response(leg, &response),
+            ResponseFate::For(TxUser::Asking(leg)) => {
+                self.on_asked(leg, response.message.code().unwrap_or_default());
+            }
             ResponseFate::Absorbed {
                 ok_repeated: Some(TxUser::Invite(leg) | TxUser::Reinvite(leg)),
             } => {
@@ -151,6 +154,8 @@ impl Core {
             TxEvent::Timeout(TxUser::Bye(leg)) | TxEvent::TransportFailed(TxUser::Bye(leg)) => {
                 self.finish_ending(leg);
             }
+            TxEvent::Timeout(TxUser::Asking(leg))
+            | TxEvent::TransportFailed(TxUser::Asking(leg)) => self.on_asked(leg, 0),
             TxEvent::Timeout(TxUser::Nobody) | TxEvent::TransportFailed(TxUser::Nobody) => {}
         }
     }
@@ -185,8 +190,8 @@ impl Core {
         request: &Received,
         method: &Method,
     ) {
-        const KNOWN: [&str; 8] =
-            ["REGISTER", "INFO", "PRACK", "SUBSCRIBE", "NOTIFY", "PUBLISH", "REFER", "MESSAGE"];
+        const KNOWN: [&str; 7] =
+            ["REGISTER", "INFO", "PRACK", "SUBSCRIBE", "PUBLISH", "REFER", "MESSAGE"];
         let tag = self.dice.token();
         let response = if KNOWN.contains(&method.as_str()) {
             Message::response(request, 405, "Method Not Allowed", Some(&tag)).with("Allow", ALLOW)

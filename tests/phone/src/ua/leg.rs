@@ -10,7 +10,7 @@ use tokio::sync::{oneshot, watch};
 use super::config::{AnswerPolicy, CallPlan, Server};
 use super::dialog::Dialog;
 use super::session::Session;
-use super::{CallerId, Core, LegId, LegTimer, PhoneId, Timer};
+use super::{Asker, CallerId, Core, LegId, LegTimer, PhoneId, Timer};
 use crate::error::PhoneError;
 use crate::event::EventKind;
 use crate::io::{EndpointId, Flow, WavJob};
@@ -54,6 +54,8 @@ pub(crate) struct IncomingInvite {
 #[derive(Debug)]
 pub(crate) struct SentInvite {
     pub(crate) plan: CallPlan,
+    /// Host part of From.
+    pub(crate) from_host: String,
     pub(crate) nodes: Vec<Server>,
     /// Index into `nodes` of the one tried now.
     pub(crate) at: usize,
@@ -130,6 +132,10 @@ pub(crate) struct Leg {
     pub(crate) sent: Option<SentInvite>,
     pub(crate) pending_ack: Option<PendingAck>,
     pub(crate) modify: Option<OwnModify>,
+    /// Waits for the response to a REFER or INFO.
+    pub(crate) asker: Option<Asker>,
+    /// Of the REFER about which NOTIFYs may come.
+    pub(crate) refer_cseq: Option<u32>,
     /// What the end will be called once BYE or CANCEL is through.
     pub(crate) ending: Option<EndCause>,
     /// BYE must wait for the ACK (RFC 3261 15).
@@ -179,6 +185,7 @@ impl Leg {
             modifications: Vec::new(),
             modifications_count: 0,
             takeovers: 0,
+            transfer_notices: Vec::new(),
             remote_target: None,
             anomalies: Vec::new(),
             anomalies_count: 0,
@@ -198,6 +205,8 @@ impl Leg {
             sent: None,
             pending_ack: None,
             modify: None,
+            asker: None,
+            refer_cseq: None,
             ending: None,
             bye_after_ack: None,
             peer_source: None,

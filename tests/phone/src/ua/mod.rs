@@ -3,6 +3,7 @@
 //! One value, [`Core`], holds a whole world of them. It has no sockets and no clock: datagrams,
 //! moments and commands go in, messages leave by [`Io`], events by a bounded channel.
 
+mod asking;
 mod config;
 mod dialog;
 mod dispatch;
@@ -24,6 +25,7 @@ use std::sync::Arc;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::broadcast;
 
+pub(crate) use asking::{Asker, Referral};
 pub use config::{
     AfterAnswer, AnswerPolicy, AudioConfig, CallPlan, CallerConfig, FailoverIdentity, HangUp,
     IncomingCall, KeepAlive, Patience, PhoneConfig, RtcpOffer, Server, Vanish,
@@ -65,6 +67,8 @@ pub(crate) enum TxUser {
     Invite(LegId),
     Reinvite(LegId),
     Bye(LegId),
+    /// REFER or INFO.
+    Asking(LegId),
     /// CANCEL, and BYE for dialogs that nobody wanted.
     Nobody,
 }
@@ -113,6 +117,7 @@ pub(crate) struct CoreOptions {
     pub(crate) gap_ms_min: u64,
     pub(crate) rtcp_interval_ms: u64,
     pub(crate) known_sounds: Vec<KnownSound>,
+    pub(crate) voices_hz: Vec<u16>,
     pub(crate) hosts: BTreeMap<String, IpAddr>,
     pub(crate) seed: u64,
     pub(crate) ntp_start: u64,
@@ -164,7 +169,7 @@ impl Core {
             dice: Dice::from_seed(options.seed),
             timers: TimerQueue::new(),
             transactions: Transactions::new(options.timing),
-            media: MediaPlane::new(options.known_sounds),
+            media: MediaPlane::new(options.known_sounds, options.voices_hz),
             endpoints: BTreeMap::new(),
             phones: BTreeMap::new(),
             callers: BTreeMap::new(),
@@ -453,7 +458,7 @@ impl Core {
 }
 
 /// Methods that the phone offers.
-pub(crate) const ALLOW: &str = "INVITE, ACK, CANCEL, BYE, OPTIONS, UPDATE";
+pub(crate) const ALLOW: &str = "INVITE, ACK, CANCEL, BYE, OPTIONS, UPDATE, NOTIFY";
 
 /// The key of a call: 64 bits of a hash of its Call-ID, and the caller's tag.
 pub(crate) fn call_key(call_id: &str, from_tag: &str) -> CallKey {

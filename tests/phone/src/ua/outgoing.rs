@@ -1,36 +1,32 @@
 //! Calls that go out: INVITE, its responses, the carrier's failover, CANCEL.
 
-use std::net::IpAddr;
-
 use super::config::{CallPlan, CallerConfig, FailoverIdentity, HangUp, Patience, Server};
 use super::dialog::Dialog;
 use super::leg::{InviteStage, NewLeg, Owner, SentInvite};
 use super::phones::contact_of;
 use super::session::Session;
-use super::{ALLOW, CallerId, Core, Leg, LegId, LegTimer, TxUser, call_key};
+use super::{ALLOW, Core, Leg, LegId, LegTimer, TxUser, call_key};
 use crate::error::PhoneError;
 use crate::event::EventKind;
-use crate::io::{Flow, Transport};
+use crate::io::{EndpointId, Flow, Transport};
 use crate::limits::{CHALLENGES_MAX, LEGS_MAX, NODES_MAX};
 use crate::report::{Anomaly, Attempt, CallState, EndCause, Heard, Role};
 use crate::sip::{Challenge, DigestUse, Host, Message, Method, Received, SipUri};
 use crate::transaction::Outgoing;
 
+/// Who places a call.
+pub(super) struct Origin {
+    pub(super) owner: Owner,
+    pub(super) label: String,
+    pub(super) endpoint: EndpointId,
+    pub(super) config: CallerConfig,
+    /// Host part of From, instead of the own address.
+    pub(super) domain: Option<String>,
+}
+
 impl Core {
-    /// Places a call.
-    ///
-    /// # Errors
-    /// No node to call, a limit, or no media sockets.
-    pub(crate) fn place_call(
-        &mut self,
-        caller: CallerId,
-        plan: CallPlan,
-    ) -> Result<LegId, PhoneError> {
-        let state = self.callers.get_mut(&caller).ok_or(PhoneError::Gone)?;
-        state.calls_total += 1;
-        let label = format!("{}#{}", state.config.label, state.calls_total);
-        let endpoint = state.endpoint;
-        let config = state.config.clone();
+    pub(super) fn call_out(&mut self, origin: Origin, plan: CallPlan) -> Result<LegId, PhoneError> {
+        let Origin { owner, label, endpoint, config, domain } = origin;
         let nodes = plan.nodes.clone().unwrap_or_else(|| config.nodes.clone());
         check_call(&plan, &nodes)?;
         if self.legs.len() >= LEGS_MAX {
@@ -53,7 +49,7 @@ impl Core {
             }
         }
         let new = NewLeg {
-            owner: Owner::Caller(caller),
+            owner,
             label,
             role: Role::Caller,
             call: call_key(&call_id, &local_tag),
@@ -68,6 +64,7 @@ impl Core {
         let patience = plan.patience;
         leg.sent = Some(SentInvite {
             plan,
+            from_host: domain.unwrap_or_else(|| Host::Ip(address.ip()).to_string()),
             nodes,
             at: 0,
             call_id,
@@ -101,8 +98,10 @@ impl Core {
     }
 
     fn config_of(&self, leg: &Leg) -> Option<&CallerConfig> {
-        let Owner::Caller(caller) = leg.owner else { return None };
-        self.callers.get(&caller).map(|state| &state.config)
+        match leg.owner {
+            Owner::Caller(id) => self.callers.get(&id).map(|caller| &caller.config),
+            Owner::Phone(id) => self.phones.get(&id).map(|phone| &phone.dialling),
+        }
     }
 
     /// Sends the INVITE to the node whose turn it is.
@@ -115,11 +114,8 @@ impl Core {
         };
         let flow = Flow { endpoint, transport: node.transport, remote: node.address };
         let via = self.new_via(flow);
-        let Some(own) = self.endpoints.get(&endpoint).map(|known| known.address.ip()) else {
-            return;
-        };
         let Some(leg) = self.legs.get_mut(&id) else { return };
-        let Some(message) = invite_of(leg, node, via, own) else { return };
+        let Some(message) = invite_of(leg, node, via) else { return };
         if leg.first_invite.is_none() {
             leg.first_invite = Some(message.clone());
         }
@@ -476,14 +472,14 @@ fn node_uri(number: &str, node: Server) -> String {
 }
 
 /// The INVITE of a leg to a node.
-fn invite_of(leg: &mut Leg, node: Server, via: String, own: IpAddr) -> Option<Message> {
+fn invite_of(leg: &mut Leg, node: Server, via: String) -> Option<Message> {
     let sent = leg.sent.as_ref()?;
     let plan = &sent.plan;
     let name = match &plan.from_name {
         Some(name) => format!("\"{}\" ", name.replace('\\', "\\\\").replace('"', "\\\"")),
         None => String::new(),
     };
-    let own_host = Host::Ip(own);
+    let own_host = &sent.from_host;
     let uri = node_uri(&plan.number, node);
     let mut message = Message::request(Method::Invite, uri.clone())
         .with("Via", via)

@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
-use super::config::{AnswerPolicy, CallerConfig, IncomingCall, PhoneConfig};
-use super::leg::LegView;
+use super::config::{AnswerPolicy, CallPlan, CallerConfig, IncomingCall, PhoneConfig};
+use super::leg::{LegView, Owner};
+use super::outgoing::Origin;
 use super::registration::Registration;
 use super::{CallerId, Core, LegId, PhoneId};
 use crate::error::PhoneError;
@@ -41,6 +42,8 @@ pub(crate) enum Power {
 pub(crate) struct PhoneState {
     pub(crate) id: PhoneId,
     pub(crate) config: PhoneConfig,
+    /// How it places calls.
+    pub(crate) dialling: CallerConfig,
     pub(crate) endpoint: EndpointId,
     pub(crate) power: Power,
     pub(crate) policy: PolicyFn,
@@ -100,8 +103,15 @@ impl Core {
         let id = PhoneId(self.phone_serial);
         let policy = config.policy.clone();
         let registration = Registration::new(&mut self.dice);
+        let dialling = CallerConfig {
+            failover_after_ms: config.failover_after_ms,
+            credentials: config.credentials.clone(),
+            audio: config.audio.clone(),
+            ..CallerConfig::new(&config.label, config.listen, config.registrars.clone())
+        };
         let phone = PhoneState {
             id,
+            dialling,
             config,
             endpoint,
             power: Power::On,
@@ -143,6 +153,48 @@ impl Core {
         let id = CallerId(self.callers.len() as u32);
         self.callers.insert(id, CallerState { config, endpoint, calls_total: 0 });
         Ok(id)
+    }
+
+    /// Places a call of a trunk.
+    ///
+    /// # Errors
+    /// No node to call, a limit, or no media sockets.
+    pub(crate) fn place_call(&mut self, id: CallerId, plan: CallPlan) -> Result<LegId, PhoneError> {
+        let caller = self.callers.get_mut(&id).ok_or(PhoneError::Gone)?;
+        caller.calls_total += 1;
+        let origin = Origin {
+            owner: Owner::Caller(id),
+            label: format!("{}#{}", caller.config.label, caller.calls_total),
+            endpoint: caller.endpoint,
+            config: caller.config.clone(),
+            domain: None,
+        };
+        self.call_out(origin, plan)
+    }
+
+    /// Places a call of a phone, under its own user, first through the node where it is registered.
+    ///
+    /// # Errors
+    /// As [`Core::place_call`].
+    pub(crate) fn dial(&mut self, id: PhoneId, plan: CallPlan) -> Result<LegId, PhoneError> {
+        let phone = self.phones.get(&id).filter(|phone| phone.is_on()).ok_or(PhoneError::Gone)?;
+        let mut config = phone.dialling.clone();
+        let registered_at = phone.view.borrow().registered_at;
+        config.nodes.sort_by_key(|node| Some(node.address) != registered_at);
+        let plan = plan.from(&phone.config.user);
+        let origin = Origin {
+            owner: Owner::Phone(id),
+            label: phone.config.label.clone(),
+            endpoint: phone.endpoint,
+            config,
+            domain: phone.config.domain.clone(),
+        };
+        let leg = self.call_out(origin, plan)?;
+        if let Some(phone) = self.phones.get_mut(&id) {
+            phone.legs.push(leg);
+            phone.legs_peak = phone.legs_peak.max(phone.legs.len());
+        }
+        Ok(leg)
     }
 
     /// Takes a phone out of the world; returns its SIP socket when nobody else uses that.

@@ -1,4 +1,4 @@
-//! Requests within a dialog: re-INVITE, UPDATE, BYE, OPTIONS, from whatever address they come.
+//! Requests within a dialog: re-INVITE, UPDATE, BYE, OPTIONS, NOTIFY, from whatever address they come.
 
 use super::leg::{ModifyStage, WantsAnswer};
 use super::{ALLOW, Core, LegId};
@@ -44,6 +44,7 @@ impl Core {
             // RFC 3261 15.1.1: after its own BYE a phone knows nothing of the dialog.
             _ if is_over => self.answer(&key, &request, 481, "Call/Transaction Does Not Exist"),
             Method::Invite | Method::Update => self.on_modify(id, flow, &key, &request),
+            Method::Notify => self.on_notify(id, &key, &request),
             Method::Options => {
                 let response = self.options_response(&request);
                 self.transactions.respond(self.now, &key, &response);

@@ -7,10 +7,11 @@ use tokio::sync::{oneshot, watch};
 
 use super::Link;
 use crate::error::PhoneError;
-use crate::media::{SenderTag, SentAudio};
+use crate::media::{Mix, SenderTag, SentAudio};
 use crate::report::{CallKey, CallReport, CallState, EndCause};
 use crate::sip::Direction;
-use crate::ua::{Core, LegId, LegView, Vanish};
+use crate::time::RunTime;
+use crate::ua::{Asker, Core, LegId, LegView, Referral, Vanish};
 
 /// Between looks at a call whose audio changes without an event, ms.
 const LOOK_AGAIN_MS: u64 = 50;
@@ -262,6 +263,58 @@ impl Call {
     pub async fn send_digits(&self, digits: &str) -> Result<(), PhoneError> {
         let digits = digits.to_owned();
         self.act(move |core, id| core.send_digits(id, &digits)).await?
+    }
+
+    /// Sends DTMF digits by INFO, each when the one before is confirmed.
+    ///
+    /// # Errors
+    /// As [`Call::transfer`].
+    pub async fn send_digits_by_info(&self, digits: &str) -> Result<(), PhoneError> {
+        for digit in digits.chars() {
+            self.ask(move |core, id, asker| core.send_info_digit(id, digit, asker)).await?;
+        }
+        Ok(())
+    }
+
+    /// Asks the other side to call this user instead (REFER); returns when it accepted. The call
+    /// stays, and [`CallReport::transfer_notices`] tells how the transfer goes.
+    ///
+    /// # Errors
+    /// `Setting`, `WrongState`, `Refused`, `CallEnded`, `WorldStopped`.
+    pub async fn transfer(&self, user: &str) -> Result<(), PhoneError> {
+        let referral = Referral::User(user.to_owned());
+        self.ask(move |core, id, asker| core.refer(id, &referral, asker)).await
+    }
+
+    /// The same to the other side of a second call in this world (REFER with Replaces).
+    ///
+    /// # Errors
+    /// As [`Call::transfer`].
+    pub async fn transfer_replacing(&self, second: &Self) -> Result<(), PhoneError> {
+        let referral = Referral::Replacing(second.id);
+        self.ask(move |core, id, asker| core.refer(id, &referral, asker)).await
+    }
+
+    async fn ask(
+        &self,
+        ask: impl FnOnce(&mut Core, LegId, Asker) -> Result<(), PhoneError> + Send + 'static,
+    ) -> Result<(), PhoneError> {
+        let (asker, answer) = oneshot::channel();
+        self.act(move |core, id| ask(core, id, asker)).await??;
+        answer.await.map_err(|_| PhoneError::CallEnded)?
+    }
+
+    /// Which of the world's voices each packet held that came since then.
+    ///
+    /// # Errors
+    /// `CallEnded`, `WorldStopped`.
+    pub async fn mixes_since(&self, since: RunTime) -> Result<Vec<Mix>, PhoneError> {
+        self.act(move |core, id| {
+            core.legs.get(&id).filter(|leg| leg.ending.is_none()).ok_or(PhoneError::CallEnded)?;
+            // A phone that rings has no audio yet.
+            Ok(core.stream_of(id).map(|stream| stream.mixes().since(since)).unwrap_or_default())
+        })
+        .await?
     }
 
     /// Sends other audio from now on.

@@ -20,8 +20,10 @@ pub use phone::{Caller, Phone, PhoneReport};
 use crate::error::PhoneError;
 use crate::event::Event;
 use crate::io::Transport;
-use crate::limits::{EVENT_QUEUE_MAX, KNOWN_SOUND_TONES_MAX, KNOWN_SOUNDS_MAX, SIP_COPIES_MAX};
-use crate::media::KnownSound;
+use crate::limits::{
+    EVENT_QUEUE_MAX, KNOWN_SOUND_TONES_MAX, KNOWN_SOUNDS_MAX, SIP_COPIES_MAX, VOICES_MAX,
+};
+use crate::media::{KnownSound, VOICE_STEP_HZ};
 use crate::report::{CallReport, EndCause};
 use crate::time::RunTime;
 use crate::transaction::SipTimers;
@@ -41,6 +43,8 @@ pub struct WorldOptions {
     pub rtcp_interval_ms: u64,
     /// Untagged sounds to be recognised: the queue's music.
     pub known_sounds: Vec<KnownSound>,
+    /// Tones that [`Call::mixes_since`] looks for: multiples of [`VOICE_STEP_HZ`].
+    pub voices_hz: Vec<u16>,
     /// Addresses of host names in Contact and Record-Route; the phone asks no DNS.
     pub hosts: BTreeMap<String, IpAddr>,
     /// Decides tags, branches, SSRCs; a random one when not given. Two worlds with one seed would
@@ -58,6 +62,7 @@ impl Default for WorldOptions {
             gap_ms_min: 60,
             rtcp_interval_ms: 5_000,
             known_sounds: Vec::new(),
+            voices_hz: Vec::new(),
             hosts: BTreeMap::new(),
             seed: None,
             started: None,
@@ -82,6 +87,12 @@ impl WorldOptions {
         }
         if self.known_sounds.len() > KNOWN_SOUNDS_MAX {
             return Err(PhoneError::Limit { what: "known sounds", limit: KNOWN_SOUNDS_MAX });
+        }
+        if self.voices_hz.len() > VOICES_MAX {
+            return Err(PhoneError::Limit { what: "voices", limit: VOICES_MAX });
+        }
+        if self.voices_hz.iter().any(|hz| hz % VOICE_STEP_HZ != 0) {
+            return setting("WorldOptions::voices_hz", "must be multiples of 50 Hz");
         }
         let mut tones = self.known_sounds.iter().map(|sound| &sound.tones_hz);
         if tones.any(|hz| hz.is_empty() || hz.len() > KNOWN_SOUND_TONES_MAX) {
@@ -365,6 +376,7 @@ mod tests {
             WorldOptions { media_ports: 80..=4_000, ..base() },
             WorldOptions { timing: SipTimers { t1_ms: 0, ..SipTimers::default() }, ..base() },
             WorldOptions { rtcp_interval_ms: 19, ..base() },
+            WorldOptions { voices_hz: vec![1_025], ..base() },
             WorldOptions { known_sounds: sound(vec![]), ..base() },
             WorldOptions { known_sounds: sound(vec![440.0; KNOWN_SOUND_TONES_MAX + 1]), ..base() },
         ];

@@ -14,7 +14,8 @@ use super::{Link, Listen};
 use crate::error::PhoneError;
 use crate::io::EndpointId;
 use crate::ua::{
-    AnswerPolicy, CallPlan, CallerConfig, CallerId, IncomingCall, PhoneConfig, PhoneId, PhoneView,
+    AnswerPolicy, CallPlan, CallerConfig, CallerId, Core, IncomingCall, LegId, PhoneConfig,
+    PhoneId, PhoneView,
 };
 
 /// A phone's own record.
@@ -231,6 +232,15 @@ impl Phone {
         Ok(Call::new(self.link.clone(), found))
     }
 
+    /// Places a call, also beside another one, with the user and password of its registration.
+    ///
+    /// # Errors
+    /// As [`Caller::call`].
+    pub async fn call(&self, plan: CallPlan) -> Result<Call, PhoneError> {
+        let id = self.id;
+        place(&self.link, move |core| core.dial(id, plan)).await
+    }
+
     /// Calls that came to this phone, the ended ones included, the oldest first (as many as
     /// [`crate::limits::CALLS_KEPT_PER_PHONE_MAX`]).
     ///
@@ -371,16 +381,22 @@ impl Caller {
     /// `Setting`, `Limit`, `Media`, `WorldStopped`.
     pub async fn call(&self, plan: CallPlan) -> Result<Call, PhoneError> {
         let id = self.id;
-        let parts = self
-            .link
-            .run(move |shared| {
-                shared.with(|core| {
-                    let leg = core.place_call(id, plan)?;
-                    let view = core.legs.get(&leg).map(|leg| leg.view.subscribe());
-                    view.and_then(|view| Call::parts(core, leg, view)).ok_or(PhoneError::CallEnded)
-                })
-            })
-            .await??;
-        Ok(Call::new(self.link.clone(), parts))
+        place(&self.link, move |core| core.place_call(id, plan)).await
     }
+}
+
+async fn place(
+    link: &Link,
+    start: impl FnOnce(&mut Core) -> Result<LegId, PhoneError> + Send + 'static,
+) -> Result<Call, PhoneError> {
+    let parts = link
+        .run(move |shared| {
+            shared.with(|core| {
+                let leg = start(core)?;
+                let view = core.legs.get(&leg).map(|leg| leg.view.subscribe());
+                view.and_then(|view| Call::parts(core, leg, view)).ok_or(PhoneError::CallEnded)
+            })
+        })
+        .await??;
+    Ok(Call::new(link.clone(), parts))
 }

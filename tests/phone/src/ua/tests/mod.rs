@@ -1,5 +1,6 @@
 //! Tests of the user agents in virtual time, with a list for a network.
 
+mod asking;
 mod calls;
 mod registering;
 mod takeover;
@@ -108,6 +109,7 @@ impl Bench {
             gap_ms_min: 60,
             rtcp_interval_ms: 5_000,
             known_sounds: Vec::new(),
+            voices_hz: Vec::new(),
             hosts: BTreeMap::from([("node.example".to_owned(), address(NODE_B).ip())]),
             seed: 7,
             ntp_start: 0,
