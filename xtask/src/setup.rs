@@ -62,6 +62,18 @@ const PACKAGES: &[Package] = &[
         wanted: &[For::Tests],
     },
     Package {
+        name: "baresip-core",
+        present: || program("baresip"),
+        why: "is a real softphone that answers, holds and transfers in the tests",
+        wanted: &[For::Tests],
+    },
+    Package {
+        name: KAMAILIO,
+        present: || Path::new("/usr/sbin/kamailio").exists(),
+        why: "is a proxy in front of the tests' cluster; its own service is not needed and stays off",
+        wanted: &[For::Tests],
+    },
+    Package {
         name: "tshark",
         present: || program("tshark") && program("dumpcap"),
         why: "counts in the tests what really crossed the network",
@@ -121,6 +133,7 @@ const PACKAGES: &[Package] = &[
 ];
 
 const ETCD: &str = "etcd-server";
+const KAMAILIO: &str = "kamailio";
 const PROMETHEUS: &str = "prometheus";
 
 /// Installs what is missing and builds RocksDB if this machine has not yet.
@@ -158,8 +171,10 @@ pub(crate) fn install(consent: Consent, wanted: For) -> Result<(), Failure> {
     if names.contains(&ETCD) {
         quiet_service("etcd")?;
     }
-    if names.contains(&PROMETHEUS) {
-        quiet_service(PROMETHEUS)?;
+    for service in [KAMAILIO, PROMETHEUS] {
+        if names.contains(&service) {
+            quiet_service(service)?;
+        }
     }
     let still: Vec<&str> =
         missing.iter().filter(|package| !(package.present)()).map(|package| package.name).collect();
