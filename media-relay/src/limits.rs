@@ -4,7 +4,10 @@
 
 use std::time::Duration;
 
-use tandem_rtp::limits::{DATAGRAM_MAX, RTP_PACKET_MAX};
+use tandem_rtp::{
+    limits::{DATAGRAM_MAX, RTP_PACKET_MAX},
+    link::DATAGRAM_HEAD_MAX,
+};
 
 /// Most sessions that may be configured: two sockets each must fit the ports of one address.
 pub const SESSIONS_CONFIGURABLE_MAX: u32 = 30_000;
@@ -127,10 +130,10 @@ pub const STOP_GRACE: Duration = Duration::from_millis(500);
 
 const _: () = assert!(RTP_PACKET_MAX < DATAGRAM_MAX);
 const _: () = assert!(
-    RTP_PACKET_MAX + 8 < 1_150,
-    "a packet and its flow id fit the smallest datagram that QUIC allows (1200 bytes of UDP)"
+    RTP_PACKET_MAX + DATAGRAM_HEAD_MAX < 1_150,
+    "a packet and its two legs fit the smallest datagram that QUIC allows (1200 bytes of UDP)"
 );
 const _: () = assert!(LINK_KEEP_ALIVE.as_millis() * 3 < LINK_IDLE_TIMEOUT.as_millis());
 const _: () = assert!(LINK_BACKOFF_MIN.as_millis() < LINK_BACKOFF_MAX.as_millis());
 const _: () = assert!(LINK_SEND_BUFFER > 16 * 1_200, "one batch of a busy millisecond fits");
-const _: () = assert!(LINK_CHUNK > 8 * (RTP_PACKET_MAX + 8));
+const _: () = assert!(LINK_CHUNK > 8 * (RTP_PACKET_MAX + DATAGRAM_HEAD_MAX));

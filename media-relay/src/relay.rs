@@ -180,6 +180,7 @@ impl Relay {
         let (plane, workers) = MediaPlane::start(PlaneSetup {
             clock,
             address: config.media_address,
+            public_address: config.public_media_address.unwrap_or(config.media_address),
             sessions_max: config.sessions_max as usize,
             times: SessionTimes {
                 media_stopped_after_us: config.media_stopped_after_ms * 1_000,

@@ -12,6 +12,9 @@ use crate::{
     time::{MonotonicTime, RtpTime, micros_of_samples},
 };
 
+/// By telephone-event code.
+const KEYS: &[u8; 16] = b"0123456789*#ABCD";
+
 /// A key of a phone. Its `Debug` form hides which one: keys are card numbers and PINs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Digit(u8);
@@ -24,7 +27,17 @@ impl Digit {
 
     /// The key as a caller knows it: `0`-`9`, `*`, `#`, `A`-`D`.
     pub const fn as_char(self) -> char {
-        b"0123456789*#ABCD"[(self.0 & 0x0f) as usize] as char
+        KEYS[(self.0 & 0x0f) as usize] as char
+    }
+
+    /// The key that [`as_char`](Self::as_char) writes so.
+    pub fn from_char(key: char) -> Option<Self> {
+        (0..).zip(KEYS).find(|(_, known)| char::from(**known) == key).map(|(event, _)| Self(event))
+    }
+
+    /// Its telephone-event code.
+    pub const fn event(self) -> u8 {
+        self.0
     }
 }
 
@@ -127,6 +140,28 @@ impl DtmfReceiver {
         }
         self.pressed = Some(Press { reported: Reported::Yes, ..press });
         press.report()
+    }
+
+    /// True when this packet is the first that is heard of a press.
+    pub fn is_new_press(&self, ssrc: Ssrc, timestamp: RtpTime, payload: EventPayload) -> bool {
+        self.pressed.is_none_or(|press| {
+            !press.is_continued_by(ssrc, timestamp, payload)
+                && !press.is_later_than(ssrc, timestamp)
+        })
+    }
+
+    /// Takes the first packet of a press that is not to be reported. Returns the one before when that lost all
+    /// its ends.
+    pub fn pass_over(
+        &mut self,
+        now: MonotonicTime,
+        ssrc: Ssrc,
+        timestamp: RtpTime,
+        payload: EventPayload,
+    ) -> Option<DtmfEvent> {
+        let press =
+            Press { reported: Reported::Yes, ..Press::start(now, ssrc, timestamp, payload) };
+        self.pressed.replace(press).and_then(Press::report)
     }
 
     /// Returns the press whose ends never came, once it has been silent for long enough.

@@ -7,7 +7,9 @@
 //!   M1); [`continuity`] is the judge of that invariant, which shares no code with it.
 //! - [`latch`]: from whom packets are taken (invariant M2).
 //! - [`packet`], [`rtcp`], [`stats`], [`dtmf`]: RFC 3550, RFC 5761, RFC 4733.
-//! - [`g711`], [`tune`], [`sounds`]: samples: companding, the music on hold, the beep.
+//! - [`g711`], [`tune`], [`sounds`]: samples: companding, the music on hold, the tones.
+//! - `mixer`: the sum of several peers.
+//! - [`keys`]: presses, numbered and kept for the owner.
 //! - [`link`]: framing on the QUIC link between two relays.
 //! - [`fence`]: the ownership epochs that outlive a removed session (invariant S2).
 //!
@@ -23,9 +25,11 @@ pub mod dtmf;
 pub mod fence;
 pub mod g711;
 pub mod ids;
+pub mod keys;
 pub mod latch;
 pub mod limits;
 pub mod link;
+mod mixer;
 pub mod network;
 pub mod packet;
 pub mod rate;

@@ -77,6 +77,19 @@ pub const FILL_AFTER_US: u64 = 1_000_000;
 /// come yet, in microseconds: longer than a cluster is without a leader.
 pub const PLAY_ON_US: u64 = 2_000_000;
 
+/// Other legs that one leg hears.
+/// At the limit: the relay refuses more.
+pub const PEERS_MAX: usize = 4;
+/// Audio of one peer that waits to be mixed, in samples (200 ms).
+/// At the limit: it is dropped.
+pub const MIX_BUFFER_SAMPLES: usize = 200 * SAMPLES_PER_MS as usize;
+/// How early a mix wants each packet, in samples.
+pub const MIX_MARGIN_SAMPLES: usize = FRAME_SAMPLES;
+/// Frames after which a mix gives up delay that no packet needed (2 s).
+pub const MIX_REVIEW_FRAMES: u32 = 100;
+/// Frames that a mix leaves out for a burst of telephone-events.
+pub const MIX_YIELDED_FRAMES_MAX: u32 = 5;
+
 /// RTP packets a second from one phone.
 /// At the limit: further ones are dropped.
 ///
@@ -96,6 +109,17 @@ pub const RTCP_INTERVAL_US: u64 = 5_000_000;
 /// Telephone-event without an end for this long has ended, in microseconds: four missed updates at
 /// the slowest usual spacing of 50 ms, and then as many again.
 pub const DTMF_LOST_END_US: u64 = 400_000;
+
+/// Key presses of a leg that wait for its node.
+/// At the limit: the oldest is dropped.
+pub const KEYS_KEPT_MAX: usize = 64;
+/// Time within which the same key by RTP and by signalling is one press, in microseconds: a SIP request
+/// has been sent three times by then.
+pub const KEY_TWINS_APART_US: u64 = 2_000_000;
+/// Shortest press that a signalled key becomes, in milliseconds (ITU-T Q.24).
+pub const SIGNALLED_KEY_MS_MIN: u32 = 40;
+/// Longest press that a signalled key becomes, in milliseconds.
+pub const SIGNALLED_KEY_MS_MAX: u32 = 2_000;
 
 /// Largest leg ordinal plus one: it travels in a QUIC varint beside one bit (RFC 9000 section 16).
 pub const LEG_ORDINAL_END: u64 = 1 << 61;
@@ -139,3 +163,5 @@ const _: () = assert!(FRAME_SAMPLES <= AUDIO_PAYLOAD_MAX);
 const _: () = assert!(RTP_PACKET_MAX <= DATAGRAM_MAX);
 const _: () = assert!(RTCP_PACKET_MAX > 28 + 24 + 8 + 2 + CNAME_LEN_MAX + 4 + 8);
 const _: () = assert!(LINK_MESSAGE_MAX > CLUSTER_ID_LEN_MAX + RELAY_ID_LEN_MAX + 64);
+const _: () = assert!(MIX_MARGIN_SAMPLES + AUDIO_PAYLOAD_MAX <= MIX_BUFFER_SAMPLES);
+const _: () = assert!(SIGNALLED_KEY_MS_MAX * SAMPLES_PER_MS <= u16::MAX as u32, "one segment");

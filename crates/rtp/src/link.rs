@@ -2,7 +2,8 @@
 //!
 //! *Datagrams* carry media as in RTP over QUIC (draft-ietf-avtcore-rtp-over-quic, section on
 //! encapsulation in datagrams): a flow id as a QUIC variable-length integer, then one RTP or RTCP
-//! packet. The flow id is the destination leg's ordinal and one bit for RTCP.
+//! packet. The flow id is the destination leg's ordinal and one bit for RTCP. From version 2 on, the
+//! sending leg's ordinal stands before it, as another such integer.
 //!
 //! *One bidirectional stream* carries control messages: two bytes of length, one of type, the body.
 //! Both sides begin with a [`Hello`]. Unknown types are skipped, so that a later version can add
@@ -20,10 +21,14 @@ use crate::{
 /// Name of this protocol in the TLS handshake (RFC 7301).
 pub const ALPN: &[u8] = b"tandem-link/1";
 /// Versions of the messages below that this build speaks.
-pub const VERSIONS: VersionRange = VersionRange { lowest: 1, highest: 1 };
+pub const VERSIONS: VersionRange = VersionRange { lowest: 1, highest: 2 };
 /// Longest flow id, in bytes.
 pub const FLOW_ID_LEN_MAX: usize = 8;
+/// Most bytes of a datagram before its packet.
+pub const DATAGRAM_HEAD_MAX: usize = 2 * FLOW_ID_LEN_MAX;
 
+/// The first version whose datagrams name the sending leg.
+const NAMES_SENDER_SINCE: u16 = 2;
 const MAGIC: [u8; 4] = *b"TNDM";
 const TYPE_HELLO: u8 = 1;
 const TYPE_PING: u8 = 2;
@@ -72,22 +77,52 @@ impl FlowId {
     }
 }
 
-/// Writes a datagram into `buffer` and returns its length, or `None` when it does not fit.
-pub fn write_datagram(flow: FlowId, packet: &[u8], buffer: &mut [u8]) -> Option<usize> {
-    let (head, head_len) = encode_varint(flow.value());
-    let len = head_len + packet.len();
-    let datagram = buffer.get_mut(..len)?;
-    let (id, body) = datagram.split_at_mut_checked(head_len)?;
-    id.copy_from_slice(head.get(..head_len)?);
-    body.copy_from_slice(packet);
-    Some(len)
+/// A datagram that was read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Datagram<'a> {
+    /// Ordinal of the sending leg; version 1 does not say.
+    pub sender: Option<u64>,
+    pub flow: FlowId,
+    pub packet: &'a [u8],
 }
 
-/// Reads a datagram: its flow and the packet inside.
-pub fn parse_datagram(bytes: &[u8]) -> Result<(FlowId, &[u8]), LinkError> {
-    let (value, packet) = decode_varint(bytes).ok_or(LinkError::Truncated)?;
+/// Writes a datagram of the newest version into `buffer` and returns its length, or `None` when it does not fit.
+pub fn write_datagram(
+    sender: LegId,
+    flow: FlowId,
+    packet: &[u8],
+    buffer: &mut [u8],
+) -> Option<usize> {
+    let mut len = 0;
+    for value in [sender.ordinal(), flow.value()] {
+        let (bytes, used) = encode_varint(value);
+        buffer.get_mut(len..len + used)?.copy_from_slice(bytes.get(..used)?);
+        len += used;
+    }
+    buffer.get_mut(len..len + packet.len())?.copy_from_slice(packet);
+    Some(len + packet.len())
+}
+
+/// Where, in what [`write_datagram`] wrote, the datagram of `version` begins. So a datagram can wait for a
+/// connection whose version is not known yet.
+pub fn datagram_start(version: u16, written: &[u8]) -> usize {
+    if version >= NAMES_SENDER_SINCE {
+        return 0;
+    }
+    decode_varint(written).map_or(0, |(_, rest)| written.len() - rest.len())
+}
+
+/// Reads a datagram of a connection that agreed on `version`.
+pub fn parse_datagram(version: u16, bytes: &[u8]) -> Result<Datagram<'_>, LinkError> {
+    let (sender, rest) = if version >= NAMES_SENDER_SINCE {
+        let (sender, rest) = decode_varint(bytes).ok_or(LinkError::Truncated)?;
+        (Some(sender), rest)
+    } else {
+        (None, bytes)
+    };
+    let (value, packet) = decode_varint(rest).ok_or(LinkError::Truncated)?;
     let kind = if value & 1 == 0 { FlowKind::Rtp } else { FlowKind::Rtcp };
-    Ok((FlowId { ordinal: value >> 1, kind }, packet))
+    Ok(Datagram { sender, flow: FlowId { ordinal: value >> 1, kind }, packet })
 }
 
 /// RFC 9000 section 16: the two highest bits give the length. `value` is below 2^62.
@@ -326,6 +361,18 @@ mod tests {
         assert_eq!(decode_varint(&[]), None);
     }
 
+    // Goal: the bytes of both versions stay as they are: released relays speak them.
+    #[test]
+    fn datagram_samples() {
+        let leg = |ordinal| LegId::new(0, ordinal).expect("in range");
+        let mut buffer = [0; 16];
+        let flow = FlowId::towards(leg(5), FlowKind::Rtp);
+        let len = write_datagram(leg(300), flow, b"rtp", &mut buffer).expect("fits");
+        let sent = |version| &buffer[datagram_start(version, &buffer[..len])..len];
+        assert_eq!(sent(1), b"\x0artp");
+        assert_eq!(sent(2), b"\x41\x2c\x0artp");
+    }
+
     // Goal: both sides come to the same version, or to none.
     #[test]
     fn version_table() {
@@ -397,9 +444,10 @@ mod tests {
     }
 
     proptest! {
-        // Goal: any packet to any leg arrives under its flow; a full buffer is told.
+        // Goal: any packet to any leg arrives under its flow, in both versions; a full buffer is told.
         #[test]
         fn datagram_round_trip(
+            sender in 0..LEG_ORDINAL_END,
             ordinal in 0..LEG_ORDINAL_END,
             rtcp: bool,
             packet in proptest::collection::vec(any::<u8>(), 0..1_100),
@@ -407,9 +455,14 @@ mod tests {
             let kind = if rtcp { FlowKind::Rtcp } else { FlowKind::Rtp };
             let flow = FlowId::towards(LegId::new(0, ordinal).expect("in range"), kind);
             let mut buffer = [0; 1_200];
-            let len = write_datagram(flow, &packet, &mut buffer).expect("fits");
-            prop_assert_eq!(parse_datagram(&buffer[..len]), Ok((flow, &packet[..])));
-            prop_assert_eq!(write_datagram(flow, &packet, &mut buffer[..len - 1]), None);
+            let from = LegId::new(0, sender).expect("in range");
+            let len = write_datagram(from, flow, &packet, &mut buffer).expect("fits");
+            for (version, sender) in [(1, None), (2, Some(sender))] {
+                let sent = &buffer[datagram_start(version, &buffer[..len])..len];
+                let expected = Datagram { sender, flow, packet: &packet };
+                prop_assert_eq!(parse_datagram(version, sent), Ok(expected));
+            }
+            prop_assert_eq!(write_datagram(from, flow, &packet, &mut buffer[..len - 1]), None);
         }
     }
 }

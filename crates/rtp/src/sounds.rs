@@ -5,8 +5,8 @@
 
 use crate::{
     g711::Codec,
-    limits::FRAME_SAMPLES,
-    tune::{render_beep, render_tune},
+    limits::{FRAME_MS, FRAME_SAMPLES},
+    tune::{RINGING_EVERY_MS, render_beep, render_refusal, render_ring, render_tune},
 };
 
 /// One outgoing payload: 20 ms of G.711.
@@ -34,10 +34,24 @@ impl Music {
     }
 }
 
+/// A signal to whoever listens.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Tone {
+    /// One short beep, then silence.
+    #[default]
+    Beep,
+    /// Three short low beeps, then silence.
+    Refused,
+    /// A ring-back cadence without end.
+    Ringing,
+}
+
 /// The frames of every sound in both laws.
 pub struct Sounds {
     music: ByCodec,
     beep: ByCodec,
+    refusal: ByCodec,
+    ring: ByCodec,
     silence: [Frame; 2],
 }
 
@@ -52,6 +66,8 @@ impl Sounds {
         Self {
             music: ByCodec::encode(&render_tune()),
             beep: ByCodec::encode(&render_beep()),
+            refusal: ByCodec::encode(&render_refusal()),
+            ring: ByCodec::encode(&render_ring()),
             silence: Codec::ALL.map(|codec| [codec.silence(); FRAME_SAMPLES]),
         }
     }
@@ -64,9 +80,15 @@ impl Sounds {
         frames.get(index).unwrap_or_else(|| self.silence(codec))
     }
 
-    /// The frame of the beep at `position`, counted in frames; `None` after its end.
-    pub fn beep(&self, codec: Codec, position: u64) -> Option<&Frame> {
-        self.beep.of(codec).get(usize::try_from(position).ok()?)
+    /// The frame of a tone at `position`, counted in frames; silence after its end.
+    pub fn tone(&self, tone: Tone, codec: Codec, position: u64) -> &Frame {
+        let (frames, position) = match tone {
+            Tone::Beep => (&self.beep, position),
+            Tone::Refused => (&self.refusal, position),
+            Tone::Ringing => (&self.ring, position % u64::from(RINGING_EVERY_MS / FRAME_MS)),
+        };
+        let frame = usize::try_from(position).ok().and_then(|at| frames.of(codec).get(at));
+        frame.unwrap_or_else(|| self.silence(codec))
     }
 
     /// A frame of digital silence.
@@ -111,8 +133,9 @@ mod tests {
                 let frame = sounds.music(Music::Default, codec, position);
                 assert_eq!(frame, sounds.music(Music::Default, codec, position + 3 * frames));
             }
-            assert!(sounds.beep(codec, u64::from(BEEP_MS / 20) - 1).is_some());
-            assert!(sounds.beep(codec, u64::from(BEEP_MS / 20)).is_none());
+            let beep = |position| sounds.tone(Tone::Beep, codec, position);
+            assert_ne!(beep(u64::from(BEEP_MS / 20) - 1), sounds.silence(codec));
+            assert_eq!(beep(u64::from(BEEP_MS / 20)), sounds.silence(codec));
             assert_eq!(sounds.silence(codec)[0], codec.silence());
         }
         for position in 0..frames {

@@ -1,4 +1,4 @@
-//! The music on hold and the beep, synthesised: nothing to license, nothing to ship, the same
+//! The music on hold and the tones, synthesised: nothing to license, nothing to ship, the same
 //! samples on every machine.
 //!
 //! Eight bars of two seconds in C major for three voices: a soft pad, a plucked figure and a lead.
@@ -14,11 +14,17 @@ pub const TUNE_MS: u32 = BAR_MS * SCORE.len() as u32;
 pub const BEEP_MS: u32 = 240;
 /// Pitch of the beep.
 pub const BEEP_PITCH: Pitch = Pitch::E5;
+/// Time from one ring to the next, in milliseconds: 1 s of tone and 4 s of silence, as in most of Europe (ITU-T E.180).
+pub const RINGING_EVERY_MS: u32 = 5_000;
 /// No sample is louder than this (16 bits linear); full scale is 32767.
 pub const PEAK_MAX: i16 = 20_000;
 
 const BAR_MS: u32 = 2_000;
 const BEEP_LEVEL: i32 = 9_000;
+const RING_MS: u32 = 1_000;
+const RING_MILLI_HERTZ: u32 = 425_000;
+const REFUSAL_BEEP_MS: u32 = 120;
+const REFUSAL_PAUSE_MS: u32 = 80;
 
 /// Notes of the equal-tempered scale at A4 = 440 Hz.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -60,8 +66,12 @@ impl Pitch {
 
     /// What a 32-bit phase gains per sample.
     const fn phase_step(self) -> u32 {
-        ((self.milli_hertz() as u64 * (1 << 32)) / (SAMPLE_RATE_HZ as u64 * 1_000)) as u32
+        phase_step(self.milli_hertz())
     }
+}
+
+const fn phase_step(milli_hertz: u32) -> u32 {
+    ((milli_hertz as u64 * (1 << 32)) / (SAMPLE_RATE_HZ as u64 * 1_000)) as u32
 }
 
 /// The three voices.
@@ -156,13 +166,29 @@ pub fn render_tune() -> Vec<i16> {
 
 /// The beep, 16 bits linear at 8000 Hz, with soft edges.
 pub fn render_beep() -> Vec<i16> {
-    let len = BEEP_MS * SAMPLES_PER_MS;
+    render_tone(BEEP_PITCH.phase_step(), BEEP_MS)
+}
+
+/// Three short low beeps, 16 bits linear.
+pub fn render_refusal() -> Vec<i16> {
+    let mut one = render_tone(Pitch::E4.phase_step(), REFUSAL_BEEP_MS);
+    one.resize(((REFUSAL_BEEP_MS + REFUSAL_PAUSE_MS) * SAMPLES_PER_MS) as usize, 0);
+    one.repeat(3)
+}
+
+/// One ring of the ring-back tone, 16 bits linear.
+pub fn render_ring() -> Vec<i16> {
+    render_tone(phase_step(RING_MILLI_HERTZ), RING_MS)
+}
+
+fn render_tone(phase_step: u32, length_ms: u32) -> Vec<i16> {
+    let len = length_ms * SAMPLES_PER_MS;
     let ramp = 15 * SAMPLES_PER_MS;
     (0..len)
         .map(|i| {
             let edge = i.min(len - 1 - i).min(ramp);
             let level = BEEP_LEVEL * edge as i32 / ramp as i32;
-            to_sample(scaled(sine(BEEP_PITCH.phase_step().wrapping_mul(i)), level))
+            to_sample(scaled(sine(phase_step.wrapping_mul(i)), level))
         })
         .collect()
 }

@@ -15,7 +15,7 @@ use tandem_rtp::{
     ids::{PayloadType, Revision, Ssrc},
     limits::{TAKEOVER_SILENCE_MAX, TAKEOVERS_MAX, TAKEOVERS_WINDOW_MS},
     packet::RtpPacket,
-    session::{Direction, MediaSession, SessionDescription, SessionEvent, Source},
+    session::{Beep, Direction, MediaSession, Sender, SessionDescription, SessionEvent, Source},
     sounds::Music,
     stream::StreamOrigin,
     time::RtpTime,
@@ -175,8 +175,12 @@ impl World {
             while let Some(entry) = arrivals.first_entry().filter(|e| e.key().0 <= self.now_ms) {
                 let packet = entry.remove();
                 // What becomes of a single packet is not judged here, only what leaves.
-                let _verdict =
-                    self.session.handle_peer_packet(ms(self.now_ms), &packet, &mut record.sink());
+                let _verdict = self.session.handle_peer_packet(
+                    ms(self.now_ms),
+                    Sender::Tagged,
+                    &packet,
+                    &mut record.sink(),
+                );
             }
             if self.now_ms.is_multiple_of(20) {
                 self.session.handle_tick(ms(self.now_ms), &mut record.sink());
@@ -196,7 +200,7 @@ impl World {
         };
         self.wanted.source = match segment.source {
             Heard::Music => Source::Music(Music::Default),
-            Heard::Beep => Source::Beep,
+            Heard::Beep => Source::Beep(Beep::default()),
             Heard::Silence | Heard::Held => Source::Silence,
             Heard::Peer(ordinal) => peer(ordinal),
         };
@@ -419,7 +423,12 @@ fn feed(world: &mut World, packets: impl Iterator<Item = (u64, Vec<u8>)>) {
         world.now_ms = at_ms;
         let mut record = Record::default();
         // What becomes of a single packet is not judged here, only what leaves.
-        let _verdict = world.session.handle_peer_packet(ms(at_ms), &packet, &mut record.sink());
+        let _verdict = world.session.handle_peer_packet(
+            ms(at_ms),
+            Sender::Tagged,
+            &packet,
+            &mut record.sink(),
+        );
         world.listen(&record).expect("M1");
     }
 }
@@ -512,8 +521,12 @@ fn a_stall_is_over_when_it_is_over() {
             while !is_held && sent.start * 20 <= at {
                 let packet = phone_says(sent.start);
                 sent.start += 1;
-                let _verdict =
-                    world.session.handle_peer_packet(ms(at), &packet, &mut record.sink());
+                let _verdict = world.session.handle_peer_packet(
+                    ms(at),
+                    Sender::Tagged,
+                    &packet,
+                    &mut record.sink(),
+                );
             }
             world.session.handle_tick(ms(at), &mut record.sink());
             for (_, packet) in record.rtp.iter().filter(|_| at > 10_000) {

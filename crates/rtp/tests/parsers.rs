@@ -13,7 +13,7 @@ use tandem_rtp::{
     link::{ControlMessage, FlowId, FlowKind, Hello, VERSIONS, parse_datagram, write_datagram},
     packet::RtpPacket,
     rtcp::{Compound, CompoundBuilder, NtpTime, ReportBlock, SenderInfo},
-    session::Channel,
+    session::{Channel, Sender},
     time::RtpTime,
 };
 
@@ -54,7 +54,7 @@ fn corpus() -> Vec<Vec<u8>> {
     }
     let mut datagram = [0; 400];
     let flow = FlowId::towards(support::leg(77_000), FlowKind::Rtp);
-    let len = write_datagram(flow, &corpus[3], &mut datagram).expect("fits");
+    let len = write_datagram(support::leg(300), flow, &corpus[3], &mut datagram).expect("fits");
     corpus.push(datagram[..len].to_vec());
     let hello = ControlMessage::Hello(Hello {
         versions: VERSIONS,
@@ -107,8 +107,8 @@ fn parse_everything(bytes: &[u8]) -> usize {
             read += 1;
         }
     }
-    if let Ok((_, packet)) = parse_datagram(bytes) {
-        assert!(packet.len() < bytes.len());
+    for datagram in [1, 2].into_iter().flat_map(|version| parse_datagram(version, bytes)) {
+        assert!(datagram.packet.len() < bytes.len());
         read += 1;
     }
     let mut rest = bytes;
@@ -153,7 +153,7 @@ fn sessions_survive_mutations() {
         let channel = if dice.hits(20) { Channel::Rtcp } else { Channel::Rtp };
         let from = if dice.hits(90) { PHONE } else { "192.0.2.10:4001" };
         let first = one.handle_packet(now, channel, address(from), &bytes, &mut record.sink());
-        let second = one.handle_peer_packet(now, &bytes, &mut record.sink());
+        let second = one.handle_peer_packet(now, Sender::Tagged, &bytes, &mut record.sink());
         accepted += u64::from(first == tandem_rtp::session::Verdict::Accepted)
             + u64::from(second == tandem_rtp::session::Verdict::Accepted);
         if seed % 20 == 0 {

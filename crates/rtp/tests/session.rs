@@ -17,8 +17,8 @@ use tandem_rtp::{
     packet::RtpPacket,
     rtcp::{Compound, CompoundBuilder, NtpTime, ReportBlock, RtcpPacket, SenderInfo},
     session::{
-        Channel, DescribeRefused, DescriptionInvalid, Direction, DropReason, MediaSession, Owner,
-        Peer, RtcpMode, SessionEvent, Source, Verdict,
+        Beep, Channel, DescribeRefused, DescriptionInvalid, Direction, DropReason, MediaSession,
+        Owner, Peer, RtcpMode, Sender, SessionEvent, Source, Verdict,
     },
     sounds::{Music, Sounds},
     time::{MonotonicTime, RtpTime},
@@ -60,7 +60,8 @@ fn bridge_carries_audio_and_keys() {
         assert_eq!(verdict, Verdict::Accepted);
         let mut out = Record::default();
         for packet in &record.to_peer {
-            let verdict = two.handle_peer_packet(ms(at_ms), packet, &mut out.sink());
+            let verdict =
+                two.handle_peer_packet(ms(at_ms), Sender::Tagged, packet, &mut out.sink());
             assert_eq!(verdict, Verdict::Accepted);
         }
         out.rtp
@@ -101,12 +102,13 @@ fn bridge_needs_both_sides() {
         let mut one = session(ms(0), description(1, source));
         let packet = peer_packet(from, 0, 7, 1, 160, &[0x10; 160]);
         let mut record = Record::default();
-        let got = one.handle_peer_packet(ms(0), &packet, &mut record.sink());
+        let got = one.handle_peer_packet(ms(0), Sender::Tagged, &packet, &mut record.sink());
         assert_eq!((got, record.rtp.len()), (verdict, usize::from(got == passed)), "row {i}");
     }
     let mut one = session(ms(0), description(1, peer(2)));
     let untagged = phone_packet(0, 7, 1, 160, &[0x10; 160]);
-    let got = one.handle_peer_packet(ms(0), &untagged, &mut Record::default().sink());
+    let got =
+        one.handle_peer_packet(ms(0), Sender::Tagged, &untagged, &mut Record::default().sink());
     assert_eq!(got, refused);
 }
 
@@ -132,7 +134,7 @@ fn direction_table() {
         assert_eq!(record.to_peer.len(), usize::from(receives), "{direction:?}");
         let packet = peer_packet(2, 0, 7, 1, 160, &[0x10; 160]);
         let mut record = Record::default();
-        let verdict = one.handle_peer_packet(ms(0), &packet, &mut record.sink());
+        let verdict = one.handle_peer_packet(ms(0), Sender::Tagged, &packet, &mut record.sink());
         assert_eq!(verdict, expected(sends), "{direction:?}");
         assert_eq!(ticks(&mut one, 2_000, 2_100).rtp.len(), if sends { 5 } else { 0 });
     }
@@ -171,7 +173,10 @@ fn audio_before_a_key_stays_audio() {
     for packet in
         [peer_packet(2, 0, 7, 1, 0, &[0x10; 80]), peer_packet(2, 101, 7, 2, 80, &[5, 0, 0, 160])]
     {
-        assert_eq!(one.handle_peer_packet(ms(0), &packet, &mut record.sink()), Verdict::Accepted);
+        assert_eq!(
+            one.handle_peer_packet(ms(0), Sender::Tagged, &packet, &mut record.sink()),
+            Verdict::Accepted
+        );
     }
     let sent: Vec<_> = record.rtp.iter().map(|(_, p)| (p[1] & 0x7f, p.len() - 12)).collect();
     assert_eq!(sent, [(0, 80), (96, 4)]);
@@ -419,13 +424,13 @@ fn beep_sounds_once() {
         let payloads = record.rtp.iter().map(|(_, bytes)| bytes[12..].to_vec());
         payloads.filter(|payload| payload != silence).count()
     };
-    let mut wanted = description(1, Source::Beep);
+    let mut wanted = description(1, Source::Beep(Beep::default()));
     let mut one = session(ms(0), wanted.clone());
     assert_eq!(loud(&ticks(&mut one, 0, 1_000)), 12);
     wanted.revision = Revision(2);
     one.describe(ms(1_000), wanted.clone()).expect("own revision");
     assert_eq!(loud(&ticks(&mut one, 1_000, 2_000)), 0);
-    for source in [Source::Silence, Source::Beep] {
+    for source in [Source::Silence, Source::Beep(Beep::default())] {
         wanted.source = source;
         one.describe(ms(2_000), wanted.clone()).expect("own revision");
     }
@@ -481,7 +486,8 @@ fn silence_fills_in_for_a_lost_peer() {
         let n = (at_ms / 20) as u32;
         let packet = peer_packet(2, 0, 7, n as u16, n * 160, &[0x10; 160]);
         let mut record = Record::default();
-        let verdict = one.handle_peer_packet(ms(at_ms), &packet, &mut record.sink());
+        let verdict =
+            one.handle_peer_packet(ms(at_ms), Sender::Tagged, &packet, &mut record.sink());
         (verdict, record.rtp.len())
     };
     assert_eq!(say(&mut one, 20), (Verdict::Accepted, 1));
@@ -519,7 +525,7 @@ fn what_was_played_goes_on_until_the_peer_is_heard() {
     for n in 0..50u32 {
         let packet = peer_packet(2, 0, 7, n as u16, n * 160, &[0x10; 160]);
         let at = ms(2_700 + u64::from(n) * 20);
-        let got = one.handle_peer_packet(at, &packet, &mut heard.sink());
+        let got = one.handle_peer_packet(at, Sender::Tagged, &packet, &mut heard.sink());
         assert_eq!(got, Verdict::Accepted);
         one.handle_tick(at, &mut heard.sink());
     }
@@ -557,12 +563,12 @@ fn one_mute_peer_after_another() {
 // Goal: an agent who hears a beep before the caller hears it once.
 #[test]
 fn a_beep_that_plays_on_beeps_once() {
-    let mut one = session(ms(0), description(1, Source::Beep));
+    let mut one = session(ms(0), description(1, Source::Beep(Beep::default())));
     let loud =
         |record: &Record| record.rtp.iter().filter(|sent| said(sent)[..] != [0xff; 160]).count();
     let first = loud(&ticks(&mut one, 0, 1_000));
     assert!(first > 0);
-    for (revision, source, beeps) in [(2, peer(2), 0), (3, Source::Beep, first)] {
+    for (revision, source, beeps) in [(2, peer(2), 0), (3, Source::Beep(Beep::default()), first)] {
         let mut wanted = description(1, source);
         wanted.revision = Revision(revision);
         one.describe(ms(revision * 1_000), wanted).expect("taken");

@@ -45,8 +45,11 @@ pub struct RelayConfig {
     pub id: String,
     /// Name of the cluster; relays of other clusters are refused. At most 128 bytes.
     pub cluster: String,
-    /// The IP address to which RTP sockets are bound, and which is written into SDP.
+    /// The IP address to which RTP sockets are bound.
     pub media_address: IpAddr,
+    /// The IP address that is written into SDP, where a router forwards it to `media_address` with the same ports.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub public_media_address: Option<IpAddr>,
     /// Ports for RTP and RTCP, `"first-last"`, first even; each session takes a pair.
     #[serde(default = "defaults::media_ports")]
     pub media_ports: String,
@@ -149,6 +152,7 @@ impl RelayConfig {
         "id",
         "cluster",
         "media_address",
+        "public_media_address",
         "media_ports",
         "control",
         "link",
@@ -174,6 +178,15 @@ impl RelayConfig {
         if self.media_address.is_unspecified() || self.media_address.is_multicast() {
             let problem = format!("{} is no address that phones can send to", self.media_address);
             return invalid("media_address", problem, "use the address of one interface");
+        }
+        if let Some(public) = self.public_media_address
+            && (public.is_unspecified()
+                || public.is_multicast()
+                || public.is_ipv4() != self.media_address.is_ipv4())
+        {
+            let problem = format!("{public} cannot lead to {}", self.media_address);
+            let remedy = "use the address that phones send to, of the same IP version";
+            return invalid("public_media_address", problem, remedy);
         }
         if !(1..=SESSIONS_CONFIGURABLE_MAX).contains(&self.sessions_max) {
             let problem = format!("{} sessions", self.sessions_max);
@@ -316,6 +329,7 @@ key = "node.key"
     #[test]
     fn key_lists_are_complete() {
         let mut settings = parse(GOOD).expect("good settings");
+        settings.relay.public_media_address = Some([198, 51, 100, 7].into());
         settings.tls.relay_cert = Some("r.pem".into());
         settings.tls.relay_key = Some("r.key".into());
         let text = toml::to_string(&settings).expect("plain values");
@@ -337,7 +351,9 @@ key = "node.key"
         let good = parse(GOOD).expect("good settings").relay;
         assert_eq!(good.check(), Ok(()));
         type Change = (&'static str, fn(&mut RelayConfig));
-        let changes: [Change; 13] = [
+        let changes: [Change; 15] = [
+            ("public_media_address", |c| c.public_media_address = Some([0, 0, 0, 0].into())),
+            ("public_media_address", |c| c.public_media_address = "2001:db8::1".parse().ok()),
             ("id", |c| c.id = "Milan".to_owned()),
             ("cluster", |c| c.cluster = String::new()),
             ("media_address", |c| c.media_address = [0, 0, 0, 0].into()),

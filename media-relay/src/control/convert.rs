@@ -7,21 +7,23 @@ use std::{
 };
 
 use tandem_proto::relay::v1::{
-    Codec as CodecProto, Direction as DirectionProto, Endpoint, Latching, LegRef,
-    LegStatistics as StatisticsProto, MediaFlowing, MediaRefused, MediaStopped, Peer as PeerProto,
-    RelayEvent, Session, SessionGone, StreamOrigin as OriginProto, StreamRestarted, relay_event,
-    session,
+    Beep as BeepProto, Codec as CodecProto, Direction as DirectionProto, Endpoint, Latching,
+    LegRef, LegStatistics as StatisticsProto, MediaFlowing, MediaRefused, MediaStopped,
+    Peer as PeerProto, RelayEvent, Session, SessionGone, SignalledKey as KeyProto,
+    StreamOrigin as OriginProto, StreamRestarted, Tone as ToneProto, relay_event, session,
 };
 use tandem_rtp::{
+    dtmf::Digit,
     g711::Codec,
     ids::{LegEpoch, LegId, NodeId, PayloadType, RelayId, Revision, Ssrc},
+    keys::{KeysDescription, SignalledKey},
     latch::{Origins, Remote},
     network::Network,
     session::{
-        Direction, LegStatistics, MediaFormat, Owner, Peer, RtcpMode, SessionDescription,
+        Beep, Direction, LegStatistics, MediaFormat, Owner, Peer, RtcpMode, SessionDescription,
         SessionEvent, Source,
     },
-    sounds::Music,
+    sounds::{Music, Tone},
     stream::StreamOrigin,
     time::RtpTime,
 };
@@ -56,7 +58,15 @@ pub fn session(own: &RelayId, session: Session) -> Result<WantedSession, String>
         port => Some(u16::try_from(port).map_err(|_| format!("local_port {port} is no port"))?),
     };
     let (cname, origin) = origin(session.origin.ok_or("origin is missing")?)?;
-    let (source, peer_link) = source(own, session.source.ok_or("source is missing")?)?;
+    let mut peer_links = Vec::new();
+    let source = source(own, session.source.ok_or("source is missing")?, &mut peer_links)?;
+    let also = session.also.into_iter().map(|named| peer("also", own, named, &mut peer_links));
+    let also = also.collect::<Result<_, _>>()?;
+    let keys = KeysDescription {
+        done: session.keys_done,
+        numbered: session.keys_numbered,
+        signalled: session.signalled_keys.iter().map(signalled_key).collect::<Result<_, _>>()?,
+    };
     let description = SessionDescription {
         leg: leg_from(session.leg)?,
         epoch: epoch(session.leg_epoch),
@@ -76,8 +86,10 @@ pub fn session(own: &RelayId, session: Session) -> Result<WantedSession, String>
         origin,
         cname,
         source,
+        also,
+        keys,
     };
-    Ok(WantedSession { description, local_port, peer_link })
+    Ok(WantedSession { description, local_port, peer_links })
 }
 
 /// A leg's id.
@@ -125,7 +137,7 @@ pub fn event(leg: LegId, epoch: u64, event: &SessionEvent) -> RelayEvent {
         SessionEvent::Dtmf(press) => Event::Dtmf(tandem_proto::relay::v1::Dtmf {
             digit: press.digit.as_char().to_string(),
             duration_ms: press.duration_ms,
-            number: 0,
+            number: press.number,
         }),
         SessionEvent::Restarted(stream) => Event::Restarted(StreamRestarted {
             ssrc: stream.ssrc.0,
@@ -220,30 +232,54 @@ fn origin(origin: OriginProto) -> Result<(String, StreamOrigin), String> {
     Ok((origin.cname, stream))
 }
 
-type PeerLink = Option<(RelayId, SocketAddr)>;
+type PeerLinks = Vec<(RelayId, SocketAddr)>;
 
-fn source(own: &RelayId, source: session::Source) -> Result<(Source, PeerLink), String> {
+fn source(own: &RelayId, source: session::Source, links: &mut PeerLinks) -> Result<Source, String> {
     Ok(match source {
-        session::Source::Music(music) => {
-            let known = Music::from_name(&music.name)
-                .ok_or_else(|| format!("music has no tune {:?}; use \"default\"", music.name))?;
-            (Source::Music(known), None)
-        }
-        session::Source::Silence(_) => (Source::Silence, None),
-        session::Source::Beep(_) => (Source::Beep, None),
-        session::Source::Peer(named) => peer(own, named)?,
+        session::Source::Music(music) => Source::Music(
+            Music::from_name(&music.name)
+                .ok_or_else(|| format!("music has no tune {:?}; use \"default\"", music.name))?,
+        ),
+        session::Source::Silence(_) => Source::Silence,
+        session::Source::Beep(wanted) => Source::Beep(beep(wanted)),
+        session::Source::Peer(named) => Source::Peer(peer("peer", own, named, links)?),
     })
 }
 
-fn peer(own: &RelayId, peer: PeerProto) -> Result<(Source, PeerLink), String> {
-    let leg = leg_from(peer.leg).map_err(|error| format!("peer.{error}"))?;
+fn beep(beep: BeepProto) -> Beep {
+    let tone = match beep.tone() {
+        ToneProto::Unspecified => Tone::Beep,
+        ToneProto::Refused => Tone::Refused,
+        ToneProto::Ringing => Tone::Ringing,
+    };
+    Beep { tone, serial: beep.serial }
+}
+
+/// A peer; the link that it needs is added to `links`.
+fn peer(
+    field: &str,
+    own: &RelayId,
+    peer: PeerProto,
+    links: &mut PeerLinks,
+) -> Result<Peer, String> {
+    let leg = leg_from(peer.leg).map_err(|error| format!("{field}.{error}"))?;
     if peer.relay_id.is_empty() || peer.relay_id == own.as_str() {
-        return Ok((Source::Peer(Peer { leg, relay: None }), None));
+        return Ok(Peer { leg, relay: None });
     }
-    let relay = RelayId::new(&peer.relay_id).map_err(|error| format!("peer.relay_id: {error}"))?;
-    let link = peer.link.ok_or("peer.link is missing: say where the other relay takes links")?;
-    let link = endpoint_from("peer.link", &link)?;
-    Ok((Source::Peer(Peer { leg, relay: Some(relay.clone()) }), Some((relay, link))))
+    let relay =
+        RelayId::new(&peer.relay_id).map_err(|error| format!("{field}.relay_id: {error}"))?;
+    let link = peer
+        .link
+        .ok_or_else(|| format!("{field}.link is missing: say where the other relay takes links"))?;
+    links.push((relay.clone(), endpoint_from(&format!("{field}.link"), &link)?));
+    Ok(Peer { leg, relay: Some(relay) })
+}
+
+fn signalled_key(key: &KeyProto) -> Result<SignalledKey, String> {
+    // Keys are personal data: the text is not repeated in the message.
+    let digit = key.digit.parse().ok().and_then(Digit::from_char);
+    let digit = digit.ok_or("signalled_keys.digit is not one of 0-9 * # A-D")?;
+    Ok(SignalledKey { cseq: key.cseq, digit, duration_ms: key.duration_ms })
 }
 
 #[cfg(test)]
@@ -299,7 +335,11 @@ mod tests {
     #[test]
     fn refusals_name_the_field() {
         type Change = (&'static str, fn(&mut Session));
-        let table: [Change; 18] = [
+        let table: [Change; 20] = [
+            ("also.leg", |s| s.also = vec![PeerProto::default()]),
+            ("signalled_keys.digit", |s| {
+                s.signalled_keys = vec![KeyProto { digit: "12".to_owned(), ..Default::default() }];
+            }),
             ("leg", |s| s.leg = None),
             ("2^61", |s| s.leg = Some(LegRef { group: 0, ordinal: 1 << 61 })),
             ("codec", |s| s.codec = 0),
@@ -357,7 +397,7 @@ mod tests {
     fn fields_land() {
         let wanted = session(&own(), good()).expect("good");
         let description = wanted.description;
-        assert_eq!((wanted.local_port, wanted.peer_link), (None, None));
+        assert_eq!((wanted.local_port, wanted.peer_links), (None, Vec::new()));
         let remote = description.remote.expect("given");
         assert_eq!((remote.rtp.port(), remote.rtcp.port()), (4_000, 4_001));
         assert_eq!(description.origin.elapsed_us, 4_000);
@@ -379,7 +419,7 @@ mod tests {
                 link: endpoint("192.0.2.2", 7_401),
             }));
             let wanted = session(&own(), wanted).expect("good");
-            assert_eq!(wanted.peer_link.is_some(), remote, "{name}");
+            assert_eq!(wanted.peer_links.len(), usize::from(remote), "{name}");
             let Source::Peer(peer) = wanted.description.source else { panic!("no peer") };
             assert_eq!(peer.relay.is_some(), remote, "{name}");
         }

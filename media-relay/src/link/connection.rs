@@ -241,11 +241,16 @@ fn judge(connection: &Connection, own: &LinkIdentity, theirs: &Hello) -> Result<
 }
 
 /// Hands every datagram to the packet path, until the connection ends.
-pub(super) async fn receive(connection: &Connection, peer: &LinkPeer, plane: Weak<MediaPlane>) {
+pub(super) async fn receive(
+    connection: &Connection,
+    version: u16,
+    peer: &LinkPeer,
+    plane: Weak<MediaPlane>,
+) {
     while let Ok(datagram) = connection.read_datagram().await {
         let Some(plane) = plane.upgrade() else { return };
         peer.outbox.counts().received.increment();
-        plane.handle_link_datagram(&datagram);
+        plane.handle_link_datagram(version, &datagram);
     }
 }
 

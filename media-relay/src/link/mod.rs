@@ -351,8 +351,8 @@ impl Links {
         let plane = self.plane.clone();
         let started = Instant::now();
         tokio::select! {
-            () = connection::receive(&connection, peer, plane) => {}
-            () = peer.outbox.flush_into(&connection) => {}
+            () = connection::receive(&connection, who.version, peer, plane) => {}
+            () = peer.outbox.flush_into(&connection, who.version) => {}
             error = connection::converse(control) => {
                 tracing::debug!(relay = %peer.relay, %error, "the link's control stream ended");
             }

@@ -9,11 +9,12 @@ use std::{
     sync::atomic::{AtomicU32, Ordering},
 };
 
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use parking_lot::Mutex;
 use tandem_rtp::{
+    ids::LegId,
     limits::RTP_PACKET_MAX,
-    link::{FLOW_ID_LEN_MAX, FlowId, write_datagram},
+    link::{DATAGRAM_HEAD_MAX, FlowId, datagram_start, write_datagram},
     rate::{Admission, TokenBucket},
     time::MonotonicTime,
 };
@@ -75,8 +76,10 @@ impl Outbox {
     }
 
     /// Queues a packet.
-    pub(super) fn push(&self, now: MonotonicTime, flow: FlowId, packet: &[u8]) {
-        if self.takers.load(Ordering::Acquire) == 0 || !self.queue.lock().push(now, flow, packet) {
+    pub(super) fn push(&self, now: MonotonicTime, from: LegId, flow: FlowId, packet: &[u8]) {
+        if self.takers.load(Ordering::Acquire) == 0
+            || !self.queue.lock().push(now, from, flow, packet)
+        {
             self.counts.dropped.increment();
             return;
         }
@@ -84,14 +87,15 @@ impl Outbox {
     }
 
     /// Sends what comes, as long as the connection lives.
-    pub(super) async fn flush_into(&self, connection: &quinn::Connection) {
+    pub(super) async fn flush_into(&self, connection: &quinn::Connection, version: u16) {
         let _taker = Taker::new(self);
         let mut batch = VecDeque::new();
         loop {
             self.filled.notified().await;
             tokio::time::sleep(LINK_AGGREGATION).await;
             std::mem::swap(&mut batch, &mut self.queue.lock().waiting);
-            for (queued_at, datagram) in batch.drain(..) {
+            for (queued_at, mut datagram) in batch.drain(..) {
+                datagram.advance(datagram_start(version, &datagram));
                 if self.send(connection, queued_at, datagram).await.is_err() {
                     return; // the connection is gone; who waits on it says why
                 }
@@ -141,13 +145,13 @@ impl Outbox {
 
 impl Queue {
     /// Queues a packet; false when it must be dropped.
-    fn push(&mut self, now: MonotonicTime, flow: FlowId, packet: &[u8]) -> bool {
+    fn push(&mut self, now: MonotonicTime, from: LegId, flow: FlowId, packet: &[u8]) -> bool {
         let full = self.waiting.len() >= LINK_QUEUE_MAX;
         if full || self.rate.admit(now) == Admission::Refused {
             return false;
         }
-        let mut datagram = [0; RTP_PACKET_MAX + FLOW_ID_LEN_MAX];
-        let written = write_datagram(flow, packet, &mut datagram);
+        let mut datagram = [0; RTP_PACKET_MAX + DATAGRAM_HEAD_MAX];
+        let written = write_datagram(from, flow, packet, &mut datagram);
         let Some(bytes) = written.and_then(|len| datagram.get(..len)) else { return false };
         // Cut from a large chunk: one allocation for some hundred packets.
         if self.chunk.capacity() < bytes.len() {
@@ -181,13 +185,14 @@ impl Drop for Taker<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tandem_rtp::{
-        ids::LegId,
-        link::{FlowKind, parse_datagram},
-    };
+    use tandem_rtp::link::{Datagram, FlowKind, parse_datagram};
+
+    fn leg(ordinal: u64) -> LegId {
+        LegId::new(0, ordinal).expect("in range")
+    }
 
     fn flow(ordinal: u64) -> FlowId {
-        FlowId::towards(LegId::new(0, ordinal).expect("in range"), FlowKind::Rtp)
+        FlowId::towards(leg(ordinal), FlowKind::Rtp)
     }
 
     // Goal: without a link packets are dropped and counted; with one they wait in order, up to the
@@ -196,11 +201,11 @@ mod tests {
     fn packets_wait_only_for_a_link() {
         let outbox = Outbox::new(RelayClock::start(), 2);
         let now = outbox.clock.now();
-        outbox.push(now, flow(1), b"early");
+        outbox.push(now, leg(7), flow(1), b"early");
         assert_eq!(outbox.counts.dropped.get(), 1);
         let taker = Taker::new(&outbox);
         for i in 0..100u8 {
-            outbox.push(now, flow(u64::from(i)), &[i; 172]);
+            outbox.push(now, leg(7), flow(u64::from(i)), &[i; 172]);
         }
         // Two flows: 300 packets per second, a fifth of them at once.
         assert_eq!(outbox.counts.dropped.get(), 1 + 40);
@@ -208,8 +213,9 @@ mod tests {
             let queue = outbox.queue.lock();
             assert_eq!(queue.waiting.len(), 60);
             for (i, (_, datagram)) in queue.waiting.iter().enumerate() {
-                let expected = (flow(i as u64), &[i as u8; 172][..]);
-                assert_eq!(parse_datagram(datagram), Ok(expected));
+                let expected =
+                    Datagram { sender: Some(7), flow: flow(i as u64), packet: &[i as u8; 172] };
+                assert_eq!(parse_datagram(2, datagram), Ok(expected));
             }
         }
         drop(taker);
@@ -223,7 +229,7 @@ mod tests {
         let outbox = Outbox::new(RelayClock::start(), 10_000);
         let _taker = Taker::new(&outbox);
         for _ in 0..LINK_QUEUE_MAX + 10 {
-            outbox.push(outbox.clock.now(), flow(1), &[0; 20]);
+            outbox.push(outbox.clock.now(), leg(7), flow(1), &[0; 20]);
         }
         assert_eq!(outbox.counts.dropped.get(), 10);
     }

@@ -74,7 +74,8 @@ impl LinkPeer {
         let taken = self.flows.fetch_update(Ordering::AcqRel, Ordering::Acquire, |flows| {
             (flows < flows_max).then_some(flows + 1)
         });
-        taken.is_ok().then_some(LinkFlow { peer: self })
+        // A flow gives its share back when it is dropped, so none is made without one.
+        taken.is_ok().then(|| LinkFlow { peer: self })
     }
 
     pub(super) fn flows(&self) -> u32 {
@@ -151,9 +152,9 @@ impl LinkFlow {
         self.peer.wake.notify_one();
     }
 
-    /// Sends a packet to `leg` on the other relay, or drops it by the rules of the outbox.
-    pub fn send(&self, now: MonotonicTime, leg: LegId, packet: &[u8]) {
-        self.peer.outbox.push(now, FlowId::towards(leg, FlowKind::Rtp), packet);
+    /// Sends a packet of one leg to another on the other relay, or drops it by the rules of the outbox.
+    pub fn send(&self, now: MonotonicTime, from: LegId, to: LegId, packet: &[u8]) {
+        self.peer.outbox.push(now, from, FlowId::towards(to, FlowKind::Rtp), packet);
     }
 }
 

@@ -21,8 +21,8 @@ use parking_lot::{Mutex, RwLock};
 use tandem_rtp::{
     fence::EpochFence,
     ids::{LegId, NodeId},
-    link::{FlowId, FlowKind, parse_datagram},
-    session::{Channel, SessionEvent, SessionTimes},
+    link::{Datagram, FlowKind, parse_datagram},
+    session::{Channel, Sender, SessionEvent, SessionTimes},
     sounds::Sounds,
     time::MonotonicTime,
 };
@@ -43,6 +43,7 @@ pub const GROUP: u32 = 0;
 pub struct MediaPlane {
     clock: RelayClock,
     address: IpAddr,
+    public_address: IpAddr,
     sessions_max: usize,
     times: SessionTimes,
     sounds: Arc<Sounds>,
@@ -75,6 +76,8 @@ pub struct PlaneSetup {
     pub clock: RelayClock,
     /// Address for media sockets.
     pub address: IpAddr,
+    /// Address for the SDP.
+    pub public_address: IpAddr,
     /// Most sessions.
     pub sessions_max: usize,
     /// Silence that matters.
@@ -96,6 +99,7 @@ impl MediaPlane {
         let plane = Arc::new(Self {
             clock: setup.clock,
             address: setup.address,
+            public_address: setup.public_address,
             sessions_max: setup.sessions_max,
             times: setup.times,
             sounds: Arc::new(Sounds::synthesise()),
@@ -132,15 +136,19 @@ impl MediaPlane {
         self.table.read().len()
     }
 
-    /// Handles a datagram that came over the link from another relay.
-    pub fn handle_link_datagram(&self, bytes: &[u8]) {
-        let Ok((flow, packet)) = parse_datagram(bytes) else {
-            self.counters.dropped_malformed.increment();
-            return;
+    /// Handles a datagram that came from another relay, over a link of this version.
+    pub fn handle_link_datagram(&self, version: u16, bytes: &[u8]) {
+        let Ok(Datagram { sender, flow, packet }) = parse_datagram(version, bytes) else {
+            return self.counters.dropped_malformed.increment();
         };
-        match leg_of(flow).filter(|_| flow.kind() == FlowKind::Rtp) {
-            Some(leg) => self.deliver_to_leg(self.clock.now(), leg, packet),
-            None => self.counters.dropped_no_session.increment(),
+        let sender = match sender.map(|ordinal| LegId::new(GROUP, ordinal)) {
+            None => Sender::Tagged,
+            Some(Ok(leg)) => Sender::Leg(leg),
+            Some(Err(_)) => return self.counters.dropped_malformed.increment(),
+        };
+        match (LegId::new(GROUP, flow.ordinal()), flow.kind()) {
+            (Ok(leg), FlowKind::Rtp) => self.deliver_to_leg(self.clock.now(), sender, leg, packet),
+            _ => self.counters.dropped_no_session.increment(),
         }
     }
 
@@ -152,21 +160,23 @@ impl MediaPlane {
         for slot in slots {
             let state = slot.state.lock();
             if state.session.owner().node == node {
-                let event = state.session.opening_event(now);
-                events.extend(event.map(|event| (slot.leg, state.session.epoch().0, event)));
+                let told =
+                    state.session.opening_event(now).into_iter().chain(state.session.kept_keys());
+                events.extend(told.map(|event| (slot.leg, state.session.epoch().0, event)));
             }
         }
         events
     }
 
     /// Hands a peer's packet to the session of `leg`. A bug in there ends that one session.
-    fn deliver_to_leg(&self, now: MonotonicTime, leg: LegId, packet: &[u8]) {
+    fn deliver_to_leg(&self, now: MonotonicTime, sender: Sender, leg: LegId, packet: &[u8]) {
         let table = self.table.read();
         let Some(slot) = table.get(&leg) else {
             self.counters.dropped_no_session.increment();
             return;
         };
-        let handled = catch_unwind(AssertUnwindSafe(|| slot.handle_peer_packet(self, now, packet)));
+        let handled =
+            catch_unwind(AssertUnwindSafe(|| slot.handle_peer_packet(self, now, sender, packet)));
         match handled {
             Ok(verdict) => self.counters.count_peer(verdict),
             Err(_) => {
@@ -189,14 +199,15 @@ impl MediaPlane {
         let now = self.clock.now();
         let verdict = slot.handle_packet(self, now, channel, from, bytes, scratch);
         self.counters.count_phone(verdict);
-        if let Some((leg, packet)) = scratch.take_local() {
-            self.deliver_to_leg(now, leg, packet);
+        self.deliver_local(now, slot, scratch);
+    }
+
+    /// Hands what `from` has put out to its peers on this relay.
+    fn deliver_local(&self, now: MonotonicTime, from: &Slot, scratch: &mut Scratch) {
+        for (leg, packet) in scratch.take_local() {
+            self.deliver_to_leg(now, Sender::Leg(from.leg), leg, packet);
         }
     }
-}
-
-fn leg_of(flow: FlowId) -> Option<LegId> {
-    LegId::new(GROUP, flow.ordinal()).ok()
 }
 
 #[cfg(test)]
@@ -218,6 +229,7 @@ mod tests {
         let setup = PlaneSetup {
             clock: RelayClock::start(),
             address: config.media_address,
+            public_address: config.media_address,
             sessions_max: 10,
             times: SessionTimes { media_stopped_after_us: 1_000_000, idle_us: 60_000_000 },
             ports: PortPool::new(config.ports().expect("a range"), 0),

@@ -37,8 +37,8 @@ pub struct WantedSession {
     pub description: SessionDescription,
     /// The even port that it must have, for a new session; `None`: any.
     pub local_port: Option<u16>,
-    /// Where the peer's relay takes links, when the peer is on another one.
-    pub peer_link: Option<(RelayId, SocketAddr)>,
+    /// For each peer on another relay, where that relay takes links.
+    pub peer_links: Vec<(RelayId, SocketAddr)>,
 }
 
 /// Why a session is not as its owner wants it; nothing changed.
@@ -169,7 +169,7 @@ impl MediaPlane {
         drop(table);
         let mut state = slot.state.lock();
         state.activity = Activity::Ended;
-        state.link = None;
+        state.links.clear();
         let statistics = state.session.statistics(self.clock.now());
         drop(state);
         if was_there {
@@ -221,15 +221,11 @@ impl MediaPlane {
         state.session.admit(description.epoch, description.revision)?;
         fence(lifecycle, &description)?;
         self.open_rtcp(slot, description.rtcp_mode)?;
-        // From here on only the link can refuse, and then the one at hand is kept.
-        match link_for(lifecycle, state.link.take(), wanted.peer_link) {
-            Ok(link) => state.link = link,
-            Err((kept, refused)) => {
-                state.link = kept;
-                return Err(refused.into());
-            }
-        }
-        state.session.describe(self.clock.now(), description)?;
+        // From here on only a link can refuse, and then those at hand are kept.
+        change_links(lifecycle, &mut state.links, &wanted.peer_links)?;
+        let now = self.clock.now();
+        state.session.describe(now, description)?;
+        slot.report_keys(self, now, &mut state);
         Ok(slot.local_rtp(self))
     }
 
@@ -246,7 +242,8 @@ impl MediaPlane {
         if self.session_count() >= self.sessions_max {
             return Err(PutRefused::Full { max: self.sessions_max });
         }
-        let link = link_for(lifecycle, None, wanted.peer_link).map_err(|(_, refused)| refused)?;
+        let mut links = Vec::new();
+        change_links(lifecycle, &mut links, &wanted.peer_links)?;
         let (leg, mode) = (description.leg, description.rtcp_mode);
         let (ports, sockets) = self.open_sockets(wanted.local_port, mode)?;
         lifecycle.next_key += 1;
@@ -261,11 +258,12 @@ impl MediaPlane {
             ports,
             rtp: sockets.rtp,
             rtcp: sockets.rtcp.map_or_else(OnceLock::new, OnceLock::from),
-            state: Mutex::new(SlotState { session, link, activity: Activity::Active }),
+            state: Mutex::new(SlotState { session, links, activity: Activity::Active }),
         });
         handle.add(&slot).map_err(PutRefused::Socket)?;
         let address = slot.local_rtp(self);
-        self.table.write().insert(leg, slot);
+        self.table.write().insert(leg, Arc::clone(&slot));
+        slot.report_keys(self, self.clock.now(), &mut slot.state.lock());
         Ok(address)
     }
 
@@ -352,20 +350,33 @@ fn fence(lifecycle: &mut Lifecycle, description: &SessionDescription) -> Result<
     }
 }
 
-/// The link that a session needs now: the one it has, another one, or none. On refusal the one it
-/// had comes back.
-fn link_for(
+/// Gives a session one flow for each peer on another relay. Flows that it has are used again; on refusal nothing
+/// changes.
+fn change_links(
     lifecycle: &Lifecycle,
-    current: Option<LinkFlow>,
-    wanted: Option<(RelayId, SocketAddr)>,
-) -> Result<Option<LinkFlow>, (Option<LinkFlow>, LinkFull)> {
-    let Some((relay, address)) = wanted else { return Ok(None) };
-    if let Some(flow) = &current
-        && *flow.relay() == relay
-    {
-        flow.set_address(address);
-        return Ok(current);
+    flows: &mut Vec<LinkFlow>,
+    wanted: &[(RelayId, SocketAddr)],
+) -> Result<(), LinkFull> {
+    let mut unused: Vec<usize> = (0..flows.len()).collect();
+    let mut added = Vec::with_capacity(wanted.len());
+    for (relay, address) in wanted {
+        let leads_there = |at: &usize| flows.get(*at).is_some_and(|flow| flow.relay() == relay);
+        if let Some(found) = unused.iter().position(leads_there) {
+            unused.remove(found);
+        } else {
+            let links = lifecycle.links.as_ref().ok_or(LinkFull::NoLinks)?;
+            added.push(links.attach(relay, *address)?);
+        }
     }
-    let Some(links) = &lifecycle.links else { return Err((current, LinkFull::NoLinks)) };
-    links.attach(&relay, address).map(Some).map_err(|refused| (current, refused))
+    for at in unused.into_iter().rev() {
+        flows.remove(at);
+    }
+    for (relay, address) in wanted {
+        flows
+            .iter()
+            .filter(|flow| flow.relay() == relay)
+            .for_each(|flow| flow.set_address(*address));
+    }
+    flows.append(&mut added);
+    Ok(())
 }

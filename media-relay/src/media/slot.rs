@@ -9,8 +9,8 @@ use std::{
 use parking_lot::Mutex;
 use tandem_rtp::{
     ids::LegId,
-    limits::RTP_PACKET_MAX,
-    session::{Channel, MediaSession, Output, SessionEvent, Sink, Verdict},
+    limits::{PEERS_MAX, RTP_PACKET_MAX},
+    session::{Channel, MediaSession, Output, Sender, SessionEvent, Sink, Verdict},
     time::MonotonicTime,
 };
 
@@ -33,8 +33,8 @@ pub(super) struct Slot {
 /// What changes while a slot lives.
 pub(super) struct SlotState {
     pub(super) session: MediaSession,
-    /// The link to the peer's relay, when the peer is on another one.
-    pub(super) link: Option<LinkFlow>,
+    /// One for each peer on another relay.
+    pub(super) links: Vec<LinkFlow>,
     pub(super) activity: Activity,
 }
 
@@ -45,30 +45,35 @@ pub(super) enum Activity {
     Ended,
 }
 
-/// Room for one packet on its way to a peer on this relay.
+/// Room for one packet on its way to peers on this relay. It is handed over once the sender's lock is free, so that
+/// no thread holds two.
 pub(super) struct Scratch {
-    leg: Option<LegId>,
-    len: usize,
-    packet: [u8; RTP_PACKET_MAX],
+    legs: Vec<LegId>,
+    packet: Vec<u8>,
 }
 
 impl Scratch {
     pub(super) fn new() -> Self {
-        Self { leg: None, len: 0, packet: [0; RTP_PACKET_MAX] }
+        Self { legs: Vec::with_capacity(PEERS_MAX), packet: Vec::with_capacity(RTP_PACKET_MAX) }
     }
 
-    /// The packet that was put here, once.
-    pub(super) fn take_local(&mut self) -> Option<(LegId, &[u8])> {
-        let leg = self.leg.take()?;
-        Some((leg, self.packet.get(..self.len)?))
+    /// The packet that was put here, once for each leg.
+    pub(super) fn take_local(&mut self) -> impl Iterator<Item = (LegId, &[u8])> {
+        let packet = self.packet.as_slice();
+        self.legs.drain(..).map(move |leg| (leg, packet))
+    }
+
+    /// Forgets what a session left here when a bug ended it.
+    pub(super) fn clear(&mut self) {
+        self.legs.clear();
     }
 
     fn put_local(&mut self, leg: LegId, packet: &[u8]) {
-        if let Some(room) = self.packet.get_mut(..packet.len()) {
-            room.copy_from_slice(packet);
-            self.leg = Some(leg);
-            self.len = packet.len();
+        if self.legs.is_empty() {
+            self.packet.clear();
+            self.packet.extend_from_slice(packet);
         }
+        self.legs.push(leg);
     }
 }
 
@@ -94,20 +99,26 @@ impl Slot {
         &self,
         plane: &MediaPlane,
         now: MonotonicTime,
+        sender: Sender,
         bytes: &[u8],
     ) -> Verdict {
         let mut state = self.state.lock();
         self.with_sink(plane, now, &mut state, None, |session, sink| {
             #[cfg(test)]
             planted::bug(session.leg(), "peer's packet");
-            session.handle_peer_packet(now, bytes, sink)
+            session.handle_peer_packet(now, sender, bytes, sink)
         })
     }
 
     /// Runs one tick; says whether the session ended by it.
-    pub(super) fn handle_tick(&self, plane: &MediaPlane, now: MonotonicTime) -> Activity {
+    pub(super) fn handle_tick(
+        &self,
+        plane: &MediaPlane,
+        now: MonotonicTime,
+        scratch: &mut Scratch,
+    ) -> Activity {
         let mut state = self.state.lock();
-        self.with_sink(plane, now, &mut state, None, |session, sink| {
+        self.with_sink(plane, now, &mut state, Some(scratch), |session, sink| {
             #[cfg(test)]
             planted::bug(session.leg(), "tick");
             session.handle_tick(now, sink);
@@ -115,17 +126,27 @@ impl Slot {
         state.activity
     }
 
+    /// Tells the owner of the key presses that a description brought, or that it has not heard of.
+    pub(super) fn report_keys(
+        &self,
+        plane: &MediaPlane,
+        now: MonotonicTime,
+        state: &mut SlotState,
+    ) {
+        self.with_sink(plane, now, state, None, |session, sink| session.report_keys(sink));
+    }
+
     /// Says goodbye to the phone; nothing is sent afterwards.
     pub(super) fn close(&self, plane: &MediaPlane, now: MonotonicTime) {
         let mut state = self.state.lock();
         self.with_sink(plane, now, &mut state, None, |session, sink| session.close(now, sink));
         state.activity = Activity::Ended;
-        state.link = None;
+        state.links.clear();
     }
 
     /// The address that stands in the SDP.
     pub(super) fn local_rtp(&self, plane: &MediaPlane) -> SocketAddr {
-        SocketAddr::new(plane.address, self.ports.rtp())
+        SocketAddr::new(plane.public_address, self.ports.rtp())
     }
 
     fn with_sink<R>(
@@ -136,13 +157,13 @@ impl Slot {
         scratch: Option<&mut Scratch>,
         handle: impl FnOnce(&mut MediaSession, &mut SlotSink<'_>) -> R,
     ) -> R {
-        let SlotState { session, link, activity } = state;
+        let SlotState { session, links, activity } = state;
         let (owner, epoch) = (session.owner(), session.epoch());
         let mut sink = SlotSink {
             slot: self,
             plane,
             now,
-            link: link.as_ref(),
+            links,
             scratch,
             events: Vec::new(),
             activity: *activity,
@@ -160,7 +181,7 @@ struct SlotSink<'a> {
     slot: &'a Slot,
     plane: &'a MediaPlane,
     now: MonotonicTime,
-    link: Option<&'a LinkFlow>,
+    links: &'a [LinkFlow],
     scratch: Option<&'a mut Scratch>,
     /// Rare; an empty vector costs nothing.
     events: Vec<SessionEvent>,
@@ -174,14 +195,16 @@ impl Sink for SlotSink<'_> {
                 self.transmit(channel, to, packet);
             }
             Output::Transmit { .. } => {}
-            Output::ToPeer { peer, packet } => match (&peer.relay, self.link) {
-                (None, _) => {
+            Output::ToPeer { peer, packet } => match &peer.relay {
+                None => {
                     if let Some(scratch) = &mut self.scratch {
                         scratch.put_local(peer.leg, packet);
                     }
                 }
-                (Some(_), Some(link)) => link.send(self.now, peer.leg, packet),
-                (Some(_), None) => self.plane.counters.dropped_no_session.increment(),
+                Some(relay) => match self.links.iter().find(|link| link.relay() == relay) {
+                    Some(link) => link.send(self.now, self.slot.leg, peer.leg, packet),
+                    None => self.plane.counters.dropped_no_session.increment(),
+                },
             },
             Output::Event(event) => {
                 if matches!(event, SessionEvent::Gone { .. }) {

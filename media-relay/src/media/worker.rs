@@ -282,6 +282,7 @@ impl<'a> Worker<'a> {
             self.plane.handle_phone_packet(&slot, channel, from, bytes, &mut self.scratch);
         }));
         if contained.is_err() {
+            self.scratch.clear();
             self.plane.drop_broken(&slot);
         }
     }
@@ -304,12 +305,18 @@ impl<'a> Worker<'a> {
                 slot.note_owner(self.plane.clock.now(), owners);
             }
             let ticked = catch_unwind(AssertUnwindSafe(|| {
-                slot.handle_tick(self.plane, self.plane.clock.now())
+                let now = self.plane.clock.now();
+                let activity = slot.handle_tick(self.plane, now, &mut self.scratch);
+                self.plane.deliver_local(now, slot, &mut self.scratch);
+                activity
             }));
             match ticked {
                 Ok(Activity::Active) => {}
                 Ok(Activity::Ended) => ended.push((Arc::clone(slot), Broken::No)),
-                Err(_) => ended.push((Arc::clone(slot), Broken::Yes)),
+                Err(_) => {
+                    self.scratch.clear();
+                    ended.push((Arc::clone(slot), Broken::Yes));
+                }
             }
         }
         for (slot, broken) in ended {

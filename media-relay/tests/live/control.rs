@@ -258,3 +258,23 @@ async fn retired_relay_ends_with_its_last_session() {
     assert!(node.remove(1).await.0);
     assert_eq!(relay.ended().await, tandem_media_relay::EndReason::Retired);
 }
+
+// Goal: the SDP gets the public address, while the socket stays at the relay's own, on the same port.
+#[tokio::test(flavor = "multi_thread")]
+async fn public_address_goes_into_sdp() {
+    let lab = Lab::new();
+    let mut settings = lab.settings("forwarded");
+    let public = crate::support::relays::own_address();
+    settings.relay.public_media_address = Some(public);
+    let relay = tandem_media_relay::Relay::start(&settings).expect("a relay");
+    let mut node = lab.node(relay.control_address()).await;
+    let phone = Phone::new();
+    let wanted = node.session(1, &phone, music());
+    let told = node.put_done(wanted).await;
+    assert_eq!(told.ip(), public);
+    phone.send((settings.relay.media_address, told.port()).into(), &audio(1, 1));
+    until("the packet is taken", async || {
+        node.describe().await.counters.expect("counted").received == 1
+    })
+    .await;
+}

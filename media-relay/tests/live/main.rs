@@ -6,6 +6,8 @@
 
 mod bridge;
 mod control;
+mod conversations;
+mod keys;
 mod links;
 mod load;
 mod processes;

@@ -3,17 +3,18 @@
 //! A higher epoch takes over a running session without disturbing the audio: ports, stream and learned
 //! address stay. A lower epoch is refused (invariant S2).
 
-use std::sync::Arc;
+use std::{collections::VecDeque, sync::Arc};
 
 use thiserror::Error;
 
 use super::{
-    Generator, MediaFlow, MediaFormat, MediaSession, Refusal, Reports, SessionDescription,
-    SessionTimes, Source, playing::Played,
+    Generator, MediaFlow, MediaFormat, MediaSession, Peer, Refusal, Reports, RtpPress,
+    SessionDescription, SessionTimes, Source, playing::Played,
 };
 use crate::{
     dtmf::DtmfReceiver,
     ids::{LegEpoch, Revision},
+    keys::Keys,
     latch::SourceLatch,
     limits::{PACKETS_BURST_MAX, PACKETS_PER_SECOND_MAX, RTCP_PER_SECOND_MAX},
     rate::TokenBucket,
@@ -63,6 +64,8 @@ impl MediaSession {
             format: description.format,
             direction: description.direction,
             source: description.source,
+            mixer: (!description.also.is_empty()).then(Box::default),
+            also: description.also,
             stream: OutgoingStream::new(now, &description.origin),
             origin_ssrc: description.origin.ssrc,
             generator: Generator {
@@ -75,6 +78,10 @@ impl MediaSession {
             refusal: Refusal::Untold,
             receive: ReceiveStatistics::default(),
             dtmf: DtmfReceiver::default(),
+            rtp_press: RtpPress::Counts,
+            keys: Keys::default(),
+            playing: VecDeque::new(),
+            spoken: None,
             reports: Reports::new(now, description.origin.ssrc, description.cname),
             rtp_rate: TokenBucket::new(now, PACKETS_PER_SECOND_MAX, PACKETS_BURST_MAX),
             rtcp_rate: TokenBucket::new(now, RTCP_PER_SECOND_MAX, RTCP_PER_SECOND_MAX),
@@ -86,6 +93,7 @@ impl MediaSession {
         };
         session.keep_packet_length(now);
         session.ask_for_media(now);
+        session.describe_keys(now, &description.keys);
         session
     }
 
@@ -124,7 +132,12 @@ impl MediaSession {
             self.stream.switch_source();
         }
         self.keep_packet_length(now);
-        self.change_source(now, description.source);
+        // Before the change: a key is for those who were bridged when it was pressed.
+        self.describe_keys(now, &description.keys);
+        if taken_over {
+            self.keys.report_again();
+        }
+        self.change_source(now, description.source, description.also);
         self.rtcp_mode = description.rtcp_mode;
         let remote_before = self.latch.as_ref().map(SourceLatch::rtp_target);
         let received_before = self.direction.receives();
@@ -170,22 +183,31 @@ impl MediaSession {
         }
     }
 
-    fn change_source(&mut self, now: MonotonicTime, source: Source) {
-        if let (Source::Peer(before), Source::Peer(next)) = (&self.source, &source)
-            && before.leg == next.leg
-        {
-            // The same voice, perhaps from another relay: its packets go on where they were.
+    fn change_source(&mut self, now: MonotonicTime, source: Source, also: Vec<Peer>) {
+        let goes_on = match (&self.source, &source) {
+            // The same voice, perhaps from another relay, goes on where it was. So does a mix, whoever is in it.
+            (Source::Peer(before), Source::Peer(next)) if also.is_empty() => {
+                self.also.is_empty() && before.leg == next.leg
+            }
+            (Source::Peer(_), Source::Peer(_)) => !self.also.is_empty(),
+            (before, next) => before == next,
+        };
+        self.mixer = (!also.is_empty()).then(|| {
+            let mut mixer = self.mixer.take().unwrap_or_default();
+            let named = || source.peer().into_iter().chain(&also);
+            mixer.keep_only(|leg| named().any(|peer| peer.leg == leg));
+            mixer
+        });
+        self.also = also;
+        if goes_on {
             self.source = source;
-            return;
-        }
-        if source == self.source {
             return;
         }
         let own = Played::of(&self.source);
         self.source = source;
         self.stream.switch_source();
         // Generated frames keep their grid, so that music follows a beep without a step.
-        if self.source == Source::Beep {
+        if matches!(self.source, Source::Beep(_)) {
             self.generator.beep_position = 0;
         }
         match (own, &self.source) {

@@ -1,15 +1,16 @@
 //! The owner's description of a session: the control protocol's `Session`, as validated types.
 
-use std::net::IpAddr;
+use std::{collections::BTreeSet, net::IpAddr};
 
 use thiserror::Error;
 
 use crate::{
     g711::Codec,
-    ids::{LegEpoch, LegId, NodeId, PayloadType, RelayId, Revision, Ssrc},
+    ids::{LegEpoch, LegId, NodeId, PayloadType, RelayId, Revision},
+    keys::KeysDescription,
     latch::{Origins, Remote},
-    limits::CNAME_LEN_MAX,
-    sounds::Music,
+    limits::{CNAME_LEN_MAX, KEYS_KEPT_MAX, PEERS_MAX},
+    sounds::{Music, Tone},
     stream::StreamOrigin,
 };
 
@@ -48,6 +49,9 @@ pub struct SessionDescription {
     pub cname: String,
     /// What the phone hears.
     pub source: Source,
+    /// Further peers, beside that of `source`.
+    pub also: Vec<Peer>,
+    pub keys: KeysDescription,
 }
 
 /// Codec and payload types towards one phone.
@@ -94,10 +98,18 @@ pub enum Source {
     Music(Music),
     /// Digital silence at the packet rate: NAT bindings and media timers of carriers stay alive.
     Silence,
-    /// One beep, then silence. Beeps again only after another source stood here.
-    Beep,
+    /// A tone. It begins again only after another source stood here.
+    Beep(Beep),
     /// Another leg.
     Peer(Peer),
+}
+
+/// One playing of a tone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Beep {
+    pub tone: Tone,
+    /// Makes the same tone another source.
+    pub serial: u32,
 }
 
 /// The other leg of a bridge.
@@ -123,6 +135,15 @@ pub enum DescriptionInvalid {
     /// A leg that is bridged to itself would hear its own echo.
     #[error("the peer of the leg is the leg itself; name the other leg")]
     PeerIsSelf,
+    /// Whoever hears music or a tone is heard by nobody.
+    #[error("`also` is given without `peer`; name the first leg as the source")]
+    AlsoWithoutPeer,
+    /// Too many peers, or one twice.
+    #[error("`peer` and `also` name more than {PEERS_MAX} legs, or one twice; name fewer")]
+    Peers,
+    /// More than are kept.
+    #[error("more than {KEYS_KEPT_MAX} keys are signalled; leave out those that were taken")]
+    SignalledKeys,
 }
 
 impl SessionDescription {
@@ -141,10 +162,21 @@ impl SessionDescription {
         if self.cname.is_empty() || self.cname.len() > CNAME_LEN_MAX {
             return Err(DescriptionInvalid::CanonicalName);
         }
-        match &self.source {
-            Source::Peer(peer) if peer.leg == self.leg => Err(DescriptionInvalid::PeerIsSelf),
-            _ => Ok(()),
+        if self.keys.signalled.len() > KEYS_KEPT_MAX {
+            return Err(DescriptionInvalid::SignalledKeys);
         }
+        if self.source.peer().is_none() && !self.also.is_empty() {
+            return Err(DescriptionInvalid::AlsoWithoutPeer);
+        }
+        let legs: BTreeSet<_> =
+            self.source.peer().into_iter().chain(&self.also).map(|peer| peer.leg).collect();
+        if legs.contains(&self.leg) {
+            return Err(DescriptionInvalid::PeerIsSelf);
+        }
+        if legs.len() > PEERS_MAX || (!legs.is_empty() && legs.len() <= self.also.len()) {
+            return Err(DescriptionInvalid::Peers);
+        }
+        Ok(())
     }
 }
 
@@ -160,10 +192,12 @@ impl Direction {
     }
 }
 
-impl Peer {
-    /// True when a packet with this tag is the peer's. From which relay it came does not matter: while the peer
-    /// moves from one to another, both are right, and only relays of the cluster have links.
-    pub(super) fn is_sender(&self, contributor: Option<Ssrc>) -> bool {
-        contributor == Some(Ssrc(self.leg.tag()))
+impl Source {
+    /// The leg that it names.
+    pub const fn peer(&self) -> Option<&Peer> {
+        match self {
+            Self::Peer(peer) => Some(peer),
+            Self::Music(_) | Self::Silence | Self::Beep(_) => None,
+        }
     }
 }

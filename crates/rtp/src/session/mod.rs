@@ -1,7 +1,7 @@
 //! One leg's media as a value: packets, ticks and descriptions in, outputs out.
 //!
 //! A [`MediaSession`] stands between one phone and whatever that phone shall hear. The shell hands
-//! it what arrives on its sockets ([`MediaSession::handle_packet`]), what its peer leg sent
+//! it what arrives on its sockets ([`MediaSession::handle_packet`]), what its peer legs sent
 //! ([`MediaSession::handle_peer_packet`]), a tick every 20 ms ([`MediaSession::handle_tick`]), and
 //! the owner's wishes ([`MediaSession::describe`]); each call puts what follows into a [`Sink`].
 //!
@@ -11,29 +11,36 @@
 
 mod describe;
 mod description;
+mod keying;
+mod peers;
 mod playing;
 mod reports;
 
-use std::{net::SocketAddr, sync::Arc};
+use std::{collections::VecDeque, net::SocketAddr, sync::Arc};
 
 use crate::{
-    dtmf::{DtmfEvent, DtmfReceiver, EventPayload},
+    dtmf::DtmfReceiver,
     g711::Codec,
     ids::{LegEpoch, LegId, PayloadType, Revision, Ssrc},
+    keys::{KeyPress, Keys},
     latch::{PayloadFit, SourceLatch, SourceVerdict},
-    limits::{AUDIO_PAYLOAD_MAX, RTP_PACKET_MAX},
-    packet::{self, RtpHeader, RtpPacket},
+    limits::AUDIO_PAYLOAD_MAX,
+    mixer::Mixer,
+    packet::{self, RtpPacket},
     rate::{Admission, TokenBucket},
     sounds::Sounds,
     stats::ReceiveStatistics,
-    stream::{EventFormats, OutgoingStream, PeerPacket, PushRefused, StreamRestarted},
+    stream::{OutgoingStream, PushRefused, StreamRestarted},
     time::MonotonicTime,
 };
 
 pub use describe::DescribeRefused;
 pub use description::{
-    DescriptionInvalid, Direction, MediaFormat, Owner, Peer, RtcpMode, SessionDescription, Source,
+    Beep, DescriptionInvalid, Direction, MediaFormat, Owner, Peer, RtcpMode, SessionDescription,
+    Source,
 };
+use keying::{Playing, RtpPress, Spoken};
+pub use peers::Sender;
 use playing::Generator;
 use reports::Reports;
 
@@ -48,7 +55,7 @@ pub enum Output<'a> {
         /// The whole packet.
         packet: &'a [u8],
     },
-    /// Hand `packet` to the peer leg.
+    /// Hand `packet` to a peer leg. One input gives the same packet to all peers, and no second one.
     ToPeer {
         /// Which leg, on which relay.
         peer: &'a Peer,
@@ -91,7 +98,7 @@ pub enum SessionEvent {
         source: SocketAddr,
     },
     /// A key was pressed.
-    Dtmf(DtmfEvent),
+    Dtmf(KeyPress),
     /// The stream had to begin a new SSRC; replicate it as the origin.
     Restarted(StreamRestarted),
     /// Neither phone nor owner was heard for the configured time: the session ends. Said once; the
@@ -181,6 +188,9 @@ pub struct MediaSession {
     format: MediaFormat,
     direction: Direction,
     source: Source,
+    also: Vec<Peer>,
+    /// While the leg has more than one peer.
+    mixer: Option<Box<Mixer>>,
     stream: OutgoingStream,
     /// The SSRC that the owner asked for last; the stream may have moved on from it by itself.
     origin_ssrc: Ssrc,
@@ -190,6 +200,10 @@ pub struct MediaSession {
     refusal: Refusal,
     receive: ReceiveStatistics,
     dtmf: DtmfReceiver,
+    rtp_press: RtpPress,
+    keys: Keys,
+    playing: VecDeque<Playing>,
+    spoken: Option<Spoken>,
     reports: Reports,
     rtp_rate: TokenBucket,
     rtcp_rate: TokenBucket,
@@ -244,26 +258,12 @@ impl MediaSession {
         handled.map_or_else(Verdict::Dropped, |()| Verdict::Accepted)
     }
 
-    /// Handles a packet that the peer leg's session put out as [`Output::ToPeer`], here or at another relay.
-    pub fn handle_peer_packet(
-        &mut self,
-        now: MonotonicTime,
-        bytes: &[u8],
-        sink: &mut impl Sink,
-    ) -> Verdict {
-        let handled = self.forward_to_phone(now, bytes, sink);
-        self.announce_restart(sink);
-        handled.map_or_else(Verdict::Dropped, |()| Verdict::Accepted)
-    }
-
     /// Does what is due: generated frames, reports, lost key presses, silence. To be called every
     /// 20 ms; a late call is made up for within a bound.
     pub fn handle_tick(&mut self, now: MonotonicTime, sink: &mut impl Sink) {
         self.play(now, sink);
         self.announce_restart(sink);
-        if let Some(press) = self.dtmf.handle_tick(now) {
-            sink.put(Output::Event(SessionEvent::Dtmf(press)));
-        }
+        self.tick_keys(now, sink);
         self.watch_flow(now, sink);
         self.report_when_due(now, sink);
     }
@@ -357,10 +357,12 @@ impl MediaSession {
         let header = packet.header;
         self.receive.record(now, header.ssrc, header.sequence, header.timestamp);
         self.note_flow(now, from, sink);
-        if kind == PayloadKind::Event {
-            self.note_key(now, &packet, sink)?;
+        if kind != PayloadKind::Event {
+            self.spoken = Some(Spoken { header, samples: packet.payload.len() as u16, at: now });
+        } else if self.note_key(now, &packet, sink)? == RtpPress::Twin {
+            return Ok(());
         }
-        self.forward_to_peer(kind, &packet, sink);
+        self.forward_to_peers(kind, &packet, sink);
         Ok(())
     }
 
@@ -379,79 +381,6 @@ impl MediaSession {
         if !was_flowing {
             sink.put(Output::Event(SessionEvent::Flowing { source: from }));
         }
-    }
-
-    fn note_key(
-        &mut self,
-        now: MonotonicTime,
-        packet: &RtpPacket<'_>,
-        sink: &mut impl Sink,
-    ) -> Result<(), DropReason> {
-        let payload = EventPayload::parse(packet.payload).ok_or(DropReason::Malformed)?;
-        let header = packet.header;
-        if let Some(press) = self.dtmf.handle(now, header.ssrc, header.timestamp, payload) {
-            sink.put(Output::Event(SessionEvent::Dtmf(press)));
-        }
-        Ok(())
-    }
-
-    fn forward_to_peer(&mut self, kind: PayloadKind, packet: &RtpPacket<'_>, sink: &mut impl Sink) {
-        // An empty packet keeps a NAT open (RFC 6263); it says nothing to the peer.
-        let (Source::Peer(peer), false) = (&self.source, packet.payload.is_empty()) else { return };
-        let payload_type = match kind {
-            PayloadKind::Audio(codec) => codec.link_payload_type(),
-            PayloadKind::Event => PayloadType::TELEPHONE_EVENT,
-            // The peer's relay fills in for who says nothing.
-            PayloadKind::Noise => return,
-        };
-        let header = RtpHeader { payload_type: payload_type.value(), ..packet.header };
-        let mut buffer = [0; RTP_PACKET_MAX];
-        let tag = Some(Ssrc(self.leg.tag()));
-        let len = packet::write(&header, tag, packet.payload, &mut buffer);
-        if let Some(packet) = len.and_then(|len| buffer.get(..len)) {
-            sink.put(Output::ToPeer { peer, packet });
-        }
-    }
-
-    fn forward_to_phone(
-        &mut self,
-        now: MonotonicTime,
-        bytes: &[u8],
-        sink: &mut impl Sink,
-    ) -> Result<(), DropReason> {
-        let packet = RtpPacket::parse(bytes).map_err(|_| DropReason::Malformed)?;
-        let Source::Peer(peer) = &self.source else { return Err(DropReason::NotBridged) };
-        if !peer.is_sender(packet.contributor) {
-            return Err(DropReason::NotBridged);
-        }
-        self.generator.peer_heard_at = now;
-        self.generator.plays_on = None;
-        let to = self.target().ok_or(DropReason::Direction)?;
-        let header = packet.header;
-        let place = PeerPacket {
-            ssrc: header.ssrc,
-            sequence: header.sequence,
-            timestamp: header.timestamp,
-        };
-        let sent = &mut self.sent;
-        let mut emit = |packet: &[u8]| {
-            *sent += 1;
-            sink.put(Output::Transmit { channel: Channel::Rtp, to, packet });
-        };
-        if header.payload_type == PayloadType::TELEPHONE_EVENT.value() {
-            let format = self.format.dtmf_payload_type.ok_or(DropReason::PayloadType)?;
-            let event = EventPayload::parse(packet.payload).ok_or(DropReason::Malformed)?;
-            let formats = EventFormats { event: format, audio: self.format.payload_type };
-            self.stream.push_peer_event(now, place, event, formats, &mut emit)?;
-            return Ok(());
-        }
-        let codec =
-            Codec::from_link_payload_type(header.payload_type).ok_or(DropReason::PayloadType)?;
-        let mut buffer = [0; AUDIO_PAYLOAD_MAX];
-        let payload = transcode(packet.payload, codec, self.format.codec, &mut buffer)
-            .ok_or(DropReason::Malformed)?;
-        self.stream.push_peer_audio(now, place, payload, self.format.payload_type, &mut emit)?;
-        Ok(())
     }
 
     /// Where audio goes now; `None` when none may be sent.
@@ -515,23 +444,6 @@ impl MediaFormat {
             _ => None,
         }
     }
-}
-
-/// The payload in the target's law; `None` when it is longer than the buffer.
-fn transcode<'a>(
-    payload: &'a [u8],
-    from: Codec,
-    to: Codec,
-    buffer: &'a mut [u8],
-) -> Option<&'a [u8]> {
-    let Some(table) = from.table_to(to) else {
-        return (payload.len() <= buffer.len()).then_some(payload);
-    };
-    let out = buffer.get_mut(..payload.len())?;
-    for (out, byte) in out.iter_mut().zip(payload) {
-        *out = table[usize::from(*byte)];
-    }
-    Some(out)
 }
 
 impl From<PushRefused> for DropReason {

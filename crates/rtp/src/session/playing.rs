@@ -1,4 +1,4 @@
-//! Audio that the relay generates itself: music, the beep, what it keeps playing until a new peer is heard,
+//! Audio that the relay generates itself: music, tones, the mix of several peers, what it keeps playing until a new peer is heard,
 //! and silence that fills gaps.
 
 use std::net::SocketAddr;
@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use super::{Channel, MediaSession, Output, Sink, Source};
 use crate::{
     limits::{CATCH_UP_FRAMES_MAX, FILL_AFTER_US, FRAME_US, PLAY_ON_US},
-    sounds::Music,
+    sounds::{Music, Tone},
     time::MonotonicTime,
 };
 
@@ -24,8 +24,9 @@ pub(super) struct Generator {
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Played {
     Music(Music),
-    Beep,
+    Beep(Tone),
     Silence,
+    Mix,
 }
 
 impl Played {
@@ -33,7 +34,7 @@ impl Played {
     pub(super) const fn of(source: &Source) -> Option<Self> {
         match source {
             Source::Music(music) => Some(Self::Music(*music)),
-            Source::Beep => Some(Self::Beep),
+            Source::Beep(beep) => Some(Self::Beep(beep.tone)),
             Source::Silence => Some(Self::Silence),
             Source::Peer(_) => None,
         }
@@ -44,6 +45,10 @@ impl MediaSession {
     pub(super) fn play(&mut self, now: MonotonicTime, sink: &mut impl Sink) {
         let (Some(to), Some(played)) = (self.target(), self.played(now)) else {
             self.generator.next_frame_at = None;
+            if let Some(mixer) = &mut self.mixer {
+                // What waits would be stale when the phone listens again.
+                mixer.keep_only(|_| false);
+            }
             return;
         };
         let mut due = self.generator.next_frame_at.unwrap_or(now);
@@ -60,7 +65,7 @@ impl MediaSession {
         self.generator.next_frame_at = Some(resumed);
     }
 
-    /// What the relay itself has to play now; `None` while the peer is heard.
+    /// What the relay itself has to play now; `None` while its one peer is heard.
     fn played(&self, now: MonotonicTime) -> Option<Played> {
         if let Some(played) = Played::of(&self.source) {
             return Some(played);
@@ -71,6 +76,7 @@ impl MediaSession {
         // ours has died, only from the next one.
         plays_on
             .filter(|_| silent_us < PLAY_ON_US)
+            .or(self.mixer.is_some().then_some(Played::Mix))
             .or((silent_us >= FILL_AFTER_US).then_some(Played::Silence))
     }
 
@@ -82,16 +88,22 @@ impl MediaSession {
         sink: &mut impl Sink,
     ) {
         let codec = self.format.codec;
+        let mixed;
         let frame = match played {
             Played::Music(music) => {
                 self.sounds.music(music, codec, self.stream.frame_position(now))
             }
-            Played::Beep => {
+            Played::Beep(tone) => {
                 let position = self.generator.beep_position;
                 self.generator.beep_position += 1;
-                self.sounds.beep(codec, position).unwrap_or_else(|| self.sounds.silence(codec))
+                self.sounds.tone(tone, codec, position)
             }
             Played::Silence => self.sounds.silence(codec),
+            Played::Mix => {
+                mixed = self.mixer.as_mut().and_then(|mixer| mixer.next_frame(codec));
+                let Some(frame) = &mixed else { return self.stream.skip_frame(now) };
+                frame
+            }
         };
         let sent = &mut self.sent;
         self.stream.push_frame(now, self.format.payload_type, frame, &mut |packet: &[u8]| {

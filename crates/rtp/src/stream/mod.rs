@@ -223,6 +223,11 @@ impl OutgoingStream {
         }
     }
 
+    /// Lets the time of one generated frame pass without a packet.
+    pub fn skip_frame(&mut self, now: MonotonicTime) {
+        self.audio_end = self.generated_start(now).0 + FRAME_SAMPLES as i64;
+    }
+
     /// Where the next generated frame begins: right behind the last audio when that is near
     /// elapsed time, else at elapsed time, and never before the last audio.
     fn generated_start(&self, now: MonotonicTime) -> (i64, Step) {

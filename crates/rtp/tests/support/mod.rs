@@ -1,11 +1,14 @@
 //! Shared by this crate's integration tests: descriptions, a recording sink, a small generator.
 #![allow(dead_code, reason = "each test file uses its own part")]
 
+pub(crate) mod room;
+
 use std::{net::SocketAddr, sync::Arc};
 
 use tandem_rtp::{
     g711::Codec,
     ids::{LegEpoch, LegId, NodeId, PayloadType, Revision, Ssrc},
+    keys::KeysDescription,
     latch::{Origins, Remote},
     packet::{RtpHeader, write},
     session::{
@@ -63,6 +66,8 @@ pub(crate) fn description(ordinal: u64, source: Source) -> SessionDescription {
         },
         cname: "relay@tandem".to_owned(),
         source,
+        also: Vec::new(),
+        keys: KeysDescription::default(),
     }
 }
 

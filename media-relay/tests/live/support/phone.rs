@@ -72,6 +72,20 @@ impl Phone {
         self.socket.send_to(packet, to).expect("sent");
     }
 
+    /// Sends a tone for `count` packets, one each 20 ms, from number `first` on.
+    pub(crate) fn hum(&self, to: SocketAddr, hertz: f64, first: u32, count: u32) {
+        let sample = |at: u32| (std::f64::consts::TAU * hertz * f64::from(at) / 8_000.0).sin();
+        let begin = Instant::now();
+        for number in first..first + count {
+            let samples = (number * 160..(number + 1) * 160).map(sample);
+            let payload: Vec<u8> =
+                samples.map(|it| Codec::Pcmu.encode((it * 6_000.0) as i16)).collect();
+            self.send(to, &rtp(0, 0x77, number as u16, number * 160, &payload));
+            let due = begin + Duration::from_millis(20) * (number - first + 1);
+            thread::sleep(due.saturating_duration_since(Instant::now()));
+        }
+    }
+
     /// Speaks `count` packets, one each 20 ms, from number `first` on; each payload says its
     /// number.
     pub(crate) fn speak(&self, to: SocketAddr, ssrc: u32, first: u32, count: u32) {

@@ -46,6 +46,7 @@ impl Lab {
                 id: id.to_owned(),
                 cluster: "test".to_owned(),
                 media_address: address,
+                public_media_address: None,
                 media_ports: "20000-21999".to_owned(),
                 control: SocketAddr::new(address, 0),
                 link: SocketAddr::new(address, 0),
