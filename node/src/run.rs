@@ -38,9 +38,11 @@ use crate::{
         calendars_server::CalendarsServer, callers_server::CallersServer,
         cluster_server::ClusterServer, config_server::ConfigServer,
         contacts_server::ContactsServer, events_server::EventsServer, peer_server::PeerServer,
-        queues_server::QueuesServer, raft_server::RaftServer, rebalance_server::RebalanceServer,
-        settings_server::SettingsServer, sites_server::SitesServer, skills_server::SkillsServer,
+        phones_server::PhonesServer, queues_server::QueuesServer, raft_server::RaftServer,
+        rebalance_server::RebalanceServer, settings_server::SettingsServer,
+        sites_server::SitesServer, skills_server::SkillsServer,
         statistics_server::StatisticsServer, tenants_server::TenantsServer,
+        trunks_server::TrunksServer,
     },
     supervisor,
     telemetry::{self, Probe, otlp},
@@ -239,6 +241,8 @@ fn serve_operators(
         .add_service(TenantsServer::new(api.clone()))
         .add_service(SettingsServer::new(api.clone()))
         .add_service(SkillsServer::new(api.clone()))
+        .add_service(TrunksServer::new(api.clone()))
+        .add_service(PhonesServer::new(api.clone()))
         .add_service(
             ConfigServer::new(api.clone()).max_decoding_message_size(DOCUMENTS_MESSAGE_BYTES_MAX),
         )

@@ -78,7 +78,7 @@ impl Contacts for Api {
         };
         let queue = if asked.queue.is_empty() { None } else { Some(name("queue", &asked.queue)?) };
         let page = Page::asked(asked.limit, &asked.page_token, read_standing)?;
-        let list = contacts(queue, limit, page.from);
+        let list = contacts(Filter { queue, held_too_long: asked.held_too_long }, limit, page.from);
         let (as_of, found) = self.survey(&asked.tenant, asked.consistency, list).await?;
         Ok(Response::new(ListContactsReply {
             as_of: Some(as_of),
@@ -328,9 +328,16 @@ impl Api {
 /// Where a contact stands in the list: by its queue, and in its line.
 type Standing = (QueueId, WaitKey);
 
+/// Which contacts a list has.
+#[derive(Debug, Default)]
+pub(super) struct Filter {
+    pub(super) queue: Option<Name>,
+    pub(super) held_too_long: bool,
+}
+
 /// A page of a tenant's live contacts, in the order of their queues.
 pub(super) fn contacts(
-    queue: Option<Name>,
+    filter: Filter,
     limit: usize,
     from: Option<Standing>,
 ) -> impl FnMut(View<'_>, &Look) -> Seen<Contact, Standing> {
@@ -340,7 +347,7 @@ pub(super) fn contacts(
     let (mut rows, mut bytes) = (Vec::new(), 0);
     move |view, look| {
         let state = view.machine.queue();
-        let wanted = match &queue {
+        let wanted = match &filter.queue {
             None => None,
             Some(name) => match state.queue_named(view.tenant, name) {
                 Some(queue) => Some(queue.id),
@@ -350,7 +357,8 @@ pub(super) fn contacts(
         let all = cursor.each(look, state.contacts(), |row| {
             let at = (row.queue, row.wait_key());
             let is_own = row.tenant == view.tenant && wanted.is_none_or(|id| row.queue == id);
-            if is_own && from.is_none_or(|from| at >= from) {
+            let is_wanted = is_own && (!filter.held_too_long || view.is_held_too_long(row));
+            if is_wanted && from.is_none_or(|from| at >= from) {
                 first.insert(at, row.id);
                 if first.len() > limit + 1 {
                     first.pop_last();

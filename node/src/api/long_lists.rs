@@ -82,7 +82,7 @@ fn no_reading_holds_decisions_up() {
     lets_go(view, 4, || queues::statuses(Page::whole()));
     lets_go(view, 1, || queues::numbers(Page::whole()));
     lets_go(view, 1, || agents::agents(None, Page::whole()));
-    lets_go(view, 1, || contacts::contacts(None, 100, None));
+    lets_go(view, 1, || contacts::contacts(<_>::default(), 100, None));
     lets_go(view, 2, sites::sites);
     lets_go(view, 2, cluster::totals);
     lets_go(view, 5, || skills::skills(None));

@@ -18,6 +18,7 @@ mod fixture;
 mod foresight;
 #[cfg(test)]
 mod long_lists;
+mod phones;
 mod queues;
 pub(crate) mod quorum;
 pub(crate) mod read;
@@ -34,6 +35,7 @@ mod tenancy;
 mod tenants;
 #[cfg(test)]
 mod tenants_apart;
+mod trunks;
 pub(crate) mod wire;
 
 pub(crate) use callers::entry;

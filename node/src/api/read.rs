@@ -243,6 +243,7 @@ impl View<'_> {
             legs: self.legs(contact.id),
             callback: self.callback(contact),
             on_hold_ms: self.on_hold(Some(contact)),
+            held_too_long: self.is_held_too_long(contact),
             ..self.contact_base(contact)
         }
     }
@@ -250,6 +251,14 @@ impl View<'_> {
     /// For how long an agent has had a caller on hold.
     fn on_hold(&self, contact: Option<&Contact>) -> Option<u64> {
         contact?.on_hold.map(|since| self.now.since(since).0)
+    }
+
+    /// True when a caller has been on hold for longer than their queue allows.
+    pub(super) fn is_held_too_long(&self, contact: &Contact) -> bool {
+        let state = self.machine.queue();
+        let Some(since) = contact.on_hold else { return false };
+        let queue = state.queues().get(&contact.queue);
+        queue.is_some_and(|queue| self.now.since(since) > state.hold_max(queue))
     }
 
     /// A contact of the history.

@@ -20,7 +20,10 @@ use super::{
     tenancy::refused,
     wire,
 };
-use crate::{configuration::text, rpc::settings_server::Settings};
+use crate::{
+    configuration::{notation::with_defaults, text},
+    rpc::settings_server::Settings,
+};
 
 #[tonic::async_trait]
 impl Settings for Api {
@@ -38,7 +41,7 @@ impl Settings for Api {
             .await?;
         Ok(Response::new(api::ShowSettingsReply {
             as_of: Some(as_of),
-            settings: wire::texts(&values),
+            settings: shown(kind, values),
         }))
     }
 
@@ -52,6 +55,11 @@ impl Settings for Api {
         self.check_lists(&asked.tenant, &command).await?;
         Self::change(self, command, asked.idempotency_key, within).await.map(put)
     }
+}
+
+/// All settings of one thing, as the API writes them.
+pub(super) fn shown(kind: Kind, values: Values) -> BTreeMap<String, String> {
+    wire::texts(&with_defaults(kind, values))
 }
 
 fn thing(kind: &str, text: &str) -> Result<(Kind, Name), Status> {
@@ -159,7 +167,16 @@ fn spec_asked(asked: &api::ChangeSettingsRequest) -> Result<SettingsSpec, Status
         Ok(Change { key, edit })
     };
     let changes = asked.changes.iter().map(change).collect::<Result<_, _>>()?;
-    Ok(SettingsSpec { kind, name, changes, if_missing: IfMissing::Refuse })
+    let if_missing = match (asked.create, kind) {
+        (false, _) => IfMissing::Refuse,
+        (true, Kind::Tenant | Kind::Trunk | Kind::Phone) => IfMissing::Create,
+        (true, _) => {
+            let text =
+                format!("create is for tenants, trunks and phones, not for kind {}", asked.kind);
+            return Err(Status::invalid_argument(text));
+        }
+    };
+    Ok(SettingsSpec { kind, name, changes, if_missing })
 }
 
 /// What a `Put` asks for. Without `settings` it is the `plain` command of the first release, which nodes of every
@@ -210,6 +227,7 @@ pub(super) fn differences(
     before: &Values,
     after: &Values,
 ) -> Vec<api::ConfigFieldChange> {
+    let [before, after] = [before, after].map(|values| with_defaults(kind, values.clone()));
     let differ = kind.settings().iter().filter(|it| before.get(it.key) != after.get(it.key));
     let change = |setting: &Setting| api::ConfigFieldChange {
         key: setting.key.to_owned(),

@@ -145,7 +145,10 @@ fn everything(view: View<'_>, owner: &str) -> Vec<(&'static str, String)> {
         json("queues", text(&queues_reply)),
         json("numbers", serde_json::to_string(&whole(view, queues::numbers(Page::whole())))),
         json("agents", serde_json::to_string(&whole(view, agents::agents(None, Page::whole())))),
-        json("contacts", serde_json::to_string(&whole(view, contacts::contacts(None, 100, None)))),
+        json(
+            "contacts",
+            serde_json::to_string(&whole(view, contacts::contacts(<_>::default(), 100, None))),
+        ),
         json("contact", serde_json::to_string(&view.contact(contact))),
         json(
             "explanation",
@@ -235,8 +238,24 @@ fn anothers_things_are_not_there() {
         ),
         (
             "queue",
-            at_once(view, contacts::contacts(Some(name("bolt-sales")), 9, None)).err(),
-            at_once(view, contacts::contacts(Some(nowhere.clone()), 9, None)).err(),
+            at_once(
+                view,
+                contacts::contacts(
+                    contacts::Filter { queue: Some(name("bolt-sales")), ..<_>::default() },
+                    9,
+                    None,
+                ),
+            )
+            .err(),
+            at_once(
+                view,
+                contacts::contacts(
+                    contacts::Filter { queue: Some(nowhere.clone()), ..<_>::default() },
+                    9,
+                    None,
+                ),
+            )
+            .err(),
         ),
         (
             "calendar",

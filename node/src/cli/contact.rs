@@ -25,11 +25,16 @@ pub(super) struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Live contacts in the order of their queue. Callers' numbers are shown in part only.
-    #[command(after_help = "Example:\n  tandem contact list --queue sales")]
+    #[command(
+        after_help = "Examples:\n  tandem contact list --queue sales\n  tandem contact list --held-too-long"
+    )]
     List {
         /// Only this queue.
         #[arg(long, default_value = "")]
         queue: String,
+        /// Only callers who have been on hold for longer than their queue's --hold-max (preview).
+        #[arg(long)]
+        held_too_long: bool,
         /// At most so many.
         #[arg(long, default_value_t = 1_000)]
         limit: u32,
@@ -157,13 +162,14 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     let session = Session::new(&arguments.connection)?;
     block_on(async {
         match arguments.command {
-            Command::List { queue, limit, reading } => {
+            Command::List { queue, held_too_long, limit, reading } => {
                 let mut request = ListContactsRequest {
                     consistency: reading.consistency.into(),
                     queue,
                     limit,
                     tenant: session.tenant(),
                     page_token: String::new(),
+                    held_too_long,
                 };
                 let mut whole = ListContactsReply::default();
                 loop {
@@ -317,8 +323,8 @@ fn table(reply: &ListContactsReply) -> String {
             contact.id.clone(),
             contact.channel.clone(),
             contact.queue.clone(),
-            match contact.on_hold_ms {
-                Some(since) => format!("on hold {}", duration(since)),
+            match hold(contact) {
+                Some(hold) => format!("on hold {hold}"),
                 None if contact.callback.is_some() => format!("{}, callback", contact.state),
                 None => contact.state.clone(),
             },
@@ -344,7 +350,7 @@ fn show(contact: &Contact) -> String {
         ("queue", contact.queue.clone()),
         ("state", contact.state.clone()),
         ("ended because", contact.end_reason.clone()),
-        ("on hold", contact.on_hold_ms.map(duration).unwrap_or_default()),
+        ("on hold", hold(contact).unwrap_or_default()),
         ("agent", contact.agent.clone()),
         ("caller", contact.caller.clone()),
         ("called", contact.called.clone()),
@@ -387,6 +393,12 @@ fn show(contact: &Contact) -> String {
         text = format!("{text}\n\n{}", output::table(head, legs));
     }
     text
+}
+
+/// `2m10s (too long)`, while the caller is on hold.
+pub(super) fn hold(contact: &Contact) -> Option<String> {
+    let note = if contact.held_too_long { " (too long)" } else { "" };
+    Some(format!("{}{note}", duration(contact.on_hold_ms?)))
 }
 
 /// `at …50, asked 5 min ago, called in vain: 1, the next try in 3 min`.

@@ -22,6 +22,7 @@ mod joining;
 mod members;
 mod options;
 mod output;
+mod phone;
 mod probe;
 mod queue;
 mod queue_log;
@@ -35,6 +36,7 @@ mod stopped;
 mod tenant;
 mod top;
 mod trace;
+mod trunk;
 
 use std::path::PathBuf;
 
@@ -87,6 +89,10 @@ enum Command {
     Tenant(tenant::Arguments),
     /// Agents and their states.
     Agent(agent::Arguments),
+    /// Phones that agents share, and who sits at them (preview).
+    Phone(phone::Arguments),
+    /// Trunks to carriers (preview).
+    Trunk(trunk::Arguments),
     /// Contacts: who waits and who talks.
     Contact(contact::Arguments),
     /// Why a contact went to whom it went, why it still waits, and why not to somebody else.
@@ -174,7 +180,7 @@ pub(crate) struct Connection {
         global = true
     )]
     certs: PathBuf,
-    /// Whose queues, numbers, agents, contacts, calendars and lists; sites and nodes are everybody's.
+    /// Whose queues, numbers, agents, phones, contacts, calendars and lists; sites, nodes and trunks are everybody's.
     #[arg(
         long,
         value_name = "NAME",
@@ -236,6 +242,8 @@ pub fn run(arguments: Arguments) -> u8 {
         Command::Skill(arguments) => skill::run(arguments),
         Command::Tenant(arguments) => tenant::run(arguments),
         Command::Agent(arguments) => agent::run(arguments),
+        Command::Phone(arguments) => phone::run(arguments),
+        Command::Trunk(arguments) => trunk::run(arguments),
         Command::Contact(arguments) => contact::run(arguments),
         Command::Explain(arguments) => explain::run(arguments),
         Command::Rebalance(arguments) => rebalance::run(arguments),

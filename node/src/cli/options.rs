@@ -6,7 +6,9 @@ use clap::{
     Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches,
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
 };
-use tandem_routing::settings::{Change, Edit, Entry, Need, Options, Preset, Shape, Value, Values};
+use tandem_routing::settings::{
+    Change, Edit, Entry, Need, Options, Preset, Shape, Syntax, Value, Values,
+};
 
 use super::CliError;
 use crate::configuration::{
@@ -80,11 +82,17 @@ fn argument(notation: Notation, verb: Verb) -> Arg {
 fn change(notation: &Notation, verb: Verb, text: &str) -> Result<Change, String> {
     let shape = notation.setting.shape;
     let is_signed = verb == Verb::Set && notation.is_repeated();
+    let is_prefixes = matches!(shape, Shape::List(Shape::Written(Syntax::Prefix), ..));
     let edit = match text.split_at_checked(1) {
         None if shape.is_text() => {
             return Ok(Change { key: notation.reset_key(), edit: Edit::Reset });
         }
         _ if is_signed && text.starts_with("--") => return Err("its value is missing".to_owned()),
+        // A prefix's own plus is no sign: `+49` adds it, and `-49` or `-+49` takes it out.
+        Some((sign @ ("+" | "-"), rest)) if is_signed && is_prefixes => {
+            let prefix = notation.read(&format!("+{}", rest.strip_prefix('+').unwrap_or(rest)))?;
+            if sign == "+" { Edit::Add(prefix) } else { Edit::Remove(prefix) }
+        }
         Some(("-", rest)) if is_signed => Edit::Remove(notation.read_removal(rest)?),
         Some(("+", rest)) if is_signed => Edit::Add(notation.read(rest)?),
         _ if matches!(shape, Shape::List(..) | Shape::Map(..) | Shape::Record(_)) => {

@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     configuration::{
-        notation::{Notation, notations},
+        notation::{Notation, notations, with_defaults},
         text,
     },
     rpc::settings_client::SettingsClient,
@@ -33,7 +33,7 @@ pub(super) async fn show(
     (kind, name): (Kind, String),
     reading: Reading,
 ) -> Result<(), CliError> {
-    let (consistency, tenant) = (reading.consistency.into(), session.tenant());
+    let (consistency, tenant) = (reading.consistency.into(), owner(session, kind));
     let request = ShowSettingsRequest { consistency, kind: kind.word().to_owned(), name, tenant };
     let reply = read(session, request).await?;
     output::print(form, &reply, |reply: &ShowSettingsReply| {
@@ -81,6 +81,48 @@ pub(super) async fn set<E: Entry>(
         return Err(CliError::Local("name a setting to change: --help lists them".to_owned()));
     }
     let request = request(session, E::KIND, name, &options.0);
+    let (changes, reply) = change(session, request).await?;
+    output::print(form, &reply, |reply| {
+        let lines = differences(E::KIND, &changes).into_iter().map(|it| it.line());
+        lines.chain([done(reply)]).collect::<Vec<_>>().join("\n")
+    })
+}
+
+/// `put` of a trunk or a phone. It resets each setting that it knows by name, so one of a later release stays.
+pub(super) async fn put<E: Entry>(
+    session: &Session,
+    form: Form,
+    name: String,
+    options: &Put<E>,
+) -> Result<(), CliError> {
+    let (values, _) = options.values()?;
+    let assign = |setting: &Setting| Change {
+        key: setting.key.to_owned(),
+        edit: values.get(setting.key).cloned().map_or(Edit::Reset, Edit::Set),
+    };
+    let changes: Vec<Change> = E::KIND.settings().iter().skip(1).map(assign).collect();
+    create::<E>(session, form, name, &changes).await
+}
+
+/// Creates a thing if it is missing, and changes it.
+pub(super) async fn create<E: Entry>(
+    session: &Session,
+    form: Form,
+    name: String,
+    changes: &[Change],
+) -> Result<(), CliError> {
+    let request =
+        ChangeSettingsRequest { create: true, ..request(session, E::KIND, name, changes) };
+    let (changes, reply) = change(session, request).await?;
+    tell_removed::<E>(&changes);
+    output::print(form, &reply, done)
+}
+
+/// Warns, and makes a change. Returns the settings that it changes.
+async fn change(
+    session: &Session,
+    request: ChangeSettingsRequest,
+) -> Result<(Vec<ConfigFieldChange>, PutReply), CliError> {
     let changes = foresight::warn(session, Previewed::ChangeSettings(request.clone())).await?;
     let reply = session
         .change(|channel| {
@@ -88,10 +130,14 @@ pub(super) async fn set<E: Entry>(
             async { SettingsClient::new(channel).change(request).await }
         })
         .await?;
-    output::print(form, &reply, |reply| {
-        let lines = differences(E::KIND, &changes).into_iter().map(|it| it.line());
-        lines.chain([done(reply)]).collect::<Vec<_>>().join("\n")
-    })
+    Ok((changes, reply))
+}
+
+/// What a list shows of one setting: its items as they are typed.
+pub(super) fn cell(kind: Kind, texts: &BTreeMap<String, String>, setting: &Setting) -> String {
+    let values = values(kind, texts.iter().map(|(key, text)| (key, Some(text))));
+    let own = notations(kind).into_iter().filter(|it| it.setting.key == setting.key);
+    own.flat_map(|it| it.items(&values)).collect::<Vec<_>>().join(" ")
 }
 
 pub(super) fn request(
@@ -114,12 +160,15 @@ pub(super) fn request(
         name,
         changes: changes.iter().map(change).collect(),
         idempotency_key: session.key(),
-        tenant: if matches!(kind, Kind::Tenant | Kind::Site) {
-            String::new()
-        } else {
-            session.tenant()
-        },
+        tenant: owner(session, kind),
+        create: false,
     }
+}
+
+/// The tenant that a request about this kind names: none for what is the cluster's.
+fn owner(session: &Session, kind: Kind) -> String {
+    let is_the_clusters = kind.owner(TenantId::DEFAULT) == TenantId::CLUSTER;
+    if is_the_clusters { String::new() } else { session.tenant() }
 }
 
 /// What a change of configuration answers.
@@ -132,7 +181,7 @@ pub(super) fn done(reply: &PutReply) -> String {
 
 /// Tells what a `put` has taken away, in the options that bring it back.
 pub(super) fn tell_removed<E: Entry>(changes: &[ConfigFieldChange]) {
-    let blank = E::blank().values();
+    let blank = with_defaults(E::KIND, E::blank().values());
     let removed = differences(E::KIND, changes).into_iter().flat_map(|it| it.removed(&blank));
     let removed: Vec<String> = removed.collect();
     if !removed.is_empty() {

@@ -5,7 +5,7 @@ use tandem_proto::api::v1::{
     ListTenantsReply, ListTenantsRequest, PutTenantRequest, RemoveTenantRequest,
     preview_change_request::Change,
 };
-use tandem_routing::settings::{Entry, Kind, SettingsSpec, TenantEntry};
+use tandem_routing::settings::{Entry, Kind, SettingsSpec, TenantEntry, Values};
 
 use super::{
     CliError, Connection, Reading,
@@ -36,13 +36,23 @@ enum Command {
         #[command(flatten)]
         settings: Put<TenantEntry>,
     },
-    /// Change some quotas of a tenant; the others stay.
-    #[command(after_help = "Example:\n  tandem tenant set acme --agents 300 --reset contacts")]
+    /// Change some settings of a tenant; the others stay.
+    #[command(
+        after_help = "Examples:\n  tandem tenant set acme --agents 300 --reset contacts\n  tandem tenant set default --break-reason 1=lunch --break-reason 2=training"
+    )]
     Set {
         /// Its name.
         name: String,
         #[command(flatten)]
         settings: Set<TenantEntry>,
+    },
+    /// All settings of a tenant.
+    #[command(after_help = "Example:\n  tandem tenant show default")]
+    Show {
+        /// Its name.
+        name: String,
+        #[command(flatten)]
+        reading: Reading,
     },
     /// Tenants, what they have, and what they may have.
     #[command(after_help = "Example:\n  tandem tenant list")]
@@ -65,16 +75,21 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     block_on(async {
         match arguments.command {
             Command::Set { name, settings } => settings::set(&session, form, name, &settings).await,
+            Command::Show { name, reading } => {
+                settings::show(&session, form, (Kind::Tenant, name), reading).await
+            }
             Command::Put { name, settings } => {
-                let (values, _) = settings.values()?;
-                let all =
-                    TenantEntry::of_values(&values).map(|entry| SettingsSpec::put(&entry).changes);
-                let tried = settings::request(
-                    &session,
-                    Kind::Tenant,
-                    name.clone(),
-                    &all.unwrap_or_default(),
-                );
+                let (values, extras) = settings.values()?;
+                let all = TenantEntry::of_values(&values).map(|entry| {
+                    let given = SettingsSpec::extras(&Values::new(), &entry).changes;
+                    [SettingsSpec::put(&entry).changes, given].concat()
+                });
+                let all = all.unwrap_or_default();
+                // Without extras it is the call that nodes of every release know.
+                if !extras.is_empty() {
+                    return settings::create::<TenantEntry>(&session, form, name, &all).await;
+                }
+                let tried = settings::request(&session, Kind::Tenant, name.clone(), &all);
                 let changes = foresight::warn(&session, Change::ChangeSettings(tried)).await?;
                 let quotas = Some(Wire::of_values(values));
                 let request = PutTenantRequest { name, quotas, idempotency_key: key };

@@ -9,7 +9,7 @@ use tandem_routing::{
     name::Name,
     preview::Consequences,
     requirement::{NamedRequirement, Requirement},
-    settings::{AgentEntry, Kind, QueueEntry},
+    settings::{AgentEntry, Kind, QueueEntry, trunk},
     state::State,
 };
 
@@ -31,15 +31,33 @@ pub(super) fn of(
 ) -> Vec<Problem> {
     let mut warnings = Vec::new();
     unmet(said, texts, differences, target, &mut warnings);
-    let new: Vec<&Name> = differences
-        .iter()
-        .filter(|one| one.kind == Kind::Agent && one.action == Action::Add)
-        .map(|one| &one.name)
-        .collect();
-    if let Some(first) = new.first() {
+    let has_account = |name: &Name| {
+        target.trunks.get(name).is_some_and(|row| row.extras.contains_key(trunk::USER.key))
+    };
+    for (kind, lack) in [
+        (Kind::Agent, "and their phones have no password yet"),
+        (Kind::Phone, "and without a password yet"),
+        (Kind::Trunk, "and without a password yet"),
+    ] {
+        let new = differences.iter().filter(|one| one.kind == kind && one.action == Action::Add);
+        let new = new.map(|one| &one.name).filter(|name| kind != Kind::Trunk || has_account(name));
+        let (new, kind): (Vec<&Name>, _) = (new.collect(), kind.word());
+        if let Some(first) = new.first() {
+            let message = format!(
+                "{} new {lack}: tandem {kind} password {first} --file FILE",
+                names(kind, &new)
+            );
+            warnings.push(Problem { place: None, message });
+        }
+    }
+    // Files that say nothing of trunks may be older than they are.
+    let gone =
+        differences.iter().filter(|one| one.kind == Kind::Trunk && one.action == Action::Remove);
+    let gone: Vec<&Name> = gone.map(|one| &one.name).collect();
+    if !gone.is_empty() {
         let message = format!(
-            "{} new and their phones have no password yet: tandem agent password {first} --file FILE",
-            names("agent", &new)
+            "{} removed: the carrier's calls will be refused, and the password is lost",
+            names("trunk", &gone)
         );
         warnings.push(Problem { place: None, message });
     }

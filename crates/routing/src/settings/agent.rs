@@ -23,8 +23,6 @@ settings! { AGENT:
         .option("display-name").since(5);
     /// A note about the agent.
     DESCRIPTION = Setting::new("description", Text(1_000)).option("description").since(5);
-    /// Colleagues dial it, and the agent signs in with it. Unique in the tenant.
-    NUMBER = Setting::new("number", Written(Syntax::Digits)).option("number").since(6);
     /// Where they sit.
     SITE = Setting::new("site", Name(Some(Kind::Site))).required().option("site");
     /// The queues that they serve.
@@ -54,6 +52,8 @@ settings! { AGENT:
     INTERRUPTIBLE_BY = Setting::new(
         "interruptible_by", Map(&CHANNEL, &List(&CHANNEL, Order::AsGiven, 16), 4),
     ).option_as("interruptible-by", "CHANNEL=CHANNEL[,CHANNEL]").formerly("beside");
+    /// Colleagues dial it, and the agent signs in with it. Unique in the tenant.
+    NUMBER = Setting::new("number", Written(Syntax::Digits)).option("number").since(6);
 }
 
 settings! { TIER_FIELDS:

@@ -155,6 +155,16 @@ impl Notation {
     }
 }
 
+/// Adds the defaults of extras, which the state does not keep.
+pub(crate) fn with_defaults(kind: Kind, mut values: Values) -> Values {
+    for setting in kind.settings().iter().filter(|it| it.is_extra()) {
+        if let Some(default) = setting.default_value() {
+            values.entry(setting.key.to_owned()).or_insert(default);
+        }
+    }
+    values
+}
+
 /// Takes one option in where all of a thing is given: the items of a list stay as they are typed, and the last value of
 /// a table's key counts.
 pub(crate) fn give(kind: Kind, values: &mut Values, change: &Change) -> Result<(), String> {

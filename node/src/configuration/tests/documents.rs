@@ -74,7 +74,7 @@ fn every_mistake_has_its_place() {
             "[[zzzz]]\n",
             "a.toml:1:3: there is no table zzzz; there are tenant, site, calendar, queue, number, agent",
         ),
-        ("[[trunk]]\n", "a.toml:1:3: there is no table trunk here: trunks are in the settings"),
+        ("[[skill]]\n", "a.toml:1:3: there is no table skill here: skills need no table"),
         ("[queue]\nname = 'a'\n", "a.toml:1:2: write [[queue]] with two brackets"),
         ("queue = [1]\n", "a.toml:1:10: this must be a table, not a whole number"),
         // Keys.

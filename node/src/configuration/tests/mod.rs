@@ -4,6 +4,7 @@ mod documents;
 mod page;
 mod ranges;
 mod sheets;
+mod telephony;
 mod whole;
 
 use tandem_cluster::ids::{GroupId, TenantId};
