@@ -2,7 +2,6 @@
 //! cluster has, with the tenant's name and a plus sign before it.
 
 use tandem_routing::{
-    entity::Agent,
     ids::TenantId,
     name::{Name, NameError},
     state::State,
@@ -17,16 +16,4 @@ pub fn user_of(state: &State, tenant: TenantId, agent: &Name) -> Result<Name, Na
         Some(row) if tenant != TenantId::DEFAULT => format!("{}+{agent}", row.name).parse(),
         _ => Ok(agent.clone()),
     }
-}
-
-/// The agent whose phone registers by this user.
-#[must_use]
-pub fn agent_of<'a>(state: &'a State, user: &Name) -> Option<&'a Agent> {
-    let of_tenant = |(at, _): (usize, &str)| {
-        let (tenant, agent) = user.as_str().split_at_checked(at)?;
-        let tenant = state.tenant_named(&tenant.parse().ok()?)?;
-        state.agent_named(tenant, &agent.strip_prefix('+')?.parse().ok()?)
-    };
-    let known = state.agent_named(TenantId::DEFAULT, user);
-    known.or_else(|| user.as_str().match_indices('+').find_map(of_tenant))
 }

@@ -127,15 +127,23 @@ impl CallControl {
                     self.with_leg(leg, |core, leg| core.session_lost(now, leg));
                 }
             }
-            Input::AgentFound { ticket, agent } => match self.core.tickets.remove(&ticket) {
+            Input::PhoneFound { ticket, account } => match self.core.tickets.remove(&ticket) {
                 Some(TicketUse::Register(number)) => {
-                    self.registrar.agent_found(&mut self.core, now, number, agent);
+                    let invite = self.registrar.phone_found(&mut self.core, now, number, account);
+                    if let Some(invite) = invite {
+                        self.phone_invites(now, invite);
+                    }
                 }
                 Some(TicketUse::Unwatch) => {
-                    self.registrar.unwatched_found(&mut self.core, ticket, agent.as_deref());
+                    self.registrar.unwatched_found(&mut self.core, ticket, account.as_deref());
                 }
                 _ => {}
             },
+            Input::PinFound { ticket, pin } => {
+                if let Some(TicketUse::Code(leg)) = self.core.tickets.remove(&ticket) {
+                    self.with_leg(leg, |core, leg| core.pin_found(now, leg, pin.as_ref()));
+                }
+            }
             Input::LegFound { ticket, state } => {
                 if let Some(TicketUse::Unowned(leg)) = self.core.tickets.remove(&ticket) {
                     self.core.unowned_found(now, leg, state);
@@ -163,13 +171,13 @@ impl CallControl {
 
     /// A phone that registers from elsewhere is reached there, also in the call that it is in.
     fn follow_phones(&mut self, now: Now) {
-        for ((agent, contact_uri), source) in std::mem::take(&mut self.core.moved_phones) {
+        for (agent, contact_uri, source) in std::mem::take(&mut self.core.moved_phones) {
             // It may have been invited at another port, that of its connection then.
             let is_its = |leg: &&Leg| {
                 leg.phone_of(agent).is_some_and(|invited| {
                     invited == contact_uri
                         || is_same_phone(invited, &contact_uri)
-                            && self.registrar.may_be_one(agent, invited, &contact_uri)
+                            && self.registrar.may_be_one(agent.into(), invited, &contact_uri)
                 })
             };
             let legs: Vec<LegId> = self.legs.values().filter(is_its).map(|leg| leg.id).collect();
@@ -357,7 +365,9 @@ impl CallControl {
                 // ended before it began: nothing of it is on the wire.
                 let ended = match view.leg.role {
                     LegRole::Caller => LegEnd::TurnedAway,
-                    LegRole::Agent { .. } => LegEnd::Done,
+                    LegRole::Agent { .. } | LegRole::Outside | LegRole::SecondCall { .. } => {
+                        LegEnd::Done
+                    }
                 };
                 let leg = self.core.adopted_leg(now, view);
                 self.insert(leg);
@@ -382,6 +392,9 @@ impl CallControl {
                 if leg.telling.as_ref().is_some_and(|telling| telling.ticket == ticket) {
                     core.told(now, leg, result);
                 }
+            }),
+            Some(TicketUse::Code(leg)) => self.with_leg(leg, |core, leg| {
+                core.code_decided(now, leg, result);
             }),
             Some(TicketUse::LegIds) => self.core.leg_ids(&result),
             Some(TicketUse::Register(number)) => {
@@ -445,17 +458,21 @@ impl Core {
             TimerKind::Farewell => self.reconcile(now, leg),
             TimerKind::Heard => self.confirm_if_heard(leg),
             TimerKind::Refused => self.note_refused_audio(leg),
+            TimerKind::Ask => self.asks_due(now, leg),
+            TimerKind::Keys => self.keys_due(now, leg),
+            TimerKind::Tone => self.tone_due(now, leg),
         }
     }
 
     /// Makes the wire follow what the log wants of a leg.
     pub(crate) fn reconcile(&mut self, now: Now, leg: &mut Leg) {
+        self.follow_transfer(now, leg);
         match leg.view.as_ref().map(|view| &view.goal) {
             Some(Goal::End { cause, .. }) => {
                 let cause = *cause;
                 self.end(now, leg, cause);
             }
-            Some(Goal::Treat | Goal::Talk(_) | Goal::Ring(_)) | None => {
+            _ => {
                 self.sync_media(leg);
                 self.ask_if_doubted(now, leg);
             }

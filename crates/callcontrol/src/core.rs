@@ -8,7 +8,10 @@ use std::{
     time::Instant,
 };
 
-use tandem_cluster::{ids::LegId, node::Duty};
+use tandem_cluster::{
+    ids::{AgentId, LegId},
+    node::Duty,
+};
 use tandem_routing::entity::SiteState;
 use tandem_sip::{
     dialog::DialogId,
@@ -22,9 +25,8 @@ use crate::{
     former::Former,
     incarnation::Incarnation,
     io::{Note, Output, Ticket},
-    leg::{Leg, TimerKind, successor::Leaving},
+    leg::{Leg, TimerKind, phone_calls::WrongPins, successor::Leaving},
     limits::DEPARTED_MAX,
-    registrar::Phone,
     removals::Removals,
     settings::Settings,
     timers::Timers,
@@ -63,7 +65,8 @@ pub(crate) struct Core {
     pub(crate) removals: Removals,
     pub(crate) leaving: Leaving,
     /// Phones that have just registered from elsewhere than before, and where: calls that they are in follow them.
-    pub(crate) moved_phones: Vec<(Phone, Flow)>,
+    pub(crate) moved_phones: Vec<(AgentId, String, Flow)>,
+    pub(crate) wrong_pins: WrongPins,
     pub(crate) timers: Timers<(LegId, TimerKind)>,
     pub(crate) tickets: BTreeMap<Ticket, TicketUse>,
     next_ticket: u64,
@@ -82,6 +85,8 @@ pub(crate) enum TicketUse {
     Media(LegId),
     /// The session of a leg at the relay that is to be its next one.
     Successor(LegId),
+    /// What a feature code asks for, or its PIN.
+    Code(LegId),
     /// The end of a relay session.
     Removal,
     /// More leg ids.
@@ -135,6 +140,7 @@ impl Core {
             removals: Removals::default(),
             leaving: Leaving::default(),
             moved_phones: Vec::new(),
+            wrong_pins: WrongPins::default(),
             timers: Timers::default(),
             tickets: BTreeMap::new(),
             next_ticket: 1,

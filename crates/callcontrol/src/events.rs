@@ -100,6 +100,9 @@ impl CallControl {
             };
         }
         match request.method {
+            Method::Invite if self.registrar.may_be_a_phones(&self.core, &request, source) => {
+                self.registrar.invite(&mut self.core, now, server_tx, request, source, to_tag);
+            }
             Method::Invite => self.caller_invites(now, server_tx, request, source, to_tag),
             Method::Register => {
                 self.registrar.register(&mut self.core, now, server_tx, request, source, to_tag);

@@ -17,12 +17,14 @@ use std::{
 };
 
 use tandem_cluster::{
-    binding::Credential,
+    binding::{Binding, Credential},
     command::{Command, Outcome},
-    ids::{AgentId, Epoch, LegEpoch, LegId, NodeId, TenantId},
+    ids::{AgentId, Epoch, LegEpoch, LegId, NodeId, PhoneId, TenantId},
     leg::{Codec, EndingFrom, Endpoint, LegPhase, MediaDirection, StreamOrigin},
     machine::Machine,
     node::{Duty, RelayRecord},
+    phone::pin_context,
+    seal::Sealed,
     view::LegView,
 };
 use tandem_routing::{entity::SiteState, name::Name, time::ClusterTime};
@@ -101,13 +103,10 @@ pub enum Input {
     RelayStays { relay: Name },
     /// A relay runs anew: all its sessions are gone.
     RelayRestarted { relay: Name },
-    /// The agent that was looked up.
-    AgentFound {
-        /// For which question.
-        ticket: Ticket,
-        /// `None`: there is no such agent.
-        agent: Option<Box<AgentEntry>>,
-    },
+    /// The phone that was looked up; `None`: there is no such phone.
+    PhoneFound { ticket: Ticket, account: Option<Box<PhoneAccount>> },
+    /// The PIN that was looked up; `None`: no agent has that number and a PIN.
+    PinFound { ticket: Ticket, pin: Option<AgentPin> },
     /// The leg that was looked up.
     LegFound {
         /// For which question.
@@ -186,15 +185,51 @@ impl LegState {
     }
 }
 
-/// What a registrar needs of an agent.
+/// What the log knows of the phone that registers under a user.
 #[derive(Debug, Clone)]
-pub struct AgentEntry {
-    pub agent: AgentId,
+pub struct PhoneAccount {
+    pub phone: PhoneId,
     pub tenant: TenantId,
-    /// What their phone proves itself with; `None`: it cannot register.
+    /// The agent who sits at it.
+    pub seated: Option<AgentId>,
+    /// What it proves itself with; `None`: it cannot register.
     pub credential: Option<Credential>,
-    /// Their bindings in the log.
-    pub bindings: Vec<tandem_cluster::binding::Binding>,
+    pub bindings: Vec<Binding>,
+}
+
+impl PhoneAccount {
+    /// The answer to [`Output::LookUp`].
+    #[must_use]
+    pub fn of(machine: &Machine, user: &Name) -> Option<Box<Self>> {
+        let own = machine.queue().agent_of_user(user).map(|agent| (agent.id.into(), agent.tenant));
+        let shared = || machine.queue().phone_of_user(user).map(|phone| (phone.id, phone.tenant));
+        let (phone, tenant) = own.or_else(shared)?;
+        Some(Box::new(Self {
+            phone,
+            tenant,
+            seated: machine.agent_at(phone).map(|agent| agent.id),
+            credential: machine.credentials().get(&phone).cloned(),
+            bindings: machine.bindings_at(phone).cloned().collect(),
+        }))
+    }
+}
+
+/// An agent's sealed PIN.
+#[derive(Debug, Clone)]
+pub struct AgentPin {
+    pub agent: AgentId,
+    pub context: Vec<u8>,
+    pub sealed: Sealed,
+}
+
+impl AgentPin {
+    /// The answer to [`Output::LookUpPin`].
+    #[must_use]
+    pub fn of(machine: &Machine, tenant: TenantId, number: &str) -> Option<Self> {
+        let agent = machine.queue().agent_numbered(tenant, number)?;
+        let sealed = machine.pins().get(&agent.id)?.sealed.clone();
+        Some(Self { agent: agent.id, context: pin_context(tenant, &agent.name), sealed })
+    }
 }
 
 /// What call control wants done.
@@ -213,13 +248,10 @@ pub enum Output {
     },
     /// Ask a relay; answer with [`Input::Media`].
     Media(Box<MediaRequest>),
-    /// Look an agent up; answer with [`Input::AgentFound`].
-    LookUp {
-        /// For the answer.
-        ticket: Ticket,
-        /// The agent's name: the user of the REGISTER.
-        user: Name,
-    },
+    /// Look up the phone that registers as this user; answer with [`Input::PhoneFound`].
+    LookUp { ticket: Ticket, user: Name },
+    /// Look up the PIN of the agent with this number; answer with [`Input::PinFound`].
+    LookUpPin { ticket: Ticket, tenant: TenantId, number: String },
     /// Look a leg up; answer with [`Input::LegFound`].
     LookUpLeg {
         /// For the answer.
@@ -284,6 +316,33 @@ pub struct SessionSpec {
     pub origin: StreamOrigin,
     /// What is sent.
     pub source: Source,
+    pub keys: KeySpec,
+}
+
+/// What a relay must know about a leg's keys.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct KeySpec {
+    /// It may forget the presses up to this number.
+    pub done: u64,
+    /// New presses get higher numbers.
+    pub numbered: u64,
+    pub signalled: Vec<SignalledKey>,
+}
+
+/// A key that came by SIP INFO.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct SignalledKey {
+    pub cseq: u32,
+    pub key: char,
+    /// 0: not said.
+    pub duration_ms: u32,
+}
+
+impl std::fmt::Debug for SignalledKey {
+    /// Without the key: it may be part of a PIN.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "SignalledKey(CSeq {})", self.cseq)
+    }
 }
 
 /// What a session sends to its peer.
@@ -295,15 +354,27 @@ pub enum Source {
     Music,
     /// A short tone: answered, not connected yet.
     Beep,
-    /// What the other side says.
-    Peer {
-        /// The other side's leg.
-        leg: LegId,
-        /// The relay that holds it.
-        relay: Name,
-        /// Where that relay takes links; `None`: it is this same relay.
-        link: Option<Endpoint>,
-    },
+    Tone(Tone),
+    /// What these parties say, mixed if there are several. They hear this leg too.
+    Peers(Vec<Peer>),
+}
+
+/// See [`Source::Tone`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tone {
+    Done,
+    Refused,
+    RingBack,
+}
+
+/// Another party's session.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Peer {
+    pub leg: LegId,
+    /// The relay that holds it.
+    pub relay: Name,
+    /// Where that relay takes links; `None`: it is this same relay.
+    pub link: Option<Endpoint>,
 }
 
 /// How a relay answered.
@@ -338,8 +409,8 @@ pub enum MediaEvent {
     },
     /// None have for a while.
     Stopped,
-    /// A key was pressed.
-    Dtmf(char),
+    /// A key was pressed. Numbers rise within a leg; 0: the relay does not number presses.
+    Dtmf { key: char, number: u64 },
     /// The relay had to begin the stream anew under another SSRC.
     Restarted {
         /// The new source.
@@ -399,8 +470,10 @@ pub enum Note {
     AudioFromElsewhere { leg: LegId, described: Endpoint, from: Endpoint },
     /// A peer is not heard: audio comes from where it should not.
     AudioRefused { leg: LegId, described: Option<Endpoint>, from: Endpoint },
-    /// An agent's transfer key was pressed.
-    TransferRefused { leg: LegId },
+    /// What an agent asked for by keys or REFER was refused.
+    TransferRefused { leg: LegId, why: String },
+    /// A feature code was refused, which a phone dialled from there.
+    CodeRefused { from: SocketAddr, why: String },
     /// An agent's phone did not take a call.
     PhoneFailed { leg: LegId, status: Option<u16> },
     /// An agent's phone was not rung, for no fault of its own: no relay had a socket for it, or the request

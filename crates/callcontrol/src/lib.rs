@@ -7,7 +7,8 @@
 //!
 //! Where to look: `control` dispatches inputs to legs, and `events` does so for SIP messages. `incarnation`
 //! has the lease. `leg/` has one file per stage of a leg (admission, ring, in_dialog, reinvite,
-//! session_timer, ending, takeover) and per part (media, stream, facts, record). `turns` paces takeovers,
+//! session_timer, ending, takeover), per part (media, stream, facts, record), and for what phones ask (asks, keys,
+//! refer, phone_calls). `turns` paces takeovers,
 //! `removals` ends relay sessions, `former` remembers legs that are gone, `unowned` ends calls without an
 //! owner, and `registrar` registers phones.
 

@@ -106,9 +106,31 @@ pub const REFUSED_AUDIO_TOLD_AFTER: Duration = Duration::from_secs(2);
 /// Time for a silent TCP phone in a call to reconnect.
 /// At the limit: its caller waits again.
 pub const PHONE_RECONNECTS_WITHIN: Duration = Duration::from_secs(10);
-/// A phone that hangs up within this time after its transfer key was refused has not ended the conversation.
-pub const TRANSFER_FORGOTTEN_AFTER: Duration = Duration::from_secs(10);
-/// For how long a caller who is promised a callback stays on the line, to hear a tone.
+/// A phone that hangs up within this time after its transfer failed has not ended the conversation.
+pub const TRANSFER_FORGOTTEN_AFTER: Duration = Duration::from_secs(3);
+/// Time for the log to take an agent's transfer key or key command.
+/// At the limit: the agent hears the tone of a refusal.
+pub const ASK_WITHIN: Duration = Duration::from_secs(10);
+/// An agent's requests that wait for the log.
+pub const ASKS_PER_LEG_MAX: usize = 4;
+/// Time between two keys of an agent's command.
+/// At the limit: the command is dropped.
+pub const KEYS_APART_MAX: Duration = Duration::from_secs(5);
+/// Keys of one command, an outside number included.
+pub const KEYS_PER_COMMAND_MAX: usize = 24;
+/// Keys that came by INFO and wait for the relay, which takes no more at once.
+pub const SIGNALLED_KEYS_MAX: usize = 64;
+/// How long the tone of a result plays.
+pub const TONE_LASTS: Duration = Duration::from_millis(1_200);
+/// Time to type number and PIN after `*52`.
+pub const PIN_WITHIN: Duration = Duration::from_secs(30);
+/// Wrong PINs at one phone and node within ten minutes.
+/// At the limit: nobody can sign in there until those are over.
+pub const PIN_TRIES_MAX: u32 = 5;
+/// See [`PIN_TRIES_MAX`].
+pub const PIN_LOCK: Duration = Duration::from_secs(600);
+/// For how long a leg stays before we hang up: a caller who is promised a callback hears a tone, and a phone learns that its
+/// transfer has succeeded.
 pub const FAREWELL: Duration = Duration::from_secs(1);
 /// Retry-After of a 503, in seconds.
 pub const RETRY_AFTER_S: u32 = 5;

@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// What we do inside and outside of dialogs.
-pub(crate) const METHODS: [Method; 7] = [
+pub(crate) const METHODS: [Method; 9] = [
     Method::Invite,
     Method::Ack,
     Method::Cancel,
@@ -30,6 +30,8 @@ pub(crate) const METHODS: [Method; 7] = [
     Method::Options,
     Method::Update,
     Method::Register,
+    Method::Refer,
+    Method::Info,
 ];
 
 /// Option tags that we understand when they are required.

@@ -15,6 +15,7 @@ use crate::{
         BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, BATCH_HEAD_BYTES_MAX, COMMAND_BYTES_MAX,
         CONFIGURATION_BYTES_MAX, ENVELOPE_BYTES_MAX, GROUP_BYTES_MAX, IDEMPOTENCY_KEY_LEN_MAX,
     },
+    phone::PhoneCommand,
     seal::Sealed,
 };
 
@@ -279,12 +280,18 @@ impl Command {
     #[must_use]
     pub fn fingerprint(&self) -> u128 {
         let encoded = match self {
-            Self::PutCredential { tenant, agent, realm, sealed } => encode(&Self::PutCredential {
-                tenant: *tenant,
-                agent: agent.clone(),
-                realm: realm.clone(),
-                sealed: Sealed { key: sealed.key, nonce: [0; 24], bytes: Vec::new() },
-            }),
+            Self::PutCredential { .. } | Self::Phone(_) => {
+                let mut command = self.clone();
+                if let Self::PutCredential { sealed, .. }
+                | Self::Phone(
+                    PhoneCommand::PutCredential { sealed, .. }
+                    | PhoneCommand::PutPin { sealed, .. },
+                ) = &mut command
+                {
+                    *sealed = Sealed { key: sealed.key, nonce: [0; 24], bytes: Vec::new() };
+                }
+                encode(&command)
+            }
             Self::ApplyConfiguration(apply) => {
                 encode(&Self::ApplyConfiguration(Box::new(apply.asked())))
             }

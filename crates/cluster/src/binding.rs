@@ -10,7 +10,7 @@ use tandem_routing::{
 };
 
 use crate::{
-    ids::{AgentId, TenantId},
+    ids::{PhoneId, TenantId},
     leg::{Owner, Transport},
     seal::Sealed,
 };
@@ -37,8 +37,7 @@ impl std::fmt::Debug for PhoneTarget {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Binding {
     pub tenant: TenantId,
-    /// Whose phone.
-    pub agent: AgentId,
+    pub phone: PhoneId,
     /// Where it is.
     pub target: PhoneTarget,
     /// Call-ID and CSeq of the REGISTER: an older one never undoes a newer one.
@@ -53,18 +52,18 @@ pub struct Binding {
 }
 
 impl Row for Binding {
-    type Key = (AgentId, String);
-    type RowMap<V: Clone + Debug> = Ordered<(AgentId, String), V>;
+    type Key = (PhoneId, String);
+    type RowMap<V: Clone + Debug> = Ordered<(PhoneId, String), V>;
     const TABLE: TableTag = TableTag::Binding;
     const VERSION: u8 = 1;
 
-    fn key(&self) -> (AgentId, String) {
-        (self.agent, self.target.contact_uri.clone())
+    fn key(&self) -> (PhoneId, String) {
+        (self.phone, self.target.contact_uri.clone())
     }
     fn tenant(&self) -> TenantId {
         self.tenant
     }
-    fn write_key(key: &(AgentId, String), to: &mut Vec<u8>) {
+    fn write_key(key: &(PhoneId, String), to: &mut Vec<u8>) {
         to.extend_from_slice(&key.0.0.to_be_bytes());
         to.extend_from_slice(key.1.as_bytes());
     }
@@ -75,7 +74,7 @@ impl Row for Binding {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Credential {
     pub tenant: TenantId,
-    pub agent: AgentId,
+    pub phone: PhoneId,
     /// The realm that the digests were made for.
     pub realm: String,
     /// MD5 (16 bytes), then SHA-256 (32 bytes), sealed.
@@ -83,18 +82,18 @@ pub struct Credential {
 }
 
 impl Row for Credential {
-    type Key = AgentId;
-    type RowMap<V: Clone + Debug> = Ordered<AgentId, V>;
+    type Key = PhoneId;
+    type RowMap<V: Clone + Debug> = Ordered<PhoneId, V>;
     const TABLE: TableTag = TableTag::Credential;
     const VERSION: u8 = 1;
 
-    fn key(&self) -> AgentId {
-        self.agent
+    fn key(&self) -> PhoneId {
+        self.phone
     }
     fn tenant(&self) -> TenantId {
         self.tenant
     }
-    fn write_key(key: &AgentId, to: &mut Vec<u8>) {
+    fn write_key(key: &PhoneId, to: &mut Vec<u8>) {
         to.extend_from_slice(&key.0.to_be_bytes());
     }
 }

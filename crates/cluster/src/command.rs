@@ -20,13 +20,15 @@ pub use crate::batch::{
 use crate::{
     binding::PhoneTarget,
     configuration::ApplyConfiguration,
+    conversation::{Ask, CONVERSATIONS_SINCE, PhoneAsks, Refusal, SecondCall},
     ids::{
         AgentId, BootId, ClusterId, ContactId, DiskId, Epoch, LegEpoch, LegId, NodeId, OfferNumber,
-        TenantId,
+        PhoneId, TenantId,
     },
     leg::{DialogRecord, Endpoint, MediaRecord},
     limits::{IDEMPOTENCY_MS, WINDOW_MAX},
     node::{DUTY_SINCE, RelayRecord, SipEndpoint},
+    phone::{PHONES_SINCE, PhoneCommand},
     seal::Sealed,
 };
 
@@ -91,7 +93,7 @@ pub enum Command {
     /// An agent's phone unregistered, or its registration ran out at its edge.
     RemoveBinding {
         tenant: TenantId,
-        agent: AgentId,
+        phone: PhoneId,
         /// Which; empty: all of them.
         contact_uri: String,
     },
@@ -123,6 +125,14 @@ pub enum Command {
     },
     /// A node that an operator empties gives one of its legs to another one.
     HandOverLeg(LegFact<()>),
+    /// Holds, consults or transfers for a contact's agent.
+    Converse { contact: ContactId, ask: Ask },
+    /// The same from the agent's phone.
+    LegAsks(LegFact<Box<PhoneAsks>>),
+    /// An agent's phone calls a third party.
+    AdmitSecondCall(Box<SecondCall>),
+    /// Seats, PINs and feature codes.
+    Phone(PhoneCommand),
 }
 
 impl Command {
@@ -136,6 +146,10 @@ impl Command {
             }
             Self::SetOutboundTrunk { .. } | Self::LegPressed(_) => 2,
             Self::SetDuty { .. } | Self::HandOverLeg(_) => DUTY_SINCE,
+            Self::Converse { .. } | Self::LegAsks(_) | Self::AdmitSecondCall(_) => {
+                CONVERSATIONS_SINCE
+            }
+            Self::Phone(_) => PHONES_SINCE,
             _ => 1,
         }
     }
@@ -288,8 +302,7 @@ pub enum LegEnd {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PutBinding {
     pub tenant: TenantId,
-    /// Whose phone.
-    pub agent: AgentId,
+    pub phone: PhoneId,
     /// Where it is.
     pub target: PhoneTarget,
     /// Of the REGISTER.
@@ -335,6 +348,8 @@ pub enum Reply {
         /// How many changes it took.
         changes: u32,
     },
+    /// What an agent's phone asked for is not possible.
+    Refused(Refusal),
 }
 
 /// Why a command was not carried out.
@@ -540,4 +555,8 @@ pub enum Rejection {
     /// Every other node is down, or is being emptied as well.
     #[error("no other node takes calls now: this one keeps its own until one does")]
     AnotherNodeMustServe,
+    #[error(transparent)]
+    Conversation(Refusal),
+    #[error("nobody is signed in at this phone: dial *52 first")]
+    PhoneMustHaveAgent,
 }

@@ -4,8 +4,8 @@ use std::{fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 pub use tandem_routing::ids::{
-    AgentId, ContactId, Epoch, GroupId, NodeId, OfferNumber, Ordinal, QueueId, SiteId, SkillId,
-    TenantId,
+    AgentId, ContactId, Epoch, GroupId, NodeId, OfferNumber, Ordinal, PhoneId, QueueId, SiteId,
+    SkillId, TenantId,
 };
 use tandem_routing::row_map::Serial;
 

@@ -11,7 +11,8 @@ use tandem_routing::{
 
 use crate::{
     binding::Binding,
-    ids::{AgentId, ContactId, LegId, NodeId, OfferNumber},
+    conversation::{Conversation, Party},
+    ids::{AgentId, ContactId, LegId, NodeId, OfferNumber, PhoneId},
     leg::{Control, Leg, LegPhase, LegRole, Owner, Transport},
     node::{IdempotencyRow, Node},
 };
@@ -19,10 +20,12 @@ use crate::{
 /// What runs out.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Expiry {
-    Binding(AgentId, String),
+    Binding(PhoneId, String),
     Idempotency(String),
     /// For how long a caller is asked whether they are still there, before their agent is free again.
     Deserted(LegId),
+    /// A third party's phone has rung for too long, and its owner has not said so.
+    Third(ContactId),
 }
 
 /// Order of takeover.
@@ -46,10 +49,13 @@ pub(crate) struct Index {
     legs_by_contact: BTreeSet<(ContactId, LegId)>,
     pub(crate) leg_by_offer: BTreeMap<OfferNumber, LegId>,
     /// Bindings that only their edge can reach. No empty sets are kept.
-    pub(crate) connections: BTreeMap<Owner, BTreeSet<(AgentId, String)>>,
+    pub(crate) connections: BTreeMap<Owner, BTreeSet<(PhoneId, String)>>,
     pub(crate) expiries: BTreeSet<(ClusterTime, Expiry)>,
     pub(crate) node_by_name: BTreeMap<Name, NodeId>,
     pub(crate) node_by_relay: BTreeMap<Name, NodeId>,
+    /// For each contact that holds an agent's place in line, the contact that this agent serves.
+    pub(crate) consultations: BTreeMap<ContactId, ContactId>,
+    pub(crate) seats: BTreeSet<(AgentId, PhoneId)>,
 }
 
 impl Index {
@@ -61,7 +67,7 @@ impl Index {
         }
         let offer = |leg: &Leg| match leg.role {
             LegRole::Agent { offer, .. } => Some((offer, leg.id)),
-            LegRole::Caller => None,
+            LegRole::Caller | LegRole::Outside | LegRole::SecondCall { .. } => None,
         };
         Self {
             legs_by_owner: by_owner
@@ -102,8 +108,28 @@ impl Index {
         }
     }
 
+    pub(crate) fn add_conversation(&mut self, row: &Conversation) {
+        match row.third().map(|third| third.party) {
+            Some(Party::Queued(waiting)) => _ = self.consultations.insert(waiting, row.contact),
+            Some(Party::Ringing { until, .. }) => {
+                _ = self.expiries.insert((until, Expiry::Third(row.contact)))
+            }
+            Some(Party::Answered(_)) | None => {}
+        }
+    }
+
+    pub(crate) fn remove_conversation(&mut self, row: &Conversation) {
+        match row.third().map(|third| third.party) {
+            Some(Party::Queued(waiting)) => _ = self.consultations.remove(&waiting),
+            Some(Party::Ringing { until, .. }) => {
+                _ = self.expiries.remove(&(until, Expiry::Third(row.contact)))
+            }
+            Some(Party::Answered(_)) | None => {}
+        }
+    }
+
     pub(crate) fn add_binding(&mut self, binding: &Binding) {
-        let key = (binding.agent, binding.target.contact_uri.clone());
+        let key = (binding.phone, binding.target.contact_uri.clone());
         if binding.target.transport != Transport::Udp {
             self.connections.entry(binding.target.edge).or_default().insert(key.clone());
         }
@@ -111,7 +137,7 @@ impl Index {
     }
 
     pub(crate) fn remove_binding(&mut self, binding: &Binding) {
-        let key = (binding.agent, binding.target.contact_uri.clone());
+        let key = (binding.phone, binding.target.contact_uri.clone());
         remove_from(&mut self.connections, &binding.target.edge, &key);
         self.expiries.remove(&(binding.expires, Expiry::Binding(key.0, key.1)));
     }

@@ -40,6 +40,10 @@ pub enum LegRole {
         /// For which offer.
         offer: OfferNumber,
     },
+    /// An outside party whom an agent consults or transfers to: we invite them through a trunk.
+    Outside,
+    /// The call that an agent's phone makes to consult, beside their call with the caller.
+    SecondCall { agent: AgentId },
 }
 
 /// How far a leg has come.
@@ -90,6 +94,8 @@ pub enum EndCause {
     CallbackPromised,
     /// The caller was to be called back, and was not reached.
     NotReached,
+    /// The agent has transferred the caller.
+    Transferred,
 }
 
 /// Whether the owner has the peer's word that the dialog lives.

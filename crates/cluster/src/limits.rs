@@ -127,3 +127,6 @@ const _: () = {
     );
     assert!(IDEMPOTENCY_MS <= tandem_routing::limits::CLUSTER_TIME_JUMP_MS_MAX);
 };
+/// Shared phones at which one agent sits.
+/// At the limit: refused.
+pub const SEATS_PER_AGENT_MAX: usize = 4;

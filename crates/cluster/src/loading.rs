@@ -55,6 +55,9 @@ impl Machine {
         const FEED_HEAD: u8 = TableTag::FeedHead as u8;
         const OUTBOUND_TRUNK: u8 = TableTag::OutboundTrunk as u8;
         const CONVERSION: u8 = TableTag::Conversion as u8;
+        const CONVERSATION: u8 = TableTag::Conversation as u8;
+        const SEAT: u8 = TableTag::Seat as u8;
+        const PIN: u8 = TableTag::Pin as u8;
         let unknown = || LoadError::UnknownRow { key: format!("{key:02x?}") };
         if key.get(..2) != Some(&self.group.0.to_be_bytes()[..]) {
             return Err(unknown());
@@ -75,6 +78,9 @@ impl Machine {
             FEED_HEAD => self.feed_head.load(key, value, digest),
             OUTBOUND_TRUNK => self.outbound_trunks.load(key, value, digest),
             CONVERSION => self.conversion.load(key, value, digest),
+            CONVERSATION => self.conversations.load(key, value, digest),
+            SEAT => self.seats.load(key, value, digest),
+            PIN => self.pins.load(key, value, digest),
             other => self.queue.load_row(other, key, value, digest).ok_or_else(unknown)?,
         };
         loaded.map_err(LoadError::Row)

@@ -24,15 +24,17 @@ use crate::{
     binding::{Binding, Credential},
     command::{Batch, BatchError, Command, EncodedOutcomes, Envelope, Outcome, Rejection, Reply},
     configuration::ConfigurationVersion,
+    conversation::Conversation,
     conversion::Conversion,
     feed::{Draft, FEED_SINCE, FeedHead},
     history::EndedContact,
-    ids::{Epoch, GroupId, LegId, NodeId},
+    ids::{Epoch, GroupId, LegId, NodeId, PhoneId},
     index::Index,
     leg::Leg,
     limits::{DIGEST_EVERY, TAKEOVER_WORK_MAX},
     node::{Checkpoint, Duty, Header, IdempotencyRow, Node, OutboundTrunk, ReplyRow, Window},
     once::Admission,
+    phone::{Pin, Seat},
 };
 
 pub use tandem_routing::table::MACHINE_VERSION;
@@ -124,6 +126,9 @@ pub struct Machine {
     pub(crate) feed_head: Table<FeedHead>,
     pub(crate) outbound_trunks: Table<OutboundTrunk>,
     pub(crate) conversion: Table<Conversion>,
+    pub(crate) conversations: Table<Conversation>,
+    pub(crate) seats: Table<Seat>,
+    pub(crate) pins: Table<Pin>,
     pub(crate) index: Index,
     pub(crate) digest: Digest,
     /// Steps of takeover that the running entry may still do.
@@ -142,7 +147,7 @@ macro_rules! each_table {
     ($machine:expr, |$table:ident| $body:expr) => {
         each_table! { in $machine, $table, $body,
             header nodes legs bindings credentials replies idempotency checkpoints windows
-            configuration feed_head outbound_trunks conversion
+            configuration feed_head outbound_trunks conversion conversations seats pins
         }
     };
     (in $machine:expr, $table:ident, $body:expr, $($name:ident)*) => {{
@@ -204,6 +209,12 @@ impl Machine {
     #[must_use]
     pub fn legs(&self) -> &Table<Leg> {
         &self.legs
+    }
+
+    /// Calls whose agent has held, consulted or transferred.
+    #[must_use]
+    pub fn conversations(&self) -> &Table<Conversation> {
+        &self.conversations
     }
 
     /// All bindings.
@@ -272,14 +283,24 @@ impl Machine {
         self.index.legs_of(contact).filter_map(|id| self.legs.get(&id))
     }
 
-    /// Bindings of this agent, the newest first.
+    /// Agents' PINs.
+    #[must_use]
+    pub fn pins(&self) -> &Table<Pin> {
+        &self.pins
+    }
+
+    /// Bindings of this phone.
+    pub fn bindings_at(&self, phone: PhoneId) -> impl Iterator<Item = &Binding> {
+        let first = (phone, String::new());
+        let rows = self.bindings.iter_from(&first).take_while(|row| row.phone == phone);
+        rows.collect::<Vec<_>>().into_iter()
+    }
+
+    /// Bindings of all phones at which this agent sits, the newest first.
     #[must_use]
     pub fn bindings_of(&self, agent: crate::ids::AgentId) -> Vec<&Binding> {
-        let mut found: Vec<&Binding> = self
-            .bindings
-            .iter_from(&(agent, String::new()))
-            .take_while(|row| row.agent == agent)
-            .collect();
+        let phones = std::iter::once(agent.into()).chain(self.seats_of(agent));
+        let mut found: Vec<&Binding> = phones.flat_map(|phone| self.bindings_at(phone)).collect();
         found.sort_by(|a, b| {
             b.written.cmp(&a.written).then_with(|| a.target.contact_uri.cmp(&b.target.contact_uri))
         });
@@ -394,6 +415,7 @@ impl Machine {
     fn changed_legs(&self) -> BTreeSet<LegId> {
         let mut changed: BTreeSet<LegId> = self.legs.touched().copied().collect();
         let mut contacts: BTreeSet<_> = self.queue.touched_contacts().collect();
+        contacts.extend(self.conversations.touched());
         contacts.extend(changed.iter().filter_map(|id| self.legs.get(id)).map(|leg| leg.contact));
         for contact in contacts {
             changed.extend(self.index.legs_of(contact));
@@ -441,12 +463,17 @@ impl Machine {
             .chain(self.feed_head.stored_rows(group))
             .chain(self.outbound_trunks.stored_rows(group))
             .chain(self.conversion.stored_rows(group))
+            .chain(self.conversations.stored_rows(group))
+            .chain(self.seats.stored_rows(group))
+            .chain(self.pins.stored_rows(group))
     }
 
     pub(crate) fn rebuild(&mut self) {
         let mut index = Index::of_legs(&self.legs);
         self.nodes.iter().for_each(|node| index.add_node(node));
         self.bindings.iter().for_each(|binding| index.add_binding(binding));
+        self.conversations.iter().for_each(|row| index.add_conversation(row));
+        index.seats.extend(self.seats.iter().map(|seat| (seat.agent, seat.phone)));
         index.expiries.extend(self.idempotency.iter().map(Index::idempotency_expiry));
         self.index = index;
     }
@@ -522,8 +549,8 @@ impl Machine {
             Command::LegConfirmed(fact) => self.leg_confirmed(proposer, fact, events),
             Command::LegEnded(fact) => self.leg_ended(proposer, fact, events),
             Command::PutBinding(put) => self.put_binding(put, events),
-            Command::RemoveBinding { tenant, agent, contact_uri } => {
-                self.unbind(*tenant, *agent, contact_uri, events)
+            Command::RemoveBinding { tenant, phone, contact_uri } => {
+                self.unbind(*tenant, *phone, contact_uri, events)
             }
             Command::DeviceAlive { agent } => self.device_alive(*agent, events),
             Command::PutCredential { tenant, agent, realm, sealed } => {
@@ -536,6 +563,10 @@ impl Machine {
             Command::LegPressed(fact) => self.leg_pressed(proposer, fact, events),
             Command::SetDuty { node, duty } => self.set_duty(*node, *duty),
             Command::HandOverLeg(fact) => self.hand_over_leg(proposer, fact, events),
+            Command::Converse { contact, ask } => self.converse(*contact, ask, events),
+            Command::LegAsks(fact) => self.leg_asks(proposer, fact, events),
+            Command::AdmitSecondCall(call) => self.admit_second_call(proposer, call, events),
+            Command::Phone(command) => self.phone_command(command, events),
         }
         .map(|reply| match reply {
             Reply::Queue(tandem_routing::command::Reply::Done) => Reply::Done,

@@ -120,7 +120,17 @@ impl Machine {
         let over: Vec<ContactId> =
             self.queue.contacts().iter().filter(is_over).map(|row| row.id).collect();
         for contact in over {
-            self.decide(&QueueCommand::End { contact, reason: EndReason::Failed });
+            // An agent's place in line ends with their caller's contact.
+            if self.queue.contacts().contains(&contact) {
+                self.decide(&QueueCommand::End { contact, reason: EndReason::Failed });
+            }
+        }
+        // Callers who were transferred to outside numbers have no contact.
+        let transferred: Vec<ContactId> =
+            self.conversations.iter().map(|row| row.contact).collect();
+        for contact in transferred {
+            self.end_legs(contact, EndCause::Failed);
+            self.close_conversation(contact, &mut Vec::new());
         }
     }
 }

@@ -5,10 +5,11 @@
 
 use std::collections::BTreeSet;
 
-use tandem_routing::{entity::ContactState, name::Name, time::Millis};
+use tandem_routing::{name::Name, time::Millis};
 
 use crate::{
     binding::PhoneTarget,
+    conversation::Done,
     ids::{LegId, NodeId, OfferNumber},
     leg::{
         Codec, EndCause, EndingFrom, Endpoint, Invitation, Leg, LegPhase, LegRole, MediaRecord,
@@ -33,6 +34,8 @@ pub struct LegView {
     pub callback_key: Option<char>,
     /// Where else this agent can be reached by the leg's owner: all of their phones ring.
     pub other_phones: Vec<PhoneTarget>,
+    /// The last requests from this leg's phone that the log has acted on.
+    pub done: Done,
 }
 
 /// What the owner of a leg should make true.
@@ -44,12 +47,24 @@ pub enum Goal {
     Ring(Box<Ring>),
     /// Both sides hear each other.
     Talk(Box<Bridge>),
+    /// The leg hears these parties of a three-way call, and they hear it.
+    Confer(Vec<Bridge>),
+    /// An agent waits while a third party's phone rings.
+    RingBack,
+    /// An agent hears nothing, because they hold the caller.
+    Silence,
     /// The leg is ended.
     End {
         /// What there is to end.
         from: EndingFrom,
         cause: EndCause,
     },
+}
+
+impl Goal {
+    pub(crate) fn talk(bridge: Bridge) -> Self {
+        Self::Talk(Box::new(bridge))
+    }
 }
 
 /// See [`Goal::Ring`].
@@ -85,15 +100,19 @@ impl Machine {
         let goal = match (&leg.phase, leg.role) {
             (LegPhase::Ending { from, cause }, _) => Goal::End { from: *from, cause: *cause },
             (LegPhase::Inviting, _) => self.ring_goal(leg),
-            (LegPhase::Active, LegRole::Caller) => self.caller_goal(leg),
-            (LegPhase::Active, LegRole::Agent { .. }) => self.agent_goal(leg),
+            (LegPhase::Active, role) => self.conversation_goal(leg).unwrap_or_else(|| match role {
+                LegRole::Caller => self.caller_goal(leg),
+                _ => self.agent_goal(leg),
+            }),
         };
         let relay = leg.media().and_then(|media| self.relay_record(&media.relay));
         let inviter =
             leg.invitation.as_ref().and_then(|invitation| self.udp_of(invitation.by.node));
         let callback_key = self.callback_key(leg);
         let other_phones = self.other_phones(leg);
-        Some(LegView { leg: leg.clone(), goal, relay, inviter, callback_key, other_phones })
+        let done = self.conversations.get(&leg.contact).map(|row| row.done);
+        let done = done.filter(|done| done.leg == id).unwrap_or_default();
+        Some(LegView { leg: leg.clone(), goal, relay, inviter, callback_key, other_phones, done })
     }
 
     /// A phone that registers anew under another Contact has two bindings for a while, with one source: it rings once.
@@ -115,53 +134,59 @@ impl Machine {
 
     fn ring_goal(&self, leg: &Leg) -> Goal {
         let gone = Goal::End { from: EndingFrom::Inviting, cause: EndCause::OfferWithdrawn };
-        let LegRole::Agent { offer, .. } = leg.role else {
-            return self.call_goal(leg).unwrap_or(gone);
+        let offer = match leg.role {
+            LegRole::Agent { offer, .. } => offer,
+            // An outside party answers no offer.
+            LegRole::Outside => OfferNumber::default(),
+            LegRole::Caller | LegRole::SecondCall { .. } => {
+                return self.call_goal(leg).unwrap_or(gone);
+            }
         };
-        let (Some(invitation), Some(contact)) =
-            (leg.invitation.clone(), self.queue.contacts().get(&leg.contact))
-        else {
-            return gone;
-        };
+        let invitation =
+            leg.invitation.clone().filter(|_| self.queue.contacts().contains(&leg.contact));
+        let Some(invitation) = invitation else { return gone };
         let caller = self.callers_leg(leg.contact);
         let media = caller.and_then(Leg::media);
         Goal::Ring(Box::new(Ring {
             invitation,
             offer,
-            ring: self.queue.queues().get(&contact.queue).map_or(Millis(0), |queue| queue.ring),
+            ring: self.ring_time(leg),
             codec: media.as_ref().map(|media| media.codec),
             caller_relay: media.and_then(|media| self.relay_record(&media.relay)),
         }))
     }
 
+    /// How long the phone of an agent or outside party rings.
+    pub(crate) fn ring_time(&self, leg: &Leg) -> Millis {
+        let contact = self.queue.contacts().get(&leg.contact);
+        match contact.and_then(|contact| self.queue.queues().get(&contact.queue)) {
+            Some(queue) if leg.role == LegRole::Outside => queue.rules.callback.ring,
+            Some(queue) => queue.ring,
+            None => Millis(0),
+        }
+    }
+
     fn caller_goal(&self, leg: &Leg) -> Goal {
-        let Some(contact) = self.queue.contacts().get(&leg.contact) else {
+        if !self.queue.contacts().contains(&leg.contact) {
             return Goal::End { from: EndingFrom::Active, cause: EndCause::PeerHungUp };
-        };
-        let agent_leg = match contact.state {
-            ContactState::Connected { offer, .. } => self.index.leg_by_offer.get(&offer),
-            _ => None,
-        };
-        agent_leg
-            .and_then(|id| self.legs.get(id))
-            .filter(|other| other.phase == LegPhase::Active)
-            .and_then(|other| self.bridge(other))
-            .unwrap_or(Goal::Treat)
+        }
+        let bridge = self.agents_leg(leg.contact).and_then(|other| self.bridge(other));
+        bridge.map_or(Goal::Treat, Goal::talk)
     }
 
     fn agent_goal(&self, leg: &Leg) -> Goal {
         if self.being_called_for(leg.contact).is_some() {
             return Goal::Treat;
         }
-        self.callers_leg(leg.contact)
-            .and_then(|other| self.bridge(other))
-            .unwrap_or(Goal::End { from: EndingFrom::Active, cause: EndCause::PeerHungUp })
+        let bridge = self.callers_leg(leg.contact).and_then(|other| self.bridge(other));
+        bridge
+            .map_or(Goal::End { from: EndingFrom::Active, cause: EndCause::PeerHungUp }, Goal::talk)
     }
 
-    fn bridge(&self, other: &Leg) -> Option<Goal> {
+    pub(crate) fn bridge(&self, other: &Leg) -> Option<Bridge> {
         let media = other.media()?;
         let relay = self.relay_record(&media.relay);
-        Some(Goal::Talk(Box::new(Bridge { leg: other.id, media, relay })))
+        Some(Bridge { leg: other.id, media, relay })
     }
 
     fn udp_of(&self, node: NodeId) -> Option<Endpoint> {

@@ -52,12 +52,12 @@ fn a_removed_agent_leaves_nothing() {
     };
     let remove = QueueCommand::RemoveAgent { tenant: TENANT, agent: name("amy") };
     assert!(sim.queue(remove.clone()).is_err(), "amy is logged in");
-    assert!(sim.machine.credentials().contains(&amy), "a refusal changes nothing");
+    assert!(sim.machine.credentials().contains(&amy.into()), "a refusal changes nothing");
     log_out(&mut sim, &["amy"]);
     sim.queue(remove).unwrap();
-    assert!(!sim.machine.credentials().contains(&amy));
+    assert!(!sim.machine.credentials().contains(&amy.into()));
     assert!(sim.machine.bindings_of(amy).is_empty());
-    assert!(sim.machine.credentials().contains(&bob));
+    assert!(sim.machine.credentials().contains(&bob.into()));
     assert_eq!(sim.machine.bindings_of(bob).len(), 1);
     assert!(sim.machine.indexes_are_true());
     assert_eq!(sim.machine, sim.reloaded());
@@ -70,7 +70,8 @@ fn a_dead_connection_is_nobodys_fault() {
     let mut sim = Sim::center();
     let amy = sim.machine.queue().agent_named(TENANT, &name("amy")).unwrap().id;
     let contact_uri = String::new();
-    sim.propose(1, Command::RemoveBinding { tenant: TENANT, agent: amy, contact_uri }).unwrap();
+    sim.propose(1, Command::RemoveBinding { tenant: TENANT, phone: amy.into(), contact_uri })
+        .unwrap();
     log_out(&mut sim, &["cy"]);
     // The caller rings at bob's, over node 2; then amy comes within reach of node 2 by TCP.
     sim.call(3);
@@ -146,7 +147,8 @@ fn a_call_has_a_reserved_leg_id() {
 fn phones_belong_to_tenants() {
     let mut sim = Sim::center();
     let amy = sim.machine.queue().agent_named(TENANT, &name("amy")).unwrap().id;
-    let unbind = |tenant| Command::RemoveBinding { tenant, agent: amy, contact_uri: String::new() };
+    let unbind =
+        |tenant| Command::RemoveBinding { tenant, phone: amy.into(), contact_uri: String::new() };
     let foreign = sim.propose(1, unbind(TenantId(TENANT.0 + 1)));
     assert_eq!(foreign, Err(Rejection::AgentMustExist));
     assert_eq!(sim.machine.bindings_of(amy).len(), 1);

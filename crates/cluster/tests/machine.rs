@@ -421,7 +421,7 @@ fn a_phone_on_a_lost_connection_recovers_by_registering() {
     let mut sim = Sim::center();
     let amy = sim.machine.queue().agent_named(TENANT, &name("amy")).unwrap().id;
     let (tenant, contact_uri) = (TENANT, String::new());
-    sim.propose(1, Command::RemoveBinding { tenant, agent: amy, contact_uri }).unwrap();
+    sim.propose(1, Command::RemoveBinding { tenant, phone: amy.into(), contact_uri }).unwrap();
     assert_eq!(sim.device("amy"), DeviceState::Unregistered);
     sim.bind(1, "amy", Transport::Tcp).unwrap();
     assert_eq!(sim.device("amy"), DeviceState::Registered);

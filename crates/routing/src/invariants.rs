@@ -68,8 +68,22 @@ fn contacts_and_agents(state: &State, found: &mut Vec<Violation>) {
             .then(|| format!("{} rings beside {:?}", contact.id, contact.state));
         push(found, "R1", detail);
     }
+    for colleague in state.colleagues().iter() {
+        let work = state.agents().get(&colleague.agent).map(|row| &row.work);
+        let expected = match colleague.answered {
+            None => WorkState::Offered(colleague.offer),
+            Some(_) => WorkState::Busy(colleague.contact),
+        };
+        let with = state.contacts().get(&colleague.contact).map(|row| row.state);
+        let talks =
+            matches!(with, Some(ContactState::Connected { agent, .. }) if agent != colleague.agent);
+        let detail = (!talks || work != Some(&expected))
+            .then(|| format!("{colleague:?} is {work:?}, and the contact {with:?}"));
+        push(found, "R2", detail);
+    }
     for agent in state.agents().iter() {
         let detail = match agent.work {
+            _ if state.colleagues().iter().any(|row| row.agent == agent.id) => None,
             WorkState::Offered(number) => {
                 let row = state.offers().get(&number);
                 (row.map(|row| row.agent) != Some(agent.id))

@@ -34,7 +34,7 @@ mod index;
 mod matching;
 pub mod reach;
 
-pub use apply::{AgentPhone, CallerLeg, Hold, NoOutcome, SettingsOutcome};
+pub use apply::{AgentPhone, CallerLeg, Destination, Hold, NoOutcome, SettingsOutcome};
 
 // The unit tests share the naive model with the scenarios, where this crate has its outside name.
 #[cfg(test)]

@@ -326,7 +326,8 @@ impl View<'_> {
                 id: leg.id.to_string(),
                 role: match leg.role {
                     LegRole::Caller => "caller",
-                    LegRole::Agent { .. } => "agent",
+                    LegRole::Agent { .. } | LegRole::SecondCall { .. } => "agent",
+                    LegRole::Outside => "outside",
                 }
                 .to_owned(),
                 owner: leg.owner.node.0,
@@ -392,5 +393,7 @@ pub(crate) fn end_reason(reason: EndReason) -> &'static str {
         EndReason::Overflowed => "overflowed",
         EndReason::Failed => "failed",
         EndReason::NotReached => "not-reached",
+        EndReason::Transferred => "transferred",
+        EndReason::Consultation => "consultation",
     }
 }

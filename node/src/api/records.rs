@@ -323,6 +323,13 @@ fn said(what: What, numbers: CallerNumbers) -> Event {
             place: position,
             ..event
         },
+        What::ContactTransferred { contact, queue, agent, waited, .. } => Event {
+            contact: contact.to_string(),
+            queue: queue.to_string(),
+            agent: agent.to_string(),
+            waited_ms: waited.0,
+            ..event
+        },
     }
 }
 
@@ -353,6 +360,7 @@ fn kind(what: &What) -> &'static str {
         What::CallbackEnded { .. } => "callback-ended",
         What::CallerReached { .. } => "caller-reached",
         What::CallerReturned { .. } => "caller-returned",
+        What::ContactTransferred { .. } => "contact-transferred",
     }
 }
 

@@ -407,11 +407,11 @@ fn users_of_phones() {
     let acme = log.tenant("acme");
     let user = phones::user_of(state, acme, &name("acme-amy")).expect("short");
     assert_eq!(user, name("acme+acme-amy"));
-    assert_eq!(phones::agent_of(state, &user).map(|agent| agent.tenant), Some(acme));
+    assert_eq!(state.agent_of_user(&user).map(|agent| agent.tenant), Some(acme));
     let own = phones::user_of(state, TenantId::DEFAULT, &name("amy")).expect("short");
     assert_eq!(own, name("amy"));
     for nobody in ["acme-amy", "bolt+acme-amy", "acme+bolt-amy", "+acme-amy", "acme+"] {
-        assert!(phones::agent_of(state, &name(nobody)).is_none(), "{nobody}");
+        assert!(state.agent_of_user(&name(nobody)).is_none(), "{nobody}");
     }
     let long = name(&"x".repeat(60));
     assert!(phones::user_of(state, acme, &long).is_err());

@@ -1,6 +1,8 @@
 //! Between call control's media requests and the relay's protocol.
 
-use tandem_callcontrol::io::{MediaEvent, MediaReply, SessionSpec, Source};
+use tandem_callcontrol::io::{
+    MediaEvent, MediaReply, Peer, SessionSpec, SignalledKey, Source, Tone,
+};
 use tandem_cluster::{
     ids::{GroupId, LegEpoch, LegId, Ordinal},
     leg::{Codec, Endpoint, MediaDirection},
@@ -54,6 +56,13 @@ pub(super) fn session(spec: &SessionSpec, now: ClusterTime) -> wire::Session {
             cname: CNAME.to_owned(),
         }),
         source: Some(source(&spec.source)),
+        also: match &spec.source {
+            Source::Peers(peers) => peers.iter().skip(1).map(peer).collect(),
+            _ => Vec::new(),
+        },
+        keys_done: Some(spec.keys.done),
+        keys_numbered: spec.keys.numbered,
+        signalled_keys: spec.keys.signalled.iter().map(signalled_key).collect(),
     }
 }
 
@@ -62,13 +71,32 @@ fn source(source: &Source) -> wire::session::Source {
     match source {
         Source::Silence => To::Silence(wire::Silence {}),
         Source::Music => To::Music(wire::Music { name: "default".to_owned() }),
-        Source::Beep => To::Beep(wire::Beep {}),
-        Source::Peer { leg, relay, link } => To::Peer(wire::Peer {
-            leg: Some(leg_ref(*leg)),
-            relay_id: link.as_ref().map_or_else(String::new, |_| relay.to_string()),
-            link: link.as_ref().map(endpoint),
-        }),
+        Source::Beep => To::Beep(wire::Beep::default()),
+        Source::Tone(tone) => {
+            let tone = match tone {
+                Tone::Done => wire::Tone::Unspecified,
+                Tone::Refused => wire::Tone::Refused,
+                Tone::RingBack => wire::Tone::Ringing,
+            };
+            // The serial tells it from the plain beep, which may have come just before.
+            To::Beep(wire::Beep { tone: tone.into(), serial: 1 })
+        }
+        Source::Peers(peers) => {
+            peers.first().map(peer).map_or(To::Silence(wire::Silence {}), To::Peer)
+        }
     }
+}
+
+fn peer(peer: &Peer) -> wire::Peer {
+    wire::Peer {
+        leg: Some(leg_ref(peer.leg)),
+        relay_id: peer.link.as_ref().map_or_else(String::new, |_| peer.relay.to_string()),
+        link: peer.link.as_ref().map(endpoint),
+    }
+}
+
+fn signalled_key(key: &SignalledKey) -> wire::SignalledKey {
+    wire::SignalledKey { cseq: key.cseq, digit: key.key.to_string(), duration_ms: key.duration_ms }
 }
 
 pub(super) fn leg_ref(leg: LegId) -> wire::LegRef {
@@ -123,7 +151,9 @@ pub(super) fn event(event: wire::RelayEvent) -> Option<(LegId, LegEpoch, MediaEv
             MediaEvent::Refused { from: refused.source.and_then(endpoint_from)? }
         }
         Event::Stopped(_) => MediaEvent::Stopped,
-        Event::Dtmf(dtmf) => MediaEvent::Dtmf(dtmf.digit.chars().next()?),
+        Event::Dtmf(dtmf) => {
+            MediaEvent::Dtmf { key: dtmf.digit.chars().next()?, number: dtmf.number }
+        }
         Event::Gone(_) => MediaEvent::Gone,
         Event::Restarted(stream) => MediaEvent::Restarted {
             ssrc: stream.ssrc,
@@ -169,6 +199,7 @@ mod tests {
                 told_by: epoch,
             },
             source: Source::Silence,
+            keys: Default::default(),
         };
         let told = session(&spec, began);
         assert_eq!((told.dtmf_payload_type, told.dtmf_payload_type_received), (96, 101));

@@ -9,7 +9,9 @@ use std::{
 use tandem_callcontrol::{
     CallControl,
     duties::Duties,
-    io::{AgentEntry, Grant, Input, LegState, MediaReply, NoOutcome, Now, Output, Ticket},
+    io::{
+        AgentPin, Grant, Input, LegState, MediaReply, NoOutcome, Now, Output, PhoneAccount, Ticket,
+    },
     limits::LEGS_MAX,
     settings::Settings,
 };
@@ -29,7 +31,7 @@ use crate::{
         liveness::{LEG_IDS, Moment, Registration, RegistrationWatch, SleepDetector},
         replica::ChangedLegs,
     },
-    phones, ticks,
+    ticks,
 };
 
 /// Inputs taken from the inbox before timers and the log are checked again.
@@ -268,6 +270,11 @@ impl Driver {
                 asked.err().map(|ticket| Input::Media { ticket, reply })
             }
             Output::LookUp { ticket, user } => Some(self.look_up(ticket, &user)),
+            Output::LookUpPin { ticket, tenant, number } => {
+                let pin =
+                    self.core.store.read(|replica, _| AgentPin::of(&replica.0, tenant, &number));
+                Some(Input::PinFound { ticket, pin })
+            }
             Output::LookUpLeg { ticket, leg } => {
                 let node = self.core.member.node;
                 let state = self.core.store.read(|replica, _| LegState::of(&replica.0, node, leg));
@@ -300,17 +307,8 @@ impl Driver {
     }
 
     fn look_up(&self, ticket: Ticket, user: &Name) -> Input {
-        let agent = self.core.store.read(|replica, _| {
-            let machine = &replica.0;
-            let agent = phones::agent_of(machine.queue(), user)?;
-            Some(Box::new(AgentEntry {
-                agent: agent.id,
-                tenant: agent.tenant,
-                credential: machine.credentials().get(&agent.id).cloned(),
-                bindings: machine.bindings_of(agent.id).into_iter().cloned().collect(),
-            }))
-        });
-        Input::AgentFound { ticket, agent }
+        let account = self.core.store.read(|replica, _| PhoneAccount::of(&replica.0, user));
+        Input::PhoneFound { ticket, account }
     }
 }
 

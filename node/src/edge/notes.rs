@@ -87,8 +87,10 @@ impl Notes {
         self.core.store.read(|replica, _| {
             let Some(leg) = replica.0.legs().get(&leg) else { return (None, None) };
             let agent = match leg.role {
-                LegRole::Agent { agent, .. } => replica.0.queue().agents().get(&agent),
-                LegRole::Caller => None,
+                LegRole::Agent { agent, .. } | LegRole::SecondCall { agent } => {
+                    replica.0.queue().agents().get(&agent)
+                }
+                LegRole::Caller | LegRole::Outside => None,
             };
             (Some(leg.contact.to_string()), agent.map(|agent| agent.name.to_string()))
         })
@@ -183,9 +185,10 @@ fn log(note: &Note) {
         | Note::PeerForgot { .. }
         | Note::AudioFromElsewhere { .. }
         | Note::AudioRefused { .. } => {}
-        Note::TransferRefused { leg } => {
-            tracing::info!(%leg, "an agent pressed the transfer key, which does nothing yet");
+        Note::TransferRefused { leg, why } => {
+            tracing::info!(%leg, why, "an agent's request was refused")
         }
+        Note::CodeRefused { from, why } => tracing::info!(%from, why, "a feature code was refused"),
         Note::Held if journal::is_stopping() => {}
         Note::Held => tracing::warn!("the lease has run out: this node starts no SIP requests"),
         Note::Released => tracing::info!("the lease is held: this node may start SIP requests"),

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use tandem_callcontrol::io::{MediaEvent, Note, SessionSpec, Source};
+use tandem_callcontrol::io::{MediaEvent, Note, Peer, SessionSpec, Source, Tone};
 use tandem_cluster::{
     ids::LegId,
     leg::{Codec, Endpoint, MediaDirection},
@@ -80,7 +80,7 @@ impl What {
                 ("audio from an unexpected address is refused", Some(from))
             }
             MediaEvent::Stopped => ("audio arrives no more", None),
-            MediaEvent::Dtmf(_) => ("a key is pressed", None),
+            MediaEvent::Dtmf { .. } => ("a key is pressed", None),
             MediaEvent::Restarted { .. } => ("the relay begins its stream anew", None),
             MediaEvent::Gone => ("the relay has ended the session", None),
         };
@@ -102,6 +102,9 @@ impl What {
                 (leg, "the peer neither sends nor answers: it is hung up".to_owned())
             }
             Note::PeerForgot { leg } => (leg, "the peer knows the call no more".to_owned()),
+            Note::TransferRefused { leg, why } => {
+                (leg, format!("the agent's request is refused: {why}"))
+            }
             Note::MediaMoved { leg, from, to } => {
                 (leg, format!("relay {from} is lost: the audio moves to {to}"))
             }
@@ -162,8 +165,16 @@ impl Session {
             Source::Silence => "sends silence".to_owned(),
             Source::Music => "plays music".to_owned(),
             Source::Beep => "plays a beep".to_owned(),
-            Source::Peer { leg, link: None, .. } => format!("bridges to {leg}"),
-            Source::Peer { leg, relay, .. } => format!("bridges to {leg} at relay {relay}"),
+            Source::Tone(Tone::Done) => "plays a beep".to_owned(),
+            Source::Tone(Tone::Refused) => "plays the tone of a refusal".to_owned(),
+            Source::Tone(Tone::RingBack) => "plays ring-back".to_owned(),
+            Source::Peers(peers) => {
+                let named = |peer: &Peer| match peer.link {
+                    None => peer.leg.to_string(),
+                    Some(_) => format!("{} at relay {}", peer.leg, peer.relay),
+                };
+                format!("bridges to {}", peers.iter().map(named).collect::<Vec<_>>().join(" and "))
+            }
         };
         let codec = match self.codec {
             Codec::Pcmu => "PCMU",

@@ -32,8 +32,10 @@ use tandem_sip::{
 
 use super::{
     Cancelled, Kind, Leg, MediaSide, OkSent, Ownership, Pending, Reach, SipSide, Stage, TimerKind,
+    asks::status_of,
     facts::Fact,
     record::{self, Reserved},
+    ring::listens_at,
 };
 use crate::{
     CallControl,
@@ -41,7 +43,6 @@ use crate::{
     io::{NoOutcome, Note, Now, Output},
     limits::{ADMIT_WITHIN, LEGS_MAX},
     replies::{Described, SDP, address_of, described},
-    settings::TrunkId,
 };
 
 impl CallControl {
@@ -89,7 +90,7 @@ impl CallControl {
         let cancelled = Cancelled::No;
         let pending =
             Pending { server_tx, request, called, otherwise, caller, asking: None, cancelled };
-        let leg = core.caller_leg(now, id, trunk, dialog, source, checked);
+        let leg = core.incoming_leg(now, id, Kind::Caller(Some(trunk)), dialog, source, checked);
         core.sip.own_server_transaction(server_tx, leg.owner);
         self.insert(Leg { stage: Stage::Allocating(Box::new(pending)), ..leg });
         self.with_leg(id, |core, leg| core.sync_media(leg));
@@ -139,7 +140,7 @@ pub(crate) struct Checked {
 
 impl Core {
     /// Validates an INVITE, and sends the refusal if it is unacceptable.
-    fn check_invite(
+    pub(super) fn check_invite(
         &mut self,
         now: Now,
         server_tx: ServerTx,
@@ -221,11 +222,11 @@ impl Core {
         }
     }
 
-    fn caller_leg(
+    pub(super) fn incoming_leg(
         &mut self,
         now: Now,
         id: LegId,
-        trunk: TrunkId,
+        kind: Kind,
         dialog: Dialog,
         source: &Flow,
         checked: Checked,
@@ -233,12 +234,17 @@ impl Core {
         let origin = Origin::new(self.settings.udp.ip(), &mut self.prng);
         let description = LocalDescription::new(origin, SdpVersionBlock::first());
         let next_hop = address_of(dialog.next_hop());
-        let reach = Reach::of_trunk(next_hop, source.remote);
+        let reach = if kind.is_a_phones() {
+            Reach::BySource
+        } else {
+            Reach::of_trunk(next_hop, source.remote)
+        };
+        let transport = leg_transport(source.transport);
         let peer = match reach {
+            _ if kind.is_a_phones() => listens_at(transport, next_hop, source.remote),
             Reach::ByContact => next_hop.unwrap_or(source.remote),
             Reach::BySource => source.remote,
         };
-        let transport = leg_transport(source.transport);
         let mut sip = SipSide::new(now, transport, peer, reach, description);
         sip.dialog = Some(dialog);
         sip.connection = source.connection;
@@ -252,7 +258,7 @@ impl Core {
         }
         sip.agreed = checked.agreed;
         let owner = self.owner_of(id);
-        Leg::new(id, epoch, owner, Kind::Caller(Some(trunk)), sip, media)
+        Leg::new(id, epoch, owner, kind, sip, media)
     }
 
     /// Asks the log for a place in the queue, once the relay has a socket.
@@ -263,6 +269,11 @@ impl Core {
         if pending.cancelled == Cancelled::Yes {
             self.pending.remove(&pending.server_tx);
             return self.forget_caller(leg);
+        }
+        if leg.kind == Kind::FeatureCode {
+            leg.stage = Stage::Admitting(pending);
+            self.welcome(now, leg);
+            return self.code_answered(now, leg);
         }
         let call = leg.sip.dialog.as_ref().and_then(|dialog| {
             let mut dialog = record::dialog(&leg.sip, dialog, Reserved::now(&leg.sip, dialog));
@@ -284,7 +295,8 @@ impl Core {
         let ticket = self.ticket(TicketUse::Admission(leg.id));
         pending.asking = Some(ticket);
         leg.stage = Stage::Admitting(pending);
-        let command = Command::AdmitCall(Box::new(call));
+        let second = leg.second_call(&call.dialog, &call.media);
+        let command = second.unwrap_or_else(|| Command::AdmitCall(Box::new(call)));
         self.output(Output::Propose { ticket, command, within: ADMIT_WITHIN });
     }
 
@@ -319,6 +331,9 @@ impl Core {
                 if !pending.otherwise.is_empty() =>
             {
                 self.admit_otherwise(now, leg);
+            }
+            (Ok(Err(Rejection::Conversation(refusal))), Cancelled::No) => {
+                self.refuse_admission(now, leg, status_of(&refusal), &refusal.to_string());
             }
             (Ok(Err(rejection)), Cancelled::No) => {
                 let (status, why) = refusal(&rejection);
@@ -362,7 +377,9 @@ impl Core {
         match self.ok(now, leg, pending.server_tx, &pending.request, agreed.as_ref()) {
             Some(ok) => {
                 self.send_ok(now, leg, ok);
-                self.note(Note::CallAnswered { leg: leg.id });
+                if !leg.kind.is_a_phones() {
+                    self.note(Note::CallAnswered { leg: leg.id });
+                }
                 self.sync_media(leg);
             }
             None => {

@@ -3,7 +3,7 @@
 use tandem_cluster::{command::LegEnd, leg::EndCause};
 use tandem_sip::{
     dialog::{Dialog, RequestParts, Security},
-    message::{CSeq, CallId, HeaderName, Method, Reason, Request, Response},
+    message::{CSeq, CallId, HeaderName, Method, Reason, Request, Response, StatusCode},
     transaction::{ClientTx, Hop, build_cancel},
 };
 
@@ -50,10 +50,14 @@ impl Core {
     }
 
     /// Plays a tone before we hang up on a caller who asked for a callback, so that it does not sound like a
-    /// dropped call. True when nothing is left to play.
+    /// dropped call. A phone whose transfer has succeeded gets that time to hang up by itself. True when the time is over.
     fn has_said_farewell(&mut self, now: Now, leg: &mut Leg, cause: EndCause) -> bool {
         match leg.farewell {
-            _ if cause != EndCause::CallbackPromised => true,
+            _ if cause != EndCause::CallbackPromised
+                && !matches!(leg.asks.reported, Some((_, StatusCode::OK))) =>
+            {
+                true
+            }
             Some(until) => now.instant >= until,
             None => {
                 let until = now.instant + FAREWELL;
@@ -113,8 +117,9 @@ impl Core {
             self.release_media(leg);
         }
         // Once a leg has ended, its other pending facts are obsolete.
-        let matters =
-            |fact: &Fact| matches!(fact, Fact::Answered { .. } | Fact::Alive | Fact::Pressed(_));
+        let matters = |fact: &Fact| {
+            matches!(fact, Fact::Answered { .. } | Fact::Alive | Fact::Pressed(_) | Fact::Asks)
+        };
         leg.facts.retain(matters);
         self.tell(leg, Fact::Ended(how));
     }
@@ -217,9 +222,11 @@ impl Core {
 /// Why a leg ends, for the peer (RFC 3326, Q.850 causes).
 fn reason(cause: EndCause) -> Reason {
     match cause {
-        EndCause::PeerHungUp | EndCause::CallbackPromised => Reason::q850(16),
+        EndCause::PeerHungUp | EndCause::CallbackPromised | EndCause::Transferred => {
+            Reason::q850(16)
+        }
         EndCause::OfferWithdrawn | EndCause::AnsweredElsewhere => {
-            Reason::sip(tandem_sip::message::StatusCode::OK, "Call completed elsewhere")
+            Reason::sip(StatusCode::OK, "Call completed elsewhere")
         }
         EndCause::NotAnswered | EndCause::NotReached => Reason::q850(19),
         EndCause::WaitedTooLong => Reason::q850(102),

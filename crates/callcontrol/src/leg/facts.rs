@@ -8,9 +8,11 @@ use tandem_cluster::{
     leg::LegRole,
 };
 use tandem_routing::command::DeclineCause;
+use tandem_sip::message::StatusCode;
 
 use super::{
     Kind, Leg, Ownership, Stage, TakeoverStep, TimerKind,
+    asks::status_of,
     record::{self, Reserved},
 };
 use crate::{
@@ -38,6 +40,8 @@ pub(crate) enum Fact {
     Alive,
     /// A waiting caller pressed the callback key.
     Pressed(char),
+    /// An agent asked for the oldest request that waits.
+    Asks,
     /// This node is draining, and another node should take the leg.
     GivenAway,
 }
@@ -55,6 +59,12 @@ pub(crate) struct Telling {
 impl Core {
     /// Queues a fact for the log.
     pub(crate) fn tell(&mut self, leg: &mut Leg, fact: Fact) {
+        if leg.kind == Kind::FeatureCode {
+            if is_last(fact) {
+                leg.ownership = Ownership::Over;
+            }
+            return;
+        }
         // A report is built from the current state when it is sent, so one queued report is enough.
         if leg.facts.contains(&fact) {
             return;
@@ -114,6 +124,10 @@ impl Core {
                 Command::LegConfirmed(LegFact { leg: id, epoch, fact })
             }
             Fact::Pressed(key) => Command::LegPressed(LegFact { leg: id, epoch, fact: key }),
+            Fact::Asks => {
+                let fact = Box::new(leg.asks.waiting.front()?.clone());
+                Command::LegAsks(LegFact { leg: id, epoch, fact })
+            }
             Fact::GivenAway => Command::HandOverLeg(LegFact { leg: id, epoch, fact: () }),
             Fact::Ended(how) => Command::LegEnded(LegFact { leg: id, epoch, fact: how }),
             Fact::Alive => {
@@ -137,6 +151,15 @@ impl Core {
             }
             Ok(Err(Rejection::LegMustBeOwned { .. } | Rejection::Fenced { .. })) => {
                 leg.ownership = Ownership::Lost;
+            }
+            Ok(Err(rejection)) if told.fact == Fact::Asks => {
+                self.follow_transfer(now, leg);
+                self.ask_decided(
+                    now,
+                    leg,
+                    Err((StatusCode::SERVICE_UNAVAILABLE, rejection.to_string())),
+                );
+                self.tell_next(leg);
             }
             Ok(Err(rejection @ (Rejection::LegPhaseMustFit { .. } | Rejection::Malformed(_)))) => {
                 self.note(Note::ProposalRefused { leg: Some(leg.id), why: rejection.to_string() });
@@ -195,6 +218,14 @@ impl Core {
             }
             // If audio confirmed the leg before SIP did, the SIP takeover continues.
             Fact::Confirmed if is_settled(leg) => self.end_takeover(leg),
+            Fact::Asks => {
+                let result = match reply {
+                    Reply::Refused(refusal) => Err((status_of(refusal), refusal.to_string())),
+                    _ => Ok(()),
+                };
+                self.ask_decided(now, leg, result);
+            }
+            Fact::Pressed(_) => self.settle_keys(leg),
             Fact::Answered { .. } if *reply == Reply::AnsweredTooLate => {
                 let why = "answered too late: the call had gone to somebody else".into();
                 self.note(Note::ProposalRefused { leg: Some(leg.id), why });

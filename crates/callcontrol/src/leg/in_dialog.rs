@@ -57,9 +57,10 @@ impl Core {
                 }
             }
             Method::Options => self.answer_described(now, server_tx, StatusCode::OK),
-            Method::Refer if matches!(leg.kind, Kind::Agent(_)) && leg.is_established() => {
-                self.refuse_transfer(now, leg, server_tx);
-            }
+            Method::Refer if leg.may_ask() => self.refer(now, leg, server_tx, request),
+            // Only agents transfer.
+            Method::Refer => self.answer(now, server_tx, StatusCode::FORBIDDEN),
+            Method::Info => self.info(now, leg, server_tx, request),
             ref method => self.answer_not_allowed(now, server_tx, method),
         }
     }
@@ -77,7 +78,7 @@ impl Core {
                 let is_agent = matches!(leg.kind, Kind::Agent(_));
                 self.ended(leg, if is_agent { LegEnd::HeardNobody } else { LegEnd::PeerGone });
             }
-            _ if Self::has_asked_for_transfer(now, leg) => self.ended(leg, LegEnd::HeardNobody),
+            _ if leg.has_asked_for_transfer(now) => self.ended(leg, LegEnd::HeardNobody),
             _ => self.ended(leg, LegEnd::PeerHungUp),
         }
     }

@@ -6,6 +6,7 @@
 use std::{net::SocketAddr, sync::Arc};
 
 use tandem_cluster::{
+    hearing::is_deaf,
     ids::LegEpoch,
     leg::{Codec, EndCause, Endpoint, LegPhase, MediaDirection},
     node::RelayRecord,
@@ -28,8 +29,8 @@ use super::{
 use crate::{
     core::{Core, TicketUse},
     io::{
-        MediaEvent, MediaOperation, MediaReply, MediaRequest, Note, Now, Output, SessionSpec,
-        Source,
+        MediaEvent, MediaOperation, MediaReply, MediaRequest, Note, Now, Output, Peer, SessionSpec,
+        Source, Tone,
     },
     limits::{MEDIA_AGAIN, MEDIA_AGAIN_MAX, MEDIA_TRIES, REFUSED_AUDIO_TOLD_AFTER},
 };
@@ -150,6 +151,7 @@ impl Core {
 
     fn media_ready(&mut self, now: Now, leg: &mut Leg, local: Endpoint) {
         leg.media.failures = 0;
+        leg.keys_are_passed();
         leg.media.stream_is_sent();
         leg.media.local = Some(local);
         if let Some(told) = &mut leg.media.told {
@@ -313,13 +315,7 @@ impl Core {
                 leg.media.stream_restarted(now, leg.epoch, ssrc, first_sequence, first_timestamp);
                 self.media_changed(leg);
             }
-            // Only the callback key matters, and only while the caller waits.
-            MediaEvent::Dtmf(key) => {
-                let asks = leg.view.as_ref().is_some_and(|view| view.callback_key == Some(key));
-                if asks && leg.is_established() {
-                    self.tell(leg, Fact::Pressed(key));
-                }
-            }
+            MediaEvent::Dtmf { key, number } => self.key_pressed(now, leg, key, number),
         }
     }
 }
@@ -347,7 +343,7 @@ impl Core {
     /// The session as it should be now, with revision zero.
     pub(crate) fn wanted_session(&self, leg: &Leg) -> SessionSpec {
         let trunk = match leg.kind {
-            Kind::Agent(_) => None,
+            Kind::Agent(_) | Kind::SecondCall | Kind::FeatureCode => None,
             Kind::Caller(trunk) => trunk,
             Kind::CalledBack(_) => {
                 self.settings.trunk_of(leg.sip.peer.ip()).map(|(trunk, _)| trunk)
@@ -388,6 +384,7 @@ fn wanted(leg: &Leg) -> SessionSpec {
         direction: media.direction,
         origin: media.origin,
         source: source(leg, &media.relay.id),
+        keys: leg.key_spec(),
     }
 }
 
@@ -404,7 +401,7 @@ fn learn_from(leg: &Leg) -> Option<String> {
     let remote = leg.media.remote.as_ref();
     let signalling = leg.sip.peer.ip();
     let is_outer = match leg.kind {
-        Kind::Agent(_) => true,
+        Kind::Agent(_) | Kind::SecondCall | Kind::FeatureCode => true,
         Kind::Caller(_) | Kind::CalledBack(_) => remote
             .and_then(|remote| remote.address.parse().ok())
             .is_some_and(|stated| is_behind_nat(stated, signalling)),
@@ -416,40 +413,38 @@ fn learn_from(leg: &Leg) -> Option<String> {
     }
 }
 
-/// An agent's phone that receives no audio has the caller on hold (RFC 3264 section 8.4).
-fn is_held_by_agent(leg: &Leg, bridge: &Bridge) -> bool {
-    let is_deaf =
-        matches!(bridge.media.direction, MediaDirection::ReceiveOnly | MediaDirection::Inactive);
-    is_deaf && !matches!(leg.kind, Kind::Agent(_))
-}
-
 /// What the peer should hear from a session at this relay.
 pub(crate) fn source(leg: &Leg, at: &Name) -> Source {
     if !leg.is_established() {
         return Source::Silence;
     }
+    if let Some(source) = leg.dialled.as_ref().and_then(|dialled| dialled.source()) {
+        return source;
+    }
     match leg.view.as_ref().map(|view| &view.goal) {
+        _ if leg.asks.tone_until.is_some() => Source::Tone(Tone::Refused),
         Some(Goal::Treat) => Source::Music,
         // The phone answered, but the log has not accepted the answer yet.
         Some(Goal::Ring(_)) => Source::Beep,
-        // On hold, whatever the agent's phone sends meanwhile.
-        Some(Goal::Talk(bridge)) if is_held_by_agent(leg, bridge) => Source::Music,
-        Some(Goal::Talk(bridge)) => {
-            let same = bridge.media.relay == *at;
-            let link = bridge.relay.as_ref().map(|relay| relay.link.clone());
-            match (same, link) {
-                (true, _) => {
-                    Source::Peer { leg: bridge.leg, relay: bridge.media.relay.clone(), link: None }
-                }
-                (false, Some(link)) => Source::Peer {
-                    leg: bridge.leg,
-                    relay: bridge.media.relay.clone(),
-                    link: Some(link),
-                },
-                (false, None) => Source::Silence,
-            }
+        Some(Goal::RingBack) => Source::Tone(Tone::RingBack),
+        // On hold, whatever the other phone sends meanwhile.
+        Some(Goal::Talk(bridge)) if is_deaf(bridge.media.direction) && !leg.kind.is_a_phones() => {
+            Source::Music
         }
+        Some(Goal::Talk(bridge)) => peers(std::slice::from_ref(bridge), at),
+        Some(Goal::Confer(bridges)) => peers(bridges, at),
         Some(Goal::End { cause: EndCause::CallbackPromised, .. }) => Source::Beep,
-        Some(Goal::End { .. }) | None => Source::Silence,
+        Some(Goal::End { .. } | Goal::Silence) | None => Source::Silence,
     }
+}
+
+/// The parties whose relays a session at this relay can reach.
+fn peers(bridges: &[Bridge], at: &Name) -> Source {
+    let peer = |bridge: &Bridge| {
+        let relay = bridge.media.relay.clone();
+        let link = if relay == *at { None } else { Some(bridge.relay.as_ref()?.link.clone()) };
+        Some(Peer { leg: bridge.leg, relay, link })
+    };
+    let peers: Vec<Peer> = bridges.iter().filter_map(peer).collect();
+    if peers.is_empty() { Source::Silence } else { Source::Peers(peers) }
 }

@@ -3,11 +3,14 @@
 //! This file holds the data. The other files in this folder hold the logic, one per stage of a leg.
 
 pub(crate) mod admission;
+pub(crate) mod asks;
 pub(crate) mod audit;
 pub(crate) mod ending;
 pub(crate) mod facts;
 pub(crate) mod in_dialog;
+pub(crate) mod keys;
 pub(crate) mod media;
+pub(crate) mod phone_calls;
 pub(crate) mod record;
 pub(crate) mod refer;
 pub(crate) mod reinvite;
@@ -49,7 +52,10 @@ use crate::{
     limits::FACT_AGAIN,
     settings::TrunkId,
 };
+use asks::Asks;
 use facts::{Fact, Telling};
+use keys::Keys;
+use phone_calls::Dialled;
 use stream::StreamState;
 use successor::Successor;
 
@@ -60,8 +66,19 @@ pub(crate) enum Kind {
     Caller(Option<TrunkId>),
     /// An agent's leg for this offer.
     Agent(OfferNumber),
-    /// A callback's leg to the caller, for the agent of this offer.
+    /// Our call through a trunk: to a caller who is called back, for the agent of this offer, or to an outside party.
     CalledBack(OfferNumber),
+    /// The call that an agent's phone makes to consult.
+    SecondCall,
+    /// A phone's call to a feature code. The log does not have it.
+    FeatureCode,
+}
+
+impl Kind {
+    /// True when the peer is an agent's phone, not a trunk.
+    pub(crate) fn is_a_phones(self) -> bool {
+        matches!(self, Self::Agent(_) | Self::SecondCall | Self::FeatureCode)
+    }
 }
 
 /// The SIP progress of a leg.
@@ -290,8 +307,6 @@ pub(crate) struct SipSide {
     pub(crate) stated: Option<Endpoint>,
     /// The Contact of the agent's phone, if it differs from the one in the leg's row.
     pub(crate) other_contact: Option<String>,
-    /// When the agent last asked for a transfer.
-    pub(crate) transfer_asked: Option<Instant>,
 }
 
 /// See [`SipSide::way`].
@@ -390,8 +405,12 @@ pub(crate) struct Leg {
     /// The pause before a fact is retried.
     pub(crate) tell_again: Duration,
     pub(crate) ownership: Ownership,
-    /// When the callback confirmation tone ends; `None`: it has not started.
+    /// When we hang up on a peer who must first hear a tone or learn of a transfer.
     pub(crate) farewell: Option<Instant>,
+    pub(crate) asks: Asks,
+    pub(crate) keys: Keys,
+    /// What the phone dialled, if it made this call.
+    pub(crate) dialled: Option<Box<Dialled>>,
 }
 
 /// Whether this node still acts for a leg.
@@ -429,6 +448,12 @@ pub(crate) enum TimerKind {
     Heard,
     /// Log refused audio.
     Refused,
+    /// Give up on an agent's request.
+    Ask,
+    /// The next key of a command should have come.
+    Keys,
+    /// The tone of a result is over.
+    Tone,
 }
 
 impl MediaSide {
@@ -449,7 +474,7 @@ impl MediaSide {
 }
 
 impl TimerKind {
-    pub(crate) const ALL: [Self; 11] = [
+    pub(crate) const ALL: [Self; 14] = [
         Self::Ok,
         Self::Ring,
         Self::Unheard,
@@ -461,6 +486,9 @@ impl TimerKind {
         Self::Farewell,
         Self::Heard,
         Self::Refused,
+        Self::Ask,
+        Self::Keys,
+        Self::Tone,
     ];
 }
 
@@ -497,7 +525,6 @@ impl SipSide {
             not_before: None,
             stated: None,
             other_contact: None,
-            transfer_asked: None,
         }
     }
 }
@@ -539,6 +566,9 @@ impl Leg {
             tell_again: FACT_AGAIN,
             ownership: Ownership::Ours,
             farewell: None,
+            asks: Asks::default(),
+            keys: Keys::default(),
+            dialled: None,
         }
     }
 
@@ -603,6 +633,7 @@ impl Leg {
     pub(crate) fn has_unknown_session(&self) -> bool {
         let logged = self.view.as_ref().and_then(|view| view.leg.media());
         let known = match logged {
+            _ if self.kind == Kind::FeatureCode => false,
             Some(media) => media.relay == self.media.relay.id,
             // The log accepted the admission or answer that named the session, but the row has not arrived
             // here. The leader's reply can overtake this node's replica.

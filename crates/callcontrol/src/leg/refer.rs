@@ -1,49 +1,137 @@
-//! An agent's transfer key (REFER, RFC 3515). Transfers are not supported yet, but the key must not lose the
-//! caller.
+//! An agent's transfer key: REFER (RFC 3515), with Replaces after a consultation (RFC 3891, RFC 5589).
 //!
-//! Phones hang up when a REFER is refused or reported as failed. So we accept it and end its subscription
-//! without a result, and the conversation continues. If the phone hangs up anyway, the caller returns to the
-//! queue; see [`Core::has_asked_for_transfer`].
+//! The 202 waits for the log's decision, because phones hang up their other call as soon as they have it. NOTIFY then
+//! reports the result. Some phones hang up after a failure too; see [`Leg::has_asked_for_transfer`].
 
 use bytes::Bytes;
+use tandem_cluster::{
+    conversation::{Ask, AskId},
+    leg::EndCause,
+    view::Goal,
+};
 use tandem_sip::{
     dialog::RequestParts,
-    message::{HeaderName, Headers, Method, StatusCode},
+    message::{HeaderName, Headers, Method, Request, StatusCode, Uri},
     text::SipText,
     transaction::ServerTx,
 };
 
 use super::{Leg, admission::sip_transport};
-use crate::{
-    core::Core,
-    io::{Note, Now},
-    limits::TRANSFER_FORGOTTEN_AFTER,
-};
+use crate::{core::Core, io::Now, limits::TRANSFER_FORGOTTEN_AFTER};
 
 const SIPFRAG: SipText = SipText::from_static("message/sipfrag");
 
+/// A REFER whose result the phone does not have yet.
+#[derive(Debug)]
+pub(crate) struct Referral {
+    cseq: u32,
+    /// Until it is accepted.
+    unanswered: Option<ServerTx>,
+}
+
+/// What a URI dials: its user, without parameters.
+pub(crate) fn dialled(uri: &Uri) -> Option<String> {
+    let text = match uri {
+        Uri::Sip(sip) => String::from_utf8(sip.user_decoded()?).ok()?,
+        Uri::Tel(_) => tandem_sip::identity::PhoneNumber::of_uri(uri)?.expose().to_owned(),
+        Uri::Other(_) => return None,
+    };
+    text.split(';').next().map(str::to_owned)
+}
+
+impl Leg {
+    /// True while a transfer by the phone is under way or has just ended. A hang-up then does not end the contact.
+    pub(crate) fn has_asked_for_transfer(&self, now: Now) -> bool {
+        self.asks.referral.is_some()
+            || self.asks.reported.is_some_and(|(at, _)| now.instant - at < TRANSFER_FORGOTTEN_AFTER)
+    }
+}
+
 impl Core {
     /// An agent's phone wants to transfer the caller.
-    pub(crate) fn refuse_transfer(&mut self, now: Now, leg: &mut Leg, server_tx: ServerTx) {
-        let contact = self.contact(leg.id, sip_transport(leg.sip.transport));
-        if let Ok(mut response) = self.sip.response_for(server_tx, StatusCode::ACCEPTED) {
-            response.headers.push_address(HeaderName::Contact, &contact);
-            self.respond(now, server_tx, &response);
+    pub(crate) fn refer(
+        &mut self,
+        now: Now,
+        leg: &mut Leg,
+        server_tx: ServerTx,
+        request: &Request,
+    ) {
+        if leg.asks.referral.is_some() {
+            return self.answer(now, server_tx, StatusCode::REQUEST_PENDING);
         }
-        self.note(Note::TransferRefused { leg: leg.id });
-        leg.sip.transfer_asked = Some(now.instant);
-        let mut headers = Headers::new();
-        headers.push(HeaderName::Event, SipText::from_static("refer"));
-        let state = SipText::from_static("terminated;reason=noresource");
-        headers.push(HeaderName::SubscriptionState, state);
-        let body = Bytes::from_static(b"SIP/2.0 100 Trying\r\n");
-        let parts = RequestParts { contact: Some(contact), headers, body: Some((SIPFRAG, body)) };
-        // Ignore the response: the call continues either way.
-        self.send_in_dialog(now, leg, Method::Notify, parts);
+        let to = request.headers.refer_to().ok().flatten();
+        let ask = to.and_then(|to| match to.uri.as_sip().and_then(|uri| uri.replaces()) {
+            Some(replaces) => {
+                Some(Ask::Replace { call_id: replaces.ok()?.call_id.text().to_str()?.to_owned() })
+            }
+            None => Some(Ask::Transfer(self.target(&dialled(&to.uri).unwrap_or_default()))),
+        });
+        let Some(ask) = ask else {
+            leg.asks.reported = Some((now.instant, StatusCode::BAD_REQUEST));
+            return self.answer(now, server_tx, StatusCode::BAD_REQUEST);
+        };
+        let cseq = request.cseq.number;
+        leg.asks.referral = Some(Box::new(Referral { cseq, unanswered: Some(server_tx) }));
+        self.ask(now, leg, ask, AskId::Refer(cseq));
     }
 
-    /// True when the agent has just pressed their transfer key. A hang-up then does not end the contact.
-    pub(crate) fn has_asked_for_transfer(now: Now, leg: &Leg) -> bool {
-        leg.sip.transfer_asked.is_some_and(|at| now.instant - at < TRANSFER_FORGOTTEN_AFTER)
+    /// The log has accepted the transfer.
+    pub(crate) fn transfer_began(&mut self, now: Now, leg: &mut Leg) {
+        self.follow_transfer(now, leg);
+        if let Some(cseq) = self.accept_refer(now, leg) {
+            self.notify(now, leg, cseq, StatusCode::TRYING);
+        }
+    }
+
+    /// Reports the result of a transfer once the log has it.
+    pub(crate) fn follow_transfer(&mut self, now: Now, leg: &mut Leg) {
+        let (Some(referral), Some(view)) = (&leg.asks.referral, &leg.view) else { return };
+        let status = match view.goal {
+            Goal::End { cause: EndCause::Transferred, .. } => StatusCode::OK,
+            Goal::End { .. } => StatusCode::REQUEST_TERMINATED,
+            // While the request waits, its reply will say why.
+            _ if view.done.failed_cseq >= referral.cseq && leg.asks.waiting.is_empty() => {
+                StatusCode::TEMPORARILY_UNAVAILABLE
+            }
+            _ => return,
+        };
+        self.transfer_ended(now, leg, status);
+    }
+
+    pub(crate) fn transfer_ended(&mut self, now: Now, leg: &mut Leg, status: StatusCode) {
+        self.accept_refer(now, leg);
+        let Some(referral) = leg.asks.referral.take() else { return };
+        leg.asks.reported = Some((now.instant, status));
+        self.notify(now, leg, referral.cseq, status);
+    }
+
+    /// Sends the 202 if that is still to do, and then returns the REFER's CSeq.
+    pub(crate) fn accept_refer(&mut self, now: Now, leg: &mut Leg) -> Option<u32> {
+        let referral = leg.asks.referral.as_mut()?;
+        let (server_tx, cseq) = (referral.unanswered.take()?, referral.cseq);
+        let mut response = self.sip.response_for(server_tx, StatusCode::ACCEPTED).ok()?;
+        let contact = self.contact(leg.id, sip_transport(leg.sip.transport));
+        response.headers.push_address(HeaderName::Contact, &contact);
+        self.respond(now, server_tx, &response);
+        Some(cseq)
+    }
+
+    /// The response is ignored: the transfer does not depend on it.
+    fn notify(&mut self, now: Now, leg: &mut Leg, cseq: u32, status: StatusCode) {
+        if !leg.is_established() {
+            return;
+        }
+        let state =
+            if status.is_final() { "terminated;reason=noresource" } else { "active;expires=600" };
+        let mut headers = Headers::new();
+        headers.push(
+            HeaderName::Event,
+            SipText::copy_of(&format!("refer;id={cseq}")).unwrap_or_default(),
+        );
+        headers.push(HeaderName::SubscriptionState, SipText::from_static(state));
+        let line = format!("SIP/2.0 {} {}\r\n", status.code(), status.reason());
+        let contact = Some(self.contact(leg.id, sip_transport(leg.sip.transport)));
+        let parts = RequestParts { contact, headers, body: Some((SIPFRAG, Bytes::from(line))) };
+        self.send_in_dialog(now, leg, Method::Notify, parts);
     }
 }

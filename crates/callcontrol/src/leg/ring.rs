@@ -52,8 +52,10 @@ impl Core {
         let origin = Origin::new(self.settings.udp.ip(), &mut self.prng);
         let description = LocalDescription::new(origin, SdpVersionBlock::first());
         let (kind, reach) = match view.leg.role {
-            LegRole::Agent { .. } => (Kind::Agent(ring.offer), Reach::BySource),
-            LegRole::Caller => (Kind::CalledBack(ring.offer), Reach::ByContact),
+            LegRole::Agent { .. } | LegRole::SecondCall { .. } => {
+                (Kind::Agent(ring.offer), Reach::BySource)
+            }
+            LegRole::Caller | LegRole::Outside => (Kind::CalledBack(ring.offer), Reach::ByContact),
         };
         let mut sip = SipSide::new(now, transport, peer, reach, description);
         sip.timer_policy = self.settings.session_timer;
@@ -394,9 +396,11 @@ impl Core {
     }
 }
 
-/// True for a callback's leg to the caller.
+/// True for a leg that we began through a trunk.
 fn is_callers(leg: &Leg) -> bool {
-    leg.view.as_ref().is_some_and(|view| view.leg.role == LegRole::Caller)
+    leg.view
+        .as_ref()
+        .is_some_and(|view| matches!(view.leg.role, LegRole::Caller | LegRole::Outside))
 }
 
 /// The CSeq block of a dialog that our INVITE begins. The INVITE has used the first number.

@@ -149,7 +149,7 @@ impl Core {
         if taken && stated.is_some() && leg.is_established() {
             let from = self.succeed(leg);
             // The successor plays music at once, so a peer who hears music would hear it twice.
-            let talks = matches!(source(leg, &leg.media.relay.id), Source::Peer { .. });
+            let talks = matches!(source(leg, &leg.media.relay.id), Source::Peers(_));
             let until = if talks { now.instant + OLD_SESSION_STAYS } else { now.instant };
             self.remove_session_at(from, leg.id, leg.epoch, until);
         }

@@ -13,6 +13,7 @@
 
 use tandem_cluster::{
     command::LegEnd,
+    ids::OfferNumber,
     leg::{Codec, Control, EndingFrom, LegPhase, LegRole, Transport},
     view::LegView,
 };
@@ -66,6 +67,8 @@ impl Core {
                 Kind::Caller(self.settings.trunk_of(sip.peer.ip()).map(|(trunk, _)| trunk))
             }
             LegRole::Agent { offer, .. } => Kind::Agent(offer),
+            LegRole::Outside => Kind::CalledBack(OfferNumber::default()),
+            LegRole::SecondCall { .. } => Kind::SecondCall,
         };
         let owner = self.owner_of(row.id);
         let leg = Leg::new(row.id, row.epoch, owner, kind, sip, media);
@@ -95,8 +98,8 @@ impl Core {
         let (peer, transport) = known.or(invited).unwrap_or((self.settings.udp, Transport::Udp));
         let next_hop = dialog.as_ref().and_then(|dialog| address_of(dialog.next_hop()));
         let reach = match row.role {
-            LegRole::Caller => Reach::of_trunk(next_hop, peer),
-            LegRole::Agent { .. } => Reach::BySource,
+            LegRole::Caller | LegRole::Outside => Reach::of_trunk(next_hop, peer),
+            LegRole::Agent { .. } | LegRole::SecondCall { .. } => Reach::BySource,
         };
         let mut sip = SipSide::new(now, transport, peer, reach, description);
         sip.dialog = dialog;

@@ -64,7 +64,7 @@ fn unhex(digits: &str) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests {
-    use tandem_cluster::{ids::AgentId, ids::TenantId, seal::seal};
+    use tandem_cluster::{ids::PhoneId, ids::TenantId, seal::seal};
 
     use super::*;
 
@@ -77,7 +77,7 @@ mod tests {
         let context = credential_context("amy", "tandem.example");
         let credential = Credential {
             tenant: TenantId::DEFAULT,
-            agent: AgentId::default(),
+            phone: PhoneId::default(),
             realm: "tandem.example".into(),
             sealed: seal(&key, [1; 24], &context, &secret).unwrap(),
         };

@@ -5,9 +5,11 @@
 //! in between need no log entry and no quorum. The node that a phone registers through removes the binding
 //! when refreshes stop or the connection closes, unless the phone has since registered through another node.
 //!
-//! `credential` has the credentials, `plan` the changes of a REGISTER, and `watch` the expiry of phones.
+//! `credential` has the credentials, `plan` the changes of a REGISTER, `watch` the expiry of phones, and `invites` the
+//! calls that phones make.
 
 mod credential;
+mod invites;
 mod plan;
 mod watch;
 
@@ -16,7 +18,7 @@ use std::{collections::BTreeMap, time::Instant};
 use tandem_cluster::{
     binding::Credential,
     command::{Command, Outcome, Rejection},
-    ids::AgentId,
+    ids::PhoneId,
 };
 use tandem_routing::name::Name;
 use tandem_sip::{
@@ -31,15 +33,15 @@ use tandem_sip::{
 
 use crate::{
     core::{Core, TicketUse},
-    io::{AgentEntry, NoOutcome, Note, Now, Output, Ticket},
+    io::{NoOutcome, Note, Now, Output, PhoneAccount, Ticket},
     limits::{NONCE_LIFE, NONCES_MAX, REGISTER_WITHIN, REGISTERS_OPEN_MAX},
     settings::Settings,
 };
 pub use credential::{credential_context, credential_secret};
 use credential::{nonce_key, unseal};
+pub(crate) use invites::PhoneInvite;
 use plan::{Plan, Refusal};
-pub(crate) use watch::Phone;
-use watch::{Watch, Watched};
+use watch::{Phone, Watch, Watched};
 
 /// Registrations of one node.
 #[derive(Debug)]
@@ -53,13 +55,12 @@ pub(crate) struct Registrar {
     leaving: BTreeMap<Ticket, (Phone, Watched)>,
 }
 
-/// A REGISTER on its way.
+/// A REGISTER or a phone's INVITE on its way.
 #[derive(Debug)]
 struct Open {
     server_tx: ServerTx,
     request: Request,
     source: Flow,
-    /// The agent's name.
     user: Name,
     stage: OpenStage,
 }
@@ -81,8 +82,10 @@ impl Open {
 
 #[derive(Debug)]
 enum OpenStage {
-    /// The agent is looked up.
+    /// The phone is looked up.
     LookingUp,
+    /// The same for an INVITE, with the tag of our answer.
+    Inviting(SipText),
     /// The log is told; so many commands have not come back yet.
     Replicating { left: usize, plan: Plan, failed: Failed },
 }
@@ -134,8 +137,8 @@ impl Registrar {
 
     /// False for two Contacts that two phones have registered: a phone keeps the Call-ID of its registrations (RFC 3261 section
     /// 10.2).
-    pub(crate) fn may_be_one(&self, agent: AgentId, one: &str, other: &str) -> bool {
-        let [one, other] = [one, other].map(|uri| self.watch.get(&(agent, uri.to_owned())));
+    pub(crate) fn may_be_one(&self, phone: PhoneId, one: &str, other: &str) -> bool {
+        let [one, other] = [one, other].map(|uri| self.watch.get(&(phone, uri.to_owned())));
         one.zip(other).is_none_or(|(one, other)| one.call_id == other.call_id)
     }
 
@@ -149,9 +152,7 @@ impl Registrar {
         source: &Flow,
         to_tag: &SipText,
     ) {
-        let user = request.to.uri.as_sip().and_then(SipUri::user_decoded);
-        let user = user.and_then(|user| String::from_utf8(user).ok());
-        let user = user.and_then(|user| user.parse::<Name>().ok());
+        let user = user_in(&request.to);
         let refused = |status: StatusCode, why| {
             let (agent, from) = (user.clone(), source.remote);
             Note::RegisterRefused { status: status.code(), agent, from, why }
@@ -172,32 +173,51 @@ impl Registrar {
             }
             return self.challenge(core, now, server_tx, Staleness::NotStale);
         };
-        let number = self.next;
-        self.next += 1;
         let (source, stage) = (*source, OpenStage::LookingUp);
-        let open = Open { server_tx, request, source, user: user.clone(), stage };
+        self.look_up(core, Open { server_tx, request, source, user, stage });
+    }
+
+    fn look_up(&mut self, core: &mut Core, open: Open) {
+        let (number, user) = (self.next, open.user.clone());
+        self.next += 1;
         self.open.insert(number, open);
         let ticket = core.ticket(TicketUse::Register(number));
         core.output(Output::LookUp { ticket, user });
     }
 
-    /// The agent that a REGISTER names was looked up.
-    pub(crate) fn agent_found(
+    /// The phone that a request names was looked up. Returns an authentic INVITE.
+    pub(crate) fn phone_found(
         &mut self,
         core: &mut Core,
         now: Now,
         number: u64,
-        agent: Option<Box<AgentEntry>>,
+        account: Option<Box<PhoneAccount>>,
+    ) -> Option<PhoneInvite> {
+        let open = self.open.remove(&number)?;
+        if let OpenStage::Inviting(to_tag) = &open.stage {
+            let to_tag = to_tag.clone();
+            return self.inviter_found(core, now, open, to_tag, account);
+        }
+        self.registrant_found(core, now, number, open, account);
+        None
+    }
+
+    fn registrant_found(
+        &mut self,
+        core: &mut Core,
+        now: Now,
+        number: u64,
+        open: Open,
+        account: Option<Box<PhoneAccount>>,
     ) {
-        let Some(open) = self.open.remove(&number) else { return };
-        let credential = agent.as_ref().and_then(|agent| agent.credential.as_ref());
+        let credential = account.as_ref().and_then(|account| account.credential.as_ref());
         let Some(proof) = self.authentic(core, now, &open, credential) else { return };
-        // Authentic, so there is such an agent.
-        let Some(agent) = agent else {
+        // Authentic, so there is such a phone.
+        let Some(account) = account else {
             return self.challenge(core, now, open.server_tx, Staleness::NotStale);
         };
         let server_tx = open.server_tx;
-        match self.plan(core, now, &open, proof, &agent) {
+        match self.plan(core, now, &open, proof, &account) {
             // Known already: no entry is needed, and no quorum.
             Ok(plan) if plan.commands.is_empty() => self.welcome(core, now, server_tx, plan),
             Ok(mut plan) => {
@@ -335,8 +355,8 @@ impl Registrar {
         }
         for (phone, watched) in plan.watch {
             let before = self.watch.get(&phone).map(|watched| watched.source);
-            if before != Some(watched.source) {
-                core.moved_phones.push((phone.clone(), watched.source));
+            if let Some(agent) = watched.seated.filter(|_| before != Some(watched.source)) {
+                core.moved_phones.push((agent, phone.1.clone(), watched.source));
             }
             self.watch.add(phone, watched);
         }
@@ -381,7 +401,7 @@ impl Registrar {
         &mut self,
         core: &mut Core,
         ticket: Ticket,
-        agent: Option<&AgentEntry>,
+        agent: Option<&PhoneAccount>,
     ) {
         let Some((phone, watched)) = self.leaving.remove(&ticket) else { return };
         let (Some(agent), Some(incarnation)) = (agent, core.incarnation) else { return };
@@ -389,11 +409,11 @@ impl Registrar {
         let ours = agent.bindings.iter().any(|row| {
             row.target.contact_uri == *contact_uri && row.target.edge == incarnation.owner
         });
-        if agent.agent != *id || !ours || self.watch.get(&phone).is_some() {
+        if agent.phone != *id || !ours || self.watch.get(&phone).is_some() {
             return;
         }
-        let (agent, contact_uri) = phone;
-        let command = Command::RemoveBinding { tenant: watched.tenant, agent, contact_uri };
+        let (phone, contact_uri) = phone;
+        let command = Command::RemoveBinding { tenant: watched.tenant, phone, contact_uri };
         // Should this get lost, the replicated lifetime ends the binding.
         let ticket = core.ticket(TicketUse::Nothing);
         core.output(Output::Propose { ticket, command, within: REGISTER_WITHIN });
@@ -407,6 +427,12 @@ impl Registrar {
         self.watch = Watch::default();
         self.leaving.clear();
     }
+}
+
+/// The user of an address, if it can be a phone's.
+fn user_in(address: &NameAddr) -> Option<Name> {
+    let user = address.uri.as_sip().and_then(SipUri::user_decoded)?;
+    String::from_utf8(user).ok()?.parse().ok()
 }
 
 fn refuse(core: &mut Core, now: Now, open: &Open, refusal: Refusal) {

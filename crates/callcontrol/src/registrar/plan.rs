@@ -14,7 +14,7 @@ use tandem_sip::message::{NameAddr, RegisterAction, RequestedBinding, StatusCode
 use super::{Granted, Open, Phone, Proof, Registrar, Watched};
 use crate::{
     core::Core,
-    io::{AgentEntry, Now},
+    io::{Now, PhoneAccount},
     leg::admission::leg_transport,
     limits::{
         BINDING_LIFETIME_MS_MIN, CONTACTS_PER_REGISTER_MAX, REGISTRATION_GRACE, REGISTRATIONS_MAX,
@@ -87,18 +87,18 @@ impl Registrar {
         now: Now,
         open: &Open,
         proof: Proof,
-        agent: &AgentEntry,
+        account: &PhoneAccount,
     ) -> Result<Plan, Refusal> {
         let action = RegisterAction::from_request(&open.request).map_err(|_| Refusal::Malformed)?;
         let mut plan = Plan::default();
         match action {
             RegisterAction::Query => {}
             RegisterAction::RemoveAll => {
-                for row in &agent.bindings {
-                    self.order(now, open, proof, agent, &row.target.contact_uri)?;
+                for row in &account.bindings {
+                    self.order(now, open, proof, account, &row.target.contact_uri)?;
                 }
-                plan.commands.push(remove(agent, String::new()));
-                plan.unwatch = self.watch.of(agent.agent);
+                plan.commands.push(remove(account, String::new()));
+                plan.unwatch = self.watch.of(account.phone);
                 return Ok(plan);
             }
             RegisterAction::Update(bindings) => {
@@ -106,11 +106,11 @@ impl Registrar {
                     return Err(Refusal::TooMany);
                 }
                 for wanted in &bindings {
-                    self.plan_contact(core, now, (open, proof), agent, wanted, &mut plan)?;
+                    self.plan_contact(core, now, (open, proof), account, wanted, &mut plan)?;
                 }
             }
         }
-        self.list_others(now, agent, &mut plan);
+        self.list_others(now, account, &mut plan);
         Ok(plan)
     }
 
@@ -119,16 +119,16 @@ impl Registrar {
         core: &Core,
         now: Now,
         (open, proof): (&Open, Proof),
-        agent: &AgentEntry,
+        account: &PhoneAccount,
         wanted: &RequestedBinding,
         plan: &mut Plan,
     ) -> Result<(), Refusal> {
         let uri = wanted.contact.uri.expose();
-        let order = self.order(now, open, proof, agent, &uri)?;
-        let phone = (agent.agent, uri.clone());
+        let order = self.order(now, open, proof, account, &uri)?;
+        let phone = (account.phone, uri.clone());
         if wanted.expires_s == Some(0) {
-            if agent.bindings.iter().any(|row| row.target.contact_uri == uri) {
-                plan.commands.push(remove(agent, uri));
+            if account.bindings.iter().any(|row| row.target.contact_uri == uri) {
+                plan.commands.push(remove(account, uri));
             }
             plan.unwatch.push(phone);
             return Ok(());
@@ -140,9 +140,10 @@ impl Registrar {
         if is_new(&phone) && self.watch.len() + coming >= REGISTRATIONS_MAX {
             return Err(Refusal::Full);
         }
-        let mut put = put_binding(core, open, agent, &uri, granted_s).ok_or(Refusal::Full)?;
+        let mut put = put_binding(core, open, account, &uri, granted_s).ok_or(Refusal::Full)?;
         let watched = Watched {
-            tenant: agent.tenant,
+            tenant: account.tenant,
+            seated: account.seated,
             user: open.user.clone(),
             until: now.instant + Duration::from_secs(u64::from(granted_s)) + REGISTRATION_GRACE,
             source: open.source,
@@ -154,7 +155,7 @@ impl Registrar {
             // The log goes by the CSeq within one Call-ID, and knows nothing of nonces.
             put.call_id = format!("{} restarted {}", put.call_id, proof.made.0);
         }
-        if order == Order::Restarted || agent.bindings.iter().all(|row| is_due(row, &put, now)) {
+        if order == Order::Restarted || account.bindings.iter().all(|row| is_due(row, &put, now)) {
             plan.commands.push(Command::PutBinding(put));
         }
         plan.watch.push((phone, watched));
@@ -169,13 +170,13 @@ impl Registrar {
         now: Now,
         open: &Open,
         proof: Proof,
-        agent: &AgentEntry,
+        account: &PhoneAccount,
         uri: &str,
     ) -> Result<Order, Refusal> {
         let (call_id, cseq) = order_of(open);
-        let here = self.watch.get(&(agent.agent, uri.to_owned()));
+        let here = self.watch.get(&(account.phone, uri.to_owned()));
         let here = here.map(|watched| (watched.call_id.as_str(), watched.cseq, watched.heard));
-        let row = agent.bindings.iter().find(|row| row.target.contact_uri == uri);
+        let row = account.bindings.iter().find(|row| row.target.contact_uri == uri);
         let row = row.map(|row| {
             let written = now.wall.0.saturating_sub(now.cluster.since(row.written).0 / 1_000);
             (row.call_id.as_str(), row.cseq, WallSeconds(written))
@@ -190,12 +191,12 @@ impl Registrar {
     }
 
     /// Step 8: a 200 lists all bindings, also those that this REGISTER did not name.
-    fn list_others(&self, now: Now, agent: &AgentEntry, plan: &mut Plan) {
+    fn list_others(&self, now: Now, account: &PhoneAccount, plan: &mut Plan) {
         let named: BTreeSet<&Phone> =
             plan.watch.iter().map(|(phone, _)| phone).chain(&plan.unwatch).collect();
         let mut others = Vec::new();
-        for row in &agent.bindings {
-            let phone = (agent.agent, row.target.contact_uri.clone());
+        for row in &account.bindings {
+            let phone = (account.phone, row.target.contact_uri.clone());
             let Ok(contact) = Uri::parse(&phone.1) else { continue };
             if named.contains(&phone) {
                 continue;
@@ -211,8 +212,8 @@ impl Registrar {
     }
 }
 
-fn remove(agent: &AgentEntry, contact_uri: String) -> Command {
-    Command::RemoveBinding { tenant: agent.tenant, agent: agent.agent, contact_uri }
+fn remove(account: &PhoneAccount, contact_uri: String) -> Command {
+    Command::RemoveBinding { tenant: account.tenant, phone: account.phone, contact_uri }
 }
 
 /// The lifetime that a phone gets; `None`: it asked for less than is allowed.
@@ -230,7 +231,7 @@ fn grant_s(core: &Core, open: &Open, wanted: Option<u32>) -> Option<u32> {
 fn put_binding(
     core: &Core,
     open: &Open,
-    agent: &AgentEntry,
+    account: &PhoneAccount,
     uri: &str,
     granted_s: u32,
 ) -> Option<PutBinding> {
@@ -238,8 +239,8 @@ fn put_binding(
     let (call_id, cseq) = order_of(open);
     let lifetime = (u64::from(granted_s) * 1000).max(BINDING_LIFETIME_MS_MIN);
     Some(PutBinding {
-        tenant: agent.tenant,
-        agent: agent.agent,
+        tenant: account.tenant,
+        phone: account.phone,
         target: PhoneTarget {
             contact_uri: uri.to_owned(),
             transport: leg_transport(open.source.transport),

@@ -2,24 +2,27 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
     time::Instant,
 };
 
-use tandem_cluster::ids::{AgentId, TenantId};
+use tandem_cluster::ids::{AgentId, PhoneId, TenantId};
 use tandem_routing::name::Name;
 use tandem_sip::{
     auth::WallSeconds,
     transaction::{ConnectionId, Flow},
 };
 
-/// A contact of an agent.
-pub(crate) type Phone = (AgentId, String);
+/// A contact of a phone.
+pub(crate) type Phone = (PhoneId, String);
 
 /// A phone that must refresh.
 #[derive(Debug, Clone)]
 pub(super) struct Watched {
     pub(super) tenant: TenantId,
-    /// The agent's name.
+    /// Who sat at it when it last registered.
+    pub(super) seated: Option<AgentId>,
+    /// The user that it registers as.
     pub(super) user: Name,
     pub(super) until: Instant,
     /// Where it registered from.
@@ -37,6 +40,7 @@ pub(super) struct Watch {
     phones: BTreeMap<Phone, Watched>,
     due: BTreeSet<(Instant, Phone)>,
     by_connection: BTreeSet<(ConnectionId, Phone)>,
+    by_user: BTreeSet<(Name, IpAddr, Phone)>,
 }
 
 impl Watch {
@@ -60,6 +64,7 @@ impl Watch {
         if let Some(connection) = watched.source.connection {
             self.by_connection.insert((connection, phone.clone()));
         }
+        self.by_user.insert((watched.user.clone(), watched.source.remote.ip(), phone.clone()));
         self.phones.insert(phone, watched);
     }
 
@@ -69,7 +74,14 @@ impl Watch {
         if let Some(connection) = watched.source.connection {
             self.by_connection.remove(&(connection, phone.clone()));
         }
+        self.by_user.remove(&(watched.user.clone(), watched.source.remote.ip(), phone.clone()));
         Some(watched)
+    }
+
+    /// True when a phone has registered as this user from this address.
+    pub(super) fn has(&self, user: &Name, from: IpAddr) -> bool {
+        let first = self.by_user.range((user.clone(), from, Phone::default())..).next();
+        first.is_some_and(|(found, at, _)| found == user && *at == from)
     }
 
     /// Takes out a phone that did not refresh in time.
@@ -79,11 +91,11 @@ impl Watch {
         watched.map(|watched| (phone, watched))
     }
 
-    /// Contacts of an agent.
-    pub(super) fn of(&self, agent: AgentId) -> Vec<Phone> {
+    /// Contacts of a phone.
+    pub(super) fn of(&self, id: PhoneId) -> Vec<Phone> {
         self.phones
-            .range((agent, String::new())..)
-            .take_while(|((of, _), _)| *of == agent)
+            .range((id, String::new())..)
+            .take_while(|((of, _), _)| *of == id)
             .map(|(phone, _)| phone.clone())
             .collect()
     }
@@ -91,7 +103,7 @@ impl Watch {
     /// Phones behind a connection.
     pub(super) fn behind(&self, connection: ConnectionId) -> Vec<Phone> {
         self.by_connection
-            .range((connection, (AgentId::default(), String::new()))..)
+            .range((connection, (PhoneId::default(), String::new()))..)
             .take_while(|(of, _)| *of == connection)
             .map(|(_, phone)| phone.clone())
             .collect()
@@ -116,9 +128,10 @@ mod tests {
         let (start, mut watch) = (start(), Watch::default());
         let socket = "192.0.2.1:5060".parse().unwrap();
         let source = Flow::udp(socket, socket);
-        let phone = |agent: u32| (AgentId(agent), format!("sip:{agent}@192.0.2.1"));
+        let phone = |agent: u32| (PhoneId(agent), format!("sip:{agent}@192.0.2.1"));
         let watched = |after_s, connection| Watched {
             tenant: TenantId::DEFAULT,
+            seated: None,
             user: "amy".parse().unwrap(),
             until: start + Duration::from_secs(after_s),
             source: Flow { connection: Some(ConnectionId(connection)), ..source },
@@ -131,7 +144,7 @@ mod tests {
         watch.add(phone(1), watched(20, 3));
         assert_eq!(watch.behind(ConnectionId(1)), Vec::<Phone>::new());
         assert_eq!(watch.behind(ConnectionId(3)), vec![phone(1)]);
-        assert_eq!(watch.of(AgentId(2)), vec![phone(2)]);
+        assert_eq!(watch.of(PhoneId(2)), vec![phone(2)]);
         assert!(watch.pop_due(start + Duration::from_secs(19)).is_none());
         assert_eq!(watch.pop_due(start + Duration::from_secs(20)).unwrap().0, phone(1));
         assert_eq!(watch.next_due(), Some(start + Duration::from_secs(30)));

@@ -55,7 +55,7 @@ fn what_is_heard_when() {
     world.expect(300, "a beep sounds", |w| sources(w).contains(&Source::Beep));
     assert_eq!(world.connected(), 0, "the accept is not committed yet");
     world.expect(3_000, "they talk", |w| {
-        sources(w).iter().filter(|s| matches!(s, Source::Peer { .. })).count() == 2
+        sources(w).iter().filter(|s| matches!(s, Source::Peers(_))).count() == 2
     });
     assert_talks(&world);
 }

@@ -284,7 +284,8 @@ impl Device {
         let its = session(&ours.call_id())?;
         let others = session(&self.world.see(other).call().call_id)?;
         for (one, two) in [(&its.spec, &others.spec), (&others.spec, &its.spec)] {
-            if !matches!(one.source, Source::Peer { leg, .. } if leg == two.leg) {
+            if !matches!(&one.source, Source::Peers(peers) if peers.iter().map(|peer| peer.leg).eq([two.leg]))
+            {
                 return Err(format!("one side hears {:?}", one.source));
             }
         }

@@ -1,11 +1,13 @@
 //! Bindings and credentials of agents' phones.
 
+use std::cmp::Reverse;
+
 use tandem_routing::{command::Event, entity::DeviceState, name::Name};
 
 use crate::{
     binding::{Binding, Credential, PhoneTarget},
     command::{Outcome, PutBinding, Rejection, Reply},
-    ids::{AgentId, TenantId},
+    ids::{AgentId, PhoneId, TenantId},
     leg::Transport,
     limits::{BINDINGS_PER_AGENT_MAX, DIALOG_TEXT_LEN_MAX},
     machine::Machine,
@@ -14,8 +16,7 @@ use crate::{
 
 impl Machine {
     pub(crate) fn put_binding(&mut self, put: &PutBinding, events: &mut Vec<Event>) -> Outcome {
-        let agent = self.queue.agents().get(&put.agent).ok_or(Rejection::AgentMustExist)?;
-        if agent.tenant != put.tenant {
+        if self.tenant_of_phone(put.phone) != Some(put.tenant) {
             return Err(Rejection::AgentMustExist);
         }
         let uri = &put.target.contact_uri;
@@ -23,85 +24,102 @@ impl Machine {
         if texts.into_iter().any(|text| text.len() > DIALOG_TEXT_LEN_MAX) {
             return Err(Rejection::Malformed("the Contact, source or Call-ID is too long".into()));
         }
-        let existing = self.bindings.get(&(put.agent, uri.clone()));
+        let existing = self.bindings.get(&(put.phone, uri.clone()));
         // RFC 3261 10.3 step 7: within one Call-ID the CSeq must rise.
         if existing.is_some_and(|row| row.call_id == put.call_id && row.cseq > put.cseq) {
             return Err(Rejection::BindingMustBeNewer);
         }
         if existing.is_none() {
-            self.make_room(put.agent, events);
+            self.make_room(put.phone, events);
         }
         let now = self.queue.now();
         let row = Binding {
             tenant: put.tenant,
-            agent: put.agent,
+            phone: put.phone,
             target: put.target.clone(),
             call_id: put.call_id.clone(),
             cseq: put.cseq,
             written: now,
             expires: now + put.lifetime,
         };
-        if let Some(before) = self.bindings.get(&(put.agent, uri.clone())) {
+        if let Some(before) = self.bindings.get(&(put.phone, uri.clone())) {
             self.index.remove_binding(before);
         }
         self.index.add_binding(&row);
         self.bindings.insert(row);
-        self.queue.set_device(put.agent, DeviceState::Registered, events);
+        if let Some(agent) = self.agent_at(put.phone).map(|row| row.id) {
+            self.queue.set_device(agent, DeviceState::Registered, events);
+        }
         Ok(Reply::Done)
     }
 
-    /// Removes the oldest binding when the agent has the maximum number.
-    fn make_room(&mut self, agent: AgentId, events: &mut Vec<Event>) {
-        let bindings = self.bindings_of(agent);
-        if bindings.len() >= BINDINGS_PER_AGENT_MAX
-            && let Some(oldest) = bindings.last().map(|row| row.target.contact_uri.clone())
+    /// Removes the oldest binding when the phone has the maximum number.
+    fn make_room(&mut self, phone: PhoneId, events: &mut Vec<Event>) {
+        let oldest = self
+            .bindings_at(phone)
+            .max_by_key(|row| (Reverse(row.written), &row.target.contact_uri));
+        if self.bindings_at(phone).count() >= BINDINGS_PER_AGENT_MAX
+            && let Some(oldest) = oldest.map(|row| row.target.contact_uri.clone())
         {
-            self.remove_binding_row(agent, &oldest, events);
+            self.remove_binding_row(phone, &oldest, events);
         }
     }
 
     pub(crate) fn unbind(
         &mut self,
         tenant: TenantId,
-        agent: AgentId,
+        phone: PhoneId,
         contact_uri: &str,
         events: &mut Vec<Event>,
     ) -> Outcome {
-        if self.queue.agents().get(&agent).is_some_and(|row| row.tenant != tenant) {
+        if self.tenant_of_phone(phone).is_some_and(|owner| owner != tenant) {
             return Err(Rejection::AgentMustExist);
         }
         if contact_uri.is_empty() {
-            self.remove_bindings(agent, events);
+            self.remove_bindings(phone, events);
         } else {
-            self.remove_binding_row(agent, contact_uri, events);
+            self.remove_binding_row(phone, contact_uri, events);
         }
         Ok(Reply::Done)
     }
 
-    fn remove_bindings(&mut self, agent: AgentId, events: &mut Vec<Event>) {
-        let uri = |row: &Binding| row.target.contact_uri.clone();
-        let all: Vec<String> = self.bindings_of(agent).into_iter().map(uri).collect();
-        all.iter().for_each(|uri| self.remove_binding_row(agent, uri, events));
+    fn remove_bindings(&mut self, phone: PhoneId, events: &mut Vec<Event>) {
+        let all: Vec<String> =
+            self.bindings_at(phone).map(|row| row.target.contact_uri.clone()).collect();
+        all.iter().for_each(|uri| self.remove_binding_row(phone, uri, events));
     }
 
-    /// Removes the bindings and the secret of a removed agent.
+    /// Removes the phone, seats and PIN of a removed agent.
     pub(crate) fn forget_agent(&mut self, agent: AgentId, events: &mut Vec<Event>) {
-        self.remove_bindings(agent, events);
-        self.credentials.remove(&agent);
+        self.forget_phone(agent.into(), events);
+        self.leave_seats(agent, events);
+        self.pins.remove(&agent);
+    }
+
+    /// Removes the bindings, secret and seat of a removed phone.
+    pub(crate) fn forget_phone(&mut self, phone: PhoneId, events: &mut Vec<Event>) {
+        self.remove_bindings(phone, events);
+        self.credentials.remove(&phone);
+        self.seat(phone, None, events);
     }
 
     pub(crate) fn remove_binding_row(
         &mut self,
-        agent: AgentId,
+        phone: PhoneId,
         uri: &str,
         events: &mut Vec<Event>,
     ) {
-        if let Some(row) = self.bindings.remove(&(agent, uri.to_owned())) {
+        if let Some(row) = self.bindings.remove(&(phone, uri.to_owned())) {
             self.index.remove_binding(row);
         }
-        if self.bindings_of(agent).is_empty() {
+        if let Some(agent) = self.unreachable_at(phone) {
             self.queue.set_device(agent, DeviceState::Unregistered, events);
         }
+    }
+
+    /// The agent at this phone, if none of their phones is registered.
+    pub(super) fn unreachable_at(&self, phone: PhoneId) -> Option<AgentId> {
+        self.agent_at(phone).map(|row| row.id).filter(|agent| self.bindings_of(*agent).is_empty())
     }
 
     pub(crate) fn device_alive(&mut self, agent: AgentId, events: &mut Vec<Event>) -> Outcome {
@@ -119,14 +137,21 @@ impl Machine {
         realm: &str,
         sealed: &Sealed,
     ) -> Outcome {
-        let agent = self.queue.agent_named(tenant, name).ok_or_else(|| {
-            Rejection::Queue(tandem_routing::command::Rejection::AgentMustExist(name.clone()))
-        })?;
+        self.store_credential(tenant, self.agent_id(tenant, name)?.into(), realm, sealed)
+    }
+
+    pub(super) fn store_credential(
+        &mut self,
+        tenant: TenantId,
+        phone: PhoneId,
+        realm: &str,
+        sealed: &Sealed,
+    ) -> Outcome {
         if realm.len() > DIALOG_TEXT_LEN_MAX || sealed.bytes.len() > DIALOG_TEXT_LEN_MAX {
             return Err(Rejection::Malformed("the realm or secret is too long".into()));
         }
         let (realm, sealed) = (realm.to_owned(), sealed.clone());
-        self.credentials.insert(Credential { tenant, agent: agent.id, realm, sealed });
+        self.credentials.insert(Credential { tenant, phone, realm, sealed });
         Ok(Reply::Done)
     }
 

@@ -100,6 +100,9 @@ impl Machine {
         to: Option<CallerNumber>,
         events: &mut Vec<Event>,
     ) -> Outcome {
+        if self.index.consultations.contains_key(&contact) {
+            return Err(Rejection::Queue(QueueRejection::ContactMustBeACall(contact)));
+        }
         if self.queue.contacts().contains(&contact) && !self.can_call_out() {
             return Err(Rejection::Queue(QueueRejection::CallbackMustBePossible));
         }

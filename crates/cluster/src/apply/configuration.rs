@@ -22,6 +22,8 @@ impl Machine {
             return Err(Rejection::ConfigurationMustBeCurrent { base: apply.base, current });
         }
         apply.check().map_err(Rejection::Malformed)?;
+        let removed = |change| self.queue.phone_removed_by(change);
+        let removed_phones: Vec<_> = apply.changes.iter().filter_map(removed).collect();
         let leavers = self.leavers(&apply.changes);
         let before = events.len();
         let carried_out = self.queue.apply_all(self.group, &apply.changes, events);
@@ -31,6 +33,9 @@ impl Machine {
             events.truncate(before);
             let change = u32::try_from(change).unwrap_or(u32::MAX);
             return Err(Rejection::ConfigurationChangeRefused { change, rejection });
+        }
+        for phone in removed_phones {
+            self.forget_phone(phone, events);
         }
         for agent in leavers {
             self.forget_agent(agent, events);

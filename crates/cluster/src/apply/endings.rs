@@ -23,7 +23,8 @@ impl Machine {
     ) -> Outcome {
         let leg = self.owned(proposer, fact)?.clone();
         self.remove_leg(leg.id);
-        if matches!(leg.phase, LegPhase::Ending { .. }) {
+        if matches!(leg.phase, LegPhase::Ending { .. }) || self.party_left(&leg, fact.fact, events)
+        {
             return Ok(Reply::Done);
         }
         match leg.role {
@@ -37,6 +38,8 @@ impl Machine {
             LegRole::Agent { offer, .. } => {
                 self.agent_gone(leg.contact, offer, fact.fact, events);
             }
+            // These exist only in a conversation.
+            LegRole::Outside | LegRole::SecondCall { .. } => {}
         }
         Ok(Reply::Done)
     }
@@ -121,14 +124,19 @@ impl Machine {
         self.queue.requeue(contact, caller, phone, events);
     }
 
-    fn caller_leg(&self, contact: ContactId) -> CallerLeg {
+    pub(super) fn caller_leg(&self, contact: ContactId) -> CallerLeg {
         let held = self
             .callers_leg(contact)
             .is_some_and(|leg| leg.control == Control::Held && self.is_current_epoch(leg.owner));
         if held { CallerLeg::Held } else { CallerLeg::InDoubt }
     }
 
-    fn end_contact(&mut self, contact: ContactId, reason: EndReason, events: &mut Vec<Event>) {
+    pub(super) fn end_contact(
+        &mut self,
+        contact: ContactId,
+        reason: EndReason,
+        events: &mut Vec<Event>,
+    ) {
         let end = QueueCommand::End { contact, reason };
         if let Err(rejection) = self.queue.apply(self.group, &end, events) {
             debug_assert!(false, "a live contact can be ended: {rejection}");

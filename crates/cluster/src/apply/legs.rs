@@ -1,20 +1,19 @@
 //! Legs: admits calls, applies their owners' reports, and updates legs after events in the queue.
 
 use tandem_routing::{
-    AgentPhone, Hold,
+    AgentPhone,
     command::{Command as QueueCommand, DeclineCause, Enqueue, Event, OfferEnd},
-    entity::{Channel, Contact, ContactState, DeviceState, EndReason, Unreached},
+    entity::{Agent, Channel, Contact, DeviceState, EndReason, Unreached},
+    name::{CallerNumber, Name},
     time::Millis,
 };
 
 use crate::{
     command::{AdmitCall, Answered, LegFact, Outcome, Rejection, Reply, Report, Ringing},
+    conversation::Stage,
     history::EndedContact,
-    ids::{AgentId, ContactId, LegEpoch, LegId, OfferNumber},
-    leg::{
-        Control, DialogRecord, EndCause, EndingFrom, Invitation, Leg, LegPhase, LegRole,
-        MediaDirection, Owner,
-    },
+    ids::{AgentId, ContactId, LegEpoch, LegId, OfferNumber, TenantId},
+    leg::{Control, DialogRecord, EndCause, EndingFrom, Invitation, Leg, LegPhase, LegRole, Owner},
     limits::{DIALOG_TEXT_LEN_MAX, LEGS_MAX, ROUTE_SET_MAX},
     machine::Machine,
     records::Records,
@@ -28,16 +27,7 @@ impl Machine {
         age: Millis,
         events: &mut Vec<Event>,
     ) -> Outcome {
-        check_dialog(&call.dialog)?;
-        if call.leg.group != self.group || call.leg.ordinal > self.queue.counters().ordinal {
-            return Err(Rejection::Malformed("the leg's id was never reserved".into()));
-        }
-        if self.legs.contains(&call.leg) {
-            return Err(Rejection::LegPhaseMustFit { leg: call.leg });
-        }
-        if self.legs.len() >= LEGS_MAX {
-            return Err(Rejection::LimitReached { what: "legs".into(), limit: LEGS_MAX as u64 });
-        }
+        self.check_new_leg(call.leg, &call.dialog)?;
         let enqueue = QueueCommand::Enqueue(Enqueue {
             called: call.called.clone(),
             caller: call.caller.clone(),
@@ -68,6 +58,21 @@ impl Machine {
         Ok(Reply::CallAdmitted { contact })
     }
 
+    /// Checks the leg of a call that came in.
+    pub(super) fn check_new_leg(&self, leg: LegId, dialog: &DialogRecord) -> Result<(), Rejection> {
+        check_dialog(dialog)?;
+        if leg.group != self.group || leg.ordinal > self.queue.counters().ordinal {
+            return Err(Rejection::Malformed("the leg's id was never reserved".into()));
+        }
+        if self.legs.contains(&leg) {
+            return Err(Rejection::LegPhaseMustFit { leg });
+        }
+        if self.legs.len() >= LEGS_MAX {
+            return Err(Rejection::LimitReached { what: "legs".into(), limit: LEGS_MAX as u64 });
+        }
+        Ok(())
+    }
+
     pub(crate) fn leg_ringing(&mut self, proposer: Owner, fact: &LegFact<Ringing>) -> Outcome {
         check_dialog(&fact.fact.dialog)?;
         // A late report must not turn an answered dialog back into an early one.
@@ -95,6 +100,10 @@ impl Machine {
         if leg.role == LegRole::Caller {
             let leg = leg.clone();
             return self.caller_answered(&leg, answered, events);
+        }
+        if leg.role == LegRole::Outside || self.rings_as_third(leg) {
+            let leg = leg.clone();
+            return self.third_answered(&leg, answered, events);
         }
         let (id, contact, phase) = (leg.id, leg.contact, leg.phase.clone());
         // R4: a phone can accept only the offer that it rang for.
@@ -151,8 +160,10 @@ impl Machine {
         let leg = leg.clone();
         self.remove_leg(fact.leg);
         match leg.role {
+            _ if self.rings_as_third(&leg) => self.third_failed(leg.contact, events),
             LegRole::Agent { offer, .. } => self.decline(offer, leg.contact, fact.fact, events),
             LegRole::Caller => self.caller_not_reached(&leg, fact.fact.into(), events),
+            LegRole::Outside | LegRole::SecondCall { .. } => {}
         }
         Ok(Reply::Done)
     }
@@ -192,7 +203,7 @@ impl Machine {
         };
         self.update_leg(fact.leg, |leg| leg.control = Control::Held);
         match (role, before) {
-            (LegRole::Agent { .. }, _) => {}
+            (LegRole::Agent { .. } | LegRole::Outside | LegRole::SecondCall { .. }, _) => {}
             (LegRole::Caller, Control::Deserted { .. }) => {
                 self.requeue(contact, AgentPhone::Answers, events);
             }
@@ -209,8 +220,7 @@ impl Machine {
         if let Some(dialog) = &fact.fact.dialog {
             check_dialog(dialog)?;
         }
-        let leg = self.owned(proposer, fact)?;
-        let (role, contact) = (leg.role, leg.contact);
+        let contact = self.owned(proposer, fact)?.contact;
         let report = &fact.fact;
         self.update_leg(fact.leg, |leg| {
             if let Some(dialog) = &report.dialog {
@@ -220,29 +230,11 @@ impl Machine {
                 leg.records.set_media(media);
             }
         });
-        if let (LegRole::Agent { offer, .. }, Some(media)) = (role, &report.media) {
-            self.hold_or_resume(contact, offer, media.direction);
+        if report.media.is_some() && self.agents_leg(contact).is_some_and(|leg| leg.id == fact.leg)
+        {
+            self.follow_hold(contact);
         }
         Ok(())
-    }
-
-    /// An agent's phone that receives no audio has the caller on hold (RFC 3264 section 8.4).
-    fn hold_or_resume(
-        &mut self,
-        contact: ContactId,
-        offer: OfferNumber,
-        direction: MediaDirection,
-    ) {
-        let talks = self.queue.contacts().get(&contact).is_some_and(
-            |row| matches!(row.state, ContactState::Connected { offer: with, .. } if with == offer),
-        );
-        if talks {
-            let hold = match direction {
-                MediaDirection::ReceiveOnly | MediaDirection::Inactive => Hold::Begins,
-                MediaDirection::SendReceive | MediaDirection::SendOnly => Hold::Ends,
-            };
-            self.queue.set_hold(contact, hold);
-        }
     }
 
     // --- what follows from the queue's events ------------------------------------------------------
@@ -258,9 +250,12 @@ impl Machine {
                     self.open_agent_leg(offer, contact, agent, events);
                 }
                 Event::OfferEnded { offer, how, .. } => self.close_offer(offer, how),
-                Event::ContactEnded { contact, reason } => self.close_contact(&contact, reason),
+                Event::ContactEnded { contact, reason } => {
+                    self.close_contact(&contact, reason, events)
+                }
                 Event::ContactRequeued { contact, .. } => {
                     self.end_agent_legs(contact, EndCause::PeerLost);
+                    self.close_conversation(contact, events);
                 }
                 Event::CallbackPromised(contact) => {
                     self.end_callers_legs(contact, EndCause::CallbackPromised);
@@ -273,10 +268,14 @@ impl Machine {
                     self.end_callers_legs(contact, EndCause::NotReached);
                 }
                 Event::CallerReturned(contact) => self.stop_calling(contact),
+                Event::ContactConnected { contact, offer, .. } => {
+                    self.colleague_found(contact, offer, events);
+                }
+                Event::ColleagueReleased(contact) => self.third_failed(contact, events),
                 Event::CallerReached(_)
                 | Event::ContactEnqueued(_)
                 | Event::ContactMoved { .. }
-                | Event::ContactConnected { .. }
+                | Event::ContactTransferred { .. }
                 | Event::ContactUnconfirmed(_)
                 | Event::ContactConfirmed(_)
                 | Event::ContactOverflowed { .. }
@@ -305,38 +304,52 @@ impl Machine {
             // A written contact rings no phone; the agent answers through the API.
             return;
         }
-        let (tenant, site, name) = (row.tenant, row.site, row.name.clone());
         if call.callback.is_some() && !self.can_call_out() {
             // Do not ring an agent for a caller whom no node can call.
             return self.queue.unreached(contact, Unreached::NotCalled, events);
         }
-        let (caller, called) = (call.caller.clone(), call.called.clone());
-        let target = self.phone_of(agent);
-        let owner = target.as_ref().and_then(|target| {
-            if self.is_current_epoch(target.edge) {
-                Some(target.edge)
-            } else {
-                self.pick_node(site)
+        match self.invitation(row, call.caller.clone(), call.called.clone()) {
+            Some(invitation) => {
+                self.ring_agent(row.tenant, contact, LegRole::Agent { agent, offer }, invitation);
             }
-        });
-        let (Some(target), Some(owner)) = (target, owner) else {
-            self.withdraw(offer, contact, agent, events);
-            return;
-        };
-        let ordinal = self.queue.reserve_ordinals(1);
-        let invitation = Box::new(Invitation { target, agent: name, caller, called, by: owner });
+            None => self.withdraw(offer, contact, agent, events),
+        }
+    }
+
+    /// The invitation of an agent's phone; `None` when no node can reach one.
+    pub(super) fn invitation(
+        &self,
+        agent: &Agent,
+        caller: CallerNumber,
+        called: Name,
+    ) -> Option<Invitation> {
+        let target = self.phone_of(agent.id)?;
+        let edge = Some(target.edge).filter(|edge| self.is_current_epoch(*edge));
+        let by = edge.or_else(|| self.pick_node(agent.site))?;
+        Some(Invitation { target, agent: agent.name.clone(), caller, called, by })
+    }
+
+    pub(super) fn ring_agent(
+        &mut self,
+        tenant: TenantId,
+        contact: ContactId,
+        role: LegRole,
+        invitation: Invitation,
+    ) -> LegId {
+        let id = LegId { group: self.group, ordinal: self.queue.reserve_ordinals(1) };
         self.insert_leg(Leg {
-            id: LegId { group: self.group, ordinal },
+            id,
             tenant,
             contact,
-            role: LegRole::Agent { agent, offer },
-            owner,
+            role,
+            owner: invitation.by,
             epoch: LegEpoch(1),
             control: Control::Held,
             phase: LegPhase::Inviting,
-            invitation: Some(invitation),
+            invitation: Some(Box::new(invitation)),
             records: Records::default(),
         });
+        id
     }
 
     /// No node can ring the agent's phone. If its connection died with a node, the agent stays ready and gets
@@ -372,7 +385,7 @@ impl Machine {
         }
     }
 
-    fn close_contact(&mut self, contact: &Contact, reason: EndReason) {
+    fn close_contact(&mut self, contact: &Contact, reason: EndReason, events: &mut Vec<Event>) {
         let cause = match reason {
             EndReason::Abandoned | EndReason::CallerHungUp | EndReason::AgentHungUp => {
                 EndCause::PeerHungUp
@@ -382,16 +395,20 @@ impl Machine {
             EndReason::LegLost | EndReason::CallerGone => EndCause::PeerLost,
             EndReason::Failed | EndReason::TurnedAway => EndCause::Failed,
             EndReason::NotReached => EndCause::NotReached,
+            EndReason::Transferred | EndReason::Consultation => EndCause::OfferWithdrawn,
         };
-        let legs: Vec<LegId> = self.legs_of(contact.id).map(|leg| leg.id).collect();
-        legs.into_iter().for_each(|leg| self.end_leg(leg, cause));
+        let stage = self.conversations.get(&contact.id).map(|row| row.stage);
+        if !matches!(stage, Some(Stage::Outside(_))) {
+            self.end_legs(contact.id, cause);
+            self.conversation_ended(contact.id, events);
+        }
         let ended = self.queue.now();
         if !self.history.iter().any(|row| row.contact.id == contact.id) {
             self.history.push(EndedContact { contact: contact.clone(), reason, ended });
         }
     }
 
-    fn end_agent_legs(&mut self, contact: ContactId, cause: EndCause) {
+    pub(super) fn end_agent_legs(&mut self, contact: ContactId, cause: EndCause) {
         let legs: Vec<LegId> = self
             .legs_of(contact)
             .filter(|leg| leg.role != LegRole::Caller)

@@ -3,7 +3,10 @@
 mod bindings;
 mod callbacks;
 mod configuration;
+mod conversations;
 mod endings;
 mod legs;
 mod nodes;
+mod parties;
+mod seats;
 mod takeover;

@@ -276,6 +276,7 @@ impl Machine {
             }
             _ => None,
         };
+        let removed_phone = self.queue.phone_removed_by(command);
         self.queue.check_letter_case(command).map_err(Rejection::Queue)?;
         let before = events.len();
         let goes_on = self.only_goes_on(command);
@@ -286,6 +287,9 @@ impl Machine {
         let reply = taken.map_err(Rejection::Queue)?;
         if let Some(agent) = leaver {
             self.forget_agent(agent, events);
+        }
+        if let Some(phone) = removed_phone {
+            self.forget_phone(phone, events);
         }
         if !goes_on {
             self.count_configured(command, &events[before..]);
@@ -301,9 +305,10 @@ impl Machine {
                 break;
             }
             match &expiry {
-                Expiry::Binding(agent, uri) => self.remove_binding_row(*agent, uri, events),
+                Expiry::Binding(phone, uri) => self.remove_binding_row(*phone, uri, events),
                 Expiry::Idempotency(key) => self.remove_idempotency(key),
                 Expiry::Deserted(caller) => self.deserted_for_long(*caller, events),
+                Expiry::Third(contact) => self.third_failed(*contact, events),
             }
             self.index.expiries.remove(&(at, expiry));
         }

@@ -11,7 +11,7 @@ use tandem_routing::{
 
 use crate::{
     command::{LegFact, Outcome, Rejection, Reply},
-    ids::{AgentId, NodeId, SiteId},
+    ids::{NodeId, PhoneId, SiteId},
     leg::{Control, Leg, LegPhase, LegRole, Owner},
     limits::{CSEQ_BLOCK, SDP_VERSION_BLOCK},
     machine::Machine,
@@ -40,8 +40,8 @@ impl Machine {
             self.takeover_left -= 1;
             if let Some(leg) = self.next_orphan() {
                 self.hand_over(&leg, events);
-            } else if let Some((agent, uri)) = self.next_dead_connection() {
-                self.drop_connection(agent, &uri, events);
+            } else if let Some((phone, uri)) = self.next_dead_connection() {
+                self.drop_connection(phone, &uri, events);
             } else {
                 return;
             }
@@ -108,9 +108,12 @@ impl Machine {
             }
             _ => {}
         }
+        if self.rings_as_third(leg) {
+            self.third_failed(leg.contact, events);
+        }
     }
 
-    fn next_dead_connection(&self) -> Option<(AgentId, String)> {
+    fn next_dead_connection(&self) -> Option<(PhoneId, String)> {
         let mut edges = self.index.connections.iter();
         let (_, bindings) = edges.find(|(edge, _)| !self.is_current_epoch(**edge))?;
         bindings.first().cloned()
@@ -118,9 +121,9 @@ impl Machine {
 
     /// A phone whose connection died with its node is unreachable until it registers again. Its agent stays
     /// logged in.
-    fn drop_connection(&mut self, agent: AgentId, uri: &str, events: &mut Vec<Event>) {
-        self.remove_binding_row(agent, uri, events);
-        if self.bindings_of(agent).is_empty() {
+    fn drop_connection(&mut self, phone: PhoneId, uri: &str, events: &mut Vec<Event>) {
+        self.remove_binding_row(phone, uri, events);
+        if let Some(agent) = self.unreachable_at(phone) {
             self.queue.set_device(agent, DeviceState::Recovering, events);
         }
     }

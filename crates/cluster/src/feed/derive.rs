@@ -11,7 +11,7 @@ use tandem_routing::{
     time::{ClusterTime, Millis},
 };
 
-use super::{Draft, OverflowCause, Record, Standing, Thing, What};
+use super::{Draft, OverflowCause, Recipient, Record, Standing, Thing, What};
 use crate::{
     command::{Command, Envelope},
     ids::{AgentId, ContactId, OfferNumber, QueueId, SiteId, TenantId},
@@ -161,6 +161,10 @@ impl<'a> Noting<'a> {
                 self.connected(*contact, *offer, *agent)
             }
             Event::ContactRequeued { contact, agent } => self.requeued(*contact, *agent),
+            Event::ContactTransferred { contact, agent, queue, talk } => {
+                self.transferred(*contact, *agent, *queue, *talk)
+            }
+            Event::ColleagueReleased(_) => None,
             Event::ContactUnconfirmed(id) => self.contact(*id).map(|seen| {
                 (seen.row.tenant, What::ContactUnconfirmed { contact: *id, queue: seen.queue })
             }),
@@ -365,6 +369,35 @@ impl<'a> Noting<'a> {
             talk: self.now().since(since),
             came_as: row.came_as,
             position: self.position(row),
+        };
+        Some((row.tenant, what))
+    }
+
+    fn transferred(
+        &self,
+        id: ContactId,
+        agent: AgentId,
+        from: QueueId,
+        talk: Millis,
+    ) -> Option<(TenantId, What)> {
+        let Seen { row, queue } = self.contact(id)?;
+        let to = match row.state {
+            ContactState::Connected { agent, .. } => {
+                Recipient::Agent { agent: self.agent_name(agent).0, queue }
+            }
+            _ => {
+                let first = row.visited.first().copied().unwrap_or(row.queue);
+                Recipient::Queue { queue: self.queue(first), came_as: self.came_as(row, first) }
+            }
+        };
+        let what = What::ContactTransferred {
+            contact: id,
+            queue: self.queue(from),
+            agent: self.agent_name(agent).0,
+            to,
+            caller: row.caller.clone(),
+            waited: row.waited(self.now()),
+            talk,
         };
         Some((row.tenant, what))
     }

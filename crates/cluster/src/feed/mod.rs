@@ -190,6 +190,26 @@ pub enum What {
         waited: Millis,
         position: u32,
     },
+    /// An agent has passed the caller on, after talking for so long. A transfer to an outside number is a
+    /// `ContactCompleted` instead.
+    ContactTransferred {
+        contact: ContactId,
+        queue: Name,
+        agent: Name,
+        to: Recipient,
+        caller: CallerNumber,
+        waited: Millis,
+        talk: Millis,
+    },
+}
+
+/// Who gets a transferred caller. Appended to, never reordered.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Recipient {
+    /// The caller waits there, in a line of this length.
+    Queue { queue: Name, came_as: u32 },
+    /// The caller talks with this agent, and counts for this queue.
+    Agent { agent: Name, queue: Name },
 }
 
 /// What an agent does. Whether their phone rings or they talk is told by the contact's records.

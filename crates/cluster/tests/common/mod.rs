@@ -221,7 +221,7 @@ impl Sim {
         let agent_id = self.machine.queue().agent_named(TENANT, &name(agent)).unwrap().id;
         let put = PutBinding {
             tenant: TENANT,
-            agent: agent_id,
+            phone: agent_id.into(),
             target: PhoneTarget {
                 contact_uri: format!("sip:{agent}@127.0.{node}.9:5060"),
                 transport,
@@ -313,7 +313,7 @@ pub fn answered(leg: &Leg, node: u64) -> Answered {
     // A caller who is called back answers no offer.
     let offer = match leg.role {
         LegRole::Agent { offer, .. } => offer,
-        LegRole::Caller => OfferNumber(0),
+        _ => OfferNumber(0),
     };
     Answered {
         offer: OfferNumber(offer.0),

@@ -107,6 +107,11 @@ pub(crate) fn label(command: &Command) -> &'static str {
         Command::LegPressed(_) => "leg_pressed",
         Command::SetDuty { .. } => "set_duty",
         Command::HandOverLeg(_) => "hand_over_leg",
+        // Their samples are in `conversations`.
+        Command::Converse { .. } => "converse",
+        Command::LegAsks(_) => "leg_asks",
+        Command::AdmitSecondCall(_) => "admit_second_call",
+        Command::Phone(_) => "phone",
     }
 }
 
@@ -330,7 +335,7 @@ pub(crate) fn commands() -> Vec<Command> {
     };
     let binding = PutBinding {
         tenant: TENANT,
-        agent: AgentId(4),
+        phone: AgentId(4).into(),
         target: PhoneTarget {
             contact_uri: "sip:amy@192.0.2.7:5060".into(),
             transport: Transport::Tcp,
@@ -361,7 +366,11 @@ pub(crate) fn commands() -> Vec<Command> {
         Command::LegConfirmed(LegFact { leg, epoch, fact: report }),
         Command::LegEnded(LegFact { leg, epoch, fact: LegEnd::PeerGone }),
         Command::PutBinding(binding),
-        Command::RemoveBinding { tenant: TENANT, agent: AgentId(4), contact_uri: "sip:a@b".into() },
+        Command::RemoveBinding {
+            tenant: TENANT,
+            phone: AgentId(4).into(),
+            contact_uri: "sip:a@b".into(),
+        },
         Command::DeviceAlive { agent: AgentId(4) },
         Command::PutCredential {
             tenant: TENANT,

@@ -10,6 +10,7 @@
 mod common;
 
 mod commands;
+mod conversations;
 mod records;
 
 use std::{collections::BTreeMap, fmt::Write, fs, path::PathBuf, sync::Arc};

@@ -40,6 +40,8 @@ pub(crate) fn record_label(what: &What) -> &'static str {
         What::CallbackEnded { .. } => "callback_ended",
         What::CallerReached { .. } => "caller_reached",
         What::CallerReturned { .. } => "caller_returned",
+        // Its samples are in `conversations`.
+        What::ContactTransferred { .. } => "contact_transferred",
     }
 }
 

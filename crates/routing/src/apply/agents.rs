@@ -131,6 +131,7 @@ impl State {
         let (id, work) = (agent.id, agent.work.clone());
         // Go through not-ready, so that the agent does not get the same contact again.
         let waiting = match work {
+            _ if self.release_colleague(id, events) => None,
             WorkState::Offered(number) => {
                 self.end_offer(number, OfferEnd::Withdrawn, events).map(|offer| offer.contact)
             }

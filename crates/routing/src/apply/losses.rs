@@ -7,7 +7,7 @@ use crate::{
     ids::{ContactId, OfferNumber},
     limits::CONFIRM_HOLD_MS,
     state::State,
-    time::Millis,
+    time::{ClusterTime, Millis},
 };
 
 impl State {
@@ -126,15 +126,11 @@ impl State {
         let then = match phone {
             AgentPhone::Answers => (wrap_up.0 > 0).then(|| WorkState::WrapUp(now + wrap_up)),
             AgentPhone::Failed => Some(WorkState::NotReady(NotReadyReason::DeviceFailed)),
+            AgentPhone::LeftForTransfer => None,
         };
+        self.free_colleague(id, events);
         self.update_contact(id, |row| {
-            (row.state, row.hold_until) = match caller {
-                CallerLeg::Held => (ContactState::Queued, None),
-                CallerLeg::InDoubt => {
-                    (ContactState::Unconfirmed, Some(now + Millis(CONFIRM_HOLD_MS)))
-                }
-                CallerLeg::Silent => (ContactState::Unconfirmed, None),
-            };
+            (row.state, row.hold_until) = caller.in_line(now);
             row.last_offer = None;
             row.on_hold = None;
             row.left_by = (phone == AgentPhone::Answers).then_some(agent);
@@ -145,6 +141,9 @@ impl State {
         });
         self.follow_in_time(id, Contact::follow);
         self.finish(agent, id, then, (queue_id, wrap_up_max));
+        if phone == AgentPhone::LeftForTransfer {
+            self.wait_for(id, agent);
+        }
         self.count(queue_id, |row, _| {
             row.requeued += 1;
             row.talk += now.since(since);
@@ -172,6 +171,17 @@ pub enum CallerLeg {
     Silent,
 }
 
+impl CallerLeg {
+    /// The state of a contact that enters a line with this leg, and until when it holds agents.
+    pub(super) fn in_line(self, now: ClusterTime) -> (ContactState, Option<ClusterTime>) {
+        match self {
+            Self::Held => (ContactState::Queued, None),
+            Self::InDoubt => (ContactState::Unconfirmed, Some(now + Millis(CONFIRM_HOLD_MS))),
+            Self::Silent => (ContactState::Unconfirmed, None),
+        }
+    }
+}
+
 /// What an agent does with the caller whom they have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Hold {
@@ -188,4 +198,6 @@ pub enum AgentPhone {
     Answers,
     /// It does not answer, or signalling or media failed.
     Failed,
+    /// The agent hung up to transfer the caller, and the transfer failed: the caller returns to them.
+    LeftForTransfer,
 }

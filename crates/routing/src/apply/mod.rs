@@ -18,11 +18,13 @@ mod retire;
 mod settings;
 mod skills;
 mod tenants;
+mod transfer;
 mod work;
 mod written;
 
 pub use losses::{AgentPhone, CallerLeg, Hold};
 pub use settings::{NoOutcome, SettingsOutcome};
+pub use transfer::Destination;
 
 use crate::{
     command::{Command, Event, Rejection, Reply, Unfinished},

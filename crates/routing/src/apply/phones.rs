@@ -60,6 +60,12 @@ impl State {
         self.phone_named(*tenant, phone).map(|row| row.id)
     }
 
+    /// The agent whose own phone registers as this user.
+    #[must_use]
+    pub fn agent_of_user(&self, user: &Name) -> Option<&crate::entity::Agent> {
+        self.readings(user).find_map(|(tenant, name)| self.agent_named(tenant, &name))
+    }
+
     /// Every tenant and name that a user may stand for: names may hold a plus themselves.
     fn readings(&self, user: &Name) -> impl Iterator<Item = (TenantId, Name)> {
         let split = |(at, _): (usize, &str)| {

@@ -6,6 +6,7 @@ use crate::{
     command::DeclineCause,
     entity::{Contact, EndReason, Unreached},
     ids::{AgentId, ContactId, OfferNumber, Ordinal, QueueId, SiteId},
+    time::Millis,
 };
 
 /// What happened, in order: for the composition in `crates/cluster`, the history and the event
@@ -91,6 +92,16 @@ pub enum Event {
     CallerReached(ContactId),
     /// Who was to be called back has called by themselves, and has their place with a leg of theirs.
     CallerReturned(ContactId),
+    /// An agent has passed a caller on. The contact now waits in a queue or talks with a colleague.
+    ContactTransferred {
+        contact: ContactId,
+        /// Who talked with it, in which queue, and for how long.
+        agent: AgentId,
+        queue: QueueId,
+        talk: Millis,
+    },
+    /// An operator has set this contact's colleague free.
+    ColleagueReleased(ContactId),
     /// A rebalance plan went a step forward or back.
     PlanStepped(Ordinal),
     /// An agent's row changed in a way that others may want to know.

@@ -42,6 +42,10 @@ pub enum EndReason {
     Overflowed,
     /// They were to be called back, and were not reached as often as the queue says.
     NotReached,
+    /// The caller went on to an outside number.
+    Transferred,
+    /// It held an agent's place in line while they consulted a queue, and that wait is over.
+    Consultation,
 }
 
 impl EndReason {
@@ -120,7 +124,8 @@ pub struct Contact {
     /// and [`QUEUE_WEIGHT_STEP_MS`] per step of queue weight. Changes only by an entry, so that the
     /// order of two contacts never changes by waiting.
     pub effective_arrival_ms: i64,
-    /// When it came; kept through transfer, overflow, site move, takeover (invariant R11).
+    /// When it came; kept through overflow, site move and takeover (invariant R11). A transfer to a queue moves it
+    /// forward by the time that the caller talked.
     pub arrival: ClusterTime,
     /// When it was admitted here; differs from `arrival` for a reserved place.
     pub admitted: ClusterTime,

@@ -205,7 +205,9 @@ impl QueueInterval {
             | EndReason::Failed
             | EndReason::CallerHungUp
             | EndReason::AgentHungUp
-            | EndReason::NotReached => self.ended_waiting += 1,
+            | EndReason::NotReached
+            | EndReason::Transferred
+            | EndReason::Consultation => self.ended_waiting += 1,
         }
     }
 

@@ -7,6 +7,7 @@ mod agent;
 mod calendar;
 mod callback;
 mod channel;
+mod colleague;
 #[cfg(feature = "next")]
 mod coming;
 mod contact;
@@ -43,6 +44,7 @@ pub use agent::{
 pub use calendar::{Calendar, OpenHours, WallAnchor};
 pub use callback::{Callback, Unreached};
 pub use channel::{Capacity, Channel, Channels, InterruptibleBy, Most, NoChannel, Written};
+pub use colleague::Colleague;
 pub use contact::{Contact, ContactState, ContactV1, EndReason, Entry, Preferred, WaitKey};
 pub use decision::{Choice, Decision, FailedOffer, Occasion, Rival};
 pub use interval::{AgentInterval, QueueInterval, SiteInterval, interval_of};
@@ -537,6 +539,9 @@ row!(
     |id| [&[id.1 as u8], id.2.as_str().as_bytes()].concat()
 );
 row!(Phone, Phone, Ordered, PhoneId, |r| r.id, |r| r.tenant, |id| id.0.to_be_bytes());
+row!(Colleague, Colleague, Ordered, ContactId, |r| r.contact, |r| r.tenant, |id| contact_bytes(
+    *id
+));
 row!(Plan, Plan, Ordered, Ordinal, |r| r.id, |r| r.tenant, |id| id.0.to_be_bytes());
 row!(Work, Work, Ordered, u64, |r| r.number, |_| TenantId::CLUSTER, |id| id.to_be_bytes());
 

@@ -136,6 +136,7 @@ impl State {
         const LISTED_CALLER: u8 = TableTag::ListedCaller as u8;
         const EXTRAS: u8 = TableTag::Extras as u8;
         const PHONE: u8 = TableTag::Phone as u8;
+        const COLLEAGUE: u8 = TableTag::Colleague as u8;
         let common = &mut self.common;
         Some(match tag {
             COUNTERS => self.counters_row.load(key, value, digest),
@@ -161,6 +162,7 @@ impl State {
             LISTED_CALLER => self.listed.load(key, value, digest),
             EXTRAS => self.extras.load(key, value, digest),
             PHONE => self.phones.load(key, value, digest),
+            COLLEAGUE => self.colleagues.load(key, value, digest),
             _ => return None,
         })
     }
@@ -197,6 +199,7 @@ impl State {
             .chain(self.listed.stored_rows(group))
             .chain(self.extras.stored_rows(group))
             .chain(self.phones.stored_rows(group))
+            .chain(self.colleagues.stored_rows(group))
     }
 
     /// Indexes built from the rows alone.

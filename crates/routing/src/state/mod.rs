@@ -6,9 +6,9 @@
 use self::{common::Common, counting::Spent};
 use crate::{
     entity::{
-        Agent, AgentInterval, Calendar, Channel, Contact, Counters, LastAgent, ListedCaller,
-        Number, Offer, Phone, Plan, Queue, QueueInterval, Reservation, Site, SiteInterval, Skill,
-        Tenant, WaitKey, Work, WorkItem,
+        Agent, AgentInterval, Calendar, Channel, Colleague, Contact, Counters, LastAgent,
+        ListedCaller, Number, Offer, Phone, Plan, Queue, QueueInterval, Reservation, Site,
+        SiteInterval, Skill, Tenant, WaitKey, Work, WorkItem,
     },
     ids::{AgentId, CalendarId, ContactId, OfferNumber, QueueId, SiteId, SkillId, TenantId},
     index::{
@@ -50,6 +50,7 @@ pub struct State {
     pub(crate) extras: Table<Extras>,
     pub(crate) phones: Table<Phone>,
     pub(crate) plans: Table<Plan>,
+    pub(crate) colleagues: Table<Colleague>,
     pub(crate) work: Table<Work>,
     pub(crate) index: Index,
     /// Empty but while rows are loaded.
@@ -75,7 +76,7 @@ macro_rules! each_table {
         each_table! { in $state, $table, $body,
             counters_row sites skills queues numbers agents contacts offers reservations work
             last_agents queue_intervals site_intervals plans agent_intervals calendars tenants
-            listed extras phones
+            listed extras phones colleagues
         }
     };
     (in $state:expr, $table:ident, $body:expr, $($name:ident)*) => {{
@@ -159,6 +160,12 @@ impl State {
     #[must_use]
     pub fn offers(&self) -> &Table<Offer> {
         &self.offers
+    }
+
+    /// The agents who are consulted, by contact.
+    #[must_use]
+    pub fn colleagues(&self) -> &Table<Colleague> {
+        &self.colleagues
     }
 
     /// All reserved places.

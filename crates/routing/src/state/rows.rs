@@ -38,6 +38,7 @@ impl State {
             extras: self.extras.clone(),
             phones: self.phones.clone(),
             plans: self.plans.clone(),
+            colleagues: self.colleagues.clone(),
             work: self.work.clone(),
             index: Index::default(),
             common: Common::default(),

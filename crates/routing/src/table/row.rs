@@ -93,6 +93,7 @@ pub enum TableTag {
     ListedCaller = 18,
     Extras = 19,
     Phone = 20,
+    Colleague = 24,
     // crates/cluster
     Header = 32,
     Node = 33,
@@ -109,6 +110,9 @@ pub enum TableTag {
     Feed = 43,
     OutboundTrunk = 44,
     Conversion = 45,
+    Conversation = 48,
+    Seat = 49,
+    Pin = 50,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

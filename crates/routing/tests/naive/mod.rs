@@ -441,6 +441,7 @@ impl Judge {
             let wrap_up = row.wrap_up.0;
             let then = match phone {
                 AgentPhone::Failed => Some(WorkState::NotReady(NotReadyReason::DeviceFailed)),
+                AgentPhone::LeftForTransfer => unreachable!("the simulation plays transfers"),
                 AgentPhone::Answers => {
                     contact.left_by = Some(agent);
                     (wrap_up > 0).then_some(WorkState::WrapUp(ClusterTime(self.now.0 + wrap_up)))

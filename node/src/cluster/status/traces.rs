@@ -134,8 +134,8 @@ fn names(core: &Core, trace: &LegTrace) -> (String, String) {
     core.store.read(|replica, _| {
         let node = replica.0.nodes().get(&core.member.node).map(|node| node.name.to_string());
         let agent = match trace.role {
-            LegRole::Caller => String::new(),
-            LegRole::Agent { agent, .. } => {
+            LegRole::Caller | LegRole::Outside => String::new(),
+            LegRole::Agent { agent, .. } | LegRole::SecondCall { agent } => {
                 let row = replica.0.queue().agents().get(&agent);
                 row.map_or_else(|| "(removed)".to_owned(), |row| row.name.to_string())
             }

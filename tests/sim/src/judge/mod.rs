@@ -99,6 +99,8 @@ impl Entry {
             | Event::CallbackPromised(contact)
             | Event::CallerReached(contact)
             | Event::CallerReturned(contact)
+            | Event::ColleagueReleased(contact)
+            | Event::ContactTransferred { contact, .. }
             | Event::CallbackBegun { contact, .. }
             | Event::CallbackFailed { contact, .. }
             | Event::ContactMoved { contact, .. }

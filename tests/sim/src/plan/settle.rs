@@ -146,7 +146,7 @@ fn register(world: &mut World, agent: &str) -> bool {
     let target = PhoneTarget { contact_uri, transport: Transport::Udp, source, edge };
     let put = Command::PutBinding(PutBinding {
         tenant: TENANT,
-        agent: world.agent_id(agent),
+        phone: world.agent_id(agent).into(),
         target,
         call_id: format!("again-{now}"),
         cseq: 1,

@@ -118,8 +118,8 @@ impl World {
 
     /// Takes all bindings of an agent's phone back.
     pub fn unbind_phone(&mut self, agent: &str) {
-        let (agent, contact_uri) = (self.agent_id(agent), String::new());
-        self.command(Command::RemoveBinding { tenant: TENANT, agent, contact_uri })
+        let (phone, contact_uri) = (self.agent_id(agent).into(), String::new());
+        self.command(Command::RemoveBinding { tenant: TENANT, phone, contact_uri })
             .expect("the machine takes it");
     }
 

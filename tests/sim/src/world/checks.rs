@@ -282,7 +282,8 @@ fn bridged(world: &World, leg: &Leg, other: &Leg) -> Result<(), String> {
     let relay = relay.ok_or(format!("{id}: no relay {}", media.relay))?;
     let session = relay.sessions.get(&id).ok_or(format!("{id}: no session at {}", media.relay))?;
     match &session.spec.source {
-        Source::Peer { leg, relay, .. } if *leg == other.id && *relay == theirs.relay => {}
+        Source::Peers(peers) if matches!(&peers[..], [peer] if peer.leg == other.id && peer.relay == theirs.relay) =>
+            {}
         Source::Music if leg.role == LegRole::Caller && !hears(theirs.direction) => {}
         source => return Err(format!("{id}: the source is {source:?}, not {}", other.id)),
     }

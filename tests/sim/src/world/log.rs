@@ -192,7 +192,7 @@ pub fn endpoint(node: u64, port: u16) -> Endpoint {
 pub fn binding(agent: tandem_cluster::ids::AgentId, target: PhoneTarget) -> Command {
     Command::PutBinding(PutBinding {
         tenant: TENANT,
-        agent,
+        phone: agent.into(),
         target,
         call_id: "static".into(),
         cseq: 1,

@@ -161,7 +161,7 @@ impl World {
         let (leg, epoch, node) = (leg.id, leg.epoch, leg.owner.node.0);
         let process = self.nodes.get(&node).and_then(|node| node.process.as_ref());
         let Some(process) = process.map(|process| process.number) else { return };
-        let event = MediaEvent::Dtmf(key);
+        let event = MediaEvent::Dtmf { key, number: 0 };
         let input = NodeInput::Plain(Input::MediaEvent { leg, epoch, event });
         self.at(1, Ev::Node { node, process, input });
     }

@@ -9,16 +9,15 @@ use std::{
 use tandem_callcontrol::{
     CallControl,
     duties::Duties,
-    io::{AgentEntry, Grant, Input, Note, Now, Ticket},
+    io::{Grant, Input, Note, Now, Ticket},
     settings::{Settings, Trunk},
 };
 use tandem_cluster::{
     command::{Command, Envelope},
     ids::{Epoch, NodeId},
-    machine::Machine,
     seal::ClusterKey,
 };
-use tandem_routing::{entity::SiteState, name::Name, time::ClusterTime};
+use tandem_routing::{entity::SiteState, time::ClusterTime};
 use tandem_sip::{
     auth::Algorithm, auth::WallSeconds, dialog::session_timer::SessionTimerPolicy, identity::Trust,
     message::parse_datagram, prng::Prng, transaction::Flow,
@@ -27,7 +26,7 @@ use tandem_sip::{
 use super::{
     NodeInput,
     clock::Clock,
-    log::{TENANT, name, relay_record},
+    log::{name, relay_record},
     replica::{Disk, Replica},
 };
 
@@ -210,15 +209,4 @@ pub fn received(source: Flow, bytes: &[u8]) -> Input {
         Ok(message) => Input::Received { source, message },
         Err(failure) => Input::Malformed { source, failure: Box::new(failure) },
     }
-}
-
-/// What a registrar finds about an agent.
-pub fn look_up(machine: &Machine, user: &Name) -> Option<Box<AgentEntry>> {
-    let agent = machine.queue().agent_named(TENANT, user)?;
-    Some(Box::new(AgentEntry {
-        agent: agent.id,
-        tenant: agent.tenant,
-        credential: machine.credentials().get(&agent.id).cloned(),
-        bindings: machine.bindings_of(agent.id).into_iter().cloned().collect(),
-    }))
 }

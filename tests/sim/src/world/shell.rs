@@ -3,7 +3,7 @@
 
 use std::{collections::VecDeque, time::Duration};
 
-use tandem_callcontrol::io::{Input, LegState, NoOutcome, Output};
+use tandem_callcontrol::io::{AgentPin, Input, LegState, NoOutcome, Output, PhoneAccount};
 use tandem_cluster::{command::Command, ids::NodeId};
 use tandem_routing::time::{ClusterTime, Millis};
 
@@ -218,9 +218,13 @@ impl World {
             }
             Output::LookUp { ticket, user } => {
                 let running = self.nodes[&node].process.as_ref();
-                let agent =
-                    running.and_then(|running| node::look_up(&running.replica.machine, &user));
-                Some(Input::AgentFound { ticket, agent })
+                let account = running.and_then(|it| PhoneAccount::of(&it.replica.machine, &user));
+                Some(Input::PhoneFound { ticket, account })
+            }
+            Output::LookUpPin { ticket, tenant, number } => {
+                let running = self.nodes[&node].process.as_ref();
+                let pin = running.and_then(|it| AgentPin::of(&it.replica.machine, tenant, &number));
+                Some(Input::PinFound { ticket, pin })
             }
             Output::LookUpLeg { ticket, leg } => {
                 let running = self.nodes[&node].process.as_ref();

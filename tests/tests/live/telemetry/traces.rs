@@ -232,7 +232,7 @@ async fn nothing_planted_is_told() {
             .contains(CALLER)
     );
     for line in told.iter().flat_map(|text| text.lines()) {
-        for secret in [&CALLER[5..], NAME, WRONG_PASSWORD, PASSWORD, KEYS, "Dtmf('", "digit:"] {
+        for secret in [&CALLER[5..], NAME, WRONG_PASSWORD, PASSWORD, KEYS, "key: '", "digit:"] {
             assert!(!line.contains(secret), "{secret} is in: {line}");
         }
     }

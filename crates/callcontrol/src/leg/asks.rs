@@ -1,0 +1,129 @@
+//! Passes an agent's requests (keys, REFER) to the log, one at a time, and signals a refusal by a tone.
+
+use std::{collections::VecDeque, time::Instant};
+
+use tandem_cluster::{
+    conversation::{Ask, AskId, PhoneAsks, Refusal, Target},
+    leg::LegRole,
+};
+use tandem_routing::name::CallerNumber;
+use tandem_sip::message::StatusCode;
+
+use super::{Leg, TimerKind, facts::Fact, refer::Referral};
+use crate::{
+    core::Core,
+    io::{Note, Now},
+    limits::{ASK_WITHIN, ASKS_PER_LEG_MAX, TONE_LASTS},
+};
+
+/// What a leg's phone has asked for.
+#[derive(Debug, Default)]
+pub(crate) struct Asks {
+    /// Requests that the log has not decided, oldest first.
+    pub(crate) waiting: VecDeque<PhoneAsks>,
+    pub(crate) referral: Option<Box<Referral>>,
+    /// When the phone last got the result of a transfer, and which.
+    pub(crate) reported: Option<(Instant, StatusCode)>,
+    /// Until when the agent hears the tone of a refusal.
+    pub(crate) tone_until: Option<Instant>,
+}
+
+impl Leg {
+    /// True for the legs from which an agent can hold and transfer.
+    pub(crate) fn may_ask(&self) -> bool {
+        let role = self.view.as_ref().map(|view| view.leg.role);
+        self.is_established()
+            && matches!(role, Some(LegRole::Agent { .. } | LegRole::SecondCall { .. }))
+    }
+}
+
+impl Core {
+    /// What an agent dialled, with the number that it may be.
+    pub(crate) fn target(&self, dialled: &str) -> Target {
+        let number = self.settings.numbers.read(dialled).ok();
+        let number = number.map(|read| CallerNumber::new(read.number.expose())).unwrap_or_default();
+        Target::Dialled { text: CallerNumber::new(dialled), number }
+    }
+
+    pub(crate) fn ask(&mut self, now: Now, leg: &mut Leg, ask: Ask, id: AskId) {
+        if leg.asks.waiting.len() >= ASKS_PER_LEG_MAX {
+            return self.ask_failed(
+                now,
+                leg,
+                id,
+                StatusCode::SERVICE_UNAVAILABLE,
+                "too many requests wait".into(),
+            );
+        }
+        leg.asks.waiting.push_back(PhoneAsks { ask, id });
+        self.set_timer(leg.id, TimerKind::Ask, now.instant + ASK_WITHIN);
+        if leg.asks.waiting.len() == 1 {
+            self.tell(leg, Fact::Asks);
+        }
+    }
+
+    /// The log has decided the oldest request. The error has the status for a REFER and the reason.
+    pub(crate) fn ask_decided(
+        &mut self,
+        now: Now,
+        leg: &mut Leg,
+        result: Result<(), (StatusCode, String)>,
+    ) {
+        let Some(asked) = leg.asks.waiting.pop_front() else { return };
+        match (result, asked.id) {
+            (Ok(()), AskId::Refer(_)) => self.transfer_began(now, leg),
+            (Ok(()), AskId::Key(_)) => {}
+            (Err((status, why)), id) => self.ask_failed(now, leg, id, status, why),
+        }
+        if !leg.asks.waiting.is_empty() {
+            leg.facts.push_front(Fact::Asks);
+        }
+        self.settle_keys(leg);
+    }
+
+    /// Gives up on requests that found no quorum: a transfer that happened minutes later would surprise everybody.
+    pub(crate) fn asks_due(&mut self, now: Now, leg: &mut Leg) {
+        if leg.telling.as_ref().is_some_and(|telling| telling.fact == Fact::Asks) {
+            return self.set_timer(leg.id, TimerKind::Ask, now.instant + TONE_LASTS);
+        }
+        leg.facts.retain(|fact| *fact != Fact::Asks);
+        while let Some(asked) = leg.asks.waiting.pop_front() {
+            let why = "no quorum took it in time".into();
+            self.ask_failed(now, leg, asked.id, StatusCode::SERVICE_UNAVAILABLE, why);
+        }
+        self.settle_keys(leg);
+    }
+
+    fn ask_failed(&mut self, now: Now, leg: &mut Leg, id: AskId, status: StatusCode, why: String) {
+        self.note(Note::TransferRefused { leg: leg.id, why });
+        if let AskId::Refer(_) = id {
+            self.transfer_ended(now, leg, status);
+        }
+        self.play_refusal(now, leg);
+    }
+
+    pub(crate) fn play_refusal(&mut self, now: Now, leg: &mut Leg) {
+        if leg.is_established() {
+            leg.asks.tone_until = Some(now.instant + TONE_LASTS);
+            self.set_timer(leg.id, TimerKind::Tone, now.instant + TONE_LASTS);
+            self.sync_media(leg);
+        }
+    }
+}
+
+/// How SIP says a refusal.
+pub(crate) fn status_of(refusal: &Refusal) -> StatusCode {
+    match refusal {
+        Refusal::UnknownTarget => StatusCode::NOT_FOUND,
+        Refusal::ColleagueIsBusy(_) | Refusal::ThirdPartyIsThere => StatusCode::BUSY_HERE,
+        Refusal::Queue(_)
+        | Refusal::ColleagueHasNoPhone(_)
+        | Refusal::NotAnsweredYet
+        | Refusal::NoTrunk => StatusCode::TEMPORARILY_UNAVAILABLE,
+        // RFC 3891 section 3.
+        Refusal::NoThirdParty => StatusCode::CALL_OR_TRANSACTION_DOES_NOT_EXIST,
+        Refusal::NoConversation | Refusal::NotTheirCaller | Refusal::NumberIsNotAllowed(_) => {
+            StatusCode::FORBIDDEN
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! INVITEs from phones, which prove themselves as they do for REGISTER. Only an address that the phone has registered from
+//! is challenged, so a stranger learns nothing about users.
+
+use std::net::SocketAddr;
+
+use tandem_routing::name::Name;
+use tandem_sip::{
+    message::{Request, StatusCode},
+    text::SipText,
+    transaction::{Flow, ServerTx},
+};
+
+use super::{Open, OpenStage, Registrar, user_in};
+use crate::{
+    core::Core,
+    io::{Now, PhoneAccount},
+    limits::REGISTERS_OPEN_MAX,
+};
+
+/// An INVITE from a phone that has proved who it is.
+pub(crate) struct PhoneInvite {
+    pub(crate) server_tx: ServerTx,
+    pub(crate) request: Request,
+    pub(crate) source: Flow,
+    pub(crate) to_tag: SipText,
+    pub(crate) user: Name,
+    pub(crate) account: Box<PhoneAccount>,
+}
+
+impl Registrar {
+    /// False for a trunk's INVITE. Phones may be in a trunk's network, or behind its proxy.
+    pub(crate) fn may_be_a_phones(&self, core: &Core, request: &Request, source: &Flow) -> bool {
+        let from = source.remote.ip();
+        user_in(&request.from).is_some_and(|user| {
+            self.watch.has(&user, from) || core.settings.trunk_of(from).is_none()
+        })
+    }
+
+    pub(crate) fn invite(
+        &mut self,
+        core: &mut Core,
+        now: Now,
+        server_tx: ServerTx,
+        request: Request,
+        source: &Flow,
+        to_tag: &SipText,
+    ) {
+        match user_in(&request.from).filter(|_| self.open.len() < REGISTERS_OPEN_MAX) {
+            Some(user) => {
+                let stage = OpenStage::Inviting(to_tag.clone());
+                self.look_up(core, Open { server_tx, request, source: *source, user, stage });
+            }
+            None => core.refuse_busy(now, server_tx, "too many phones wait for this node"),
+        }
+    }
+
+    /// The phone that an INVITE names was looked up. Answers unless the INVITE is authentic.
+    pub(super) fn inviter_found(
+        &mut self,
+        core: &mut Core,
+        now: Now,
+        open: Open,
+        to_tag: SipText,
+        account: Option<Box<PhoneAccount>>,
+    ) -> Option<PhoneInvite> {
+        let from = open.source.remote.ip();
+        let is_from = |source: &str| source.parse::<SocketAddr>().is_ok_and(|at| at.ip() == from);
+        let account =
+            account.filter(|it| it.bindings.iter().any(|row| is_from(&row.target.source)));
+        let Some(account) = account else {
+            core.refuse_call(now, open.server_tx, StatusCode::FORBIDDEN, "not a trunk");
+            return None;
+        };
+        self.authentic(core, now, &open, account.credential.as_ref())?;
+        let Open { server_tx, request, source, user, .. } = open;
+        Some(PhoneInvite { server_tx, request, source, to_tag, user, account })
+    }
+}

@@ -1,0 +1,424 @@
+//! What an agent's requests do: hold, consult, join, transfer. `parties` has what follows when a third party answers
+//! or a party leaves.
+
+use tandem_routing::{
+    Destination, Hold,
+    command::{Event, Rejection as QueueRejection},
+    entity::{Channel, ContactState, EndReason, WorkState},
+    limits::{CALLBACK_DIGITS_MAX, CALLBACK_DIGITS_MIN, OFFER_BACKSTOP_MS},
+    name::{CallerNumber, Name},
+    time::Millis,
+};
+
+use super::callbacks::OutgoingCall;
+use crate::{
+    command::{LegFact, Outcome, Rejection, Reply},
+    conversation::{
+        Ask, AskId, Conversation, Done, Party, PhoneAsks, Purpose, Refusal, SecondCall, Stage,
+        Target, Third,
+    },
+    ids::{AgentId, ContactId, LegEpoch, LegId, QueueId, TenantId},
+    leg::{Control, EndCause, Leg, LegPhase, LegRole, Owner},
+    machine::Machine,
+    records::Records,
+};
+
+/// A target, looked up.
+enum Found {
+    Agent(AgentId),
+    Queue(Destination),
+    Outside(CallerNumber),
+}
+
+/// A call in which an agent talks.
+struct Call {
+    contact: ContactId,
+    tenant: TenantId,
+    queue: QueueId,
+    agent: AgentId,
+    /// The owner of the agent's leg.
+    owner: Owner,
+}
+
+impl Machine {
+    /// An operator or application asks, for a contact's agent.
+    pub(crate) fn converse(
+        &mut self,
+        contact: ContactId,
+        ask: &Ask,
+        events: &mut Vec<Event>,
+    ) -> Outcome {
+        self.queue
+            .contacts()
+            .get(&contact)
+            .ok_or(Rejection::Queue(QueueRejection::ContactMustBeLive(contact)))?;
+        self.carry_out(contact, ask, events).map_err(Rejection::Conversation)?;
+        Ok(Reply::Done)
+    }
+
+    /// An agent's phone asks, by keys or REFER. A refusal is a reply here, because the log remembers the request.
+    pub(crate) fn leg_asks(
+        &mut self,
+        proposer: Owner,
+        fact: &LegFact<Box<PhoneAsks>>,
+        events: &mut Vec<Event>,
+    ) -> Outcome {
+        let leg = self.owned(proposer, fact)?;
+        let (contact, role) = (leg.contact, leg.role);
+        if leg.phase != LegPhase::Active {
+            return Err(Rejection::LegPhaseMustFit { leg: fact.leg });
+        }
+        let is_main = self.agents_leg(contact).is_some_and(|main| main.id == fact.leg);
+        if !is_main && !matches!(role, LegRole::SecondCall { .. }) {
+            return Ok(Reply::Refused(Refusal::NotTheirCaller));
+        }
+        if !self.note_ask(contact, fact.leg, fact.fact.id) {
+            return Ok(Reply::Done);
+        }
+        Ok(match self.carry_out(contact, &fact.fact.ask, events) {
+            Ok(()) => Reply::Done,
+            Err(refusal) => {
+                if let AskId::Refer(cseq) = fact.fact.id {
+                    self.update_conversation(contact, |row| row.done.failed_cseq = cseq);
+                }
+                Reply::Refused(refusal)
+            }
+        })
+    }
+
+    /// Remembers a request from a phone. False when it was carried out before.
+    fn note_ask(&mut self, contact: ContactId, leg: LegId, id: AskId) -> bool {
+        let known = self.conversations.get(&contact).map(|row| row.done);
+        let before =
+            known.filter(|done| done.leg == leg).unwrap_or(Done { leg, ..Done::default() });
+        let done = match id {
+            AskId::Key(0) => before,
+            AskId::Key(key) if key > before.key => Done { key, ..before },
+            AskId::Refer(cseq) if cseq > before.cseq => Done { cseq, ..before },
+            AskId::Key(_) | AskId::Refer(_) => return false,
+        };
+        self.update_conversation(contact, |row| row.done = done);
+        true
+    }
+
+    /// An agent's phone calls a third party while it holds the caller.
+    pub(crate) fn admit_second_call(
+        &mut self,
+        proposer: Owner,
+        second: &SecondCall,
+        events: &mut Vec<Event>,
+    ) -> Outcome {
+        self.check_new_leg(second.leg, &second.dialog)?;
+        let call = self.call_of_agent(second.agent).map_err(Rejection::Conversation)?;
+        let found = self.find(&call, &second.target);
+        let party = found.and_then(|found| self.call_third(&call, found, Purpose::Consult, events));
+        let party = party.map_err(Rejection::Conversation)?;
+        self.insert_leg(Leg {
+            id: second.leg,
+            tenant: call.tenant,
+            contact: call.contact,
+            role: LegRole::SecondCall { agent: second.agent },
+            owner: proposer,
+            epoch: LegEpoch(1),
+            control: Control::Held,
+            phase: LegPhase::Active,
+            invitation: None,
+            records: Records::new(Some(&second.dialog), Some(&second.media)),
+        });
+        let third = Third { party, purpose: Purpose::Consult, second_call: Some(second.leg) };
+        self.set_stage(call.contact, Stage::Third(third));
+        Ok(Reply::CallAdmitted { contact: call.contact })
+    }
+
+    fn call_of_agent(&self, agent: AgentId) -> Result<Call, Refusal> {
+        let work = self.queue.agents().get(&agent).map(|row| &row.work);
+        let Some(WorkState::Busy(contact)) = work else {
+            return Err(Refusal::NoConversation);
+        };
+        Some(self.call(*contact)?).filter(|call| call.agent == agent).ok_or(Refusal::NotTheirCaller)
+    }
+
+    fn call(&self, id: ContactId) -> Result<Call, Refusal> {
+        let contact = self.queue.contacts().get(&id).filter(|row| row.channel == Channel::Voice);
+        let leg = self.agents_leg(id).filter(|_| self.callers_leg(id).is_some());
+        match (contact, leg) {
+            (Some(contact), Some(Leg { role: LegRole::Agent { agent, .. }, owner, .. })) => {
+                let (tenant, queue) = (contact.tenant, contact.queue);
+                Ok(Call { contact: id, tenant, queue, agent: *agent, owner: *owner })
+            }
+            _ => Err(Refusal::NoConversation),
+        }
+    }
+
+    fn carry_out(
+        &mut self,
+        id: ContactId,
+        ask: &Ask,
+        events: &mut Vec<Event>,
+    ) -> Result<(), Refusal> {
+        let call = self.call(id)?;
+        let third = self.third_of(id);
+        match (ask, third) {
+            (Ask::Hold, None) => self.set_stage(id, Stage::Holding),
+            (Ask::Hold, Some(third @ Third { purpose: Purpose::ThreeWay, .. })) => {
+                self.set_stage(id, Stage::Third(Third { purpose: Purpose::Consult, ..third }));
+            }
+            // The caller is on hold already.
+            (Ask::Hold, Some(_)) => {}
+            (Ask::Resume, _) => self.dismiss_third(id, EndCause::PeerHungUp, events),
+            (Ask::Transfer(target), _) => match self.find(&call, target)? {
+                Found::Queue(to) => self.transfer_to_queue(id, &to, events)?,
+                found => self.begin_third(&call, found, Purpose::Transfer, events)?,
+            },
+            (Ask::Consult(target), _) => {
+                let found = self.find(&call, target)?;
+                self.begin_third(&call, found, Purpose::Consult, events)?;
+            }
+            (Ask::Join, Some(third @ Third { party: Party::Answered(_), .. })) => {
+                self.set_stage(id, Stage::Third(Third { purpose: Purpose::ThreeWay, ..third }));
+            }
+            (Ask::Join, Some(_)) => return Err(Refusal::NotAnsweredYet),
+            (Ask::Replace { call_id }, Some(third)) if self.is_agents_call(id, third, call_id) => {
+                self.complete(id, third, events)?;
+            }
+            (Ask::Complete, Some(third)) => self.complete(id, third, events)?,
+            (Ask::Join | Ask::Complete | Ask::Replace { .. }, _) => {
+                return Err(Refusal::NoThirdParty);
+            }
+        }
+        Ok(())
+    }
+
+    /// True when the agent has two calls and one of them has this Call-ID. Phones send the REFER in either.
+    fn is_agents_call(&self, id: ContactId, third: Third, call_id: &str) -> bool {
+        let Some(second) = third.second_call.and_then(|leg| self.legs.get(&leg)) else {
+            return false;
+        };
+        let mut dialogs = self.agents_leg(id).into_iter().chain([second]).filter_map(Leg::dialog);
+        dialogs.any(|dialog| dialog.call_id == call_id)
+    }
+
+    /// Looks a target up, for a call without a third party.
+    fn find(&self, call: &Call, target: &Target) -> Result<Found, Refusal> {
+        if self.third_of(call.contact).is_some() {
+            return Err(Refusal::ThirdPartyIsThere);
+        }
+        // An agent who serves another tenant's queue has their colleagues at home.
+        let home = self.queue.agents().get(&call.agent).map_or(call.tenant, |row| row.tenant);
+        let agent =
+            |name: &Name| self.queue.agent_named(home, name).map(|row| Found::Agent(row.id));
+        let queue = |name: &Name| {
+            self.queue
+                .queue_named(call.tenant, name)
+                .map(|row| Found::Queue(Destination::queue(row)))
+        };
+        let (text, number) = match target {
+            Target::Agent(name) => {
+                return agent(name)
+                    .ok_or(Refusal::Queue(QueueRejection::AgentMustExist(name.clone())));
+            }
+            Target::Queue(name) => {
+                return queue(name)
+                    .ok_or(Refusal::Queue(QueueRejection::QueueMustExist(name.clone())));
+            }
+            Target::Dialled { text, number } => (text.expose(), number),
+        };
+        let name: Option<Name> = text.parse().ok();
+        let own_number = |name: &Name| {
+            let row = self.queue.numbers().get(name).filter(|row| row.tenant == call.tenant);
+            row.map(|row| Found::Queue(Destination::number(row)))
+        };
+        (self.queue.agent_numbered(home, text).map(|row| Found::Agent(row.id)))
+            .or_else(|| name.as_ref().and_then(own_number))
+            .or_else(|| number.expose().parse().ok().as_ref().and_then(own_number))
+            .or_else(|| name.as_ref().and_then(agent))
+            .or_else(|| name.as_ref().and_then(queue))
+            .map_or_else(|| self.outside(call, number), Ok)
+    }
+
+    /// An outside number, if the contact's queue allows it. Otherwise any agent's phone could run up a bill.
+    fn outside(&self, call: &Call, number: &CallerNumber) -> Result<Found, Refusal> {
+        let digits = number.expose().strip_prefix('+').unwrap_or(number.expose());
+        let is_number = (CALLBACK_DIGITS_MIN..=CALLBACK_DIGITS_MAX).contains(&digits.len())
+            && digits.bytes().all(|digit| digit.is_ascii_digit());
+        let queue = self.queue.queues().get(&call.queue).filter(|_| is_number);
+        let queue = queue.ok_or(Refusal::UnknownTarget)?;
+        if self.queue.allows_outside(queue, number.expose()) {
+            Ok(Found::Outside(number.clone()))
+        } else {
+            Err(Refusal::NumberIsNotAllowed(queue.name.clone()))
+        }
+    }
+
+    fn begin_third(
+        &mut self,
+        call: &Call,
+        found: Found,
+        purpose: Purpose,
+        events: &mut Vec<Event>,
+    ) -> Result<(), Refusal> {
+        let party = self.call_third(call, found, purpose, events)?;
+        self.set_stage(call.contact, Stage::Third(Third { party, purpose, second_call: None }));
+        Ok(())
+    }
+
+    fn call_third(
+        &mut self,
+        call: &Call,
+        found: Found,
+        purpose: Purpose,
+        events: &mut Vec<Event>,
+    ) -> Result<Party, Refusal> {
+        let leg = match found {
+            Found::Queue(to) => {
+                let waiting = self.queue.wait_for_colleague(self.group, call.contact, &to, events);
+                return waiting.map(Party::Queued).map_err(Refusal::Queue);
+            }
+            Found::Agent(colleague) => self.call_colleague(call, colleague, purpose, events)?,
+            Found::Outside(number) => self.call_outside(call, number).ok_or(Refusal::NoTrunk)?,
+        };
+        let ring = self.legs.get(&leg).map_or(Millis(0), |leg| self.ring_time(leg));
+        Ok(Party::Ringing { leg, until: self.queue.now() + ring + Millis(OFFER_BACKSTOP_MS) })
+    }
+
+    fn call_colleague(
+        &mut self,
+        call: &Call,
+        id: AgentId,
+        purpose: Purpose,
+        events: &mut Vec<Event>,
+    ) -> Result<LegId, Refusal> {
+        let agents = self.queue.agents();
+        let rows =
+            (agents.get(&id), agents.get(&call.agent), self.queue.contacts().get(&call.contact));
+        let (Some(colleague), Some(agent), Some(contact)) = rows else {
+            return Err(Refusal::NoConversation);
+        };
+        if !colleague.has_room(Channel::Voice) {
+            return Err(Refusal::ColleagueIsBusy(colleague.name.clone()));
+        }
+        // The display names the one whom the colleague will hear first.
+        let caller = match purpose {
+            Purpose::Transfer => contact.caller.clone(),
+            Purpose::Consult | Purpose::ThreeWay => CallerNumber::new(agent.name.as_str()),
+        };
+        let invitation = self.invitation(colleague, caller, contact.called.clone());
+        let invitation = invitation.ok_or(Refusal::ColleagueHasNoPhone(colleague.name.clone()))?;
+        let tenant = colleague.tenant;
+        let offer = self.queue.call_colleague(call.contact, id, events);
+        Ok(self.ring_agent(tenant, call.contact, LegRole::Agent { agent: id, offer }, invitation))
+    }
+
+    fn call_outside(&mut self, call: &Call, number: CallerNumber) -> Option<LegId> {
+        let agent = self.queue.agents().get(&call.agent)?;
+        self.dial_out(OutgoingCall {
+            tenant: call.tenant,
+            contact: call.contact,
+            role: LegRole::Outside,
+            number,
+            shown: self.queue.contacts().get(&call.contact)?.called.clone(),
+            agent: agent.name.clone(),
+            site: agent.site,
+            near: Some(call.owner),
+        })
+    }
+
+    /// Gives the caller to the third party: now, or when they answer.
+    pub(super) fn complete(
+        &mut self,
+        id: ContactId,
+        third: Third,
+        events: &mut Vec<Event>,
+    ) -> Result<(), Refusal> {
+        match third.party {
+            Party::Queued(waiting) => {
+                let waiting = self.queue.contacts().get(&waiting).ok_or(Refusal::NoThirdParty)?;
+                self.transfer_to_queue(id, &Destination::of(waiting), events)?;
+            }
+            Party::Ringing { .. } => {
+                self.set_stage(id, Stage::Third(Third { purpose: Purpose::Transfer, ..third }));
+            }
+            Party::Answered(leg) => self.transfer_to_party(id, leg, events),
+        }
+        Ok(())
+    }
+
+    fn transfer_to_queue(
+        &mut self,
+        id: ContactId,
+        to: &Destination,
+        events: &mut Vec<Event>,
+    ) -> Result<(), Refusal> {
+        let caller = self.caller_leg(id);
+        self.queue.transfer_to_queue(id, to, caller, events).map_err(Refusal::Queue)?;
+        self.end_agent_legs(id, EndCause::Transferred);
+        self.close_conversation(id, events);
+        Ok(())
+    }
+
+    /// Gives the caller to a third party who has answered.
+    pub(super) fn transfer_to_party(
+        &mut self,
+        id: ContactId,
+        party: LegId,
+        events: &mut Vec<Event>,
+    ) {
+        let leaves = |leg: &&Leg| leg.role != LegRole::Caller && leg.id != party;
+        let leaving: Vec<LegId> = self.legs_of(id).filter(leaves).map(|leg| leg.id).collect();
+        leaving.into_iter().for_each(|leg| self.end_leg(leg, EndCause::Transferred));
+        if self.legs.get(&party).is_some_and(|leg| leg.role == LegRole::Outside) {
+            self.set_stage(id, Stage::Outside(party));
+            self.end_contact(id, EndReason::Transferred, events);
+        } else {
+            self.close_conversation(id, events);
+            self.queue.transfer_to_colleague(id, events);
+            self.follow_hold(id);
+        }
+    }
+
+    // --- rows ------------------------------------------------------------------------------------------
+
+    pub(crate) fn third_of(&self, contact: ContactId) -> Option<Third> {
+        self.conversations.get(&contact)?.third()
+    }
+
+    /// The established leg of the agent who has a contact.
+    pub(crate) fn agents_leg(&self, contact: ContactId) -> Option<&Leg> {
+        let ContactState::Connected { offer, .. } = self.queue.contacts().get(&contact)?.state
+        else {
+            return None;
+        };
+        let leg = self.legs.get(self.index.leg_by_offer.get(&offer)?)?;
+        (leg.phase == LegPhase::Active).then_some(leg)
+    }
+
+    pub(super) fn set_stage(&mut self, contact: ContactId, stage: Stage) {
+        self.update_conversation(contact, |row| row.stage = stage);
+        self.follow_hold(contact);
+    }
+
+    /// Changes the row of a live contact's conversation, which it creates if there is none.
+    pub(super) fn update_conversation(
+        &mut self,
+        contact: ContactId,
+        change: impl FnOnce(&mut Conversation),
+    ) {
+        let fresh = || {
+            let tenant = self.queue.contacts().get(&contact)?.tenant;
+            Some(Conversation { contact, tenant, stage: Stage::Talking, done: Done::default() })
+        };
+        let Some(mut row) = self.conversations.get(&contact).cloned().or_else(fresh) else {
+            return;
+        };
+        self.index.remove_conversation(&row);
+        change(&mut row);
+        self.index.add_conversation(&row);
+        self.conversations.insert(row);
+    }
+
+    /// Tells the queue whether a caller is on hold, for statistics and supervisors.
+    pub(super) fn follow_hold(&mut self, contact: ContactId) {
+        let hold = if self.is_on_hold(contact) { Hold::Begins } else { Hold::Ends };
+        self.queue.set_hold(contact, hold);
+    }
+}

@@ -1,0 +1,216 @@
+//! What follows when a third party answers, or when a party leaves a conversation. Invariant S3 rests here: the caller
+//! always has somebody who can hear them, or a place in line.
+
+use tandem_routing::{AgentPhone, command::Event, entity::EndReason};
+
+use super::legs::renew;
+use crate::{
+    command::{Answered, LegEnd, Outcome, Rejection, Reply},
+    conversation::{Party, Purpose, Stage, Third},
+    ids::{ContactId, LegId, OfferNumber},
+    leg::{EndCause, EndingFrom, Leg, LegPhase, LegRole},
+    machine::Machine,
+};
+
+impl Machine {
+    /// True for the leg of a colleague or outside party whose phone rings.
+    pub(crate) fn rings_as_third(&self, leg: &Leg) -> bool {
+        let party = self.third_of(leg.contact).map(|third| third.party);
+        matches!(party, Some(Party::Ringing { leg: rings, .. }) if rings == leg.id)
+    }
+
+    /// A third party's phone was answered. The dialog is stored even if that is too late, so that it can be ended.
+    pub(super) fn third_answered(
+        &mut self,
+        leg: &Leg,
+        answered: &Answered,
+        events: &mut Vec<Event>,
+    ) -> Outcome {
+        let phase = match leg.phase {
+            LegPhase::Inviting => LegPhase::Active,
+            LegPhase::Ending { from: EndingFrom::Inviting, cause } => {
+                LegPhase::Ending { from: EndingFrom::Active, cause }
+            }
+            LegPhase::Active | LegPhase::Ending { .. } => {
+                return Err(Rejection::LegPhaseMustFit { leg: leg.id });
+            }
+        };
+        let third = self.third_of(leg.contact).filter(|_| self.rings_as_third(leg));
+        self.update_leg(leg.id, |row| {
+            renew(&mut row.records, &answered.dialog);
+            row.records.set_media(&answered.media);
+            row.phase = phase;
+        });
+        let Some(third) = third else { return Ok(Reply::AnsweredTooLate) };
+        self.queue.colleague_answered(leg.contact, events);
+        match third.purpose {
+            Purpose::Transfer => self.transfer_to_party(leg.contact, leg.id, events),
+            Purpose::Consult | Purpose::ThreeWay => {
+                self.set_stage(
+                    leg.contact,
+                    Stage::Third(Third { party: Party::Answered(leg.id), ..third }),
+                );
+            }
+        }
+        Ok(Reply::Done)
+    }
+
+    /// An agent has answered a contact. If that one waited for a consultation, they become the colleague.
+    pub(super) fn colleague_found(
+        &mut self,
+        waited: ContactId,
+        offer: OfferNumber,
+        events: &mut Vec<Event>,
+    ) {
+        let Some(&contact) = self.index.consultations.get(&waited) else { return };
+        let (Some(third), Some(&leg)) =
+            (self.third_of(contact), self.index.leg_by_offer.get(&offer))
+        else {
+            return;
+        };
+        self.update_leg(leg, |row| row.contact = contact);
+        self.set_stage(contact, Stage::Third(Third { party: Party::Answered(leg), ..third }));
+        self.queue.take_colleague(waited, contact, events);
+    }
+
+    /// A leg that the log had not ended is gone. True when that is settled here; false leaves it to the rules for a
+    /// caller and one agent.
+    pub(super) fn party_left(&mut self, leg: &Leg, how: LegEnd, events: &mut Vec<Event>) -> bool {
+        let id = leg.contact;
+        let Some(conversation) = self.conversations.get(&id) else { return false };
+        let third = match conversation.stage {
+            Stage::Third(third) if leg.role != LegRole::Caller => third,
+            Stage::Outside(_) => {
+                let cause = if how == LegEnd::PeerHungUp {
+                    EndCause::PeerHungUp
+                } else {
+                    EndCause::PeerLost
+                };
+                self.end_legs(id, cause);
+                self.close_conversation(id, events);
+                return true;
+            }
+            // Some phones hang up when their transfer fails.
+            Stage::Talking | Stage::Holding
+                if how == LegEnd::HeardNobody && conversation.done.failed_cseq > 0 =>
+            {
+                self.requeue(id, AgentPhone::LeftForTransfer, events);
+                return true;
+            }
+            Stage::Talking | Stage::Holding | Stage::Third(_) => return false,
+        };
+        if third.party.leg() == Some(leg.id) {
+            self.third_failed(id, events);
+        } else if third.second_call == Some(leg.id) {
+            self.second_call_ended(id, Third { second_call: None, ..third }, how, events);
+        } else {
+            return self.agent_left(id, third, how, events);
+        }
+        true
+    }
+
+    fn second_call_ended(
+        &mut self,
+        id: ContactId,
+        third: Third,
+        how: LegEnd,
+        events: &mut Vec<Event>,
+    ) {
+        match (third.purpose, third.party) {
+            (Purpose::Consult, _) => self.dismiss_third(id, EndCause::PeerHungUp, events),
+            (Purpose::ThreeWay, Party::Answered(party)) if how == LegEnd::PeerHungUp => {
+                self.transfer_to_party(id, party, events);
+            }
+            (Purpose::ThreeWay | Purpose::Transfer, _) => self.set_stage(id, Stage::Third(third)),
+        }
+    }
+
+    /// An agent who hangs up completes the transfer. One who is cut off does not: the caller must not end up with
+    /// somebody who was only asked for advice.
+    fn agent_left(
+        &mut self,
+        id: ContactId,
+        third: Third,
+        how: LegEnd,
+        events: &mut Vec<Event>,
+    ) -> bool {
+        let hung_up = matches!(how, LegEnd::PeerHungUp | LegEnd::HeardNobody);
+        let completes = match third.purpose {
+            Purpose::Transfer => return true,
+            // A phone with two calls shows the caller as one of them, and the agent has ended that one.
+            Purpose::Consult => hung_up && third.second_call.is_none(),
+            Purpose::ThreeWay => hung_up || self.queue.colleagues().contains(&id),
+        };
+        if !completes {
+            self.end_third(id, EndCause::PeerLost, events);
+            return false;
+        }
+        if self.complete(id, third, events).is_err() {
+            self.requeue(id, AgentPhone::LeftForTransfer, events);
+        }
+        true
+    }
+
+    /// The third party was not reached, or has left. The caller returns to the agent.
+    pub(super) fn third_failed(&mut self, id: ContactId, events: &mut Vec<Event>) {
+        if self.third_of(id).is_some() {
+            self.dismiss_third(id, EndCause::NotAnswered, events);
+        }
+    }
+
+    /// Returns the caller to the agent, whose phone rings again if they have hung up.
+    pub(super) fn dismiss_third(
+        &mut self,
+        id: ContactId,
+        cause: EndCause,
+        events: &mut Vec<Event>,
+    ) {
+        self.end_third(id, cause, events);
+        if self.agents_leg(id).is_none() {
+            self.requeue(id, AgentPhone::LeftForTransfer, events);
+        }
+    }
+
+    fn end_third(&mut self, id: ContactId, cause: EndCause, events: &mut Vec<Event>) {
+        let third = self.third_of(id);
+        self.set_stage(id, Stage::Talking);
+        let Some(third) = third else { return };
+        self.update_conversation(id, |row| row.done.failed_cseq = row.done.cseq);
+        for leg in third.party.leg().into_iter().chain(third.second_call) {
+            self.end_leg(leg, cause);
+        }
+        self.leave_line(third, events);
+        self.queue.dismiss_colleague(id, events);
+    }
+
+    /// Forgets a conversation. Its legs are left to the caller of this function.
+    pub(crate) fn close_conversation(&mut self, id: ContactId, events: &mut Vec<Event>) {
+        let Some(row) = self.conversations.remove(&id).cloned() else { return };
+        self.index.remove_conversation(&row);
+        if let Some(third) = row.third() {
+            self.leave_line(third, events);
+        }
+    }
+
+    fn leave_line(&mut self, third: Third, events: &mut Vec<Event>) {
+        if let Party::Queued(waiting) = third.party
+            && self.queue.contacts().contains(&waiting)
+        {
+            self.end_contact(waiting, EndReason::Consultation, events);
+        }
+    }
+
+    /// A contact has ended, which may have been a conversation's or have waited for a consultation.
+    pub(super) fn conversation_ended(&mut self, id: ContactId, events: &mut Vec<Event>) {
+        match self.index.consultations.get(&id) {
+            Some(&served) => self.third_failed(served, events),
+            None => self.close_conversation(id, events),
+        }
+    }
+
+    /// Tells the owners to end all legs of a contact.
+    pub(crate) fn end_legs(&mut self, contact: ContactId, cause: EndCause) {
+        let legs: Vec<LegId> = self.legs_of(contact).map(|leg| leg.id).collect();
+        legs.into_iter().for_each(|leg| self.end_leg(leg, cause));
+    }
+}

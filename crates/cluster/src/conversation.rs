@@ -1,0 +1,227 @@
+//! Conversations: what an agent does with a caller besides talking. They hold the caller, consult a third party, join
+//! all three, or transfer the caller (DESIGN section 3, `docs/operating/transfers.md`).
+//!
+//! A contact gets a row here with its agent's first request. `apply/conversations` changes the row, and `hearing`
+//! derives from it whom each leg hears.
+
+use std::fmt::Debug;
+
+use serde::{Deserialize, Serialize};
+use tandem_routing::{
+    command::Rejection as QueueRejection,
+    entity::contact_bytes,
+    name::{CallerNumber, Name},
+    row_map::Ordered,
+    table::{Row, TableTag},
+    time::ClusterTime,
+};
+
+use crate::{
+    ids::{AgentId, ContactId, LegId, TenantId},
+    leg::{DialogRecord, MediaRecord},
+};
+
+/// The machine version that brought conversations.
+pub const CONVERSATIONS_SINCE: u16 = 6;
+
+/// A call whose agent has asked for something.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Conversation {
+    pub contact: ContactId,
+    pub tenant: TenantId,
+    pub stage: Stage,
+    /// The agent's last requests from their phone, so that a repeated one has no effect.
+    pub done: Done,
+}
+
+/// What goes on in a conversation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Stage {
+    /// Agent and caller talk, unless the agent's phone holds the call.
+    Talking,
+    /// The caller is on hold by a command.
+    Holding,
+    /// The agent has called a third party.
+    Third(Third),
+    /// The caller talks with this outside party. The agent has left, and the contact has ended.
+    Outside(LegId),
+}
+
+/// A third party, and why they were called.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Third {
+    pub party: Party,
+    pub purpose: Purpose,
+    /// The leg on which the agent talks with them, if their phone made a call of its own for that.
+    pub second_call: Option<LegId>,
+}
+
+/// How far a third party is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Party {
+    /// The agent waits in a queue, as this contact.
+    Queued(ContactId),
+    /// A phone rings. The log gives up at `until`, should nobody report.
+    Ringing {
+        leg: LegId,
+        until: ClusterTime,
+    },
+    Answered(LegId),
+}
+
+/// See [`Third`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Purpose {
+    /// The agent talks with them, and the caller hears music.
+    Consult,
+    /// All three hear each other.
+    ThreeWay,
+    /// They get the caller when they answer.
+    Transfer,
+}
+
+/// See [`Conversation::done`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Done {
+    /// The agent's leg, to which the numbers belong.
+    pub leg: LegId,
+    pub key: u64,
+    pub cseq: u32,
+    /// The CSeq of the last REFER that came to nothing.
+    pub failed_cseq: u32,
+}
+
+impl Conversation {
+    /// The third party, while the agent has one.
+    #[must_use]
+    pub fn third(&self) -> Option<Third> {
+        match self.stage {
+            Stage::Third(third) => Some(third),
+            Stage::Talking | Stage::Holding | Stage::Outside(_) => None,
+        }
+    }
+}
+
+impl Party {
+    /// Their leg, once they have one.
+    #[must_use]
+    pub fn leg(self) -> Option<LegId> {
+        match self {
+            Self::Queued(_) => None,
+            Self::Ringing { leg, .. } | Self::Answered(leg) => Some(leg),
+        }
+    }
+}
+
+impl Row for Conversation {
+    type Key = ContactId;
+    type RowMap<V: Clone + Debug> = Ordered<ContactId, V>;
+    const TABLE: TableTag = TableTag::Conversation;
+    const VERSION: u8 = 1;
+
+    fn key(&self) -> ContactId {
+        self.contact
+    }
+    fn tenant(&self) -> TenantId {
+        self.tenant
+    }
+    fn write_key(id: &ContactId, to: &mut Vec<u8>) {
+        to.extend_from_slice(&contact_bytes(*id));
+    }
+}
+
+/// What an agent, or an operator for them, asks. Appended to, never reordered.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Ask {
+    /// Puts the caller on hold. A three-way call becomes a consultation.
+    Hold,
+    /// Returns to the caller: ends a hold, and hangs up on a third party.
+    Resume,
+    /// Transfers the caller without a consultation.
+    Transfer(Target),
+    Consult(Target),
+    /// Makes a consultation a three-way call.
+    Join,
+    /// Gives the caller to the third party.
+    Complete,
+    /// The same by REFER with Replaces (RFC 3891), which names the agent's other call.
+    Replace {
+        call_id: String,
+    },
+}
+
+/// Whom an agent calls. Appended to, never reordered.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Target {
+    Agent(Name),
+    Queue(Name),
+    /// The first that exists: an agent's number, a number of the center, an agent's name, a queue's name. Otherwise an
+    /// outside number.
+    Dialled {
+        text: CallerNumber,
+        /// The same as a phone number in international form; withheld if it is none.
+        number: CallerNumber,
+    },
+}
+
+/// A request from an agent's phone.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PhoneAsks {
+    pub ask: Ask,
+    pub id: AskId,
+}
+
+/// Names a request from a phone. Each kind rises within a leg.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AskId {
+    /// The relay's number for the last key; 0 from a relay that does not number keys.
+    Key(u64),
+    /// The CSeq of a REFER.
+    Refer(u32),
+}
+
+/// An agent's phone has made a second call, to consult.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SecondCall {
+    /// From the proposer's reserved block.
+    pub leg: LegId,
+    pub agent: AgentId,
+    pub target: Target,
+    /// The dialog and media as they will be when the 200 is sent.
+    pub dialog: DialogRecord,
+    pub media: MediaRecord,
+}
+
+/// Why a request was not carried out. The caller stays where they were. Appended to, never reordered.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum Refusal {
+    #[error(transparent)]
+    Queue(QueueRejection),
+    #[error(
+        "the contact is not a call in which an agent talks; `tandem contact list` shows its state"
+    )]
+    NoConversation,
+    #[error("only the agent who has the caller may do this, not their colleague")]
+    NotTheirCaller,
+    #[error(
+        "the agent has called a third party already; return to the caller first (`tandem contact resume`)"
+    )]
+    ThirdPartyIsThere,
+    #[error("the agent consults nobody; begin with `tandem contact consult`, or name a target")]
+    NoThirdParty,
+    #[error("the third party has not answered yet; try again when they have")]
+    NotAnsweredYet,
+    #[error("agent {0} is in a call or has no room for one; try later, or transfer to a queue")]
+    ColleagueIsBusy(Name),
+    #[error("agent {0} has no registered phone; `tandem agent list` shows who has")]
+    ColleagueHasNoPhone(Name),
+    #[error("this is no agent, queue or number of the center, and no phone number")]
+    UnknownTarget,
+    #[error(
+        "callers of queue {0} may not be transferred to this number; allow its prefix with \
+         `tandem queue set {0} --outside-number PREFIX`"
+    )]
+    NumberIsNotAllowed(Name),
+    #[error("no running node has a trunk for outgoing calls (docs/operating/transfers.md)")]
+    NoTrunk,
+}

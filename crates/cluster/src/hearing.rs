@@ -1,0 +1,92 @@
+//! Whom each party of a conversation hears. The relay of each leg mixes these sources, so no central mixer can fail.
+//!
+//! |stage|caller|agent|third party|
+//! |---|---|---|---|
+//! |holding|music|silence||
+//! |third party rings or is waited for|music|ring-back, early media or music||
+//! |consultation|music|third party|agent|
+//! |three-way|agent, third party|caller, third party|caller, agent|
+//! |outside|third party||caller|
+//!
+//! If the agent's phone made a second call, it consults on that leg. Its first leg then stays bridged with the caller, and
+//! the phone itself holds or resumes that call.
+
+use crate::{
+    conversation::{Party, Purpose, Stage, Third},
+    ids::{ContactId, LegId},
+    leg::{Leg, LegRole, MediaDirection},
+    machine::Machine,
+    view::{Bridge, Goal},
+};
+
+impl Machine {
+    /// The goal of an established leg; `None` when its caller and agent simply talk.
+    pub(crate) fn conversation_goal(&self, leg: &Leg) -> Option<Goal> {
+        let is_caller = leg.role == LegRole::Caller;
+        let third = match self.conversations.get(&leg.contact)?.stage {
+            Stage::Talking => return None,
+            Stage::Holding => return Some(if is_caller { Goal::Treat } else { Goal::Silence }),
+            Stage::Outside(party) => {
+                let other =
+                    if is_caller { self.legs.get(&party) } else { self.callers_leg(leg.contact) };
+                return Some(
+                    other.and_then(|other| self.bridge(other)).map_or(Goal::Treat, Goal::talk),
+                );
+            }
+            Stage::Third(third) => third,
+        };
+        let agent = third.second_call.or_else(|| Some(self.agents_leg(leg.contact)?.id));
+        let consults = Some(leg.id) == agent || Some(leg.id) == third.party.leg();
+        Some(match third.purpose {
+            Purpose::ThreeWay if consults || is_caller => self.three_way(leg, agent, third),
+            Purpose::Consult if !consults && third.second_call.is_some() => return None,
+            _ if is_caller => Goal::Treat,
+            _ if Some(leg.id) == agent => self.hears_third(third.party),
+            _ if consults => self.bridge_to(agent).map_or(Goal::Silence, Goal::talk),
+            _ => Goal::Silence,
+        })
+    }
+
+    fn hears_third(&self, party: Party) -> Goal {
+        match party {
+            Party::Queued(_) => Goal::Treat,
+            Party::Ringing { .. } => Goal::RingBack,
+            Party::Answered(leg) => self.bridge_to(Some(leg)).map_or(Goal::Silence, Goal::talk),
+        }
+    }
+
+    /// A party whose phone holds the call is left out, or the others would hear that phone's music.
+    fn three_way(&self, leg: &Leg, agent: Option<LegId>, third: Third) -> Goal {
+        let caller = self.callers_leg(leg.contact).map(|leg| leg.id);
+        let others =
+            [caller, agent, third.party.leg()].into_iter().filter(|other| *other != Some(leg.id));
+        let heard = others.filter_map(|other| self.bridge_to(other));
+        Goal::Confer(heard.filter(|bridge| !is_deaf(bridge.media.direction)).collect())
+    }
+
+    fn bridge_to(&self, leg: Option<LegId>) -> Option<Bridge> {
+        self.bridge(self.legs.get(&leg?)?)
+    }
+
+    /// True while a caller who has an agent hears music.
+    pub(crate) fn is_on_hold(&self, contact: ContactId) -> bool {
+        let by_phone = || {
+            let media = self.agents_leg(contact).and_then(Leg::media);
+            media.is_some_and(|media| is_deaf(media.direction))
+        };
+        match self.conversations.get(&contact).map_or(Stage::Talking, |row| row.stage) {
+            Stage::Talking
+            | Stage::Third(Third { purpose: Purpose::Consult, second_call: Some(_), .. }) => {
+                by_phone()
+            }
+            Stage::Outside(_) | Stage::Third(Third { purpose: Purpose::ThreeWay, .. }) => false,
+            Stage::Holding | Stage::Third(_) => true,
+        }
+    }
+}
+
+/// A phone that receives no audio holds its call (RFC 3264 section 8.4).
+#[must_use]
+pub fn is_deaf(direction: MediaDirection) -> bool {
+    matches!(direction, MediaDirection::ReceiveOnly | MediaDirection::Inactive)
+}
