@@ -37,10 +37,10 @@ use crate::{
         agents_server::AgentsServer, attestation_server::AttestationServer,
         calendars_server::CalendarsServer, callers_server::CallersServer,
         cluster_server::ClusterServer, config_server::ConfigServer,
-        contacts_server::ContactsServer, events_server::EventsServer, peer_server::PeerServer,
-        phones_server::PhonesServer, queues_server::QueuesServer, raft_server::RaftServer,
-        rebalance_server::RebalanceServer, settings_server::SettingsServer,
-        sites_server::SitesServer, skills_server::SkillsServer,
+        contacts_server::ContactsServer, conversations_server::ConversationsServer,
+        events_server::EventsServer, peer_server::PeerServer, phones_server::PhonesServer,
+        queues_server::QueuesServer, raft_server::RaftServer, rebalance_server::RebalanceServer,
+        settings_server::SettingsServer, sites_server::SitesServer, skills_server::SkillsServer,
         statistics_server::StatisticsServer, tenants_server::TenantsServer,
         trunks_server::TrunksServer,
     },
@@ -235,6 +235,7 @@ fn serve_operators(
         .add_service(QueuesServer::new(api.clone()))
         .add_service(AgentsServer::new(api.clone()))
         .add_service(ContactsServer::new(api.clone()))
+        .add_service(ConversationsServer::new(api.clone()))
         .add_service(RebalanceServer::new(api.clone()))
         .add_service(CalendarsServer::new(api.clone()))
         .add_service(CallersServer::new(api.clone()))

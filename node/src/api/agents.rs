@@ -2,12 +2,15 @@
 
 use std::time::Duration;
 
-use tandem_callcontrol::{credential_context, credential_secret};
-use tandem_cluster::{command::Command, limits::IDEMPOTENCY_KEY_LEN_MAX, seal};
+use tandem_cluster::{
+    command::Command,
+    limits::IDEMPOTENCY_KEY_LEN_MAX,
+    phone::{PhoneCommand, pin_context},
+};
 use tandem_proto::api::v1::{
     self as api, AgentStateReply, ExtendWrapUpRequest, ListAgentsReply, ListAgentsRequest,
     LogInRequest, LogOutRequest, PutAgentRequest, PutReply, ReleaseRequest, RemoveAgentRequest,
-    SetNotReadyRequest, SetPasswordReply, SetPasswordRequest, SetReadyRequest,
+    SetNotReadyRequest, SetPasswordReply, SetPasswordRequest, SetPinRequest, SetReadyRequest,
 };
 use tandem_routing::{
     command::{Command as QueueCommand, Readiness, Rejection as QueueRejection, Reply},
@@ -23,16 +26,14 @@ use super::{
     Api, name,
     queues::put,
     read::View,
+    secrets::{check_password, check_pin},
     settings,
     survey::{Found, Gathering, Look, Page, Seen},
     tenancy::{phone_user, refused},
     wire::Wire,
 };
-use crate::{entropy::random_bytes, rpc::agents_server::Agents};
+use crate::rpc::agents_server::Agents;
 
-/// A phone's password.
-/// At the limit: refused.
-const PASSWORD_LEN_MAX: usize = 256;
 /// Makes the key of the second of the two commands that setting an agent with a password takes.
 const PASSWORD_KEY: &str = "/password";
 
@@ -57,7 +58,9 @@ impl Agents for Api {
 
     async fn put(&self, request: Request<PutAgentRequest>) -> Result<Response<PutReply>, Status> {
         let (asked, within) = Self::admit_change(request)?;
-        check_password(&asked.password)?;
+        if !asked.password.is_empty() {
+            check_password(&asked.password)?;
+        }
         if asked.idempotency_key.len() + PASSWORD_KEY.len() > IDEMPOTENCY_KEY_LEN_MAX {
             return Err(Status::invalid_argument(format!(
                 "idempotency_key is longer than {} bytes",
@@ -97,14 +100,25 @@ impl Agents for Api {
     ) -> Result<Response<SetPasswordReply>, Status> {
         let (asked, within) = Self::admit_change(request)?;
         let agent = name("name", &asked.name)?;
-        if asked.password.is_empty() {
-            return Err(Status::invalid_argument("password is empty"));
-        }
         check_password(&asked.password)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let user = self.core()?.store.read(|replica, _| phone_user(&replica.0, tenant, &agent))?;
         let key = asked.idempotency_key;
         self.put_password(tenant, &user, &agent, &asked.password, key, within).await?;
+        Ok(Response::new(SetPasswordReply {}))
+    }
+
+    async fn set_pin(
+        &self,
+        request: Request<SetPinRequest>,
+    ) -> Result<Response<SetPasswordReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let agent = name("name", &asked.name)?;
+        check_pin(&asked.pin)?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let sealed = self.seal(&pin_context(tenant, &agent), asked.pin.as_bytes())?;
+        let command = Command::Phone(PhoneCommand::PutPin { tenant, agent, sealed });
+        self.propose(command, asked.idempotency_key, within).await?;
         Ok(Response::new(SetPasswordReply {}))
     }
 
@@ -223,10 +237,7 @@ impl Api {
         idempotency_key: String,
         within: Duration,
     ) -> Result<(), Status> {
-        let secret = credential_secret(user.as_str(), &self.realm, password);
-        let context = credential_context(user.as_str(), &self.realm);
-        let sealed = seal::seal(&self.key, random_bytes(), &context, &secret)
-            .map_err(|error| Status::internal(error.to_string()))?;
+        let sealed = self.seal_credential(user, password)?;
         let command = Command::PutCredential {
             tenant,
             agent: agent.clone(),
@@ -259,13 +270,6 @@ pub(super) fn agents(
 /// A channel in a request.
 pub(super) fn channel(text: &str) -> Result<Channel, Status> {
     text.parse().map_err(|error: NoChannel| Status::invalid_argument(error.to_string()))
-}
-
-fn check_password(password: &str) -> Result<(), Status> {
-    if password.len() <= PASSWORD_LEN_MAX {
-        return Ok(());
-    }
-    Err(Status::invalid_argument(format!("password is longer than {PASSWORD_LEN_MAX} bytes")))
 }
 
 fn reason(text: &str) -> Result<Option<Name>, Status> {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tandem_cluster::{
     command::{Command, Outcome, Rejection, Reply},
+    conversation::Refusal,
     limits::IDEMPOTENCY_KEY_LEN_MAX,
 };
 use tandem_routing::NoOutcome;
@@ -86,6 +87,7 @@ fn outcome(result: Result<Outcome, ProposeError>) -> Result<Reply, Status> {
 pub(super) fn refusal(rejection: &Rejection) -> Status {
     let text = rejection.to_string();
     match rejection {
+        Rejection::Conversation(Refusal::Queue(rule)) => refusal(&Rejection::Queue(rule.clone())),
         Rejection::Queue(
             QueueRejection::SiteMustExist(_)
             | QueueRejection::QueueMustExist(_)
@@ -100,6 +102,7 @@ pub(super) fn refusal(rejection: &Rejection) -> Status {
             | QueueRejection::PhoneMustExist(_)
             | QueueRejection::ListMustExist(_),
         )
+        | Rejection::Conversation(Refusal::UnknownTarget)
         | Rejection::NodeMustBeMember(_)
         | Rejection::AgentMustExist => Status::not_found(text),
         Rejection::Queue(

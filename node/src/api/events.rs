@@ -193,7 +193,7 @@ impl Wanted {
         let own = self.tenant.is_empty() || event.tenant.is_empty() || event.tenant == self.tenant;
         own && (self.kinds.is_empty() || self.kinds.contains(&event.kind))
             && (queue.is_empty() || named)
-            && (self.agent.is_empty() || event.agent == self.agent)
+            && (self.agent.is_empty() || [&event.agent, &event.to_agent].contains(&&self.agent))
     }
 }
 

@@ -11,6 +11,7 @@ mod change;
 mod cluster;
 mod configuration;
 mod contacts;
+mod conversations;
 mod events;
 mod explain;
 #[cfg(test)]
@@ -25,6 +26,7 @@ pub(crate) mod read;
 mod rebalance;
 mod records;
 mod retire;
+mod secrets;
 mod settings;
 mod sites;
 mod skills;

@@ -1,5 +1,6 @@
 //! `Phones`: those that are no agent's own.
 
+use tandem_cluster::{command::Command, phone::PhoneCommand};
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
     command::Command as QueueCommand,
@@ -13,8 +14,10 @@ use super::{
     Api, name,
     queues::put,
     read::View,
+    secrets::check_password,
     settings,
     survey::{Gathering, Look, Page, Seen},
+    tenancy::phone_user,
 };
 use crate::rpc::phones_server::Phones;
 
@@ -45,6 +48,34 @@ impl Phones for Api {
             QueueCommand::RemovePhone { tenant: self.tenant(&asked.tenant).await?, phone };
         self.change(command, asked.idempotency_key, within).await.map(put)
     }
+
+    async fn set_password(
+        &self,
+        request: Request<api::SetPasswordRequest>,
+    ) -> Result<Response<api::SetPasswordReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let phone = name("name", &asked.name)?;
+        check_password(&asked.password)?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let user = self.core()?.store.read(|replica, _| phone_user(&replica.0, tenant, &phone))?;
+        let (realm, sealed) = (self.realm.clone(), self.seal_credential(&user, &asked.password)?);
+        let command = Command::Phone(PhoneCommand::PutCredential { tenant, phone, realm, sealed });
+        self.propose(command, asked.idempotency_key, within).await?;
+        Ok(Response::new(api::SetPasswordReply {}))
+    }
+
+    async fn seat(
+        &self,
+        request: Request<api::SeatRequest>,
+    ) -> Result<Response<api::SeatReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let phone = name("phone", &asked.phone)?;
+        let agent = (!asked.agent.is_empty()).then(|| name("agent", &asked.agent)).transpose()?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let command = Command::Phone(PhoneCommand::Seat { tenant, phone, agent });
+        self.propose(command, asked.idempotency_key, within).await?;
+        Ok(Response::new(api::SeatReply {}))
+    }
 }
 
 /// A page of a tenant's phones.
@@ -68,6 +99,13 @@ impl View<'_> {
                 .unwrap_or_default(),
             site: self.site_name(row.site),
             settings: settings::shown(Kind::Phone, PhoneEntry::of(state, row).values()),
+            agent: self
+                .machine
+                .agent_at(row.id)
+                .map(|agent| agent.name.to_string())
+                .unwrap_or_default(),
+            sources: self.machine.bindings_at(row.id).map(|it| it.target.source.clone()).collect(),
+            has_password: self.machine.credentials().contains(&row.id),
         }
     }
 }

@@ -244,6 +244,7 @@ impl View<'_> {
             callback: self.callback(contact),
             on_hold_ms: self.on_hold(Some(contact)),
             held_too_long: self.is_held_too_long(contact),
+            conversation: self.conversation(contact.id),
             ..self.contact_base(contact)
         }
     }

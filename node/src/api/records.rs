@@ -1,6 +1,6 @@
 //! Records of the feed as the API says them.
 
-use tandem_cluster::feed::{FeedRow, OverflowCause, Record, Standing, Thing, What};
+use tandem_cluster::feed::{FeedRow, OverflowCause, Recipient, Record, Standing, Thing, What};
 use tandem_proto::api::v1::{CallerNumbers, Event};
 use tandem_routing::{
     entity::{DeviceState, SiteState, Unreached},
@@ -14,7 +14,7 @@ use super::{
 };
 
 /// The name of each kind.
-pub(super) const KINDS: [&str; 25] = [
+pub(super) const KINDS: [&str; 26] = [
     "contact-entered",
     "contact-overflowed",
     "contact-moved",
@@ -40,6 +40,7 @@ pub(super) const KINDS: [&str; 25] = [
     "callback-ended",
     "caller-reached",
     "caller-returned",
+    "contact-transferred",
 ];
 
 /// The events of a stored row.
@@ -323,13 +324,24 @@ fn said(what: What, numbers: CallerNumbers) -> Event {
             place: position,
             ..event
         },
-        What::ContactTransferred { contact, queue, agent, waited, .. } => Event {
-            contact: contact.to_string(),
-            queue: queue.to_string(),
-            agent: agent.to_string(),
-            waited_ms: waited.0,
-            ..event
-        },
+        What::ContactTransferred { contact, queue, agent, to, caller, waited, talk } => {
+            let (to_queue, to_agent, came_as_to) = match to {
+                Recipient::Queue { queue, came_as } => (queue, String::new(), came_as),
+                Recipient::Agent { agent, queue } => (queue, agent.to_string(), 0),
+            };
+            Event {
+                contact: contact.to_string(),
+                queue: queue.to_string(),
+                agent: agent.to_string(),
+                to_queue: to_queue.to_string(),
+                to_agent,
+                came_as_to,
+                caller: number(&caller),
+                waited_ms: waited.0,
+                talk_ms: talk.0,
+                ..event
+            }
+        }
     }
 }
 

@@ -38,15 +38,14 @@ fn tenant_of(machine: &Machine, asked: &str) -> Result<TenantId, Status> {
     found.ok_or_else(|| refused(QueueRejection::TenantMustExist(name)))
 }
 
-/// The user of an agent's phone.
+/// The user by which a phone registers, an agent's own or a shared one.
 pub(super) fn phone_user(
     machine: &Machine,
     tenant: TenantId,
     agent: &Name,
 ) -> Result<Name, Status> {
-    phones::user_of(machine.queue(), tenant, agent).map_err(|error| {
-        Status::invalid_argument(format!("the user of the agent's phone: {error}"))
-    })
+    phones::user_of(machine.queue(), tenant, agent)
+        .map_err(|error| Status::invalid_argument(format!("the phone's user: {error}")))
 }
 
 impl Api {

@@ -1,12 +1,12 @@
 //! `tandem agent`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use tandem_proto::api::v1::{
     Agent, AgentStateReply, ExtendWrapUpRequest, ListAgentsReply, ListAgentsRequest, LogInRequest,
     LogOutRequest, PutAgentRequest, ReleaseRequest, RemoveAgentRequest, SetNotReadyRequest,
-    SetPasswordRequest, SetReadyRequest, preview_change_request::Change,
+    SetPasswordRequest, SetPinRequest, SetReadyRequest, preview_change_request::Change,
 };
 use tandem_routing::settings::{AgentEntry, Kind, agent::DISPLAY_NAME};
 
@@ -89,6 +89,15 @@ enum Command {
         /// Name of the agent.
         name: String,
         /// File with the password, "-" for standard input.
+        #[arg(long)]
+        file: PathBuf,
+    },
+    /// Set the PIN with which an agent signs in at a shared phone; they need a --number too (preview).
+    #[command(after_help = "Example:\n  printf %s \"$PIN\" | tandem agent pin amy --file -")]
+    Pin {
+        /// Name of the agent.
+        name: String,
+        /// File with 4 to 12 digits, "-" for standard input.
         #[arg(long)]
         file: PathBuf,
     },
@@ -222,6 +231,18 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     .await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
+            Command::Pin { name, file } => {
+                let (pin, idempotency_key) = (secret("PIN", &file)?, session.key());
+                let request =
+                    SetPinRequest { name, pin, idempotency_key, tenant: session.tenant() };
+                let reply = session
+                    .change(|channel| {
+                        let request = request.clone();
+                        async { AgentsClient::new(channel).set_pin(request).await }
+                    })
+                    .await?;
+                output::print(form, &reply, |_| "done".to_owned())
+            }
             Command::Remove { name } => {
                 let request = RemoveAgentRequest {
                     name,
@@ -305,22 +326,27 @@ async fn set_state(session: &Session, change: Command) -> Result<AgentStateReply
                 | Command::Import(_)
                 | Command::Export { .. }
                 | Command::Password { .. }
+                | Command::Pin { .. }
                 | Command::Remove { .. } => Err(tonic::Status::internal("not a change of state")),
             }
         })
         .await
 }
 
-/// Reads a password without the line break behind it.
-fn password(file: PathBuf) -> Result<String, CliError> {
-    let text = lines::read(&file).map_err(|error| {
-        CliError::Local(format!("the password file {} cannot be read: {error}", file.display()))
+pub(super) fn password(file: PathBuf) -> Result<String, CliError> {
+    secret("password", &file)
+}
+
+/// Reads a secret without the line break behind it.
+fn secret(what: &str, file: &Path) -> Result<String, CliError> {
+    let text = lines::read(file).map_err(|error| {
+        CliError::Local(format!("the {what} file {} cannot be read: {error}", file.display()))
     })?;
-    let password = text.trim_end_matches(['\r', '\n']);
-    if password.is_empty() {
-        return Err(CliError::Local("the password is empty".to_owned()));
+    let secret = text.trim_end_matches(['\r', '\n']);
+    if secret.is_empty() {
+        return Err(CliError::Local(format!("the {what} is empty")));
     }
-    Ok(password.to_owned())
+    Ok(secret.to_owned())
 }
 
 fn state(reply: &AgentStateReply) -> String {

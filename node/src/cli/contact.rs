@@ -10,6 +10,7 @@ use tandem_proto::api::v1::{
 use super::{
     CliError, Connection, Reading,
     connect::{Session, block_on},
+    conversation,
     output::{self, duration, or_dash},
 };
 use crate::rpc::contacts_client::ContactsClient;
@@ -78,6 +79,8 @@ enum Command {
         #[arg(long, value_name = "NUMBER", default_value = "")]
         to: String,
     },
+    #[command(flatten)]
+    Conversation(conversation::Command),
     /// A chat, an e-mail or a task comes in, and waits in the queue that its address leads to.
     #[command(
         after_help = "Examples:\n  tandem queue number support-chat --queue support\n  tandem contact add --to support-chat --channel chat --from web-4711"
@@ -251,6 +254,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     .await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
+            Command::Conversation(command) => conversation::run(&session, form, &command).await,
             Command::Add { to, channel, from, site } => {
                 let request = AddContactRequest {
                     to,
@@ -323,8 +327,8 @@ fn table(reply: &ListContactsReply) -> String {
             contact.id.clone(),
             contact.channel.clone(),
             contact.queue.clone(),
-            match hold(contact) {
-                Some(hold) => format!("on hold {hold}"),
+            match besides_talking(contact) {
+                Some(what) => what,
                 None if contact.callback.is_some() => format!("{}, callback", contact.state),
                 None => contact.state.clone(),
             },
@@ -351,6 +355,7 @@ fn show(contact: &Contact) -> String {
         ("state", contact.state.clone()),
         ("ended because", contact.end_reason.clone()),
         ("on hold", hold(contact).unwrap_or_default()),
+        ("third party", third_party(contact).unwrap_or_default()),
         ("agent", contact.agent.clone()),
         ("caller", contact.caller.clone()),
         ("called", contact.called.clone()),
@@ -395,8 +400,18 @@ fn show(contact: &Contact) -> String {
     text
 }
 
+/// `on hold 20s, consulting bob`; `None` when the caller only talks or waits.
+pub(super) fn besides_talking(contact: &Contact) -> Option<String> {
+    let held = hold(contact).map(|hold| format!("on hold {hold}"));
+    held.into_iter().chain(third_party(contact)).reduce(|held, third| format!("{held}, {third}"))
+}
+
+fn third_party(contact: &Contact) -> Option<String> {
+    conversation::third_party(contact.conversation.as_ref()?)
+}
+
 /// `2m10s (too long)`, while the caller is on hold.
-pub(super) fn hold(contact: &Contact) -> Option<String> {
+fn hold(contact: &Contact) -> Option<String> {
     let note = if contact.held_too_long { " (too long)" } else { "" };
     Some(format!("{}{note}", duration(contact.on_hold_ms?)))
 }

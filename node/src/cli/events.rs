@@ -351,7 +351,12 @@ pub(super) fn details(event: &Event) -> String {
     for text in [&event.contact, &event.queue, &event.agent, &event.site] {
         words.extend((!text.is_empty()).then(|| text.clone()));
     }
-    for (what, to) in [("to", &event.to_queue), ("to", &event.to_site), ("now", &event.to)] {
+    for (what, to) in [
+        ("to", &event.to_agent),
+        (if event.to_agent.is_empty() { "to" } else { "for" }, &event.to_queue),
+        ("to", &event.to_site),
+        ("now", &event.to),
+    ] {
         words.extend((!to.is_empty()).then(|| format!("{what} {to}")));
     }
     words.extend((!event.reason.is_empty()).then(|| format!("({})", event.reason)));

@@ -119,10 +119,13 @@ pub(super) fn standing(contact: &Contact, ahead: Option<u64>) -> String {
             )
         }
         "connected" => format!(
-            "{} talks with {} for {}; it waited in {} for {waited}",
+            "{} talks with {} for {}{}; it waited in {} for {waited}",
             contact.id,
             contact.agent,
             duration(contact.talked_ms),
+            super::contact::besides_talking(contact)
+                .map(|what| format!(", {what}"))
+                .unwrap_or_default(),
             contact.queue
         ),
         _ => format!(

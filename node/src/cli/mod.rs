@@ -14,6 +14,7 @@ mod cluster;
 mod config;
 mod connect;
 mod contact;
+mod conversation;
 mod draining;
 mod events;
 mod explain;

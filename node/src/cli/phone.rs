@@ -1,14 +1,19 @@
 //! `tandem phone`.
 
+use std::path::PathBuf;
+
 use clap::{Args, Subcommand};
-use tandem_proto::api::v1::{ListPhonesReply, ListPhonesRequest, RemovePhoneRequest};
+use tandem_proto::api::v1::{
+    ListPhonesReply, ListPhonesRequest, RemovePhoneRequest, SeatRequest, SetPasswordRequest,
+};
 use tandem_routing::settings::{Kind, PhoneEntry, phone::DISPLAY_NAME};
 
 use super::{
     CliError, Connection, PAGE, Reading,
+    agent::password,
     connect::{Session, block_on},
     options::{Put, Set},
-    output,
+    output::{self, or_dash},
     settings::{self, done},
 };
 use crate::rpc::phones_client::PhonesClient;
@@ -23,7 +28,7 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Phones besides the agents' own, which `tandem agent list` shows.
+    /// Shared phones, and who sits at them. `tandem agent list` shows the agents' own.
     #[command(after_help = "Example:\n  tandem phone list")]
     List {
         #[command(flatten)]
@@ -55,6 +60,31 @@ enum Command {
         #[command(flatten)]
         reading: Reading,
     },
+    /// Set the password with which a phone registers.
+    #[command(
+        after_help = "Example:\n  printf %s \"$SECRET\" | tandem phone password desk-12 --file -"
+    )]
+    Password {
+        /// Its name.
+        name: String,
+        /// File with the password, "-" for standard input.
+        #[arg(long)]
+        file: PathBuf,
+    },
+    /// Seat an agent at a phone, in the place of who sat there. It logs nobody in or out.
+    #[command(
+        after_help = "Examples:\n  tandem phone seat desk-12 amy\n  tandem phone seat desk-12 --nobody"
+    )]
+    Seat {
+        /// The phone.
+        phone: String,
+        /// Who sits there from now on.
+        #[arg(required_unless_present = "nobody", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+        agent: Option<String>,
+        /// Leave it empty.
+        #[arg(long, conflicts_with = "agent")]
+        nobody: bool,
+    },
     /// Remove a phone with its password.
     #[command(after_help = "Example:\n  tandem phone remove desk-12")]
     Remove {
@@ -76,6 +106,32 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             Command::Set { name, settings } => settings::set(&session, form, name, &settings).await,
             Command::Show { name, reading } => {
                 settings::show(&session, form, (Kind::Phone, name), reading).await
+            }
+            Command::Password { name, file } => {
+                let request =
+                    SetPasswordRequest { name, password: password(file)?, idempotency_key, tenant };
+                let reply = session
+                    .change(|channel| {
+                        let request = request.clone();
+                        async { PhonesClient::new(channel).set_password(request).await }
+                    })
+                    .await?;
+                output::print(form, &reply, |_| "done".to_owned())
+            }
+            Command::Seat { phone, agent, .. } => {
+                let request = SeatRequest {
+                    phone,
+                    agent: agent.unwrap_or_default(),
+                    idempotency_key,
+                    tenant,
+                };
+                let reply = session
+                    .change(|channel| {
+                        let request = request.clone();
+                        async { PhonesClient::new(channel).seat(request).await }
+                    })
+                    .await?;
+                output::print(form, &reply, |_| "done".to_owned())
             }
             Command::Remove { name } => {
                 let request = RemovePhoneRequest { name, idempotency_key, tenant };
@@ -120,8 +176,14 @@ fn table(reply: &ListPhonesReply) -> String {
         [
             row.name.clone(),
             row.site.clone(),
+            or_dash(&row.agent),
+            match (row.sources.join(" "), row.has_password) {
+                (sources, _) if !sources.is_empty() => format!("from {sources}"),
+                (_, true) => "no".to_owned(),
+                (_, false) => "no (it has no password)".to_owned(),
+            },
             row.settings.get(DISPLAY_NAME.key).cloned().unwrap_or_default(),
         ]
     });
-    output::table_without_empty_end(["phone", "site", "display name"], rows)
+    output::table_without_empty_end(["phone", "site", "agent", "registered", "display name"], rows)
 }

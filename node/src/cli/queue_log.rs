@@ -37,6 +37,22 @@ pub(super) fn lines(event: &Event) -> Vec<Line> {
             ];
             vec![log.of_call(queue, agent, "CONNECT", &data)]
         }
+        "contact-completed" if event.reason == "transferred" => {
+            vec![log.transfers("NONE", "outside", event.in_queue_ms)]
+        }
+        "contact-transferred" if event.to_agent.is_empty() => {
+            let (to, position) = (event.to_queue.as_str(), event.came_as_to);
+            vec![log.transfers(to, "queue", event.waited_ms), log.enters(to, position)]
+        }
+        // Readers expect an entry and a connection before the line that will complete the call.
+        "contact-transferred" => {
+            let (to, data) = (event.to_queue.as_str(), ["0", "NONE", "0"].map(str::to_owned));
+            vec![
+                log.transfers(&event.to_agent, "agent", event.waited_ms),
+                log.enters(to, 1),
+                log.of_call(to, &event.to_agent, "CONNECT", &data),
+            ]
+        }
         "contact-completed" => {
             let event_name = match event.reason.as_str() {
                 "agent-hung-up" | "operator" => "COMPLETEAGENT",
@@ -114,7 +130,9 @@ impl Log<'_> {
         let (name, why) = match reason {
             "waited-too-long" | "waited" | "on-arrival" => ("EXITWITHTIMEOUT", None),
             "unstaffed" | "closed" => ("EXITEMPTY", None),
-            "operator" | "retired" | "answered-elsewhere" => ("WITHDRAW", Some(reason)),
+            "operator" | "retired" | "answered-elsewhere" | "consultation" => {
+                ("WITHDRAW", Some(reason))
+            }
             _ => ("ABANDON", None),
         };
         let event = self.event;
@@ -139,6 +157,14 @@ impl Log<'_> {
         let event = self.event;
         let data = [seconds(event.in_queue_ms), seconds(event.talk_ms), event.came_as.to_string()];
         self.of_call(&event.queue, &event.agent, name, &data)
+    }
+
+    /// The target and its kind stand for the extension and its context.
+    fn transfers(&self, target: &str, kind: &str, wait_ms: u64) -> Line {
+        let event = self.event;
+        let (wait, talk) = (seconds(wait_ms), seconds(event.talk_ms));
+        let data = [target.to_owned(), kind.to_owned(), wait, talk, event.came_as.to_string()];
+        self.of_call(&event.queue, &event.agent, "TRANSFER", &data)
     }
 
     fn rang(&self, name: &str) -> Line {
@@ -210,6 +236,12 @@ mod tests {
             left_queues: vec!["old".to_owned()],
             ..event("agent-serves")
         };
+        let transferred = |to_agent: &str| Event {
+            to_agent: to_agent.to_owned(),
+            to_queue: "support".to_owned(),
+            came_as_to: 3,
+            ..event("contact-transferred")
+        };
         let cases: Vec<(Event, &[&str])> = vec![
             (event("contact-entered"), &["C|sales|NONE|ENTERQUEUE||+44201|5"]),
             (
@@ -261,6 +293,25 @@ mod tests {
             (
                 Event { thing: "queue".to_owned(), ..event("configured") },
                 &["NONE|NONE|NONE|CONFIGRELOAD|"],
+            ),
+            (
+                transferred(""),
+                &[
+                    "C|sales|amy|TRANSFER|support|queue|20|90|5",
+                    "C|support|NONE|ENTERQUEUE||+44201|3",
+                ],
+            ),
+            (
+                transferred("bob"),
+                &[
+                    "C|sales|amy|TRANSFER|bob|agent|20|90|5",
+                    "C|support|NONE|ENTERQUEUE||+44201|1",
+                    "C|support|bob|CONNECT|0|NONE|0",
+                ],
+            ),
+            (
+                with("contact-completed", "transferred"),
+                &["C|sales|amy|TRANSFER|NONE|outside|12|90|5"],
             ),
             (event("offer-made"), &[]),
         ];

@@ -319,6 +319,62 @@ async fn nobody_is_left_with_nobody() {
     desk.close().await;
 }
 
+// Goal: a supervisor holds, consults, joins and transfers by commands, and sees each stage. A caller is listed once they
+// are held for longer than their queue allows. The transfer is among the events.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_supervisor_follows_a_transfer() {
+    let desk = Desk::open().await;
+    let agent = |name: &str| AgentSetup {
+        name: name.to_owned(),
+        site: 0,
+        skills: Vec::new(),
+        queues: vec!["sales".to_owned()],
+    };
+    let (queue, agents) = (QueueSetup::new("sales", "8700", ""), [agent("amy"), agent("bob")]);
+    center::configure(&desk.lab.cluster, &[queue], &agents).await.unwrap();
+    desk.json(&["queue", "set", "sales", "--ring", "60"]);
+    desk.json(&["agent", "set", "bob", "--number", "42"]);
+    let phones = [phone(&desk, "amy", 0, 6_001).await, phone(&desk, "bob", 0, 6_002).await];
+    desk.json(&["agent", "login", "amy"]);
+    let caller = desk.welcome("8700", "+441632960001").await;
+    let amy = phones[0].wait_call(PATIENCE_MS).await.unwrap();
+    amy.answer().await.unwrap();
+    amy.wait_hears_more(caller.sender_tag(), 10, PATIENCE_MS).await.unwrap();
+    let id = desk.waiting("sales").remove(0);
+    let text = |words: &[&str]| String::from_utf8(desk.lab.tandem(&[1], words).stdout).unwrap();
+    let listed = |part: &str| text(&["contact", "list"]).contains(part);
+    let too_long = || text(&["contact", "list", "--held-too-long"]).contains(&id);
+
+    assert!(desk.refused(&["contact", "transfer", &id]).1.contains("consults nobody"));
+    let (_, said) = desk.refused(&["contact", "transfer", &id, "--number", "+441632960009"]);
+    assert!(said.contains("--outside-number"), "{said}");
+    desk.json(&["contact", "hold", &id]);
+    assert!(listed("on hold") && !too_long());
+    desk.json(&["queue", "set", "sales", "--hold-max", "1"]);
+    desk.until("the caller is held too long", too_long).await;
+    desk.json(&["contact", "resume", &id]);
+    assert!(!listed("on hold") && !too_long());
+
+    desk.json(&["contact", "consult", &id, "--number", "42"]);
+    assert!(listed("consulting bob (ringing)"));
+    let bob = phones[1].wait_call(PATIENCE_MS).await.unwrap();
+    bob.answer().await.unwrap();
+    bob.wait_hears_more(amy.sender_tag(), 10, PATIENCE_MS).await.unwrap();
+    desk.json(&["contact", "join", &id]);
+    assert!(text(&["explain", &id]).contains("three-way with bob;"));
+    assert_eq!(desk.json(&["contact", "show", &id])["conversation"]["state"], "three-way");
+    desk.json(&["contact", "transfer", &id]);
+    amy.wait_ended(PATIENCE_MS).await.unwrap();
+    let shown = desk.json(&["contact", "show", &id]);
+    assert_eq!((&shown["agent"], &shown["conversation"]), (&"bob".into(), &Value::Null));
+    let events = ["events", "--until-now", "--agent", "bob", "--kind", "contact-transferred"];
+    let told = text(&events);
+    assert!(told.contains("sales amy to bob"), "{told}");
+    desk.leave(&caller).await;
+    bob.wait_ended(PATIENCE_MS).await.unwrap();
+    desk.close().await;
+}
+
 /// The commands that show or change one thing, or list all: what they ask for stands at `{}`.
 const ONE: &[&[&str]] = &[
     &["agent", "list", "{agent}"],
@@ -344,8 +400,15 @@ const ONE: &[&[&str]] = &[
     &["contact", "priority", "{contact}", "3"],
     &["contact", "place", "{contact}", "--front"],
     &["contact", "callback", "{contact}", "--to", "+441632960009"],
+    &["contact", "hold", "{contact}"],
+    &["contact", "transfer", "{contact}", "--number", "+441632960009"],
+    &["phone", "show", "{phone}"],
+    &["phone", "set", "{phone}", "--site", "fra"],
+    &["phone", "seat", "{phone}", "--nobody"],
+    &["phone", "remove", "{phone}"],
 ];
 const ALL: &[&[&str]] = &[
+    &["phone", "list"],
     &["agent", "list"],
     &["queue", "list"],
     &["queue", "numbers"],
@@ -379,6 +442,7 @@ async fn tenants_see_nothing_of_each_other() {
         let skill = format!("{}=3", thing("expert"));
         let put = ["agent", "put", &agent, "--site", "lon", "--queue", &sales, "--skill", &skill];
         of(&[&put[..], &["--password-file", file.to_str().unwrap()]].concat());
+        of(&["phone", "put", &thing("desk"), "--site", "lon"]);
         of(&["callers", "add", &thing("list"), &format!("+4416329600{index}9")]);
         of(&["queue", "number", &thing("8000"), "--queue", &sales, "--refuse", &thing("list")]);
         let (_, said) = desk.refused(&["queue", "put", "more", "--tenant", tenant]);
@@ -423,6 +487,7 @@ async fn tenants_see_nothing_of_each_other() {
                             "{queue}" => "sales",
                             "{number}" => "8000",
                             "{calendar}" => "office",
+                            "{phone}" => "desk",
                             "{skill}" => "expert",
                             _ => "list",
                         };
