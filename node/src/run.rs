@@ -346,6 +346,8 @@ fn settings(config: &Config, key: &ClusterKey) -> Result<Settings, Exit> {
         site: config.node.checked_site().map_err(invalid)?,
         udp,
         tcp: sip.tcp.first().copied(),
+        public_udp: sip.public_udp,
+        public_tcp: sip.public_tcp,
         realm: sip.realm.clone(),
         digest: sip.digest.iter().map(algorithm).collect(),
         cluster_key: key.clone(),

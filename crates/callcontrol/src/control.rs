@@ -77,6 +77,8 @@ impl CallControl {
                 }
             });
         }
+        self.core.send_away_unanswered(now);
+        self.core.tend_trunks(now);
         self.drain_sip(now);
     }
 
@@ -159,6 +161,8 @@ impl CallControl {
                     self.with_leg(leg, |core, leg| core.next_exchange(now, leg));
                 }
             }
+            Input::Trunks(directory) => self.core.directory_changed(now, *directory),
+            Input::Resolved { query, answer } => self.core.resolved(now, &query, answer),
             Input::Timeout => self.time_passed(now),
         }
     }
@@ -201,6 +205,7 @@ impl CallControl {
             self.core.timers.next(),
             self.core.removals.next_due(),
             self.registrar.next_due(),
+            self.core.trunks.next_due().filter(|_| self.core.sip.gate() == Gate::Open),
         ];
         // While the node may act, its lease running out is an event of its own.
         let lease = self.core.lease.filter(|_| self.core.sip.gate() == Gate::Open);
@@ -457,6 +462,7 @@ impl Core {
             TimerKind::Audit => self.audit(now, leg),
             TimerKind::Farewell => self.reconcile(now, leg),
             TimerKind::Heard => self.confirm_if_heard(leg),
+            TimerKind::Progress => self.progress_due(now, leg),
             TimerKind::Refused => self.note_refused_audio(leg),
             TimerKind::Ask => self.asks_due(now, leg),
             TimerKind::Keys => self.keys_due(now, leg),
@@ -467,6 +473,7 @@ impl Core {
     /// Makes the wire follow what the log wants of a leg.
     pub(crate) fn reconcile(&mut self, now: Now, leg: &mut Leg) {
         self.follow_transfer(now, leg);
+        self.answer_if_connected(now, leg);
         match leg.view.as_ref().map(|view| &view.goal) {
             Some(Goal::End { cause, .. }) => {
                 let cause = *cause;

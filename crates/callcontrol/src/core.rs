@@ -25,11 +25,12 @@ use crate::{
     former::Former,
     incarnation::Incarnation,
     io::{Note, Output, Ticket},
-    leg::{Leg, TimerKind, phone_calls::WrongPins, successor::Leaving},
+    leg::{Leg, Stage, TimerKind, phone_calls::WrongPins, successor::Leaving},
     limits::DEPARTED_MAX,
     removals::Removals,
     settings::Settings,
     timers::Timers,
+    trunks::Trunks,
     turns::Turns,
     unowned::Unowned,
 };
@@ -57,6 +58,9 @@ pub(crate) struct Core {
     pub(crate) pending: BTreeMap<ServerTx, LegId>,
     /// INVITEs of ours whose leg is forgotten: an answer is ended.
     pub(crate) orphans: BTreeMap<ClientTx, Orphan>,
+    /// INVITEs of callers in early media whose leg is forgotten: they still need a final answer.
+    pub(crate) unanswered: Vec<ServerTx>,
+    pub(crate) trunks: Trunks,
     pub(crate) unowned: Unowned,
     /// The leg of the last of them that was looked up.
     pub(crate) last_looked_up: LegId,
@@ -133,6 +137,8 @@ impl Core {
             owners: BTreeMap::new(),
             pending: BTreeMap::new(),
             orphans: BTreeMap::new(),
+            unanswered: Vec::new(),
+            trunks: Trunks::default(),
             unowned: Unowned::new(),
             last_looked_up: LegId::default(),
             former: Former::default(),
@@ -204,6 +210,9 @@ impl Core {
         if let Some(pending) = leg.stage.pending() {
             self.pending.remove(&pending.server_tx);
             pending.asking.map(|ticket| self.tickets.remove(&ticket));
+        }
+        if let Stage::Early(early) = &leg.stage {
+            self.unanswered.push(early.pending.server_tx);
         }
         if let Some(relay) = leg.media.unanswered.take() {
             self.remove_session(relay, leg.id, leg.epoch);

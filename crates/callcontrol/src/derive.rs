@@ -36,6 +36,11 @@ pub(crate) fn other_branch(key: &ClusterKey, leg: LegId, contact_uri: &str) -> S
     derive(key, leg, Purpose::Branch, contact_uri.as_bytes())
 }
 
+/// The whole branch of the INVITE with this CSeq to a configured trunk.
+pub(crate) fn trunk_branch(key: &ClusterKey, leg: LegId, cseq: u32) -> String {
+    format!("z9hG4bK{}", derive(key, leg, Purpose::Branch, &cseq.to_be_bytes()))
+}
+
 fn derive(key: &ClusterKey, leg: LegId, purpose: Purpose, more: &[u8]) -> String {
     let Ok(mut mac) = Hmac::<Sha256>::new_from_slice(key.expose()) else {
         // HMAC takes keys of any length.

@@ -1,11 +1,11 @@
-//! Tracks which nodes are draining, and what that means for this node's call control.
+//! Tracks the configured trunks and which nodes are draining, and what that means for this node's call control.
 
 use std::collections::BTreeSet;
 
 use tandem_cluster::{ids::NodeId, machine::Machine, node::Duty};
 use tandem_routing::name::Name;
 
-use crate::io::Input;
+use crate::io::{Directory, Input};
 
 /// What call control knows of them.
 #[derive(Debug)]
@@ -13,11 +13,12 @@ pub struct Duties {
     own: Duty,
     /// Relays beside nodes that are being emptied.
     emptied: BTreeSet<Name>,
+    trunks: Directory,
 }
 
 impl Default for Duties {
     fn default() -> Self {
-        Self { own: Duty::Serving, emptied: BTreeSet::new() }
+        Self { own: Duty::Serving, emptied: BTreeSet::new(), trunks: Directory::default() }
     }
 }
 
@@ -39,6 +40,10 @@ impl Duties {
         let own = machine.nodes().get(&node).map_or(Duty::Serving, |row| row.duty);
         if std::mem::replace(&mut self.own, own) != own {
             inputs.push(Input::Duty(own));
+        }
+        if let Some(trunks) = self.trunks.renewed(machine, node) {
+            self.trunks.clone_from(&trunks);
+            inputs.push(Input::Trunks(Box::new(trunks)));
         }
         inputs
     }

@@ -78,6 +78,7 @@ impl CallControl {
             Event::ServerTimeout { .. } | Event::ServerTransportFailed { .. } => {}
             Event::Terminated { transaction: TransactionId::Client(tx) } => {
                 self.core.orphans.remove(&tx);
+                self.core.trunks.transaction_ended(tx);
             }
             Event::Terminated { transaction: TransactionId::Server(_) } => {}
         }
@@ -108,7 +109,7 @@ impl CallControl {
                 self.registrar.register(&mut self.core, now, server_tx, request, source, to_tag);
             }
             Method::Options => self.core.options(now, server_tx),
-            Method::Bye | Method::Update => {
+            Method::Bye | Method::Update | Method::Prack => {
                 let status = StatusCode::CALL_OR_TRANSACTION_DOES_NOT_EXIST;
                 self.core.answer(now, server_tx, status);
             }
@@ -124,6 +125,9 @@ impl CallControl {
         owner: Owner,
         response: Option<&Response>,
     ) {
+        if self.core.trunk_responds(now, client_tx, response) {
+            return;
+        }
         if let Some(orphan) = self.core.orphans.get(&client_tx) {
             if let Some(response) = response.filter(|response| response.status.is_success()) {
                 let (invite, hop) = (orphan.invite.clone(), orphan.hop.clone());
@@ -181,8 +185,12 @@ impl Core {
             }
             _ => None,
         };
+        if response.is_some_and(|it| self.answers_challenge(now, leg, client_tx, it)) {
+            return;
+        }
         if inviting == Some(client_tx) {
             return match response {
+                _ if self.dials_again(now, leg, response) => {}
                 Some(response) => self.phone_responds(now, leg, response),
                 None => self.phone_declines(now, leg, None),
             };

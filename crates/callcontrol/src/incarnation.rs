@@ -53,6 +53,7 @@ impl CallControl {
         self.registrar.forget_all(&mut self.core, now);
         self.core.sip.drop_all_client_transactions();
         self.core.orphans.clear();
+        self.core.trunks.start_again(now);
         self.core.lease = None;
         self.core.incarnation = grant.map(|grant| Incarnation {
             owner: Owner { node: self.core.settings.node, epoch: grant.epoch },

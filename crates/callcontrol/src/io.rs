@@ -35,6 +35,8 @@ use tandem_sip::{
     transaction::{ConnectionId, Flow, TransactionId, Transmit},
 };
 
+pub use crate::trunks::{Directory, Family, Found, Query, Resolved};
+
 /// The three clocks, read by the shell once per input.
 #[derive(Debug, Clone, Copy)]
 pub struct Now {
@@ -130,6 +132,10 @@ pub enum Input {
     Site(SiteState),
     /// Whether an operator empties this node.
     Duty(Duty),
+    /// The configured trunks have changed, or what this node does for them.
+    Trunks(Box<Directory>),
+    /// The answer to [`Output::Resolve`]: at least one address, or why there is none.
+    Resolved { query: Query, answer: Result<Resolved, String> },
     /// Time has passed.
     Timeout,
 }
@@ -258,6 +264,8 @@ pub enum Output {
         ticket: Ticket,
         leg: LegId,
     },
+    /// Look a trunk's host up in DNS (RFC 3263); answer with [`Input::Resolved`].
+    Resolve(Query),
     /// Something to log and count.
     Note(Note),
 }
@@ -507,6 +515,10 @@ pub enum Note {
     RegisterRefused { status: u16, agent: Option<Name>, from: SocketAddr, why: &'static str },
     /// A new INVITE or REGISTER was refused, because its address sends too many.
     OverRate { method: Method, from: SocketAddr },
+    /// A configured trunk, or one of its addresses, fails in this way.
+    TrunkFails { trunk: Name, what: String },
+    /// It works again, or is registered.
+    TrunkWorks { trunk: Name, what: String },
     /// Bytes came that are no SIP message.
     Malformed { from: SocketAddr, why: String },
     /// The node may not originate requests until its lease is renewed.

@@ -10,7 +10,7 @@
 //! session_timer, ending, takeover), per part (media, stream, facts, record), and for what phones ask (asks, keys,
 //! refer, phone_calls). `turns` paces takeovers,
 //! `removals` ends relay sessions, `former` remembers legs that are gone, `unowned` ends calls without an
-//! owner, and `registrar` registers phones.
+//! owner, `registrar` registers phones, and `trunks` looks after the configured trunks.
 
 mod control;
 mod core;
@@ -28,6 +28,7 @@ mod removals;
 mod replies;
 pub mod settings;
 mod timers;
+mod trunks;
 mod turns;
 mod unowned;
 

@@ -154,6 +154,38 @@ pub const LEG_IDS_BLOCK: u32 = 4_096;
 /// With none left, callers get 503.
 pub const LEG_IDS_LOW: u64 = 1_024;
 
+/// Time between two provisional responses to a caller who waits unanswered. RFC 3261 section 13.3.1.1 asks for one a
+/// minute, and one may be lost.
+pub const PROGRESS_EVERY: Duration = Duration::from_secs(25);
+/// Reliable provisional responses to one INVITE that get a PRACK.
+pub const PRACKS_MAX: usize = 24;
+/// Addresses of one trunk.
+/// At the limit: further ones are not used.
+pub const TRUNK_PEERS_MAX: usize = 32;
+/// INVITEs of one outgoing call, over all addresses, trunks and challenges.
+/// At the limit: the call fails.
+pub const TRUNK_INVITES_MAX: u32 = 12;
+/// Time for a trunk's first response to an INVITE, while another address is left to try.
+pub const TRUNK_REACTS_WITHIN: Duration = Duration::from_secs(2);
+/// Time for the answer to a health check or a REGISTER. Four copies have been sent by then.
+pub const TRUNK_ANSWERS_WITHIN: Duration = Duration::from_secs(4);
+/// After a failed call or REGISTER, other addresses go first for this long.
+pub const TRUNK_PEER_AVOIDED_FOR: Duration = Duration::from_secs(30);
+/// Challenges of one REGISTER: a proxy's, the registrar's, and one for a stale nonce.
+pub const TRUNK_CHALLENGES_MAX: u32 = 3;
+/// Pause after a REGISTER that no address took.
+pub const TRUNK_REGISTER_AGAIN: Duration = Duration::from_secs(10);
+/// Pause after a refused REGISTER.
+pub const TRUNK_REFUSED_AGAIN: Duration = Duration::from_secs(120);
+/// The longest registration that a carrier can demand, in seconds.
+pub const TRUNK_REGISTER_S_MAX: u32 = 86_400;
+/// Shortest time between two reports of one node about one trunk.
+pub const TRUNK_REPORT_AGAIN: Duration = Duration::from_secs(1);
+/// Shortest time between two lookups of a name, also after a failure.
+pub const LOOKUP_AGAIN: Duration = Duration::from_secs(5);
+/// Longest time between two lookups of a name, whatever its TTL.
+pub const LOOKUP_KEPT_MAX: Duration = Duration::from_secs(3_600);
+
 /// Silence after which a stream begins anew instead of going on under its SSRC.
 pub const STREAM_SILENCE_MAX: Duration = Duration::from_secs(6);
 /// How long the loss of a node may have gone unnoticed before its legs were handed over.
@@ -170,6 +202,10 @@ const _: () = {
     assert!(
         tandem_cluster::limits::SDP_VERSION_BLOCK == tandem_sip::limits::SDP_VERSION_BLOCK,
         "the log reserves what a description uses"
+    );
+    assert!(
+        TRUNK_INVITES_MAX as usize + PRACKS_MAX < tandem_sip::limits::CSEQ_BLOCK as usize * 3 / 4,
+        "a dialog begins within its first block of numbers"
     );
     assert!(LEG_IDS_LOW < LEG_IDS_BLOCK as u64);
     assert!(CONTACTS_PER_REGISTER_MAX <= tandem_cluster::limits::BINDINGS_PER_AGENT_MAX);

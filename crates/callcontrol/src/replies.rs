@@ -10,7 +10,7 @@ use tandem_sip::{
         HeaderName, Headers, Host, Method, NameAddr, Request, Response, SipUri, StatusCode, Uri,
         allow_value,
     },
-    sdp::{RemoteDescription, SdpError, sdp_part},
+    sdp::{Origin, RemoteDescription, SdpError, sdp_part},
     text::SipText,
     transaction::{Flow, Hop, ServerTx, Transport},
 };
@@ -22,20 +22,21 @@ use crate::{
 };
 
 /// What we do inside and outside of dialogs.
-pub(crate) const METHODS: [Method; 9] = [
+pub(crate) const METHODS: [Method; 10] = [
     Method::Invite,
     Method::Ack,
     Method::Cancel,
     Method::Bye,
     Method::Options,
     Method::Update,
+    Method::Prack,
     Method::Register,
     Method::Refer,
     Method::Info,
 ];
 
 /// Option tags that we understand when they are required.
-pub(crate) const SUPPORTED: [&str; 1] = ["timer"];
+pub(crate) const SUPPORTED: [&str; 2] = ["timer", "100rel"];
 
 pub(crate) const SDP: SipText = SipText::from_static("application/sdp");
 
@@ -107,12 +108,12 @@ impl Core {
 
     /// Our Contact in the dialog of a leg.
     pub(crate) fn contact(&self, leg: LegId, transport: Transport) -> NameAddr {
-        let at = match (transport, self.settings.tcp) {
-            (Transport::Tcp, Some(tcp)) => tcp,
-            _ => self.settings.udp,
-        };
-        let user = format!("leg-{}-{}", leg.group.0, leg.ordinal.0);
-        let mut uri = own_uri(Some(&user), at);
+        self.contact_of(&format!("leg-{}-{}", leg.group.0, leg.ordinal.0), transport)
+    }
+
+    /// Our Contact with this user part, which must be escaped.
+    pub(crate) fn contact_of(&self, user: &str, transport: Transport) -> NameAddr {
+        let mut uri = own_uri(Some(user), self.settings.public(transport));
         if transport == Transport::Tcp
             && let Uri::Sip(sip) = &mut uri
         {
@@ -121,11 +122,16 @@ impl Core {
         NameAddr::from_uri(uri)
     }
 
+    /// The o= line of a new session.
+    pub(crate) fn sdp_origin(&mut self) -> Origin {
+        Origin::new(self.settings.public(Transport::Udp).ip(), &mut self.prng)
+    }
+
     /// Adds what every 2xx to an INVITE or OPTIONS says about us.
     pub(crate) fn describe_us(response: Response) -> Response {
         response
             .with_header(HeaderName::Allow, allow_value(&METHODS))
-            .with_header(HeaderName::Supported, SipText::from_static("timer"))
+            .with_header(HeaderName::Supported, SipText::from_static("timer, 100rel"))
     }
 
     /// The way to a peer, with what our Via says.
@@ -139,7 +145,15 @@ impl Core {
             (Transport::Tcp | Transport::Tls, Some(tcp)) => tcp,
             _ => self.settings.udp,
         };
-        Hop::from_flow(Flow { transport, local, remote: peer, connection })
+        self.hop_by(Flow { transport, local, remote: peer, connection })
+    }
+
+    /// The same for a known flow. Only the first socket of each transport has a public address.
+    pub(crate) fn hop_by(&self, flow: Flow) -> Hop {
+        let is_first = flow.local == self.settings.udp || Some(flow.local) == self.settings.tcp;
+        let at = if is_first { self.settings.public(flow.transport) } else { flow.local };
+        let (sent_by_host, sent_by_port) = (Host::from_address(at.ip()), Some(at.port()));
+        Hop { sent_by_host, sent_by_port, ..Hop::from_flow(flow) }
     }
 }
 

@@ -11,7 +11,7 @@ use tandem_routing::name::Name;
 pub use tandem_rtp::network::{Network, NetworkError};
 use tandem_sip::{
     auth::Algorithm, dialog::session_timer::SessionTimerPolicy, identity::Trust,
-    numbering::NumberPlan,
+    numbering::NumberPlan, transaction::Transport,
 };
 
 /// Settings of one node's call control.
@@ -20,10 +20,14 @@ pub struct Settings {
     pub node: NodeId,
     /// Its site: where callers come in.
     pub site: Name,
-    /// Our UDP socket, as it stands in Via and Contact.
+    /// Our UDP socket.
     pub udp: SocketAddr,
     /// Our TCP socket.
     pub tcp: Option<SocketAddr>,
+    /// Where peers reach the UDP socket, if that is another address.
+    pub public_udp: Option<SocketAddr>,
+    /// The same for the TCP socket.
+    pub public_tcp: Option<SocketAddr>,
     /// Realm of digest authentication and host of our URIs.
     pub realm: String,
     /// Digest algorithms that phones are offered, strongest first whatever their order here.
@@ -71,6 +75,15 @@ pub struct Trunk {
 pub struct TrunkId(pub usize);
 
 impl Settings {
+    /// The address that Via and Contact name.
+    #[must_use]
+    pub fn public(&self, transport: Transport) -> SocketAddr {
+        match (transport, self.public_tcp.or(self.tcp)) {
+            (Transport::Tcp | Transport::Tls, Some(tcp)) => tcp,
+            _ => self.public_udp.unwrap_or(self.udp),
+        }
+    }
+
     /// The trunk that a call from this address comes by.
     #[must_use]
     pub fn trunk_of(&self, address: IpAddr) -> Option<(TrunkId, &Trunk)> {

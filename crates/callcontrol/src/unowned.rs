@@ -21,7 +21,7 @@ use tandem_sip::{
 use crate::{
     CallControl,
     core::{Core, NO_OWNER, TicketUse},
-    derive::{Purpose, token},
+    derive::{Purpose, token, trunk_branch},
     io::{LegState, Note, Now, Output},
     leg::{
         Leg,
@@ -42,8 +42,8 @@ pub(crate) struct PeerCall {
 enum KnownBy {
     /// An answer that nobody acknowledged.
     Answer(Box<Response>),
-    /// Its dialog.
-    Dialog(Box<Dialog>),
+    /// Its dialog, and the CSeq of our INVITE if we began it.
+    Dialog(Box<Dialog>, u32),
 }
 
 /// Calls that may belong to nobody, by the leg that they were for.
@@ -57,7 +57,7 @@ impl CallControl {
         if self.legs.contains_key(&leg) || self.core.unowned.contains_key(&leg) {
             return;
         }
-        let hop = Hop::from_flow(*source);
+        let hop = self.core.hop_by(*source);
         self.core.remember_unowned(leg, PeerCall { known_by: KnownBy::Answer(response), hop });
         if self.core.may_act(now) {
             self.core.look_up_unowned(leg);
@@ -74,7 +74,7 @@ impl Core {
         }
         let hop = hop_of(self, leg);
         if let Some(dialog) = leg.sip.dialog.clone() {
-            let known_by = KnownBy::Dialog(Box::new(dialog));
+            let known_by = KnownBy::Dialog(Box::new(dialog), leg.trunk.provisionals.invite_cseq());
             self.remember_unowned(leg.id, PeerCall { known_by, hop });
         }
     }
@@ -129,14 +129,14 @@ impl Core {
                     response.from.clone(),
                     response.to.clone(),
                     response.call_id.clone(),
-                    INVITE_CSEQ,
+                    response.cseq.number,
                 );
                 self.end_stray(now, &invite, &hop, &response);
             }
-            KnownBy::Dialog(mut dialog) => {
+            KnownBy::Dialog(mut dialog, invite_cseq) => {
                 if dialog.role() == DialogRole::Uac {
                     // It may have been withheld: the lease was running out.
-                    let mut ack = dialog.ack(INVITE_CSEQ, &Headers::new(), None);
+                    let mut ack = dialog.ack(invite_cseq, &Headers::new(), None);
                     self.sip.send_ack(&mut ack, &hop);
                 }
                 let bye = dialog.request(Method::Bye, RequestParts::default()).ok();
@@ -153,14 +153,17 @@ impl Core {
     /// anybody can make up must not make us send.
     fn invited_by_us(&self, response: &Response) -> Option<LegId> {
         let cseq = &response.cseq;
-        let is_first = cseq.method == Method::Invite && cseq.number == INVITE_CSEQ;
-        if !response.status.is_success() || !is_first {
+        if !response.status.is_success() || cseq.method != Method::Invite {
             return None;
         }
         let call_id = response.call_id.text().to_str()?;
         let leg = leg_named_in(call_id.as_bytes())?;
         let tag = response.from.tag()?.to_str()?;
-        let is_ours = call_id == self.call_id_of(leg)
+        let to_trunk = trunk_branch(&self.settings.cluster_key, leg, cseq.number);
+        let branch = response.top_via().and_then(|via| via.branch()?.to_str());
+        let is_first = cseq.number == INVITE_CSEQ || branch == Some(&to_trunk);
+        let is_ours = is_first
+            && call_id == self.call_id_of(leg)
             && tag == token(&self.settings.cluster_key, leg, Purpose::Tag);
         is_ours.then_some(leg)
     }

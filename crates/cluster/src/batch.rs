@@ -280,9 +280,10 @@ impl Command {
     #[must_use]
     pub fn fingerprint(&self) -> u128 {
         let encoded = match self {
-            Self::PutCredential { .. } | Self::Phone(_) => {
+            Self::PutCredential { .. } | Self::PutTrunkPassword { .. } | Self::Phone(_) => {
                 let mut command = self.clone();
                 if let Self::PutCredential { sealed, .. }
+                | Self::PutTrunkPassword { sealed, .. }
                 | Self::Phone(
                     PhoneCommand::PutCredential { sealed, .. }
                     | PhoneCommand::PutPin { sealed, .. },

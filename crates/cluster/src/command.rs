@@ -28,8 +28,10 @@ use crate::{
     leg::{DialogRecord, Endpoint, MediaRecord},
     limits::{IDEMPOTENCY_MS, WINDOW_MAX},
     node::{DUTY_SINCE, RelayRecord, SipEndpoint},
+    passed::Passes,
     phone::{PHONES_SINCE, PhoneCommand},
     seal::Sealed,
+    trunk::{AdmitTrunkCall, Dials, Health, Registration, TRUNKS_SINCE},
 };
 
 /// What can be done to the replicated machine.
@@ -133,6 +135,16 @@ pub enum Command {
     AdmitSecondCall(Box<SecondCall>),
     /// Seats, PINs and feature codes.
     Phone(PhoneCommand),
+    /// [`Command::AdmitCall`] by a configured trunk, or with headers to pass on.
+    AdmitTrunkCall(Box<AdmitTrunkCall>),
+    /// The owner is about to send this INVITE to a trunk.
+    LegDials(LegFact<Box<Dials>>),
+    /// A leg's peer sent headers for the contact's other legs.
+    PassHeaders(LegFact<Passes>),
+    /// What the proposer has found out about a trunk.
+    ReportTrunk { trunk: Name, health: Health, registration: Registration },
+    /// Stores a trunk's password, sealed for [`crate::trunk::password_context`].
+    PutTrunkPassword { trunk: Name, sealed: Sealed },
 }
 
 impl Command {
@@ -150,6 +162,11 @@ impl Command {
                 CONVERSATIONS_SINCE
             }
             Self::Phone(_) => PHONES_SINCE,
+            Self::AdmitTrunkCall(_)
+            | Self::LegDials(_)
+            | Self::PassHeaders(_)
+            | Self::ReportTrunk { .. }
+            | Self::PutTrunkPassword { .. } => TRUNKS_SINCE,
             _ => 1,
         }
     }
@@ -350,6 +367,8 @@ pub enum Reply {
     },
     /// What an agent's phone asked for is not possible.
     Refused(Refusal),
+    /// A caller is in the queue, and gets the 200 only when an agent answers.
+    CallWaitsUnanswered { contact: ContactId },
 }
 
 /// Why a command was not carried out.
@@ -559,4 +578,6 @@ pub enum Rejection {
     Conversation(Refusal),
     #[error("nobody is signed in at this phone: dial *52 first")]
     PhoneMustHaveAgent,
+    #[error("trunk {0} carries as many calls as its calls_max allows")]
+    TrunkMustHaveRoom(Name),
 }

@@ -14,7 +14,7 @@
 use crate::{
     conversation::{Party, Purpose, Stage, Third},
     ids::{ContactId, LegId},
-    leg::{Leg, LegRole, MediaDirection},
+    leg::{Leg, LegPhase, LegRole, MediaDirection},
     machine::Machine,
     view::{Bridge, Goal},
 };
@@ -50,9 +50,31 @@ impl Machine {
     fn hears_third(&self, party: Party) -> Goal {
         match party {
             Party::Queued(_) => Goal::Treat,
-            Party::Ringing { .. } => Goal::RingBack,
+            Party::Ringing { leg, .. } => {
+                self.early_media(self.legs.get(&leg)).unwrap_or(Goal::RingBack)
+            }
             Party::Answered(leg) => self.bridge_to(Some(leg)).map_or(Goal::Silence, Goal::talk),
         }
+    }
+
+    /// The goal of an agent who waits for this outgoing call, once its carrier sends early media.
+    pub(crate) fn early_media(&self, outgoing: Option<&Leg>) -> Option<Goal> {
+        self.bridge(outgoing.filter(|leg| leg.phase == LegPhase::Inviting)?).map(Goal::talk)
+    }
+
+    /// The agent's leg that waits for this outgoing call. Relays pass audio only between legs that name each other.
+    pub(crate) fn listener_of(&self, outgoing: &Leg) -> Option<Bridge> {
+        let contact = outgoing.contact;
+        let agent = match (outgoing.role, self.conversations.get(&contact).map(|row| row.stage)) {
+            (LegRole::Caller, _) => {
+                self.index.leg_by_offer.get(&self.being_called_for(contact)?).copied()
+            }
+            (LegRole::Outside, Some(Stage::Third(third))) => {
+                third.second_call.or_else(|| Some(self.agents_leg(contact)?.id))
+            }
+            _ => None,
+        };
+        self.bridge_to(agent)
     }
 
     /// A party whose phone holds the call is left out, or the others would hear that phone's music.

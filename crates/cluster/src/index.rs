@@ -15,6 +15,7 @@ use crate::{
     ids::{AgentId, ContactId, LegId, NodeId, OfferNumber, PhoneId},
     leg::{Control, Leg, LegPhase, LegRole, Owner, Transport},
     node::{IdempotencyRow, Node},
+    trunk::TrunkLeg,
 };
 
 /// What runs out.
@@ -56,6 +57,8 @@ pub(crate) struct Index {
     /// For each contact that holds an agent's place in line, the contact that this agent serves.
     pub(crate) consultations: BTreeMap<ContactId, ContactId>,
     pub(crate) seats: BTreeSet<(AgentId, PhoneId)>,
+    /// No zeros are kept.
+    pub(crate) calls_by_trunk: BTreeMap<Name, usize>,
 }
 
 impl Index {
@@ -159,6 +162,16 @@ impl Index {
         }
         if let Some(relay) = &node.relay {
             self.node_by_relay.remove(&relay.id);
+        }
+    }
+
+    pub(crate) fn add_trunk_leg(&mut self, row: &TrunkLeg) {
+        *self.calls_by_trunk.entry(row.trunk.clone()).or_default() += 1;
+    }
+
+    pub(crate) fn remove_trunk_leg(&mut self, row: &TrunkLeg) {
+        if let Some(calls @ 2..) = self.calls_by_trunk.remove(&row.trunk) {
+            self.calls_by_trunk.insert(row.trunk.clone(), calls - 1);
         }
     }
 

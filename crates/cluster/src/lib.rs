@@ -21,10 +21,13 @@ pub mod limits;
 pub mod loading;
 pub mod machine;
 pub mod node;
+pub mod passed;
 pub mod phone;
 pub mod records;
 pub mod refounding;
 pub mod seal;
+pub mod signalling;
+pub mod trunk;
 pub mod view;
 
 mod apply;

@@ -81,6 +81,14 @@ pub const DIALOG_TEXT_LEN_MAX: usize = 2_048;
 /// Routes of a SIP dialog.
 /// At the limit: the caller gets 400.
 pub const ROUTE_SET_MAX: usize = 16;
+/// Values of the headers that pass from one message to other legs.
+/// At the limit: History-Info is left out first, then Diversion, then User-to-User.
+pub const PASSED_BYTES_MAX: usize = 1_024;
+/// Lines of those headers.
+pub const PASSED_HEADERS_MAX: usize = 16;
+/// A trunk's sealed password.
+/// At the limit: refused.
+pub const TRUNK_PASSWORD_BYTES_MAX: usize = 1_024;
 /// SIP sockets of one node.
 /// At the limit: the node cannot register.
 pub const ENDPOINTS_MAX: usize = 16;
@@ -122,7 +130,8 @@ const _: () = {
     assert!(GROUP_BYTES_MAX + BATCH_HEAD_BYTES_MAX <= BATCH_BYTES_MAX, "any group fits an entry");
     assert!(BATCH_COMMANDS_MAX as u64 <= WINDOW_MAX, "one node can fill a batch");
     assert!(
-        (DIALOG_TEXT_LEN_MAX + 2) * (ROUTE_SET_MAX + 9) + 4_096 <= COMMAND_BYTES_MAX,
+        (DIALOG_TEXT_LEN_MAX + 2) * (ROUTE_SET_MAX + 9) + PASSED_BYTES_MAX + 4_096
+            <= COMMAND_BYTES_MAX,
         "the largest dialog that is taken fits a command, with its media"
     );
     assert!(IDEMPOTENCY_MS <= tandem_routing::limits::CLUSTER_TIME_JUMP_MS_MAX);

@@ -58,6 +58,10 @@ impl Machine {
         const CONVERSATION: u8 = TableTag::Conversation as u8;
         const SEAT: u8 = TableTag::Seat as u8;
         const PIN: u8 = TableTag::Pin as u8;
+        const TRUNK_LEG: u8 = TableTag::TrunkLeg as u8;
+        const TRUNK_REPORT: u8 = TableTag::TrunkReport as u8;
+        const TRUNK_PASSWORD: u8 = TableTag::TrunkPassword as u8;
+        const PASSED: u8 = TableTag::Passed as u8;
         let unknown = || LoadError::UnknownRow { key: format!("{key:02x?}") };
         if key.get(..2) != Some(&self.group.0.to_be_bytes()[..]) {
             return Err(unknown());
@@ -81,6 +85,10 @@ impl Machine {
             CONVERSATION => self.conversations.load(key, value, digest),
             SEAT => self.seats.load(key, value, digest),
             PIN => self.pins.load(key, value, digest),
+            TRUNK_LEG => self.trunk_legs.load(key, value, digest),
+            TRUNK_REPORT => self.trunk_reports.load(key, value, digest),
+            TRUNK_PASSWORD => self.trunk_passwords.load(key, value, digest),
+            PASSED => self.passed.load(key, value, digest),
             other => self.queue.load_row(other, key, value, digest).ok_or_else(unknown)?,
         };
         loaded.map_err(LoadError::Row)

@@ -34,7 +34,9 @@ use crate::{
     limits::{DIGEST_EVERY, TAKEOVER_WORK_MAX},
     node::{Checkpoint, Duty, Header, IdempotencyRow, Node, OutboundTrunk, ReplyRow, Window},
     once::Admission,
+    passed::Passed,
     phone::{Pin, Seat},
+    trunk::{TrunkLeg, TrunkPassword, TrunkReport},
 };
 
 pub use tandem_routing::table::MACHINE_VERSION;
@@ -129,6 +131,10 @@ pub struct Machine {
     pub(crate) conversations: Table<Conversation>,
     pub(crate) seats: Table<Seat>,
     pub(crate) pins: Table<Pin>,
+    pub(crate) trunk_legs: Table<TrunkLeg>,
+    pub(crate) trunk_reports: Table<TrunkReport>,
+    pub(crate) trunk_passwords: Table<TrunkPassword>,
+    pub(crate) passed: Table<Passed>,
     pub(crate) index: Index,
     pub(crate) digest: Digest,
     /// Steps of takeover that the running entry may still do.
@@ -148,6 +154,7 @@ macro_rules! each_table {
         each_table! { in $machine, $table, $body,
             header nodes legs bindings credentials replies idempotency checkpoints windows
             configuration feed_head outbound_trunks conversion conversations seats pins
+            trunk_legs trunk_reports trunk_passwords passed
         }
     };
     (in $machine:expr, $table:ident, $body:expr, $($name:ident)*) => {{
@@ -466,6 +473,10 @@ impl Machine {
             .chain(self.conversations.stored_rows(group))
             .chain(self.seats.stored_rows(group))
             .chain(self.pins.stored_rows(group))
+            .chain(self.trunk_legs.stored_rows(group))
+            .chain(self.trunk_reports.stored_rows(group))
+            .chain(self.trunk_passwords.stored_rows(group))
+            .chain(self.passed.stored_rows(group))
     }
 
     pub(crate) fn rebuild(&mut self) {
@@ -475,6 +486,7 @@ impl Machine {
         self.conversations.iter().for_each(|row| index.add_conversation(row));
         index.seats.extend(self.seats.iter().map(|seat| (seat.agent, seat.phone)));
         index.expiries.extend(self.idempotency.iter().map(Index::idempotency_expiry));
+        self.trunk_legs.iter().for_each(|row| index.add_trunk_leg(row));
         self.index = index;
     }
 
@@ -567,6 +579,15 @@ impl Machine {
             Command::LegAsks(fact) => self.leg_asks(proposer, fact, events),
             Command::AdmitSecondCall(call) => self.admit_second_call(proposer, call, events),
             Command::Phone(command) => self.phone_command(command, events),
+            Command::AdmitTrunkCall(call) => {
+                self.admit_trunk_call(proposer, call, envelope.age, events)
+            }
+            Command::LegDials(fact) => self.leg_dials(proposer, fact),
+            Command::PassHeaders(fact) => self.pass_headers(proposer, fact),
+            Command::ReportTrunk { trunk, health, registration } => {
+                self.report_trunk(proposer, trunk, *health, *registration)
+            }
+            Command::PutTrunkPassword { trunk, sealed } => self.put_trunk_password(trunk, sealed),
         }
         .map(|reply| match reply {
             Reply::Queue(tandem_routing::command::Reply::Done) => Reply::Done,

@@ -17,6 +17,7 @@ use crate::{
     },
     machine::Machine,
     node::RelayRecord,
+    signalling::SipView,
 };
 
 /// A leg and what should be.
@@ -36,6 +37,7 @@ pub struct LegView {
     pub other_phones: Vec<PhoneTarget>,
     /// The last requests from this leg's phone that the log has acted on.
     pub done: Done,
+    pub sip: SipView,
 }
 
 /// What the owner of a leg should make true.
@@ -112,7 +114,17 @@ impl Machine {
         let other_phones = self.other_phones(leg);
         let done = self.conversations.get(&leg.contact).map(|row| row.done);
         let done = done.filter(|done| done.leg == id).unwrap_or_default();
-        Some(LegView { leg: leg.clone(), goal, relay, inviter, callback_key, other_phones, done })
+        let sip = self.sip_view(leg);
+        Some(LegView {
+            leg: leg.clone(),
+            goal,
+            relay,
+            inviter,
+            callback_key,
+            other_phones,
+            done,
+            sip,
+        })
     }
 
     /// A phone that registers anew under another Contact has two bindings for a while, with one source: it rings once.
@@ -176,7 +188,7 @@ impl Machine {
 
     fn agent_goal(&self, leg: &Leg) -> Goal {
         if self.being_called_for(leg.contact).is_some() {
-            return Goal::Treat;
+            return self.early_media(self.callers_leg(leg.contact)).unwrap_or(Goal::Treat);
         }
         let bridge = self.callers_leg(leg.contact).and_then(|other| self.bridge(other));
         bridge

@@ -38,6 +38,9 @@ pub const TABLES: &[(&str, &[&str])] = &[
         &[
             "udp",
             "tcp",
+            "public_udp",
+            "public_tcp",
+            "name_servers",
             "realm",
             "digest",
             "register_min_s",

@@ -16,6 +16,15 @@ pub struct SipConfig {
     /// TCP sockets.
     #[serde(default)]
     pub tcp: Vec<SocketAddr>,
+    /// Where phones and trunks reach the first UDP socket, behind NAT or port forwarding.
+    #[serde(default)]
+    pub public_udp: Option<SocketAddr>,
+    /// The same for the first TCP socket.
+    #[serde(default)]
+    pub public_tcp: Option<SocketAddr>,
+    /// DNS servers for the hosts of configured trunks; empty: those of `/etc/resolv.conf`.
+    #[serde(default)]
+    pub name_servers: Vec<SocketAddr>,
     /// Realm of digest authentication; the same on every node.
     #[serde(default = "defaults::realm")]
     pub realm: String,
@@ -121,6 +130,21 @@ impl SipConfig {
         }
         for at in &self.tcp {
             reachable("sip", "tcp", *at)?;
+        }
+        for at in &self.name_servers {
+            reachable("sip", "name_servers", *at)?;
+        }
+        for (key, public, socket) in [
+            ("public_udp", self.public_udp, self.udp.first()),
+            ("public_tcp", self.public_tcp, self.tcp.first()),
+        ] {
+            let Some(public) = public else { continue };
+            reachable("sip", key, public)?;
+            if public.port() == 0 || socket.is_none_or(|at| at.is_ipv4() != public.is_ipv4()) {
+                let problem = format!("{public} leads to no socket of this node");
+                let remedy = "give a port, and list a socket of the same IP family first";
+                return invalid(key, problem, remedy);
+            }
         }
         let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
         if !digits(&self.country) || self.country.len() > 3 || self.country.starts_with('0') {

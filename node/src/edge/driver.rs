@@ -24,7 +24,7 @@ use tandem_sip::{
 };
 use tokio::sync::mpsc;
 
-use super::{INBOX_MAX, Inbox, Sockets, lease, meter::Meter, notes::Notes, relays::Relays};
+use super::{INBOX_MAX, Inbox, Sockets, dns, lease, meter::Meter, notes::Notes, relays::Relays};
 use crate::{
     cluster::{
         consensus::{Core, ProposeError},
@@ -279,6 +279,14 @@ impl Driver {
                 let node = self.core.member.node;
                 let state = self.core.store.read(|replica, _| LegState::of(&replica.0, node, leg));
                 Some(Input::LegFound { ticket, state })
+            }
+            Output::Resolve(query) => {
+                let (servers, inbox) = (self.sockets.name_servers.clone(), self.inbox.clone());
+                tokio::spawn(async move {
+                    let answer = dns::resolve(&servers, &query).await;
+                    inbox.send(Input::Resolved { query, answer }).await.ok();
+                });
+                None
             }
             Output::Note(note) => {
                 self.notes.log(&note);

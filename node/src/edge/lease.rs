@@ -218,6 +218,8 @@ mod tests {
             site: "lon".parse().expect("a name"),
             udp: "192.0.2.1:5060".parse().expect("an address"),
             tcp: None,
+            public_udp: None,
+            public_tcp: None,
             realm: "tandem".into(),
             digest: Vec::new(),
             cluster_key: ClusterKey::new([1; 32]),

@@ -10,6 +10,7 @@
 //! become bytes, calls and commands.
 
 mod convert;
+mod dns;
 mod driver;
 mod lease;
 mod meter;
@@ -38,6 +39,8 @@ pub type Inbox = mpsc::Sender<Input>;
 pub struct Sockets {
     pub udp: UdpEdge,
     pub tcp: TcpEdge,
+    /// Where the names of trunks are looked up; empty: at the system's servers.
+    pub name_servers: Vec<std::net::SocketAddr>,
 }
 
 impl Sockets {
@@ -46,6 +49,10 @@ impl Sockets {
     /// # Errors
     /// [`crate::exit::Exit::Port`] names the setting.
     pub fn bind(config: &crate::config::SipConfig) -> Result<Self, crate::exit::Exit> {
-        Ok(Self { udp: UdpEdge::bind(&config.udp)?, tcp: TcpEdge::bind(&config.tcp)? })
+        Ok(Self {
+            udp: UdpEdge::bind(&config.udp)?,
+            tcp: TcpEdge::bind(&config.tcp)?,
+            name_servers: config.name_servers.clone(),
+        })
     }
 }

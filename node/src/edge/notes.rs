@@ -189,6 +189,8 @@ fn log(note: &Note) {
             tracing::info!(%leg, why, "an agent's request was refused")
         }
         Note::CodeRefused { from, why } => tracing::info!(%from, why, "a feature code was refused"),
+        Note::TrunkFails { trunk, what } => tracing::warn!(%trunk, what, "a trunk has a fault"),
+        Note::TrunkWorks { trunk, what } => tracing::info!(%trunk, what, "a trunk works"),
         Note::Held if journal::is_stopping() => {}
         Note::Held => tracing::warn!("the lease has run out: this node starts no SIP requests"),
         Note::Released => tracing::info!("the lease is held: this node may start SIP requests"),

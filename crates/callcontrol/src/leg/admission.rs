@@ -7,6 +7,7 @@ use tandem_cluster::{
     command::{AdmitCall, Command, LegEnd, Outcome, Rejection, Reply},
     ids::{LegEpoch, LegId},
     leg::{Codec, DialogStage, Endpoint, Transport as LegTransport},
+    trunk::AdmitTrunkCall,
     view::Goal,
 };
 use tandem_routing::{
@@ -21,10 +22,9 @@ use tandem_sip::{
     },
     identity,
     message::{HeaderName, Request, StatusCode},
-    numbering::NumberPlan,
     sdp::{
-        Direction, LocalDescription, LocalMedia, Negotiated, Origin, SdpError, SdpVersionBlock,
-        answer, negotiate, offer,
+        Direction, LocalDescription, LocalMedia, Negotiated, SdpError, SdpVersionBlock, answer,
+        negotiate, offer,
     },
     text::SipText,
     transaction::{Flow, ServerTx, TimerConfig, Transport},
@@ -34,6 +34,7 @@ use super::{
     Cancelled, Kind, Leg, MediaSide, OkSent, Ownership, Pending, Reach, SipSide, Stage, TimerKind,
     asks::status_of,
     facts::Fact,
+    passing,
     record::{self, Reserved},
     ring::listens_at,
 };
@@ -43,6 +44,7 @@ use crate::{
     io::{NoOutcome, Note, Now, Output},
     limits::{ADMIT_WITHIN, LEGS_MAX},
     replies::{Described, SDP, address_of, described},
+    trunks::numbers::Dialect,
 };
 
 impl CallControl {
@@ -55,15 +57,11 @@ impl CallControl {
         source: &Flow,
         to_tag: &SipText,
     ) {
-        let Some((trunk, trust, calls_max)) = self
-            .core
-            .settings
-            .trunk_of(source.remote.ip())
-            .map(|(id, trunk)| (id, trunk.trust, trunk.calls_max as usize))
-        else {
-            return self.core.refuse_call(now, server_tx, StatusCode::FORBIDDEN, "not a trunk");
+        let Some(door) = self.core.door_of(source.remote.ip(), &request) else {
+            return self.core.refuse_stranger(now, server_tx);
         };
-        if self.calls_of(trunk) >= calls_max || self.legs.len() >= LEGS_MAX {
+        let is_full = door.own.is_some_and(|(trunk, calls_max)| self.calls_of(trunk) >= calls_max);
+        if is_full || self.legs.len() >= LEGS_MAX {
             return self.core.refuse_busy(now, server_tx, "too many calls");
         }
         let core = &mut self.core;
@@ -71,7 +69,7 @@ impl CallControl {
             return core.refuse_busy(now, server_tx, "no lease, or the site is closed");
         }
         let Some(checked) = core.check_invite(now, server_tx, &request, to_tag) else { return };
-        let mut called = called(&request, &core.settings.numbers);
+        let mut called = called(&request, &core.dialect(door.configured.as_ref()));
         if called.is_empty() {
             return core.refuse_call(now, server_tx, StatusCode::NOT_FOUND, "no number");
         }
@@ -86,11 +84,22 @@ impl CallControl {
         let Some(id) = core.next_leg_id() else {
             return core.refuse_busy(now, server_tx, "no leg ids reserved");
         };
-        let caller = caller(&request, trust, &core.settings.numbers);
+        let caller = caller(&request, door.trust, &core.dialect(door.configured.as_ref()));
+        let passed = passing::of_invite(&request, door.trust);
         let cancelled = Cancelled::No;
-        let pending =
-            Pending { server_tx, request, called, otherwise, caller, asking: None, cancelled };
-        let leg = core.incoming_leg(now, id, Kind::Caller(Some(trunk)), dialog, source, checked);
+        let pending = Pending {
+            server_tx,
+            request,
+            called,
+            otherwise,
+            caller,
+            passed,
+            asking: None,
+            cancelled,
+        };
+        let trunk = door.own.map(|(trunk, _)| trunk);
+        let mut leg = core.incoming_leg(now, id, Kind::Caller(trunk), dialog, source, checked);
+        leg.trunk.name = door.configured;
         core.sip.own_server_transaction(server_tx, leg.owner);
         self.insert(Leg { stage: Stage::Allocating(Box::new(pending)), ..leg });
         self.with_leg(id, |core, leg| core.sync_media(leg));
@@ -99,8 +108,8 @@ impl CallControl {
 
 /// The candidates for the dialled number. Some carriers put the customer's account in the Request-URI and the
 /// dialled number in another header, which is tried when the Request-URI matches no queue.
-fn called(request: &Request, plan: &NumberPlan) -> Vec<Name> {
-    let called = identity::called(request);
+fn called(request: &Request, plan: &Dialect<'_>) -> Vec<Name> {
+    let called = plan.called(request);
     let user = called.target_user.as_ref().and_then(|user| user.expose_str());
     let mut texts: Vec<String> = user.map(str::to_owned).into_iter().collect();
     for number in [&called.target, &called.party, &called.to].into_iter().flatten() {
@@ -120,7 +129,7 @@ fn called(request: &Request, plan: &NumberPlan) -> Vec<Name> {
 }
 
 /// The caller's number, or their name if they have none, unless they withhold it.
-fn caller(request: &Request, trust: identity::Trust, plan: &NumberPlan) -> CallerNumber {
+fn caller(request: &Request, trust: identity::Trust, plan: &Dialect<'_>) -> CallerNumber {
     let caller = identity::caller(request, trust);
     if caller.presentation == identity::Presentation::Restricted {
         return CallerNumber::default();
@@ -231,7 +240,7 @@ impl Core {
         source: &Flow,
         checked: Checked,
     ) -> Leg {
-        let origin = Origin::new(self.settings.udp.ip(), &mut self.prng);
+        let origin = self.sdp_origin();
         let description = LocalDescription::new(origin, SdpVersionBlock::first());
         let next_hop = address_of(dialog.next_hop());
         let reach = if kind.is_a_phones() {
@@ -294,9 +303,15 @@ impl Core {
         };
         let ticket = self.ticket(TicketUse::Admission(leg.id));
         pending.asking = Some(ticket);
+        let (trunk, passed) = (leg.trunk.name.clone(), pending.passed.clone());
         leg.stage = Stage::Admitting(pending);
         let second = leg.second_call(&call.dialog, &call.media);
-        let command = second.unwrap_or_else(|| Command::AdmitCall(Box::new(call)));
+        let is_plain = !self.trunks.are_in_force() || trunk.is_none() && passed.is_empty();
+        let command = match second {
+            Some(second) => second,
+            None if is_plain => Command::AdmitCall(Box::new(call)),
+            None => Command::AdmitTrunkCall(Box::new(AdmitTrunkCall { call, trunk, passed })),
+        };
         self.output(Output::Propose { ticket, command, within: ADMIT_WITHIN });
     }
 
@@ -305,6 +320,9 @@ impl Core {
         let Stage::Admitting(pending) = &leg.stage else { return };
         // The leg is already in the log, so the admission succeeded even if its reply was lost.
         let result = match &leg.view {
+            Some(view) if view.leg.is_unanswered_caller() => {
+                Ok(Ok(Reply::CallWaitsUnanswered { contact: view.leg.contact }))
+            }
             Some(view) => Ok(Ok(Reply::CallAdmitted { contact: view.leg.contact })),
             None => result,
         };
@@ -323,6 +341,7 @@ impl Core {
                 self.leave(leg, LegEnd::Done);
             }
             (Ok(Ok(Reply::CallAdmitted { .. })), Cancelled::No) => self.welcome(now, leg),
+            (Ok(Ok(Reply::CallWaitsUnanswered { .. })), Cancelled::No) => self.let_wait(now, leg),
             (Ok(Ok(_)), Cancelled::No) => {
                 let status = StatusCode::SERVER_INTERNAL_ERROR;
                 self.refuse_admission(now, leg, status, "an unexpected reply of the log");
@@ -338,7 +357,8 @@ impl Core {
             (Ok(Err(rejection)), Cancelled::No) => {
                 let (status, why) = refusal(&rejection);
                 // Log the number as the carrier writes it. It is the center's own number, not personal data.
-                let asked = called(&pending.request, &self.settings.numbers).into_iter().next();
+                let asked =
+                    called(&pending.request, &self.dialect(leg.trunk_name())).into_iter().next();
                 let why = match asked.filter(|_| status == StatusCode::NOT_FOUND) {
                     Some(asked) => format!("{why}: {asked}"),
                     None => why.to_owned(),
@@ -375,7 +395,8 @@ impl Core {
         }
         let agreed = leg.sip.agreed.clone();
         match self.ok(now, leg, pending.server_tx, &pending.request, agreed.as_ref()) {
-            Some(ok) => {
+            Some(mut ok) => {
+                passing::answer_session_id(&mut ok.response.headers, &pending.request);
                 self.send_ok(now, leg, ok);
                 if !leg.kind.is_a_phones() {
                     self.note(Note::CallAnswered { leg: leg.id });
@@ -474,6 +495,7 @@ impl Core {
 
     /// Handles a CANCEL that arrives before our answer.
     pub(crate) fn caller_cancels(&mut self, now: Now, leg: &mut Leg) {
+        self.refuse_early(now, leg, StatusCode::REQUEST_TERMINATED, LegEnd::PeerHungUp);
         let (Stage::Allocating(pending) | Stage::Admitting(pending)) = &mut leg.stage else {
             return;
         };
@@ -569,6 +591,9 @@ fn refusal(rejection: &Rejection) -> (StatusCode, &'static str) {
         }
         Rejection::Queue(QueueRejection::LimitReached { .. }) | Rejection::LimitReached { .. } => {
             (StatusCode::SERVICE_UNAVAILABLE, "a limit of the cluster is reached")
+        }
+        Rejection::TrunkMustHaveRoom(_) => {
+            (StatusCode::SERVICE_UNAVAILABLE, "the trunk has as many calls as it may")
         }
         Rejection::Fenced { .. } => {
             (StatusCode::SERVICE_UNAVAILABLE, "the life of this node ended")

@@ -1,6 +1,6 @@
 //! Ends legs, because the log says so or because this node decides it.
 
-use tandem_cluster::{command::LegEnd, leg::EndCause};
+use tandem_cluster::{command::LegEnd, leg::EndCause, view::Goal};
 use tandem_sip::{
     dialog::{Dialog, RequestParts, Security},
     message::{CSeq, CallId, HeaderName, Method, Reason, Request, Response, StatusCode},
@@ -10,12 +10,12 @@ use tandem_sip::{
 use super::{
     CancelledFor, Ending, Leg, Stage, TimerKind,
     facts::Fact,
-    ring::{hop_of, invite_cseqs},
+    ring::{cseqs_after, hop_of},
 };
 use crate::{
     core::{Core, NO_OWNER},
     io::{Note, Now},
-    limits::FAREWELL,
+    limits::{FAREWELL, PRACKS_MAX},
 };
 
 impl Core {
@@ -43,6 +43,7 @@ impl Core {
                     self.say_bye(now, leg, &[reason(cause)]);
                 }
             }
+            Stage::Early(_) => self.end_early(now, leg, cause),
             // Handled when the log's reply to the admission arrives.
             Stage::Allocating(_) | Stage::Admitting(_) => {}
             Stage::Ending(_) | Stage::Over => {}
@@ -84,6 +85,9 @@ impl Core {
         for reason in reasons {
             parts.headers.push(HeaderName::Reason, reason.to_text());
         }
+        if matches!(leg.view.as_ref().map(|view| &view.goal), Some(Goal::End { .. })) {
+            self.pass_on(leg, &mut parts.headers);
+        }
         match self.send_in_dialog(now, leg, Method::Bye, parts) {
             Some(client_tx) => {
                 leg.stage = Stage::Ending(Ending::Bye(client_tx));
@@ -119,6 +123,7 @@ impl Core {
         // Once a leg has ended, its other pending facts are obsolete.
         let matters = |fact: &Fact| {
             matches!(fact, Fact::Answered { .. } | Fact::Alive | Fact::Pressed(_) | Fact::Asks)
+                || matches!(fact, Fact::Passes(_))
         };
         leg.facts.retain(matters);
         self.tell(leg, Fact::Ended(how));
@@ -171,7 +176,9 @@ impl Core {
         hop: &Hop,
         response: &Response,
     ) -> Option<Request> {
-        let mut dialog = Dialog::uac(invite, response, invite_cseqs(), Security::Plain).ok()?;
+        // The peer may have had PRACKs in this dialog.
+        let cseqs = cseqs_after(invite.cseq.number.saturating_add(PRACKS_MAX as u32));
+        let mut dialog = Dialog::uac(invite, response, cseqs, Security::Plain).ok()?;
         let mut ack = dialog.ack(invite.cseq.number, &invite.headers, None);
         self.sip.send_ack(&mut ack, hop);
         let bye = dialog.request(Method::Bye, RequestParts::default()).ok()?;
@@ -185,7 +192,7 @@ impl Core {
     pub(crate) fn cancel_foreign(&mut self, now: Now, leg: &mut Leg) {
         let invitation = leg.view.as_ref().and_then(|view| view.leg.invitation.clone());
         let mut waiting = Vec::new();
-        if let Some(invitation) = invitation {
+        if let Some(invitation) = invitation.filter(|_| leg.turn_to_invited()) {
             let invite = self.invite_skeleton(leg, &invitation);
             self.cancel_foreign_others(now, leg);
             let hop = hop_of(self, leg);
@@ -220,7 +227,7 @@ impl Core {
 }
 
 /// Why a leg ends, for the peer (RFC 3326, Q.850 causes).
-fn reason(cause: EndCause) -> Reason {
+pub(crate) fn reason(cause: EndCause) -> Reason {
     match cause {
         EndCause::PeerHungUp | EndCause::CallbackPromised | EndCause::Transferred => {
             Reason::q850(16)

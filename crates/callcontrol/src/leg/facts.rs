@@ -6,6 +6,7 @@
 use tandem_cluster::{
     command::{Answered, Command, LegEnd, LegFact, Outcome, Rejection, Reply, Report, Ringing},
     leg::LegRole,
+    passed::{PassedIn, Passes},
 };
 use tandem_routing::command::DeclineCause;
 use tandem_sip::message::StatusCode;
@@ -44,6 +45,10 @@ pub(crate) enum Fact {
     Asks,
     /// This node is draining, and another node should take the leg.
     GivenAway,
+    /// An INVITE is about to go to a configured trunk.
+    Dials,
+    /// The peer sent headers for the contact's other legs.
+    Passes(PassedIn),
 }
 
 /// A fact whose proposal is in flight.
@@ -130,6 +135,16 @@ impl Core {
             }
             Fact::GivenAway => Command::HandOverLeg(LegFact { leg: id, epoch, fact: () }),
             Fact::Ended(how) => Command::LegEnded(LegFact { leg: id, epoch, fact: how }),
+            Fact::Dials => {
+                Command::LegDials(LegFact { leg: id, epoch, fact: Box::new(leg.dials()?.clone()) })
+            }
+            Fact::Passes(message) => {
+                let headers = match message {
+                    PassedIn::Answer => leg.trunk.of_answer.clone(),
+                    PassedIn::Bye => leg.trunk.of_bye.clone(),
+                };
+                Command::PassHeaders(LegFact { leg: id, epoch, fact: Passes { message, headers } })
+            }
             Fact::Alive => {
                 let LegRole::Agent { agent, .. } = leg.view.as_ref()?.leg.role else {
                     return None;
@@ -172,6 +187,7 @@ impl Core {
                 self.tell_next(leg);
                 self.reconcile(now, leg);
             }
+            Ok(Err(Rejection::TrunkMustHaveRoom(_))) => self.trunk_is_full(now, leg),
             // No callback was promised, so the caller keeps waiting.
             Ok(Err(rejection)) if matches!(told.fact, Fact::Pressed(_)) => {
                 self.note(Note::ProposalRefused { leg: Some(leg.id), why: rejection.to_string() });
@@ -216,6 +232,7 @@ impl Core {
                 leg.ownership = Ownership::Lost;
                 return;
             }
+            Fact::Dials => self.dial_logged(now, leg),
             // If audio confirmed the leg before SIP did, the SIP takeover continues.
             Fact::Confirmed if is_settled(leg) => self.end_takeover(leg),
             Fact::Asks => {

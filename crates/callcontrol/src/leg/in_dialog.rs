@@ -42,11 +42,15 @@ impl Core {
         self.take_source(now, leg, source, contact_address(request));
         match request.method {
             // A BYE is accepted whatever extensions it requires.
-            Method::Bye => self.peer_hangs_up(now, leg, server_tx),
+            Method::Bye => {
+                self.pass_bye(leg, &request.headers);
+                self.peer_hangs_up(now, leg, server_tx);
+            }
             _ if !self.understands(now, server_tx, request, to_tag) => {}
             Method::Invite | Method::Update => {
                 match leg.stage {
                     Stage::Established => self.peer_changes(now, leg, server_tx, request, to_tag),
+                    Stage::Early(_) => self.change_early(now, leg, server_tx, request, to_tag),
                     // After a BYE there is nothing to change.
                     Stage::Ending(_) | Stage::Over => {
                         let status = StatusCode::CALL_OR_TRANSACTION_DOES_NOT_EXIST;
@@ -56,6 +60,7 @@ impl Core {
                     _ => self.answer(now, server_tx, StatusCode::REQUEST_PENDING),
                 }
             }
+            Method::Prack => self.progress_acknowledged(now, leg, server_tx, request, to_tag),
             Method::Options => self.answer_described(now, server_tx, StatusCode::OK),
             Method::Refer if leg.may_ask() => self.refer(now, leg, server_tx, request),
             // Only agents transfer.
@@ -71,7 +76,9 @@ impl Core {
             // Both sides hung up at once, or we were already ending the leg.
             Stage::Ending(_) => self.ended(leg, LegEnd::Done),
             Stage::Over => {}
-            Stage::Allocating(_) | Stage::Admitting(_) => self.caller_cancels(now, leg),
+            Stage::Allocating(_) | Stage::Admitting(_) | Stage::Early(_) => {
+                self.caller_cancels(now, leg)
+            }
             // The agent has not heard the caller yet, so the caller keeps waiting. The log may already have
             // accepted the answer without this node knowing, because its replica lags behind the reply.
             _ if !leg.is_judged() || leg.is_to_ring() => {
@@ -85,7 +92,7 @@ impl Core {
 
     /// Handles a re-INVITE or UPDATE: a new address, hold, or a refresh. A refused one changes nothing (RFC
     /// 3261 section 14.2, RFC 6141 section 3.3).
-    fn peer_changes(
+    pub(crate) fn peer_changes(
         &mut self,
         now: Now,
         leg: &mut Leg,

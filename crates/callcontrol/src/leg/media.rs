@@ -160,6 +160,7 @@ impl Core {
         match leg.stage {
             Stage::Allocating(_) => return self.admit(now, leg),
             Stage::Preparing => return self.invite(now, leg),
+            Stage::Early(_) => self.answer_if_connected(now, leg),
             _ => {}
         }
         self.sync_media(leg);
@@ -351,6 +352,7 @@ impl Core {
         };
         let trunk = trunk.and_then(|trunk| self.settings.trunks.get(trunk.0));
         let networks = trunk.map(|trunk| Arc::clone(&trunk.networks)).unwrap_or_default();
+        let networks = self.line_of(leg).map_or(networks, |line| Arc::clone(&line.networks));
         SessionSpec { networks, ..wanted(leg) }
     }
 }
@@ -415,8 +417,14 @@ fn learn_from(leg: &Leg) -> Option<String> {
 
 /// What the peer should hear from a session at this relay.
 pub(crate) fn source(leg: &Leg, at: &Name) -> Source {
-    if !leg.is_established() {
-        return Source::Silence;
+    let listener = leg.view.as_ref().and_then(|view| view.sip.listener.as_ref());
+    match (&leg.stage, listener) {
+        // Audio passes only between legs that name each other. Our direction keeps it one-way.
+        (Stage::Inviting(_), Some(listener)) if leg.sip.agreed.is_some() => {
+            return peers(std::slice::from_ref(listener), at);
+        }
+        (Stage::Established | Stage::Early(_), _) => {}
+        _ => return Source::Silence,
     }
     if let Some(source) = leg.dialled.as_ref().and_then(|dialled| dialled.source()) {
         return source;

@@ -5,12 +5,16 @@
 pub(crate) mod admission;
 pub(crate) mod asks;
 pub(crate) mod audit;
+pub(crate) mod dial;
+pub(crate) mod early;
 pub(crate) mod ending;
 pub(crate) mod facts;
 pub(crate) mod in_dialog;
 pub(crate) mod keys;
 pub(crate) mod media;
+pub(crate) mod passing;
 pub(crate) mod phone_calls;
+pub(crate) mod progress;
 pub(crate) mod record;
 pub(crate) mod refer;
 pub(crate) mod reinvite;
@@ -31,6 +35,7 @@ use tandem_cluster::{
     ids::{AgentId, LegEpoch, LegId, OfferNumber},
     leg::{Codec, Control, Endpoint, LegRole, MediaDirection, StreamOrigin, Transport},
     node::RelayRecord,
+    passed::PassedHeader,
     view::{Goal, LegView},
 };
 use tandem_routing::{
@@ -53,6 +58,8 @@ use crate::{
     settings::TrunkId,
 };
 use asks::Asks;
+use dial::TrunkSide;
+use early::Early;
 use facts::{Fact, Telling};
 use keys::Keys;
 use phone_calls::Dialled;
@@ -62,7 +69,7 @@ use successor::Successor;
 /// Whose leg it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// A caller's leg on this trunk (`None`: the trunk is no longer in this node's settings).
+    /// A caller's leg on this trunk (`None`: the trunk is not in this node's settings).
     Caller(Option<TrunkId>),
     /// An agent's leg for this offer.
     Agent(OfferNumber),
@@ -88,6 +95,8 @@ pub(crate) enum Stage {
     Allocating(Box<Pending>),
     /// Caller: waiting for the log to admit the call.
     Admitting(Box<Pending>),
+    /// Caller: in the queue with early media, until an agent answers.
+    Early(Box<Early>),
     /// Agent: waiting for a socket from the relay.
     Preparing,
     /// Agent: the INVITE has been sent.
@@ -108,6 +117,8 @@ pub(crate) struct Pending {
     /// Further candidates for the dialled number, tried if it matches no queue.
     pub(crate) otherwise: Vec<Name>,
     pub(crate) caller: CallerNumber,
+    /// Headers for the contact's other legs.
+    pub(crate) passed: Vec<PassedHeader>,
     /// The admission that is in flight.
     pub(crate) asking: Option<Ticket>,
     /// Whether the caller has given up in the meantime.
@@ -394,6 +405,7 @@ pub(crate) struct Leg {
     pub(crate) stage: Stage,
     pub(crate) sip: SipSide,
     pub(crate) media: MediaSide,
+    pub(crate) trunk: TrunkSide,
     pub(crate) takeover: Option<Takeover>,
     /// When the log last doubted the peer, as far as we have seen.
     pub(crate) doubted: Option<ClusterTime>,
@@ -454,6 +466,8 @@ pub(crate) enum TimerKind {
     Keys,
     /// The tone of a result is over.
     Tone,
+    /// Send a waiting caller's provisional response again.
+    Progress,
 }
 
 impl MediaSide {
@@ -474,7 +488,7 @@ impl MediaSide {
 }
 
 impl TimerKind {
-    pub(crate) const ALL: [Self; 14] = [
+    pub(crate) const ALL: [Self; 15] = [
         Self::Ok,
         Self::Ring,
         Self::Unheard,
@@ -489,6 +503,7 @@ impl TimerKind {
         Self::Ask,
         Self::Keys,
         Self::Tone,
+        Self::Progress,
     ];
 }
 
@@ -534,6 +549,7 @@ impl Stage {
     pub(crate) fn pending(&self) -> Option<&Pending> {
         match self {
             Self::Allocating(pending) | Self::Admitting(pending) => Some(pending),
+            Self::Early(early) => Some(&early.pending),
             _ => None,
         }
     }
@@ -558,6 +574,7 @@ impl Leg {
             stage: Stage::Over,
             sip,
             media,
+            trunk: TrunkSide::default(),
             takeover: None,
             doubted: None,
             asked: None,

@@ -143,6 +143,7 @@ impl CallControl {
             called: user,
             otherwise: Vec::new(),
             caller: CallerNumber::default(),
+            passed: Vec::new(),
             asking: None,
             cancelled: Cancelled::No,
         }));

@@ -125,7 +125,11 @@ impl Core {
             self.reserve_ahead(leg);
             return None;
         };
+        let copy = self.may_be_challenged(leg, &request).then(|| request.clone());
         let sent = self.sip.send_request(now.instant, request, &hop_of(self, leg), leg.owner);
+        if let (Ok(client_tx), Some(request)) = (sent, copy) {
+            leg.trunk.keep_for_challenge(client_tx, request);
+        }
         self.reserve_ahead(leg);
         match sent {
             Ok(client_tx) => Some(client_tx),

@@ -20,8 +20,7 @@ use tandem_sip::{
         Uri, Via,
     },
     sdp::{
-        Capabilities, Codec, LocalDescription, OfferedMedia, Origin, SdpVersionBlock,
-        accept_answer, offer,
+        Capabilities, Codec, LocalDescription, OfferedMedia, SdpVersionBlock, accept_answer, offer,
     },
     text::SipText,
     transaction::{CancelOutcome, Hop},
@@ -31,7 +30,7 @@ use super::{
     CancelledFor, Ending, Heard, Invite, Kind, Leg, MediaSide, Reach, SipSide, Stage, TimerKind,
     admission::{local_media, sip_transport},
     facts::Fact,
-    record,
+    passing, record,
     reinvite::take_peer,
 };
 use crate::{
@@ -49,7 +48,7 @@ impl Core {
     /// Starts a leg that the log has just created for an offer.
     pub(crate) fn ring_leg(&mut self, now: Now, view: LegView, ring: &Ring) -> Leg {
         let (peer, transport) = phone_address(&ring.invitation.target, self.settings.udp);
-        let origin = Origin::new(self.settings.udp.ip(), &mut self.prng);
+        let origin = self.sdp_origin();
         let description = LocalDescription::new(origin, SdpVersionBlock::first());
         let (kind, reach) = match view.leg.role {
             LegRole::Agent { .. } | LegRole::SecondCall { .. } => {
@@ -74,6 +73,9 @@ impl Core {
             // The offer was withdrawn while we waited for the relay.
             return self.reconcile(now, leg);
         };
+        if !self.may_invite(now, leg) {
+            return;
+        }
         let capabilities = self.capabilities_for(leg.media.codec);
         let body = local_media(leg)
             .and_then(|local| offer(&capabilities, None, &local, &mut leg.sip.description).ok());
@@ -87,10 +89,12 @@ impl Core {
         if let Some(policy) = &leg.sip.timer_policy {
             session_timer::offer(&mut request.headers, policy, None);
         }
+        self.describe_call(leg, &mut request);
         let hop = hop_of(self, leg);
         match self.sip.send_request(now.instant, request.clone(), &hop, leg.owner) {
             Ok(client_tx) => {
                 self.set_timer(leg.id, TimerKind::Unheard, now.instant + PHONE_REACTS_WITHIN);
+                self.watch_trunk(now, leg);
                 leg.sip.stated = leg.media.local.clone();
                 let others = self.invite_others(now, leg, &request);
                 leg.stage = Stage::Inviting(Box::new(Invite {
@@ -122,7 +126,8 @@ impl Core {
 
     /// The INVITE without body and Contact: every node makes the same one from the leg's row.
     pub(crate) fn invite_skeleton(&self, leg: &Leg, invitation: &Invitation) -> Request {
-        self.invite_to(leg, invitation, &invitation.target, leg.sip.transport)
+        let invite = self.invite_to(leg, invitation, &invitation.target, leg.sip.transport);
+        self.address_to_trunk(leg, invite)
     }
 
     /// The same INVITE for any phone of the agent.
@@ -143,6 +148,10 @@ impl Core {
         } else {
             NameAddr::from_uri(uri_of(number, realm))
         };
+        // A later CANCEL may name another wait, or none. Display names are not compared (RFC 3261 section 20.20).
+        if let Some(shown) = leg.view.as_ref().and_then(|view| view.sip.shown.as_ref()) {
+            from.display = Some(passing::display_name(number, shown));
+        }
         from.set_tag(text(&token(Purpose::Tag)));
         let agent = uri_of(invitation.agent.as_str(), realm);
         let target = Uri::parse(&phone.contact_uri).unwrap_or_else(|_| agent.clone());
@@ -177,6 +186,7 @@ impl Core {
         let status = response.status;
         if status.is_provisional() {
             self.phone_rings(leg, response);
+            self.take_progress(now, leg, response);
         } else if status.is_success() {
             self.phone_answers(now, leg, response);
         } else {
@@ -194,7 +204,8 @@ impl Core {
         if !first || response.status == StatusCode::TRYING {
             return;
         }
-        if let Ok(early) = Dialog::uac(&invite.request, response, invite_cseqs(), Security::Plain) {
+        let cseqs = cseqs_after(invite.request.cseq.number);
+        if let Ok(early) = Dialog::uac(&invite.request, response, cseqs, Security::Plain) {
             invite.rang = Some(early);
             if matches!(leg.stage, Stage::Inviting(_)) {
                 self.tell(leg, Fact::Ringing);
@@ -231,7 +242,8 @@ impl Core {
         self.clear_timer(leg.id, TimerKind::Ring);
         self.cancel_others(now, &mut invite, CancelledFor::Elsewhere);
         leg.sip.invited = Some(invite.client_tx);
-        let made = Dialog::uac(&invite.request, response, invite_cseqs(), Security::Plain);
+        let cseqs = cseqs_after(leg.trunk.provisionals.cseq_used());
+        let made = Dialog::uac(&invite.request, response, cseqs, Security::Plain);
         let Ok(dialog) = made else {
             // Without a Contact we cannot send it anything. It ends the call itself when no ACK arrives (RFC
             // 3261 section 13.3.1.4).
@@ -262,23 +274,25 @@ impl Core {
         self.sync_media(leg);
         let ring_ms = (now.instant - invite.sent).as_millis();
         let ring_ms = u64::try_from(ring_ms).unwrap_or(u64::MAX);
+        self.pass_answer(leg, &response.headers);
         self.tell(leg, Fact::Answered { ring_ms });
     }
 
     /// Reads the phone's SDP answer; false when it is missing or unusable.
-    fn take_answer(
+    pub(crate) fn take_answer(
         &mut self,
         now: Now,
         leg: &mut Leg,
         offered: &OfferedMedia,
         response: &Response,
     ) -> bool {
-        let Described::Session(description) = described(&response.headers, &response.body) else {
-            return false;
+        let agreed = match described(&response.headers, &response.body) {
+            Described::Session(answer) => accept_answer(offered, &answer, &self.capabilities).ok(),
+            // A provisional response may have brought the answer (RFC 3262 section 5).
+            Described::Nothing => leg.sip.agreed.clone(),
+            Described::Foreign | Described::Unreadable(_) => None,
         };
-        let Ok(agreed) = accept_answer(offered, &description, &self.capabilities) else {
-            return false;
-        };
+        let Some(agreed) = agreed else { return false };
         leg.media.agree(now, leg.epoch, &agreed, &mut self.prng);
         leg.sip.agreed = Some(agreed);
         true
@@ -341,6 +355,9 @@ impl Core {
     /// Gives up on a phone that has not responded at all. A reachable phone responds at once. The agents of a
     /// lost city are the longest idle, so one caller could otherwise wait out each of their phones.
     pub(crate) fn give_up_unheard(&mut self, now: Now, leg: &mut Leg) {
+        if self.leaves_silent_trunk(now, leg) {
+            return;
+        }
         self.give_up_unheard_others(now, leg);
         if matches!(&leg.stage, Stage::Inviting(invite) if invite.heard == Heard::Nothing) {
             self.orphan_invite(now, leg);
@@ -386,7 +403,7 @@ impl Core {
 
     /// Abandons the INVITE of a phone that never responded. If the phone rings later, we cancel; if it
     /// answers, we hang up.
-    fn orphan_invite(&mut self, now: Now, leg: &mut Leg) {
+    pub(crate) fn orphan_invite(&mut self, now: Now, leg: &mut Leg) {
         let Stage::Inviting(invite) = &leg.stage else { return };
         // The leg is reported as failed either way.
         let reason = CancelledFor::NotAnswered.reason();
@@ -403,11 +420,10 @@ fn is_callers(leg: &Leg) -> bool {
         .is_some_and(|view| matches!(view.leg.role, LegRole::Caller | LegRole::Outside))
 }
 
-/// The CSeq block of a dialog that our INVITE begins. The INVITE has used the first number.
-pub(crate) fn invite_cseqs() -> CseqBlock {
+/// The CSeq block of a dialog that our INVITE begins. The INVITE and its PRACKs have used the first numbers.
+pub(crate) fn cseqs_after(used: u32) -> CseqBlock {
     let mut cseqs = CseqBlock::first();
-    // A whole block is free, so this cannot fail; if it did, the dialog would only begin a number lower.
-    cseqs.take().ok();
+    while cseqs.take().is_ok_and(|number| number < used) {}
     cseqs
 }
 

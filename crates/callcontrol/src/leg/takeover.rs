@@ -18,8 +18,9 @@ use tandem_cluster::{
     view::LegView,
 };
 use tandem_sip::{
+    dialog::Dialog,
     message::StatusCode,
-    sdp::{LocalDescription, Origin, SdpVersionBlock},
+    sdp::{LocalDescription, SdpVersionBlock},
 };
 
 use super::{
@@ -47,7 +48,10 @@ impl Core {
             }
             Some(LegPhase::Ending { from: EndingFrom::Active, .. }) => self.reconcile(now, leg),
             _ if leg.sip.dialog.is_none() => self.ended(leg, LegEnd::PeerSilent),
+            _ if leg.was_never_answered() => self.ended(leg, LegEnd::PeerSilent),
             _ => {
+                // A caller whose 200 the log has not heard of.
+                leg.sip.dialog.iter_mut().for_each(Dialog::confirm);
                 leg.takeover = Some(Takeover::begin(now, Cause::Adopted));
                 (leg.doubted, leg.asked) = (leg.doubted_since(), leg.doubted_since());
                 self.start_session_timer(leg);
@@ -85,7 +89,7 @@ impl Core {
                 if let Some(Err(error)) = other {
                     self.unexpected(row.id, error);
                 }
-                let origin = Origin::new(self.settings.udp.ip(), &mut self.prng);
+                let origin = self.sdp_origin();
                 (None, LocalDescription::new(origin, SdpVersionBlock::first()))
             }
         };

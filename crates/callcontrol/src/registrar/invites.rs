@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use tandem_routing::name::Name;
 use tandem_sip::{
-    message::{Request, StatusCode},
+    message::Request,
     text::SipText,
     transaction::{Flow, ServerTx},
 };
@@ -32,7 +32,7 @@ impl Registrar {
     pub(crate) fn may_be_a_phones(&self, core: &Core, request: &Request, source: &Flow) -> bool {
         let from = source.remote.ip();
         user_in(&request.from).is_some_and(|user| {
-            self.watch.has(&user, from) || core.settings.trunk_of(from).is_none()
+            self.watch.has(&user, from) || core.door_of(from, request).is_none()
         })
     }
 
@@ -68,7 +68,7 @@ impl Registrar {
         let account =
             account.filter(|it| it.bindings.iter().any(|row| is_from(&row.target.source)));
         let Some(account) = account else {
-            core.refuse_call(now, open.server_tx, StatusCode::FORBIDDEN, "not a trunk");
+            core.refuse_stranger(now, open.server_tx);
             return None;
         };
         self.authentic(core, now, &open, account.credential.as_ref())?;

@@ -107,7 +107,7 @@ fn other_changes() {
 fn one_status_for_each_request() {
     let unusable = "v=0\r\no=- 1 9 IN IP4 198.51.100.1\r\ns=-\r\nc=IN IP4 198.51.100.1\r\nt=0 0\r\n\
                     m=audio 4000 RTP/AVP 9\r\n";
-    let require = ("Require", "100rel".to_owned());
+    let require = ("Require", "precondition".to_owned());
     let at = |to: &str| unusable.replace("AVP 9", &format!("AVP 0\r\nc=IN {to}"));
     let (named, ipv6) = (at("IP4 media.example"), at("IP6 2001:db8::1"));
     let rows: [(&str, &[Header], &str, u16); 10] = [

@@ -110,7 +110,7 @@ fn one_status_for_each_reason() {
         ("no trunk", stranger, NUMBER, vec![], Body::Sdp, 403),
         ("too many calls", crowded, NUMBER, vec![], Body::Sdp, 503),
         ("no relay", no_relay, NUMBER, vec![], Body::Sdp, 503),
-        ("extension", plain, NUMBER, head("Require", "100rel"), Body::Sdp, 420),
+        ("extension", plain, NUMBER, head("Require", "precondition"), Body::Sdp, 420),
         ("known extension", plain, NUMBER, head("Require", "timer"), Body::Sdp, 200),
         ("no hops left", plain, NUMBER, head("Max-Forwards", "0"), Body::Sdp, 483),
         ("one hop left", plain, NUMBER, head("Max-Forwards", "1"), Body::Sdp, 200),

@@ -16,6 +16,7 @@ mod registrar;
 mod shapes;
 mod simulation;
 mod takeover;
+mod trunks;
 mod unheard;
 
 use tandem_sim::world;

@@ -22,10 +22,11 @@ use crate::{
     machine::Machine,
     node::OutboundTrunk,
     records::Records,
+    trunk::TrunkLeg,
     view::{Goal, Ring},
 };
 
-use super::legs::renew;
+use super::{legs::renew, trunks::Among};
 
 /// A call to an outside number.
 pub(crate) struct OutgoingCall {
@@ -75,6 +76,7 @@ impl Machine {
     pub fn can_call_out(&self) -> bool {
         let owner = |row: &OutboundTrunk| Owner { node: row.node, epoch: row.epoch };
         self.outbound_trunks.iter().any(|row| self.is_current_epoch(owner(row)))
+            || self.has_outbound_trunk()
     }
 
     /// A caller pressed a key while they waited.
@@ -169,13 +171,19 @@ impl Machine {
 
     /// Creates the leg of a call through a trunk; `None` when no running node has a trunk for it.
     pub(crate) fn dial_out(&mut self, call: OutgoingCall) -> Option<LegId> {
-        let (owner, at) = self.nearest_outbound_trunk(call.near, call.site)?;
-        let target = PhoneTarget {
-            contact_uri: format!("sip:{}@{at}", call.number.expose()),
-            transport: Transport::Udp,
-            source: at.to_string(),
-            edge: owner,
+        let number = call.number.expose();
+        // The owner finds the address of a configured trunk, and logs it with each INVITE.
+        let configured = |among| {
+            let (owner, trunk) = self.pick_trunk(call.near, call.site, among)?;
+            Some((owner, Some(trunk), format!("tel:{number}"), String::new()))
         };
+        let of_a_file = || {
+            let (owner, at) = self.nearest_outbound_trunk(call.near, call.site)?;
+            Some((owner, None, format!("sip:{number}@{at}"), at.to_string()))
+        };
+        let (owner, trunk, contact_uri, source) =
+            configured(Among::Working).or_else(of_a_file).or_else(|| configured(Among::All))?;
+        let target = PhoneTarget { contact_uri, transport: Transport::Udp, source, edge: owner };
         let caller = CallerNumber::new(call.shown.as_str());
         let invitation =
             Invitation { target, agent: call.agent, caller, called: call.shown, by: owner };
@@ -192,6 +200,9 @@ impl Machine {
             invitation: Some(Box::new(invitation)),
             records: Records::default(),
         });
+        if let Some(trunk) = trunk {
+            self.put_trunk_leg(TrunkLeg { leg: id, tenant: call.tenant, trunk, invite: None });
+        }
         Some(id)
     }
 

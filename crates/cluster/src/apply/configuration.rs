@@ -40,6 +40,7 @@ impl Machine {
         for agent in leavers {
             self.forget_agent(agent, events);
         }
+        apply.changes.iter().for_each(|change| self.forget_removed_trunk(change));
         self.keep_document(current, apply.tenant, apply.before.as_ref());
         let version = current + 1;
         let made = Made::Whole {

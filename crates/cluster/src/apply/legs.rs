@@ -13,7 +13,10 @@ use crate::{
     conversation::Stage,
     history::EndedContact,
     ids::{AgentId, ContactId, LegEpoch, LegId, OfferNumber, TenantId},
-    leg::{Control, DialogRecord, EndCause, EndingFrom, Invitation, Leg, LegPhase, LegRole, Owner},
+    leg::{
+        Control, DialogRecord, DialogStage, EndCause, EndingFrom, Invitation, Leg, LegPhase,
+        LegRole, Owner,
+    },
     limits::{DIALOG_TEXT_LEN_MAX, LEGS_MAX, ROUTE_SET_MAX},
     machine::Machine,
     records::Records,
@@ -55,6 +58,11 @@ impl Machine {
             invitation: None,
             records: Records::new(Some(&call.dialog), Some(&call.media)),
         });
+        if self.is_answered_by_agent(&call.called) {
+            let early = DialogRecord { stage: DialogStage::Early, ..call.dialog.clone() };
+            self.update_leg(call.leg, |leg| leg.records.set_dialog(&early));
+            return Ok(Reply::CallWaitsUnanswered { contact });
+        }
         Ok(Reply::CallAdmitted { contact })
     }
 
@@ -456,6 +464,11 @@ impl Machine {
     pub(crate) fn remove_leg(&mut self, id: LegId) {
         if let Some(leg) = self.legs.remove(&id) {
             self.index.remove_leg(leg);
+            let contact = leg.contact;
+            self.forget_passed(contact, id);
+        }
+        if let Some(row) = self.trunk_legs.remove(&id) {
+            self.index.remove_trunk_leg(row);
         }
     }
 }

@@ -10,3 +10,4 @@ mod nodes;
 mod parties;
 mod seats;
 mod takeover;
+mod trunks;

@@ -291,6 +291,7 @@ impl Machine {
         if let Some(phone) = removed_phone {
             self.forget_phone(phone, events);
         }
+        self.forget_removed_trunk(command);
         if !goes_on {
             self.count_configured(command, &events[before..]);
         }

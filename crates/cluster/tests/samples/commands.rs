@@ -112,11 +112,16 @@ pub(crate) fn label(command: &Command) -> &'static str {
         Command::LegAsks(_) => "leg_asks",
         Command::AdmitSecondCall(_) => "admit_second_call",
         Command::Phone(_) => "phone",
+        Command::AdmitTrunkCall(_) => "admit_trunk_call",
+        Command::LegDials(_) => "leg_dials",
+        Command::PassHeaders(_) => "pass_headers",
+        Command::ReportTrunk { .. } => "report_trunk",
+        Command::PutTrunkPassword { .. } => "put_trunk_password",
     }
 }
 
 /// How many labels there are: a command whose sample is missing below is noticed.
-pub(crate) const LABELS: usize = 69;
+pub(crate) const LABELS: usize = 74;
 
 pub(crate) fn queue_commands() -> Vec<QueueCommand> {
     let (tenant, contact) = (TENANT, ContactId { group: GROUP, ordinal: Ordinal(77) });
@@ -398,6 +403,7 @@ pub(crate) fn commands() -> Vec<Command> {
         Command::SetDuty { node: NodeId(2), duty: DutySpec::Draining },
         Command::HandOverLeg(LegFact { leg, epoch, fact: () }),
     ];
+    commands.extend(crate::trunks::commands());
     commands.extend(queue_commands().into_iter().map(Command::Queue));
     commands.push(Command::Queue(change_settings()));
     commands.push(Command::Queue(QueueCommand::RemoveTrunk { trunk: name("carrier") }));

@@ -12,6 +12,7 @@ mod common;
 mod commands;
 mod conversations;
 mod records;
+mod trunks;
 
 use std::{collections::BTreeMap, fmt::Write, fs, path::PathBuf, sync::Arc};
 

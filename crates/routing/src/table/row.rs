@@ -113,6 +113,10 @@ pub enum TableTag {
     Conversation = 48,
     Seat = 49,
     Pin = 50,
+    TrunkLeg = 51,
+    TrunkReport = 52,
+    TrunkPassword = 53,
+    Passed = 54,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

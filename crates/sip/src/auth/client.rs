@@ -11,9 +11,9 @@ use std::fmt;
 /// Why a challenge cannot be answered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ChallengeError {
-    /// No Digest challenge with a known algorithm and `qop=auth`.
+    /// No Digest challenge with a known algorithm, and with `qop=auth` or no `qop`.
     #[error(
-        "the peer offers no digest challenge with MD5 or SHA-256 and qop=auth: check the trunk"
+        "the peer offers no digest challenge with MD5 or SHA-256, with qop=auth or without qop: check the trunk"
     )]
     NoneUsable,
     /// The peer refuses our credentials.
@@ -77,7 +77,7 @@ impl DigestClient {
         let offers = response.headers.all(&challenge_name).take(CHALLENGES_MAX);
         let usable = offers.filter_map(|value| {
             let challenge = Challenge::parse(value).ok().flatten()?;
-            let algorithm = challenge.algorithm.filter(|_| challenge.qop == Some(Qop::Auth))?;
+            let algorithm = challenge.algorithm.filter(|_| challenge.qop != Some(Qop::Other))?;
             let ha1 = self.ha1_for(&challenge.realm, algorithm)?;
             Some((challenge, ha1))
         });
@@ -95,7 +95,9 @@ impl DigestClient {
     pub fn authorize(&mut self, request: &mut Request, prng: &mut Prng) {
         let Some(open) = &mut self.open else { return };
         open.count = open.count.saturating_add(1);
-        let count = format!("{:08x}", open.count).into_bytes();
+        // Many carriers still challenge without `qop` (RFC 3261 section 22.4, item 8).
+        let qop = open.challenge.qop;
+        let count = qop.map(|_| format!("{:08x}", open.count).into_bytes()).unwrap_or_default();
         let cnonce = prng.token().as_bytes().to_vec();
         let uri = request.uri.expose().into_bytes();
         let response = auth_response(
@@ -115,7 +117,7 @@ impl DigestClient {
             uri,
             response: response.into_bytes(),
             algorithm: open.challenge.algorithm,
-            qop: Some(Qop::Auth),
+            qop,
             count,
             cnonce,
             opaque: open.challenge.opaque.clone(),

@@ -271,7 +271,7 @@ fn client_gives_up() {
     for value in [
         "Digest realm=\"r\", nonce=\"n\", algorithm=FOO, qop=\"auth\"",
         "Basic realm=\"r\"",
-        "Digest realm=\"r\", nonce=\"n\"",
+        "Digest realm=\"r\", nonce=\"n\", qop=\"auth-int\"",
         "Digest x",
     ] {
         unknown.headers.push(HeaderName::WwwAuthenticate, text(value));

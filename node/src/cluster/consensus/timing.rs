@@ -17,7 +17,7 @@ pub(super) struct Timing {
 impl Timing {
     pub(super) fn begin(command: &Command) -> Self {
         let event = match command {
-            Command::AdmitCall(_) => "call",
+            Command::AdmitCall(_) | Command::AdmitTrunkCall(_) => "call",
             Command::LegAnswered(_) => "answer",
             Command::LegEnded(_) => "hang-up",
             Command::LegPressed(_) => "key",

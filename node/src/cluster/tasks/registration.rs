@@ -206,8 +206,11 @@ async fn register(core: &Core, config: &Config) -> Result<Registration, Exit> {
 fn register_command(core: &Core, config: &Config, boot: BootId) -> RegisterNode {
     let endpoint =
         |at: &std::net::SocketAddr| Endpoint { address: at.ip().to_string(), port: at.port() };
-    let udp = config.sip.udp.iter().map(|at| (Transport::Udp, at));
-    let tcp = config.sip.tcp.iter().map(|at| (Transport::Tcp, at));
+    // Other nodes put the first address into the Via of a CANCEL, so it must be the one of our Via.
+    let sip = &config.sip;
+    let udp = sip.public_udp.iter().chain(sip.udp.iter().skip(sip.public_udp.iter().len()));
+    let tcp = sip.public_tcp.iter().chain(sip.tcp.iter().skip(sip.public_tcp.iter().len()));
+    let (udp, tcp) = (udp.map(|at| (Transport::Udp, at)), tcp.map(|at| (Transport::Tcp, at)));
     let relay = config.relay.id.parse().ok().map(|id| RelayRecord {
         id,
         control: endpoint(&config.relay.control),

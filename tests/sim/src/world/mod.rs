@@ -28,7 +28,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use tandem_callcontrol::io::{Input, MediaRequest};
+use tandem_callcontrol::io::{Input, MediaRequest, Resolved};
 use tandem_cluster::{
     command::{Envelope, Evidence, Outcome},
     ids::Epoch,
@@ -263,6 +263,8 @@ pub struct World {
     pub uas: Vec<Ua>,
     /// Datagrams for sockets at which nobody of this world listens, once a test has asked for them: it plays that device by hand.
     pub by_hand: Option<Vec<(SocketAddr, Vec<u8>)>>,
+    /// What DNS answers.
+    pub names: BTreeMap<String, Resolved>,
     /// Relays, in the order of their nodes.
     pub relays: Vec<Relay>,
     /// What is judged after every step.
@@ -344,6 +346,7 @@ impl World {
             nodes: BTreeMap::new(),
             uas: Vec::new(),
             by_hand: None,
+            names: BTreeMap::new(),
             relays: Vec::new(),
             checks: Checks::default(),
             quorum: true,

@@ -126,6 +126,8 @@ impl Node {
             site: name(site),
             udp,
             tcp: Some(udp),
+            public_udp: None,
+            public_tcp: None,
             realm: REALM.into(),
             digest: vec![Algorithm::Sha256, Algorithm::Md5],
             cluster_key: ClusterKey::new(KEY),

@@ -231,6 +231,10 @@ impl World {
                 let state = running.map(|it| LegState::of(&it.replica.machine, NodeId(node), leg));
                 state.map(|state| Input::LegFound { ticket, state })
             }
+            Output::Resolve(query) => {
+                let answer = self.names.get(&query.name).cloned();
+                Some(Input::Resolved { query, answer: answer.ok_or_else(|| "no such name".into()) })
+            }
             Output::Note(note) => {
                 let now = self.now;
                 self.node_mut(node).notes.push((now, note));

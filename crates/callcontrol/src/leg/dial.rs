@@ -1,0 +1,324 @@
+//! Calls out through a configured trunk: address by address and trunk by trunk, with credentials where the carrier asks.
+//!
+//! Each INVITE is logged before it is sent. So the log counts the call against the right trunk, and any node can cancel
+//! the INVITE. Between two INVITEs the leg is in [`Stage::Preparing`] again.
+
+use std::net::SocketAddr;
+
+use tandem_cluster::{
+    passed::PassedHeader,
+    trunk::{Dials, TrunkInvite},
+};
+use tandem_routing::name::Name;
+use tandem_sip::{
+    dialog::RequestParts,
+    message::{HeaderName, Headers, Method, NameAddr, Request, Response, Uri},
+    text::SipText,
+    transaction::ClientTx,
+};
+
+use super::{
+    Ending, Heard, Leg, Stage, TimerKind, admission::leg_transport, facts::Fact,
+    progress::Provisionals, record, ring::hop_of,
+};
+use crate::{
+    core::Core,
+    derive,
+    io::Now,
+    limits::{TRUNK_INVITES_MAX, TRUNK_REACTS_WITHIN},
+    trunks::{Line, is_challenge, is_server_failure, numbers::written},
+};
+
+/// What a leg needs for its trunk and for headers that pass.
+#[derive(Debug, Default)]
+pub(crate) struct TrunkSide {
+    /// The configured trunk, if this node admitted or dialled the call.
+    pub(crate) name: Option<Name>,
+    dialling: Option<Box<Dialling>>,
+    pub(crate) provisionals: Provisionals,
+    /// Our latest re-INVITE or BYE, which the carrier may challenge.
+    challengeable: Option<Box<(ClientTx, Request)>>,
+    /// Headers of the peer's answer and BYE, until the log has them.
+    pub(crate) of_answer: Vec<PassedHeader>,
+    pub(crate) of_bye: Vec<PassedHeader>,
+}
+
+#[derive(Debug)]
+struct Dialling {
+    /// The INVITE that is logged or sent.
+    dials: Dials,
+    step: Step,
+    credentials: Headers,
+    /// Addresses that failed. `None`: the whole trunk is full or refuses our credentials.
+    failed: Vec<(Name, Option<SocketAddr>)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Step {
+    Logging,
+    Logged,
+}
+
+impl Leg {
+    /// The configured trunk that carries this leg.
+    pub(crate) fn trunk_name(&self) -> Option<&Name> {
+        let logged = || Some(&self.view.as_ref()?.sip.trunk.as_ref()?.trunk);
+        self.trunk.name.as_ref().or_else(logged)
+    }
+
+    /// See [`Fact::Dials`].
+    pub(crate) fn dials(&self) -> Option<&Dials> {
+        self.trunk.dialling.as_ref().map(|dialling| &dialling.dials)
+    }
+
+    /// The latest INVITE to a configured trunk, ours or a lost owner's.
+    fn trunk_invite(&self) -> Option<&TrunkInvite> {
+        let logged = || self.view.as_ref()?.sip.trunk.as_ref()?.invite.as_ref();
+        self.dials().map(|dials| &dials.invite).or_else(logged)
+    }
+
+    /// Turns to the address of that INVITE. False when the leg has a configured trunk and nothing was sent to it.
+    pub(crate) fn turn_to_invited(&mut self) -> bool {
+        let invite = self.trunk_invite();
+        match invite.and_then(|invite| Some((record::socket(&invite.peer)?, invite.transport))) {
+            Some(way) => (self.sip.peer, self.sip.transport) = way,
+            None => return self.trunk_name().is_none(),
+        }
+        true
+    }
+}
+
+impl Core {
+    pub(crate) fn line_of(&self, leg: &Leg) -> Option<&Line> {
+        self.trunks.get(leg.trunk_name()?)
+    }
+
+    /// True when the leg's INVITE may be sent. For a configured trunk the log must have it first.
+    pub(crate) fn may_invite(&mut self, now: Now, leg: &mut Leg) -> bool {
+        match &leg.trunk.dialling {
+            Some(dialling) => dialling.step == Step::Logged,
+            None if leg.trunk_name().is_none() => true,
+            None => {
+                if !self.dial_next(now, leg, Vec::new()) {
+                    self.cannot_ring(leg);
+                }
+                false
+            }
+        }
+    }
+
+    /// Prepares the INVITE to the best address that has not failed. False when none is left.
+    fn dial_next(
+        &mut self,
+        now: Now,
+        leg: &mut Leg,
+        failed: Vec<(Name, Option<SocketAddr>)>,
+    ) -> bool {
+        let Some(dials) = self.next_invite(now, leg, &failed) else { return false };
+        self.log_invite(
+            leg,
+            Dialling { dials, step: Step::Logging, credentials: Headers::new(), failed },
+        );
+        true
+    }
+
+    fn next_invite(
+        &mut self,
+        now: Now,
+        leg: &Leg,
+        failed: &[(Name, Option<SocketAddr>)],
+    ) -> Option<Dials> {
+        let cseq = next_cseq(leg)?;
+        let has_failed = |name: &Name, at: SocketAddr| {
+            failed.iter().any(|(trunk, peer)| trunk == name && peer.is_none_or(|peer| peer == at))
+        };
+        let (trunk, at) =
+            self.next_route(now, leg.trunk_name()?, |name, at| !has_failed(name, at))?;
+        let line = self.trunks.get(&trunk)?;
+        let invitation = leg.view.as_ref()?.leg.invitation.as_ref()?;
+        let uri = |number: &str| {
+            let number = written(number, line.trunk.numbers_out, &self.settings.numbers);
+            line.uri(Some(&number)).map(|uri| uri.expose())
+        };
+        let invite = TrunkInvite {
+            to: uri(invitation.target.contact_uri.strip_prefix("tel:")?)?,
+            from: uri(invitation.caller.expose())?,
+            cseq,
+            peer: record::endpoint(at),
+            transport: leg_transport(line.transport()),
+        };
+        Some(Dials { trunk, invite })
+    }
+
+    fn log_invite(&mut self, leg: &mut Leg, dialling: Dialling) {
+        leg.trunk.name = Some(dialling.dials.trunk.clone());
+        leg.trunk.provisionals.begin(dialling.dials.invite.cseq);
+        leg.trunk.dialling = Some(Box::new(dialling));
+        leg.turn_to_invited();
+        leg.stage = Stage::Preparing;
+        self.tell(leg, Fact::Dials);
+    }
+
+    /// The log has the INVITE.
+    pub(crate) fn dial_logged(&mut self, now: Now, leg: &mut Leg) {
+        let Some(dialling) = &mut leg.trunk.dialling else { return };
+        dialling.step = Step::Logged;
+        // Otherwise the relay's reply sends it.
+        let has_socket = leg.media.local.is_some() && leg.media.asking.is_none();
+        if matches!(leg.stage, Stage::Preparing) && has_socket {
+            self.invite(now, leg);
+        }
+    }
+
+    /// The log has no room for the call on the trunk that it was to fail over to.
+    pub(crate) fn trunk_is_full(&mut self, now: Now, leg: &mut Leg) {
+        if let (Stage::Preparing, Some(dialling)) = (&leg.stage, &leg.trunk.dialling) {
+            let mut failed = dialling.failed.clone();
+            failed.push((dialling.dials.trunk.clone(), None));
+            if !self.dial_next(now, leg, failed) {
+                self.phone_failed(leg, None);
+            }
+        }
+        self.tell_next(leg);
+    }
+
+    /// Gives an INVITE the addresses and numbers that the log has for its trunk.
+    pub(crate) fn address_to_trunk(&self, leg: &Leg, mut request: Request) -> Request {
+        let Some(invite) = leg.trunk_invite() else { return request };
+        if let (Ok(to), Ok(from)) = (Uri::parse(&invite.to), Uri::parse(&invite.from)) {
+            (request.to, request.uri) = (NameAddr::from_uri(to.clone()), to);
+            request.from.uri = from;
+        }
+        request.cseq.number = invite.cseq;
+        let branch = derive::trunk_branch(&self.settings.cluster_key, leg.id, invite.cseq);
+        if let (Some(via), Ok(branch)) = (request.vias.first_mut(), SipText::copy_of(&branch)) {
+            via.params.set(SipText::from_static("branch"), Some(branch));
+        }
+        for header in leg.trunk.dialling.iter().flat_map(|it| it.credentials.iter()) {
+            request.headers.push(header.name.clone(), header.value.clone());
+        }
+        request
+    }
+
+    /// The INVITE has left. A silent address gets less time when another one waits.
+    pub(crate) fn watch_trunk(&mut self, now: Now, leg: &Leg) {
+        if failed_here(leg).is_some_and(|failed| self.next_invite(now, leg, &failed).is_some()) {
+            self.set_timer(leg.id, TimerKind::Unheard, now.instant + TRUNK_REACTS_WITHIN);
+        }
+    }
+
+    /// Handles the failure of an INVITE, or its timeout (`None`). True when another INVITE follows.
+    pub(crate) fn dials_again(
+        &mut self,
+        now: Now,
+        leg: &mut Leg,
+        response: Option<&Response>,
+    ) -> bool {
+        let (Stage::Inviting(invite), Some(dialling)) = (&leg.stage, &leg.trunk.dialling) else {
+            return false;
+        };
+        let (trunk, mut failed) = (dialling.dials.trunk.clone(), dialling.failed.clone());
+        // The called phone must not ring twice.
+        if invite.rang.is_some() {
+            return false;
+        }
+        if let Some(challenge) = response.filter(|response| is_challenge(response.status)) {
+            let (mut request, mut dials) = (invite.request.clone(), dialling.dials.clone());
+            if let Some(cseq) = next_cseq(leg)
+                && self.authorize(&trunk, &mut request, challenge)
+            {
+                dials.invite.cseq = cseq;
+                let credentials = credentials_of(&request);
+                self.log_invite(leg, Dialling { dials, step: Step::Logging, credentials, failed });
+                return true;
+            }
+            failed.push((trunk, None));
+            return self.dial_next(now, leg, failed);
+        }
+        if !is_server_failure(response) {
+            return false;
+        }
+        let at = leg.sip.peer;
+        let how = response.map_or("no answer".to_owned(), |it| it.status.code().to_string());
+        self.trunk_fails(&trunk, format!("a call to {at} got {how}"));
+        self.avoid_peer(now, &trunk, at);
+        failed.push((trunk, Some(at)));
+        self.dial_next(now, leg, failed)
+    }
+
+    /// Leaves an address that has not responded at all. True when another INVITE follows.
+    pub(crate) fn leaves_silent_trunk(&mut self, now: Now, leg: &mut Leg) -> bool {
+        let is_silent = matches!(&leg.stage, Stage::Inviting(it) if it.heard == Heard::Nothing);
+        if !is_silent || leg.trunk.dialling.is_none() {
+            return false;
+        }
+        self.orphan_invite(now, leg);
+        self.dials_again(now, leg, None)
+    }
+
+    /// True for a request that must be sent again if the carrier challenges it.
+    pub(crate) fn may_be_challenged(&self, leg: &Leg, request: &Request) -> bool {
+        matches!(request.method, Method::Invite | Method::Bye)
+            && self.line_of(leg).is_some_and(Line::has_password)
+    }
+
+    /// Sends a challenged re-INVITE or BYE once more, with credentials. True when that request replaces the first.
+    pub(crate) fn answers_challenge(
+        &mut self,
+        now: Now,
+        leg: &mut Leg,
+        client_tx: ClientTx,
+        response: &Response,
+    ) -> bool {
+        let is_its = |kept: &mut Box<(ClientTx, Request)>| kept.0 == client_tx;
+        if response.status.is_provisional() {
+            return false;
+        }
+        let Some(kept) = leg.trunk.challengeable.take_if(is_its) else { return false };
+        let (_, mut request) = *kept;
+        let Some(trunk) = leg.trunk_name().cloned() else { return false };
+        if !is_challenge(response.status) || !self.authorize(&trunk, &mut request, response) {
+            return false;
+        }
+        let dialog = leg.sip.dialog.as_mut();
+        let next = dialog.map(|it| it.request(request.method.clone(), RequestParts::default()));
+        let Some(Ok(next)) = next else { return false };
+        request.cseq = next.cseq;
+        let sent = self.sip.send_request(now.instant, request, &hop_of(self, leg), leg.owner);
+        let Ok(again) = sent.map_err(|error| self.unexpected(leg.id, error)) else { return false };
+        match (&mut leg.stage, &mut leg.sip.reinvite) {
+            (Stage::Ending(Ending::Bye(bye)), _) if *bye == client_tx => *bye = again,
+            (_, Some(reinvite)) if reinvite.client_tx == client_tx => reinvite.client_tx = again,
+            _ => {}
+        }
+        true
+    }
+}
+
+impl TrunkSide {
+    pub(crate) fn keep_for_challenge(&mut self, client_tx: ClientTx, request: Request) {
+        self.challengeable = Some(Box::new((client_tx, request)));
+    }
+}
+
+/// What has failed if the current address fails too.
+fn failed_here(leg: &Leg) -> Option<Vec<(Name, Option<SocketAddr>)>> {
+    let dialling = leg.trunk.dialling.as_ref()?;
+    let here = (dialling.dials.trunk.clone(), Some(leg.sip.peer));
+    Some(dialling.failed.iter().cloned().chain([here]).collect())
+}
+
+/// Each INVITE has its own CSeq, so that a carrier whose addresses share one core sees no loop (RFC 3261 section
+/// 8.2.2.2).
+fn next_cseq(leg: &Leg) -> Option<u32> {
+    let last = leg.dials().map_or(0, |dials| dials.invite.cseq);
+    (last < TRUNK_INVITES_MAX).then_some(last + 1)
+}
+
+fn credentials_of(request: &Request) -> Headers {
+    let mut credentials = Headers::new();
+    for name in [HeaderName::Authorization, HeaderName::ProxyAuthorization] {
+        request.headers.all(&name).for_each(|value| credentials.push(name.clone(), value.clone()));
+    }
+    credentials
+}

@@ -1,0 +1,77 @@
+//! The configured trunks as one node's call control needs them, read from the replicated state.
+
+use std::net::SocketAddr;
+
+use tandem_cluster::{
+    ids::NodeId,
+    machine::Machine,
+    seal::Sealed,
+    trunk::{Health, Registration},
+};
+use tandem_routing::trunk::Trunk;
+
+use crate::leg::record;
+
+/// See the module.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Directory {
+    /// It decides which commands may be proposed.
+    pub(super) machine_version: u16,
+    pub(super) trunks: Vec<(Trunk, Listing)>,
+    /// Where the other nodes speak SIP, running or not. Empty unless this node registers a trunk.
+    pub(super) other_nodes: Vec<SocketAddr>,
+}
+
+/// What the log says about one trunk and this node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Listing {
+    pub(super) role: Role,
+    pub(super) password: Option<Sealed>,
+    pub(super) reported: (Health, Registration),
+}
+
+/// What this node does for a trunk.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    /// The trunk belongs to other sites. This node only takes over calls on it.
+    Bystander,
+    User,
+    Registrar,
+}
+
+impl Directory {
+    /// The directory as it is now, if it differs from this one. Runs after every log entry.
+    pub(crate) fn renewed(&self, machine: &Machine, node: NodeId) -> Option<Self> {
+        let machine_version = machine.header().machine_version;
+        let trunks: Vec<(&Trunk, Listing)> =
+            machine.queue().trunks().map(|trunk| (trunk, listing(machine, node, trunk))).collect();
+        let registers = trunks.iter().any(|(_, listing)| listing.role == Role::Registrar);
+        let others = machine.nodes().iter().filter(|row| registers && row.id != node);
+        let other_nodes: Vec<SocketAddr> =
+            others.flat_map(|row| &row.sip).filter_map(|sip| record::socket(&sip.at)).collect();
+        let known = self.trunks.iter().map(|(trunk, listing)| (trunk, listing));
+        let is_same = machine_version == self.machine_version
+            && other_nodes == self.other_nodes
+            && known.eq(trunks.iter().map(|(trunk, listing)| (*trunk, listing)));
+        (!is_same).then(|| Self {
+            machine_version,
+            trunks: trunks.into_iter().map(|(trunk, listing)| (trunk.clone(), listing)).collect(),
+            other_nodes,
+        })
+    }
+}
+
+fn listing(machine: &Machine, node: NodeId, trunk: &Trunk) -> Listing {
+    let site = machine.nodes().get(&node).and_then(|row| machine.queue().sites().get(&row.site));
+    let role = match site {
+        _ if machine.registrar_of(trunk) == Some(node) => Role::Registrar,
+        Some(site) if trunk.serves(&site.name) => Role::User,
+        _ => Role::Bystander,
+    };
+    let report = machine.trunk_report(node, &trunk.name);
+    Listing {
+        role,
+        password: machine.trunk_password(&trunk.name).cloned(),
+        reported: report.map(|report| (report.health, report.registration)).unwrap_or_default(),
+    }
+}

@@ -1,0 +1,51 @@
+//! Finds the trunk that a call comes by: in the node's settings first, then in the cluster's configuration.
+
+use std::net::IpAddr;
+
+use tandem_routing::name::Name;
+use tandem_sip::{
+    identity::Trust,
+    message::{Request, StatusCode},
+    transaction::ServerTx,
+};
+
+use super::{Line, Role};
+use crate::{core::Core, io::Now, settings::TrunkId};
+
+/// The trunk of an incoming call.
+#[derive(Debug)]
+pub(crate) struct Door {
+    /// A trunk of the node's settings, and the calls that this node takes from it.
+    pub(crate) own: Option<(TrunkId, usize)>,
+    /// A configured trunk. The log counts its calls.
+    pub(crate) configured: Option<Name>,
+    pub(crate) trust: Trust,
+}
+
+impl Core {
+    pub(crate) fn door_of(&self, source: IpAddr, invite: &Request) -> Option<Door> {
+        if let Some((id, trunk)) = self.settings.trunk_of(source) {
+            let own = Some((id, trunk.calls_max as usize));
+            return Some(Door { own, configured: None, trust: trunk.trust });
+        }
+        let admits = |line: &&Line| {
+            line.listing.role != Role::Bystander
+                && line.networks.iter().any(|network| network.contains(source))
+        };
+        // Several accounts at one carrier share its addresses. It sends each call to the Contact that registered.
+        let user = invite.uri.as_sip().and_then(|uri| uri.user_decoded());
+        let is_anothers = |line: &&Line| user.as_deref() != Some(line.user().as_bytes());
+        let line = self.trunks.lines.values().filter(admits).min_by_key(is_anothers)?;
+        Some(Door { own: None, configured: Some(line.trunk.name.clone()), trust: line.trust() })
+    }
+
+    /// Refuses a call from an unknown address. A carrier tries another node only after a 503, so that is the answer while
+    /// the address may still turn out to be a trunk's.
+    pub(crate) fn refuse_stranger(&mut self, now: Now, server_tx: ServerTx) {
+        let is_looking_up = self.trunks.lines.values().any(|line| self.is_looking_up(line));
+        if self.incarnation.is_none() || is_looking_up {
+            return self.refuse_busy(now, server_tx, "the trunks are not known yet");
+        }
+        self.refuse_call(now, server_tx, StatusCode::FORBIDDEN, "not a trunk");
+    }
+}

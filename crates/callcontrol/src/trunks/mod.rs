@@ -1,0 +1,304 @@
+//! The trunks of the cluster's configuration, at one node.
+//!
+//! The log says which trunks exist and which node registers each (`directory`). This node looks up their names
+//! (`names`), checks their addresses (`peers`), registers (`registration`), and reports what it finds. Calls on them are
+//! in `leg/`.
+
+mod directory;
+mod door;
+mod names;
+pub(crate) mod numbers;
+mod peers;
+mod registration;
+
+use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Instant};
+
+use tandem_cluster::{
+    command::Command,
+    seal,
+    trunk::{TRUNKS_SINCE, password_context},
+};
+use tandem_routing::{
+    name::Name,
+    trunk::{Identity, Transport as TrunkTransport, Trunk},
+};
+use tandem_sip::{
+    auth::DigestClient,
+    identity::Trust,
+    message::{CallId, Method, NameAddr, Request, Response, StatusCode, Uri, escape_user},
+    transaction::{ClientTx, Transport},
+};
+
+pub use directory::Directory;
+use directory::{Listing, Role};
+use names::Lookup;
+pub use names::{Family, Found, Query, Resolved};
+use peers::Peer;
+use registration::Account;
+
+use crate::{
+    core::{Core, NO_OWNER, TicketUse},
+    io::{Note, Now, Output},
+    limits::{FACT_WITHIN, TRUNK_REPORT_AGAIN},
+    settings::Network,
+};
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(crate) struct Trunks {
+    machine_version: u16,
+    other_nodes: Vec<SocketAddr>,
+    lines: BTreeMap<Name, Line>,
+    lookups: BTreeMap<Query, Lookup>,
+    /// Our OPTIONS and REGISTER requests whose transactions are open.
+    asked: BTreeMap<ClientTx, Name>,
+    /// When [`Core::tend_trunks`] has something to do.
+    due: Option<Instant>,
+}
+
+/// One trunk.
+#[derive(Debug)]
+pub(crate) struct Line {
+    pub(crate) trunk: Trunk,
+    listing: Listing,
+    peers: Vec<Peer>,
+    /// Where its calls and their audio come from.
+    pub(crate) networks: Arc<[Network]>,
+    account: Account,
+    /// The earliest time for the next report.
+    report_after: Option<Instant>,
+}
+
+impl Trunks {
+    pub(crate) fn get(&self, name: &Name) -> Option<&Line> {
+        self.lines.get(name)
+    }
+
+    pub(crate) fn next_due(&self) -> Option<Instant> {
+        self.due
+    }
+
+    /// False until every node of the cluster knows the commands for trunks and passed headers.
+    pub(crate) fn are_in_force(&self) -> bool {
+        self.machine_version >= TRUNKS_SINCE
+    }
+
+    /// A new epoch has dropped all transactions, and the log counts none of our reports any more.
+    pub(crate) fn start_again(&mut self, now: Now) {
+        self.asked.clear();
+        for line in self.lines.values_mut() {
+            line.peers.iter_mut().for_each(Peer::forget_check);
+            line.account = Account::default();
+        }
+        self.wake(now);
+    }
+
+    pub(crate) fn transaction_ended(&mut self, client_tx: ClientTx) {
+        self.asked.remove(&client_tx);
+    }
+
+    fn wake(&mut self, now: Now) {
+        self.due = (!self.lines.is_empty()).then_some(now.instant);
+    }
+}
+
+impl Line {
+    pub(crate) fn transport(&self) -> Transport {
+        match self.trunk.transport {
+            TrunkTransport::Udp => Transport::Udp,
+            TrunkTransport::Tcp => Transport::Tcp,
+        }
+    }
+
+    pub(crate) fn trust(&self) -> Trust {
+        match self.trunk.identity {
+            Identity::Trusted => Trust::Trusted,
+            Identity::Untrusted => Trust::Untrusted,
+        }
+    }
+
+    pub(crate) fn has_password(&self) -> bool {
+        self.listing.password.is_some()
+    }
+
+    /// `sip:user@domain`, or the domain alone; `None` for a trunk without hosts.
+    pub(crate) fn uri(&self, user: Option<&str>) -> Option<Uri> {
+        let domain = self.trunk.domain.as_ref().or(self.trunk.hosts.first())?;
+        let user = user.map(|user| format!("{}@", escape_user(user.as_bytes())));
+        Uri::parse(&format!("sip:{}{domain}", user.unwrap_or_default())).ok()
+    }
+
+    /// The user part of our own address at the carrier.
+    fn user(&self) -> &str {
+        let user = self.trunk.user.as_deref().unwrap_or("tandem");
+        // Some carriers authenticate `user@domain`.
+        user.split_once('@').map_or(user, |(user, _)| user)
+    }
+}
+
+impl Core {
+    pub(crate) fn directory_changed(&mut self, now: Now, directory: Directory) {
+        let Directory { machine_version, trunks, other_nodes } = directory;
+        (self.trunks.machine_version, self.trunks.other_nodes) = (machine_version, other_nodes);
+        let mut known = std::mem::take(&mut self.trunks.lines);
+        for (trunk, listing) in trunks {
+            let (peers, account, report_after) = match known.remove(&trunk.name) {
+                Some(old) => {
+                    let is_same = old.trunk == trunk
+                        && old.listing.role == listing.role
+                        && old.listing.password == listing.password;
+                    let account =
+                        if is_same { old.account } else { old.account.changed(listing.role) };
+                    let mut peers = old.peers;
+                    if old.trunk != trunk {
+                        peers.iter_mut().for_each(Peer::forget_check);
+                    }
+                    (peers, account, old.report_after)
+                }
+                None => Default::default(),
+            };
+            let networks = Arc::default();
+            let line = Line { trunk, listing, peers, networks, account, report_after };
+            self.trunks.lines.insert(line.trunk.name.clone(), line);
+        }
+        self.follow_names(now);
+    }
+
+    /// Does what is due for all trunks. A node without a lease sends nothing, so it could judge nothing either.
+    pub(crate) fn tend_trunks(&mut self, now: Now) {
+        if self.trunks.due.is_none_or(|due| now.instant < due) || !self.may_act(now) {
+            return;
+        }
+        let mut due = vec![self.look_up_names(now)];
+        let mut lines = std::mem::take(&mut self.trunks.lines);
+        for line in lines.values_mut() {
+            due.push(self.check_peers(now, line));
+            due.push(self.keep_registered(now, line));
+            due.push(self.report(now, line));
+        }
+        self.trunks.lines = lines;
+        self.trunks.due = due.into_iter().flatten().min();
+    }
+
+    /// Tells the log what differs from our last report there. Returns when to compare again.
+    fn report(&mut self, now: Now, line: &mut Line) -> Option<Instant> {
+        let (health, registration) = (self.health_of(line), line.account.state);
+        if (health, registration) == line.listing.reported {
+            return None;
+        }
+        if line.report_after.is_none_or(|after| after <= now.instant) {
+            line.report_after = Some(now.instant + TRUNK_REPORT_AGAIN);
+            let ticket = self.ticket(TicketUse::Nothing);
+            let trunk = line.trunk.name.clone();
+            let command = Command::ReportTrunk { trunk, health, registration };
+            self.output(Output::Propose { ticket, command, within: FACT_WITHIN });
+        }
+        line.report_after
+    }
+
+    /// Handles a response to a check or a REGISTER, or its timeout (`None`). False for any other transaction.
+    pub(crate) fn trunk_responds(
+        &mut self,
+        now: Now,
+        client_tx: ClientTx,
+        response: Option<&Response>,
+    ) -> bool {
+        let Some(name) = self.trunks.asked.get(&client_tx).cloned() else { return false };
+        if response.is_none_or(|response| response.status.is_final())
+            && let Some(mut line) = self.trunks.lines.remove(&name)
+        {
+            self.check_answered(now, &mut line, client_tx, response);
+            self.register_answered(now, &mut line, client_tx, response);
+            self.trunks.lines.insert(name, line);
+            self.trunks.wake(now);
+        }
+        true
+    }
+
+    /// A request from our account to the carrier itself.
+    fn own_request(&mut self, line: &Line, method: Method) -> Option<Request> {
+        let (carrier, account) = (line.uri(None)?, line.uri(Some(line.user()))?);
+        let to = if method == Method::Register { account.clone() } else { carrier.clone() };
+        let mut from = NameAddr::from_uri(account);
+        from.set_tag(self.prng.token());
+        let call_id = CallId::random(&mut self.prng);
+        Some(Request::new(method, carrier, from, NameAddr::from_uri(to), call_id, 1))
+    }
+
+    fn ask_trunk(
+        &mut self,
+        now: Now,
+        line: &Line,
+        mut request: Request,
+        peer: SocketAddr,
+    ) -> Option<ClientTx> {
+        let hop = self.hop(line.transport(), peer, None);
+        let mut via = hop.via(&mut self.prng);
+        // A NAT may change our port (RFC 3581).
+        via.params.set(tandem_sip::text::SipText::from_static("rport"), None);
+        request.vias = vec![via];
+        match self.sip.send_request(now.instant, request, &hop, NO_OWNER) {
+            Ok(client_tx) => {
+                self.trunks.asked.insert(client_tx, line.trunk.name.clone());
+                Some(client_tx)
+            }
+            Err(error) => {
+                self.trunk_fails(&line.trunk.name, format!("a request was not sent: {error}"));
+                None
+            }
+        }
+    }
+
+    /// Adds the credentials that a 401 or 407 asks for to the request that got it. False, with a note, when trying again
+    /// is useless.
+    pub(crate) fn authorize(
+        &mut self,
+        trunk: &Name,
+        request: &mut Request,
+        challenge: &Response,
+    ) -> bool {
+        let Some(line) = self.trunks.lines.remove(trunk) else { return false };
+        let is_answered = self.authorize_for(&line, request, challenge);
+        self.trunks.lines.insert(trunk.clone(), line);
+        is_answered
+    }
+
+    fn authorize_for(&mut self, line: &Line, request: &mut Request, challenge: &Response) -> bool {
+        let answered = self.digest_client(line).and_then(|mut client| {
+            client.take_challenge(challenge, request).map_err(|error| error.to_string())?;
+            client.authorize(request, &mut self.prng);
+            Ok(())
+        });
+        answered.map_err(|why| self.trunk_fails(&line.trunk.name, why)).is_ok()
+    }
+
+    fn digest_client(&self, line: &Line) -> Result<DigestClient, String> {
+        let (Some(user), Some(sealed)) = (&line.trunk.user, &line.listing.password) else {
+            return Err(
+                "the carrier asks for credentials: give the trunk a user and a password".into()
+            );
+        };
+        let context = password_context(&line.trunk.name);
+        let password = seal::open(&self.settings.cluster_key, &context, sealed);
+        let password = password.map_err(|error| error.to_string())?;
+        Ok(DigestClient::with_password(user, &String::from_utf8_lossy(&password)))
+    }
+
+    pub(crate) fn trunk_fails(&mut self, trunk: &Name, what: String) {
+        self.note(Note::TrunkFails { trunk: trunk.clone(), what });
+    }
+
+    fn trunk_works(&mut self, trunk: &Name, what: String) {
+        self.note(Note::TrunkWorks { trunk: trunk.clone(), what });
+    }
+}
+
+/// True for 401 and 407.
+pub(crate) fn is_challenge(status: StatusCode) -> bool {
+    [StatusCode::UNAUTHORIZED, StatusCode::PROXY_AUTHENTICATION_REQUIRED].contains(&status)
+}
+
+/// True when a response, or its absence, says that this server fails and another may not (RFC 3263 section 4.3).
+pub(crate) fn is_server_failure(response: Option<&Response>) -> bool {
+    response.is_none_or(|response| matches!(response.status.code(), 500 | 502..=504))
+}

@@ -1,0 +1,244 @@
+//! Callbacks through configured trunks: failover, digest, PRACK and early media.
+
+use tandem_callcontrol::io::Source;
+use tandem_cluster::{
+    command::Command as ClusterCommand,
+    conversation::{Ask, Target},
+    leg::{LegRole, MediaDirection},
+};
+use tandem_routing::{
+    command::Command,
+    entity::ContactState,
+    name::CallerNumber,
+    settings::{Kind, Value},
+};
+
+use super::{A, B, CALLER, PASSWORD, Play, Sent, USER, at, is_authorized, list, sdp};
+use crate::world::center::NUMBER;
+
+const C: &str = "203.0.113.3:5060";
+const CHALLENGE: (&str, &str) =
+    ("Proxy-Authenticate", "Digest realm=\"carrier\", nonce=\"n1\", algorithm=SHA-256");
+
+/// The trunk `a` calls out by A and B.
+fn center(seed: u64) -> Play {
+    let mut play = Play::new(seed);
+    let account = [("user", USER.into()), ("domain", "carrier.example".into())];
+    play.set(Kind::Trunk, "a", &[("hosts", list(&[A, B])), ("outbound", Value::Flag(true))]);
+    play.set(Kind::Trunk, "a", &account);
+    play.set_password("a", PASSWORD);
+    play
+}
+
+/// A caller asks to be called back, and Amy at node 2 takes the callback. Returns our first INVITE.
+fn call_back(play: &mut Play) -> Sent {
+    play.world.add_caller("carol", 1);
+    play.world.ua("carol").number = Some(CALLER.into());
+    play.world.ua("carol").invite(NUMBER);
+    play.until(3_000, "she waits", |play| play.world.see("carol").is_up());
+    let contact = play.world.log.machine.queue().contacts().iter().next().unwrap().id;
+    play.world.queue(Command::CallBack { contact, to: None }).unwrap();
+    play.until(3_000, "she is hung up", |play| play.world.legs() == 0);
+    play.world.add_agent("amy", 2);
+    play.take("INVITE")
+}
+
+fn answer_and_end(mut play: Play, invite: &Sent) {
+    play.respond(invite, 200, &[], &sdp(A));
+    assert_eq!(play.take("ACK").to, invite.to);
+    play.until(2_000, "they talk", |play| play.world.connected() == 1);
+    play.world.ua("amy").hang_up();
+    let bye = play.take("BYE");
+    assert!(bye.msg.cseq().0 > invite.msg.cseq().0);
+    play.respond(&bye, 200, &[], "");
+    play.end();
+}
+
+fn refuse(play: &mut Play, request: &Sent, status: u16, headers: &[(&str, &str)]) {
+    play.respond(request, status, headers, "");
+    play.take("ACK");
+}
+
+// Goal: a call goes on to the next address after silence, and to the next trunk after a 503, in that trunk's number
+// format and on its account. An address that answers late is hung up.
+#[test]
+fn a_call_fails_over() {
+    let mut play = center(1);
+    let second = [("order", Value::Whole(2)), ("numbers_out", "e164".into())];
+    play.set(Kind::Trunk, "b", &[("hosts", list(&[C])), ("outbound", Value::Flag(true))]);
+    play.set(Kind::Trunk, "b", &second);
+    let first = call_back(&mut play);
+    assert_eq!((first.to, first.msg.uri()), (at(A), format!("sip:{CALLER}@carrier.example")));
+    assert!(first.msg.get("From").starts_with("<sip:100@carrier.example>"));
+    let second = play.take("INVITE");
+    assert_eq!(second.to, at(B));
+    refuse(&mut play, &second, 503, &[]);
+    let third = play.take("INVITE");
+    assert_eq!((third.to, third.msg.uri()), (at(C), format!("sip:442079460001@{C}")));
+    assert_eq!((play.status("a").calls, play.status("b").calls), (0, 1));
+    play.respond(&third, 100, &[], "");
+    play.respond(&first, 200, &[], &sdp(A));
+    play.take("ACK");
+    let bye = play.take("BYE");
+    assert_eq!(bye.to, at(A));
+    play.respond(&bye, 200, &[], "");
+    answer_and_end(play, &third);
+}
+
+// Goal: an address that fails its health check gets no call while another one works.
+#[test]
+fn a_dead_address_is_passed_over() {
+    let mut play = center(2);
+    play.dead.insert(at(A));
+    play.run(35_000);
+    let invite = call_back(&mut play);
+    assert_eq!(invite.to, at(B));
+    answer_and_end(play, &invite);
+}
+
+// Goal: a busy number, refused credentials and a full second trunk each end the attempt, without further INVITEs.
+#[test]
+fn some_failures_are_final() {
+    for status in [486, 407, 503] {
+        let mut play = center(3);
+        let full = [("order", Value::Whole(2)), ("calls_max", Value::Whole(1))];
+        play.set(Kind::Trunk, "b", &[("hosts", list(&[C])), ("outbound", Value::Flag(true))]);
+        play.set(Kind::Trunk, "b", &full);
+        let mut invite = call_back(&mut play);
+        let other = [("From", "<sip:+4930123456@x.example>")];
+        play.call(C, 1, NUMBER, &other, &sdp(C)).gets(&mut play, 200);
+        if status != 486 {
+            refuse(&mut play, &invite, status, &[CHALLENGE]);
+            invite = play.take("INVITE");
+        }
+        refuse(&mut play, &invite, status, &[CHALLENGE]);
+        play.until(1_000, "she is called again later", |play| {
+            let mut contacts = play.world.log.machine.queue().contacts().iter();
+            contacts.any(|contact| matches!(contact.state, ContactState::Resting { .. }))
+        });
+        assert!(!play.has("INVITE"), "{status}");
+        assert_eq!((play.status("a").calls, play.status("b").calls), (0, 1));
+    }
+}
+
+// Goal: the INVITE, a takeover's re-INVITE and the BYE each answer the carrier's challenge.
+#[test]
+fn challenges_are_answered() {
+    let mut play = center(4);
+    let again = |play: &mut Play, first: &Sent| {
+        play.respond(first, 407, &[CHALLENGE], "");
+        let second = play.take(&first.msg.method());
+        assert!(is_authorized(&second.msg, "Proxy-Authorization"), "{second:?}");
+        assert_eq!((second.to, second.msg.cseq().0), (first.to, first.msg.cseq().0 + 1));
+        play.respond(&second, 200, &[], &second.msg.sdp().map(|_| sdp(A)).unwrap_or_default());
+    };
+    let invite = call_back(&mut play);
+    again(&mut play, &invite);
+    play.until(2_000, "they talk", |play| play.world.connected() == 1);
+    play.world.crash_node(2, true);
+    let takeover = play.take("INVITE");
+    again(&mut play, &takeover);
+    play.run(2_000);
+    play.world.ua("amy").hang_up();
+    let bye = play.take("BYE");
+    again(&mut play, &bye);
+    play.world.start_node(2);
+    play.end();
+}
+
+// Goal: another node cancels the very INVITE that a lost node sent last, after a failover and a challenge.
+#[test]
+fn any_node_can_cancel() {
+    let mut play = center(5);
+    let first = call_back(&mut play);
+    refuse(&mut play, &first, 503, &[]);
+    let second = play.take("INVITE");
+    refuse(&mut play, &second, 407, &[CHALLENGE]);
+    let invite = play.take("INVITE");
+    play.respond(&invite, 100, &[], "");
+    play.world.crash_node(2, true);
+    let cancel = play.take("CANCEL");
+    let names = |sent: &Sent| {
+        let same = ["Via", "From", "To", "Call-ID"].map(|name| sent.msg.get(name));
+        (sent.to, sent.msg.uri(), sent.msg.cseq().0, same)
+    };
+    assert_eq!(names(&cancel), names(&invite));
+    assert_eq!((invite.to, invite.msg.cseq().0), (at(B), 3));
+}
+
+// Goal: each reliable provisional response gets one PRACK, in order. The waiting agent hears the carrier's early media
+// and is not heard, until a 200 without SDP connects both.
+#[test]
+fn early_media_and_prack() {
+    let mut play = center(6);
+    let invite = call_back(&mut play);
+    assert!(invite.msg.get("Supported").contains("100rel"));
+    let session = |play: &Play, of_caller: bool| {
+        let mut legs = play.world.log.machine.legs().iter();
+        let leg = legs.find(|leg| (leg.role == LegRole::Caller) == of_caller).unwrap().id;
+        let spec =
+            &play.world.relays.iter().find_map(|relay| relay.sessions.get(&leg)).unwrap().spec;
+        (matches!(spec.source, Source::Peers(_)), spec.direction)
+    };
+    assert!(!session(&play, false).0);
+    for rseq in ["7", "7", "9", "8"] {
+        play.respond(&invite, 183, &[("Require", "100rel"), ("RSeq", rseq)], &sdp(A));
+        play.run(100);
+    }
+    for (rack, cseq) in [("7 1 INVITE", 2), ("8 1 INVITE", 3)] {
+        let prack = play.take("PRACK");
+        assert_eq!((prack.msg.get("RAck").as_str(), prack.msg.cseq().0), (rack, cseq));
+        play.respond(&prack, 200, &[], "");
+    }
+    assert!(!play.has("PRACK"));
+    let both = (true, MediaDirection::SendReceive);
+    assert_eq!(
+        (session(&play, false), session(&play, true)),
+        (both, (true, MediaDirection::ReceiveOnly))
+    );
+    play.respond(&invite, 200, &[], "");
+    play.until(2_000, "they talk", |play| play.world.connected() == 1);
+    play.run(200);
+    assert_eq!((session(&play, false), session(&play, true)), (both, both));
+    play.world.ua("amy").hang_up();
+    let bye = play.take("BYE");
+    assert_eq!(bye.msg.cseq().0, 4);
+    play.respond(&bye, 200, &[], "");
+    play.end();
+}
+
+// Goal: an agent who consults an outside number hears its early media, and the caller does not. A withheld caller's
+// asserted identity goes on to a trusted trunk only.
+#[test]
+fn a_consultation_goes_out() {
+    for identity in ["trusted", "untrusted"] {
+        let mut play = center(7);
+        play.set(Kind::Trunk, "a", &[("identity", identity.into())]);
+        play.set(Kind::Trunk, "in", &[("hosts", list(&[C]))]);
+        play.set(Kind::Queue, "sales", &[("outside_numbers", list(&["+49"]))]);
+        play.world.add_agent("amy", 2);
+        let asserted = format!("<tel:{CALLER}>");
+        let headers = [("P-Asserted-Identity", asserted.as_str()), ("Privacy", "id")];
+        let mut call = play.call(C, 1, NUMBER, &headers, &sdp(C));
+        call.gets(&mut play, 200);
+        play.until(5_000, "they talk", |play| play.world.connected() == 1);
+        let contact = play.world.log.machine.queue().contacts().iter().next().unwrap().id;
+        let number = CallerNumber::new("+4930123456");
+        let ask = Ask::Consult(Target::Dialled { text: number.clone(), number });
+        play.world.command(ClusterCommand::Converse { contact, ask }).unwrap();
+        let invite = play.take("INVITE");
+        assert_eq!(invite.msg.uri(), "sip:+4930123456@carrier.example");
+        assert_eq!(invite.msg.get("Privacy"), "id");
+        assert_eq!(format!("{invite:?}").contains(CALLER), identity == "trusted");
+        play.respond(&invite, 183, &[], &sdp(A));
+        play.run(500);
+        let (amys, outside) = (play.world.see("amy").call().call_id.clone(), invite.msg.call_id());
+        let spec = |call_id: &str| &play.world.session_of(call_id).unwrap().spec;
+        for (one, other) in [(&amys, &outside), (&outside, &amys)] {
+            let Source::Peers(peers) = &spec(one).source else { panic!("{:?}", spec(one)) };
+            assert_eq!(peers.iter().map(|peer| peer.leg).collect::<Vec<_>>(), [spec(other).leg]);
+        }
+        assert_eq!(spec(&outside).direction, MediaDirection::ReceiveOnly);
+        assert_eq!(spec(&call.id).source, Source::Music);
+    }
+}
