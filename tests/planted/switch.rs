@@ -19,6 +19,7 @@ pub enum Room {
     Callcontrol,
     Shell,
     Store,
+    Conversations,
 }
 
 /// Switches the bug off when dropped.

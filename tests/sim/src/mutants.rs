@@ -3,7 +3,7 @@
 
 pub use tandem_routing::planted::{Planted, Room};
 
-use crate::plan::{Plan, Report, run::run_planted};
+use crate::plan::{Plan, Report, conversations, run::run_planted};
 
 /// Runs within which a planted fault must show.
 pub const RUNS_MAX: u64 = 100;
@@ -11,17 +11,18 @@ pub const RUNS_MAX: u64 = 100;
 /// The first run that a planted fault broke.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Catch {
-    /// Runs until then, this one included. The seeds are those from 0.
+    /// Runs until then, this one included.
     pub runs: u64,
     /// What the judges said of the last one.
     pub report: Report,
 }
 
-/// Plays seeds from 0 until a judge objects; `None` when none did within `runs_max` runs.
+/// Plays one seed after the other until a judge objects; `None` when none did within `runs_max` runs.
 #[must_use]
 pub fn first_catch(planted: Planted, runs_max: u64) -> Option<Catch> {
-    (0..runs_max).find_map(|seed| {
-        let report = run_planted(&Plan::from_seed(seed), planted);
-        (!report.is_clean()).then_some(Catch { runs: seed + 1, report })
+    let first = if planted.room() == Room::Conversations { conversations::FIRST_SEED } else { 0 };
+    (0..runs_max).find_map(|run| {
+        let report = run_planted(&Plan::from_seed(first + run), planted);
+        (!report.is_clean()).then_some(Catch { runs: run + 1, report })
     })
 }

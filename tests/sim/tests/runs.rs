@@ -1,7 +1,7 @@
 //! Runs of the simulation: many seeds, kept plans, the same trace twice, and planted bugs, each of which
 //! some judge must catch.
 
-use tandem_sim::plan::{Plan, run, shrink};
+use tandem_sim::plan::{Plan, conversations, run, shrink};
 
 /// Seeds that every test run plays.
 const SEEDS: u64 = 200;
@@ -24,8 +24,20 @@ fn first_seed() -> u64 {
 // Goal: nothing breaks in any of many runs, with all faults; the failing one says how to see it again.
 #[test]
 fn seeds() {
-    let first = first_seed();
-    for seed in first..first + SEEDS {
+    play(first_seed(), SEEDS);
+}
+
+// Goal: the same while agents hold, consult and transfer; and they do get callers transferred.
+#[test]
+fn seeds_with_conversations() {
+    let transfers = play(conversations::FIRST_SEED + first_seed(), SEEDS / 2);
+    assert!(transfers > SEEDS / 4, "{transfers} transfers");
+}
+
+/// Returns how many callers were transferred.
+fn play(first: u64, count: u64) -> u64 {
+    let mut transfers = 0;
+    for seed in first..first + count {
         let report = run(&Plan::from_seed(seed));
         let violations = report.violations.join("\n");
         assert!(
@@ -33,7 +45,9 @@ fn seeds() {
             "tandem-chaos sim replay {seed}\n{violations}\n{}",
             report.state
         );
+        transfers += report.transfers;
     }
+    transfers
 }
 
 // Goal: a run is the same run each time, and different seeds are different runs.

@@ -118,8 +118,8 @@ fn one_status_for_each_request() {
         ("INVITE", &[], &ipv6, 488),
         ("UPDATE", &[], &ipv6, 488),
         ("INVITE", std::slice::from_ref(&require), "", 420),
-        ("INFO", &[], "", 405),
-        ("REFER", &[], "", 405),
+        ("MESSAGE", &[], "", 405),
+        ("REFER", &[], "", 403),
         ("FROB", &[], "", 501),
     ];
     let mut world = talking(3);
@@ -316,18 +316,17 @@ fn a_refused_refresh_is_repeated() {
     over(&mut world);
 }
 
-// Goal: an agent's transfer key does not lose the caller: the call stands, and a phone that hangs up all the same gives them
-// back to the queue.
+// Goal: a transfer to nobody does not lose the caller: the call stands, and a phone that hangs up all the same gets them
+// again.
 #[test]
 fn a_transfer_key() {
     for hangs_up in [false, true] {
         let mut world = talking(18);
         let refer_to = [("Refer-To", "<sip:bob@example.com>".to_owned())];
         world.ua("amy").request(0, "REFER", &refer_to, "");
-        world.run(1_000);
+        world.run(1_500);
         assert_eq!(last_final(&world, "amy"), ("REFER".into(), 202));
-        let told = world.see("amy").heard.iter().any(|(_, line)| line.starts_with("NOTIFY"));
-        assert!(told, "{}", world.describe());
+        assert_eq!(world.see("amy").call().notified, [404]);
         assert_talks(&world);
         if hangs_up {
             world.ua("amy").hang_up();

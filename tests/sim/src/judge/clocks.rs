@@ -1,5 +1,7 @@
 //! R8 and R11: ClusterTime never goes back; a contact keeps the time at which it came, and so its wait.
 
+use tandem_routing::{command::Event, entity::ContactState};
+
 use super::Entry;
 
 /// Compares the clocks before and behind the entry.
@@ -10,7 +12,17 @@ pub fn check(entry: &Entry, found: &mut Vec<String>) {
     }
     for contact in entry.after.contacts.values() {
         let Some(known) = entry.before.contacts.get(&contact.id) else { continue };
-        if known.arrival != contact.arrival {
+        let passes_on = |event: &Event| matches!(event, Event::ContactTransferred { contact: it, .. } if *it == contact.id);
+        if entry.events.iter().any(passes_on) {
+            // A transfer keeps the wait, and the talk does not count.
+            let ContactState::Connected { since, .. } = known.state else { continue };
+            let (id, was, is) = (contact.id, known.waited(since), contact.waited(after));
+            if was != is {
+                found.push(format!(
+                    "R11: {id} had waited {was} and talked, and after a transfer it is {is}"
+                ));
+            }
+        } else if known.arrival != contact.arrival {
             let (id, was, is) = (contact.id, known.arrival, contact.arrival);
             found.push(format!("R11: the arrival of {id} was {was:?} and is {is:?}"));
         }

@@ -15,6 +15,8 @@ pub struct Kept {
     pub enqueued: u64,
     /// Conversations that began.
     pub connected: u64,
+    /// Callers who went on to a colleague or a queue.
+    pub transferred: u64,
     /// Offers that were made.
     pub offers: u64,
     /// Ended contacts, by reason.
@@ -41,6 +43,7 @@ impl Kept {
                     }
                 }
                 Event::ContactConnected { .. } => self.connected += 1,
+                Event::ContactTransferred { .. } => self.transferred += 1,
                 Event::OfferMade { .. } => self.offers += 1,
                 _ => {}
             }

@@ -3,7 +3,7 @@
 
 use tandem_routing::{
     command::Event,
-    entity::{Agent, Contact, ContactState, SiteChoice},
+    entity::{Agent, Choice, Contact, ContactState, SiteChoice},
     ids::{AgentId, ContactId, Ordinal},
     limits::{PRIORITY_STEP_MS, QUEUE_WEIGHT_STEP_MS},
     time::ClusterTime,
@@ -34,7 +34,11 @@ pub fn check(entry: &Entry, found: &mut Vec<String>) {
 fn is_free_choice(entry: &Entry, contact: &Contact) -> bool {
     let unsettled = |picture: &Picture| picture.is_confirming() || picture.unfinished;
     let any = entry.after.queues.get(&contact.queue).map(|queue| queue.site_choice);
-    !unsettled(&entry.before) && !unsettled(&entry.after) && any == Some(SiteChoice::Any)
+    let is_preferred = contact.decision.as_ref().is_some_and(|it| it.choice == Choice::Preferred);
+    !is_preferred
+        && !unsettled(&entry.before)
+        && !unsettled(&entry.after)
+        && any == Some(SiteChoice::Any)
 }
 
 fn overtaken(entry: &Entry, contact: &Contact, agent: &Agent) -> Option<String> {
@@ -47,6 +51,7 @@ fn overtaken(entry: &Entry, contact: &Contact, agent: &Agent) -> Option<String> 
             && other.left_by != Some(agent.id)
             && !other.was_declined_by(agent.id)
             && other.widen_at.is_none()
+            && other.preferred.is_none()
             && entry.after.fits(other, agent)
             && rank(&entry.after, other) < key
     })?;
@@ -75,7 +80,10 @@ fn idle_longer(entry: &Entry, contact: &Contact, agent: &Agent) -> Option<String
 /// True when this agent had the contact last and is asked again only for want of others.
 fn has_left(entry: &Entry, contact: ContactId, agent: AgentId) -> bool {
     let known = entry.before.contacts.get(&contact).and_then(|row| row.left_by);
-    known == Some(agent) || entry.events.contains(&Event::ContactRequeued { contact, agent })
+    let passed_on = |event: &Event| matches!(event, Event::ContactTransferred { contact: it, agent: by, .. } if (*it, *by) == (contact, agent));
+    known == Some(agent)
+        || entry.events.iter().any(passed_on)
+        || entry.events.contains(&Event::ContactRequeued { contact, agent })
 }
 
 /// The place of a contact, from what it is worth and when it came: smaller goes first.

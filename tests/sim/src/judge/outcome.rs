@@ -3,7 +3,7 @@
 
 use tandem_routing::{
     command::{DeclineCause, Event, OfferEnd},
-    entity::{Agent, ContactState, LoginState, LogoutAfter, NotReadyReason, WorkState},
+    entity::{Agent, ContactState, EndReason, LoginState, LogoutAfter, NotReadyReason, WorkState},
     ids::AgentId,
 };
 
@@ -17,7 +17,8 @@ pub fn check(entry: &Entry, found: &mut Vec<String>) {
                 found
                     .extend(not_answered(entry, *agent, *how).map(|text| format!("{offer}{text}")));
             }
-            Event::ContactEnded { contact, .. } => {
+            // The agent who answered a consultation goes on talking.
+            Event::ContactEnded { contact, reason } if *reason != EndReason::Consultation => {
                 if let ContactState::Connected { agent, .. } = contact.state {
                     found.extend(released(entry, agent, contact.queue));
                 }
@@ -72,7 +73,6 @@ fn settled(entry: &Entry, agent: AgentId) -> Option<&Agent> {
 mod tests {
     use tandem_routing::{
         command::{Command, Readiness},
-        entity::EndReason,
         ids::TenantId,
     };
 

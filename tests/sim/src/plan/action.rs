@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::conversations::{Means, Wish};
+
 /// One thing that happens.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "kebab-case")]
@@ -12,6 +14,8 @@ pub enum Action {
     HangUp { who: String },
     /// Both ends of whatever call they are in, as far as named, hold or resume.
     Hold { who: String, held: bool },
+    /// One of the agents who are in a conversation holds, consults or transfers.
+    Wish { which: u64, wish: Wish, by: Means },
     /// An agent's phone behaves so from now on.
     Phone { who: String, manner: Manner },
     /// How somebody answers re-INVITEs from now on: a status, 200, or 0 for silence.
@@ -105,6 +109,7 @@ impl Action {
             Self::Call { .. }
                 | Self::HangUp { .. }
                 | Self::Hold { .. }
+                | Self::Wish { .. }
                 | Self::Phone { .. }
                 | Self::Ready { .. }
                 | Self::Login { .. }
@@ -131,6 +136,7 @@ impl Action {
             | Self::Freeze { node, .. }
             | Self::Suspend { node, .. }
             | Self::Isolate { node }
+            | Self::Wish { by: Means::Command(node), .. }
             | Self::Drift { node, .. }
             | Self::Jump { node, .. } => vec![*node],
             Self::Site { site: a, node: b, .. }
@@ -146,6 +152,7 @@ impl Action {
             Self::HangUp { .. }
             | Self::Hold { .. }
             | Self::Phone { .. }
+            | Self::Wish { .. }
             | Self::Reinvited { .. }
             | Self::NoQuorum
             | Self::Heal

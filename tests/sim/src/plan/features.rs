@@ -28,6 +28,9 @@ pub struct Features {
     /// The cluster was founded by the release before this one, and its machine version rises after so long, in ms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgraded_after: Option<u64>,
+    /// Agents have numbers and passwords, and there is an outside party.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub conversations: bool,
 }
 
 /// How datagrams fare.

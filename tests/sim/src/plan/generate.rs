@@ -104,6 +104,7 @@ fn features(chance: &mut Chance) -> Features {
         agents: index(chance.between(1, AGENTS.len() as u64)),
         callers: index(chance.between(2, CALLERS.len() as u64)),
         upgraded_after: None,
+        conversations: false,
     }
 }
 

@@ -2,6 +2,7 @@
 //! is readable JSON, can be cut shorter, and has the same trace on every run.
 
 pub mod action;
+pub mod conversations;
 pub mod features;
 mod generate;
 mod perform;
@@ -47,7 +48,8 @@ impl Plan {
     /// The plan of a seed.
     #[must_use]
     pub fn from_seed(seed: u64) -> Self {
-        generate::plan(seed)
+        let plan = generate::plan(seed);
+        if seed < conversations::FIRST_SEED { plan } else { conversations::add_to(plan) }
     }
 
     /// Reads a plan from JSON.

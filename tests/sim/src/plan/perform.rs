@@ -29,6 +29,7 @@ pub(super) fn perform(world: &mut World, action: &Action) -> bool {
             true
         }
         Action::Hold { who, held } => hold(world, who, *held),
+        Action::Wish { which, wish, by } => super::conversations::perform(world, *which, wish, *by),
         Action::Phone { who, manner } => {
             let sends = world.see(who).plan.sends;
             world.ua(who).plan = PhonePlan { sends, ..phone(*manner) };

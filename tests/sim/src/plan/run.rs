@@ -36,6 +36,8 @@ pub struct Report {
     pub contacts: u64,
     /// Conversations that began.
     pub conversations: u64,
+    /// Callers whom an agent passed on.
+    pub transfers: u64,
     /// Virtual time, in ms.
     pub virtual_ms: u64,
     /// Of everything that happened, in order.
@@ -121,6 +123,8 @@ fn report(seed: u64, world: &World) -> Report {
         leaders: trace.leaders,
         contacts: counts.enqueued,
         conversations: counts.connected,
+        transfers: counts.transferred
+            + counts.ended.get(&EndReason::Transferred).copied().unwrap_or(0),
         virtual_ms: at,
         digest: trace.digest(),
         state: if violations.is_empty() { String::new() } else { world.describe() },
@@ -161,6 +165,12 @@ fn build(seed: u64, features: &Features) -> World {
     for (at, caller) in CALLERS.iter().enumerate().take(features.callers) {
         world.add_caller(caller, 1 + at as u64 % NODES);
     }
+    if features.conversations {
+        for (at, agent) in AGENTS.iter().enumerate().take(features.agents) {
+            world.equip(agent, &super::conversations::number_of(at));
+        }
+        world.allow_outside();
+    }
     world.run(200);
     world.net = features.network.net();
     world.begin_consensus(features.adversary);
@@ -180,6 +190,7 @@ fn close_books(world: &mut World, plan: &Plan) {
     }
     let undisturbed = plan.features.network == Network::Clean
         && plan.features.adversary == Default::default()
+        && !plan.features.conversations
         && world.trace.faults == 0;
     // Who hung up while the log took them in abandoned the queue unanswered.
     let left = world.checks.judge.counts().ended.get(&EndReason::Abandoned).copied().unwrap_or(0);
@@ -190,6 +201,14 @@ fn close_books(world: &mut World, plan: &Plan) {
     }
     if ended != enqueued {
         world.wrong(format!("R3: {enqueued} enqueued, {ended} ended"));
+    }
+    let counted = world.counted();
+    let (began, over) =
+        (counted.answered + counted.called_back, counted.handled + counted.requeued);
+    if began != over {
+        world.wrong(format!(
+            "T1: the queue counts {began} conversations that began, and {over} that ended"
+        ));
     }
     let broken: Vec<String> = world
         .operations

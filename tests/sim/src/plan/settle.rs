@@ -14,7 +14,9 @@ use tandem_routing::{
 
 use super::{AGENTS, CALLERS, Features, NODES};
 use crate::world::{
-    World, checks,
+    World,
+    agents::OUTSIDE,
+    checks,
     log::{TENANT, name},
     net::Net,
     ua::{Plan as PhonePlan, State},
@@ -66,7 +68,7 @@ fn stop_faults(world: &mut World, features: &Features) {
 
 fn people(features: &Features) -> impl Iterator<Item = &'static str> + use<> {
     let (agents, callers) = (&AGENTS[..features.agents], &CALLERS[..features.callers]);
-    agents.iter().chain(callers).copied()
+    agents.iter().chain(callers).copied().chain(features.conversations.then_some(OUTSIDE))
 }
 
 /// Runs until nothing is in the way, or says what is.
@@ -265,8 +267,8 @@ fn end_all(world: &mut World, features: &Features) -> bool {
         }
     }
     // A phone whose answer died with its node knows of no end.
-    for agent in &AGENTS[..features.agents] {
-        world.ua(agent).hang_up();
+    for who in people(features).filter(|who| !CALLERS.contains(who)) {
+        world.ua(who).hang_up();
     }
     await_all(world, REST_WITHIN, "nothing is left over", checks::at_rest)
 }

@@ -11,6 +11,7 @@
 //! | peers never see a CSeq twice, a lower SDP version, another `o=` line | the user agents |
 //! | tables of call control are bounded by what is open | [`at_rest`] |
 //! | the audio of who talks points at each other | [`talks`] |
+//! | nobody is alone or with the wrong person after a transfer (S3) | [`conversations`] |
 //! | all is released when all is over | [`at_rest`] |
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,6 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tandem_callcontrol::io::{Load, Note, Source};
 use tandem_cluster::{
     command::{Envelope, Outcome, Rejection},
+    conversation::Stage,
     ids::{AgentId, Epoch, LegEpoch, LegId, NodeId},
     leg::{Control, Leg, LegPhase, LegRole, MediaDirection},
 };
@@ -26,7 +28,13 @@ use tandem_sip::transaction::Transmit;
 
 use crate::judge::Judge;
 
-use super::{OnViolation, World, relays::Relay, relays::StreamUse, text::Msg};
+use super::{
+    OnViolation, World,
+    conversations::{self, Consulting},
+    relays::Relay,
+    relays::StreamUse,
+    text::Msg,
+};
 
 /// What is remembered to judge by.
 #[derive(Debug, Default)]
@@ -45,6 +53,7 @@ pub struct Checks {
     reserved: BTreeMap<LegId, (u32, u64)>,
     /// First outcome of each command.
     outcomes: BTreeMap<(NodeId, Epoch, u64), Outcome>,
+    consulting: Consulting,
     /// Largest numbers that left for a leg: CSeq, SDP version.
     pub used: BTreeMap<LegId, (u32, u64)>,
 }
@@ -175,6 +184,8 @@ pub fn after_apply(world: &mut World) {
             wrong.push(format!("R2: {agent:?} talks in {} and {other}", leg.id));
         }
     }
+    wrong.extend(conversations::after_entry(&world.log.machine));
+    world.checks.consulting.follow(&world.log.machine);
     world.checks.violations.append(&mut wrong);
 }
 
@@ -184,6 +195,7 @@ pub fn outcome(world: &mut World, envelope: &Envelope, outcome: &Outcome) {
     if envelope.epoch == Epoch(0) {
         return;
     }
+    world.checks.violations.extend(world.checks.consulting.judge(&world.log.machine, envelope));
     let key = (envelope.node, envelope.epoch, envelope.sequence);
     let refused = |outcome: &Outcome| {
         matches!(
@@ -251,8 +263,17 @@ pub fn unexpected(world: &World) -> Vec<String> {
 pub fn talks(world: &World) -> Vec<String> {
     let mut wrong = Vec::new();
     let machine = &world.log.machine;
+    wrong.extend(
+        machine
+            .conversations()
+            .iter()
+            .filter_map(|row| conversations::at_relays(world, row.contact)),
+    );
     for contact in machine.queue().contacts().iter() {
         let ContactState::Connected { offer, .. } = contact.state else { continue };
+        if machine.conversations().get(&contact.id).is_some_and(|row| row.stage != Stage::Talking) {
+            continue;
+        }
         let legs: Vec<&Leg> = machine.legs_of(contact.id).collect();
         let caller = legs.iter().find(|leg| leg.role == LegRole::Caller);
         let agent = legs
@@ -328,6 +349,7 @@ pub fn at_rest(world: &World) -> Vec<String> {
     left.extend(machine.legs().iter().map(|leg| format!("{} is in the log: {leg:?}", leg.id)));
     let contacts = machine.queue().contacts().iter();
     left.extend(contacts.map(|contact| format!("{} is in the queue", contact.id)));
+    left.extend(machine.conversations().iter().map(|row| format!("{row:?} is in the log")));
     for (id, node) in &world.nodes {
         let Some(process) = &node.process else { continue };
         let load = process.control.load();

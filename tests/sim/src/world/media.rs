@@ -45,6 +45,9 @@ impl World {
         let input =
             NodeInput::Media { relay: name, incarnation, input: Input::Media { ticket, reply } };
         self.at(after, Ev::Node { node, process, input });
+        if let MediaOperation::Put(spec) = &request.what {
+            self.report_keys(index, spec.leg);
+        }
     }
 
     /// A relay dies and comes back as another process so many ms later.

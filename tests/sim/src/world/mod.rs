@@ -4,9 +4,11 @@
 //! Time is virtual, in milliseconds. One seed decides everything. The shell's part (proposals, relay
 //! clients, feeding of views) follows `tandem_callcontrol::io`'s contract and nothing more.
 
+pub mod agents;
 pub mod center;
 pub mod checks;
 pub mod clock;
+pub mod conversations;
 mod follow;
 pub mod group;
 mod leader;

@@ -49,9 +49,32 @@ pub struct Session {
     pub at: Endpoint,
     /// The node that described it last, and which start of it.
     pub owner: (u64, u64),
+    /// Presses that the owner is not done with, and their numbers.
+    pub keys: Vec<(u64, char)>,
+    numbered: u64,
+    /// The CSeq of the last key that came by INFO.
+    signalled: u32,
     flow: Flow,
     /// When its peer or its owner was heard last.
     heard: u64,
+}
+
+impl Session {
+    fn press(&mut self, key: char) {
+        self.numbered = self.numbered.max(self.spec.keys.numbered) + 1;
+        self.keys.push((self.numbered, key));
+    }
+
+    fn follow_keys(&mut self) {
+        let spec = self.spec.keys.clone();
+        self.keys.retain(|(number, _)| *number > spec.done);
+        for key in spec.signalled {
+            if key.cseq > self.signalled {
+                self.signalled = key.cseq;
+                self.press(key.key);
+            }
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -86,6 +109,14 @@ impl Relay {
         format!("{}:{}", session.at.address, session.at.port)
             .parse()
             .expect("an address and a port")
+    }
+
+    /// Keys arrive at a socket. Returns the leg whose session has it.
+    pub fn press(&mut self, to: SocketAddr, keys: &str) -> Option<LegId> {
+        let (leg, session) =
+            self.sessions.iter_mut().find(|(_, session)| Self::socket(session) == to)?;
+        keys.chars().for_each(|key| session.press(key));
+        Some(*leg)
     }
 
     /// Loses all sessions; comes back as another process.
@@ -143,6 +174,7 @@ impl Relay {
             let raised = session.spec.origin != spec.origin;
             session.spec = spec.clone();
             session.owner = node;
+            session.follow_keys();
             let used = raised.then_some((spec.origin.ssrc, spec.origin.takeovers));
             return (MediaReply::Ready(session.at.clone()), used);
         }
@@ -166,7 +198,17 @@ impl Relay {
         };
         let at = Endpoint { address: self.record.link.address.clone(), port };
         let flow = Flow::Waiting { since: now };
-        let session = Session { spec: spec.clone(), at: at.clone(), owner: node, flow, heard: now };
+        let mut session = Session {
+            spec: spec.clone(),
+            at: at.clone(),
+            owner: node,
+            keys: Vec::new(),
+            numbered: 0,
+            signalled: 0,
+            flow,
+            heard: now,
+        };
+        session.follow_keys();
         self.sessions.insert(spec.leg, session);
         (MediaReply::Ready(at), Some((spec.origin.ssrc, spec.origin.takeovers)))
     }

@@ -68,6 +68,11 @@ impl Ua {
                 Respond::Status(status) => self.respond(from, msg, status, "", None),
                 Respond::Silent => {}
             },
+            "NOTIFY" => {
+                let status = msg.body.split(' ').nth(1).and_then(|status| status.parse().ok());
+                self.calls[index].notified.push(status.unwrap_or(0));
+                self.respond(from, msg, 200, "", None);
+            }
             _ => self.respond(from, msg, 405, "", None),
         }
     }

@@ -152,6 +152,8 @@ pub struct Call {
     pub finals: Vec<(String, u16)>,
     /// Requests of the peer in the call.
     pub requests: Vec<(u64, String, u32)>,
+    /// Statuses that NOTIFYs have reported of our transfers.
+    pub notified: Vec<u16>,
     /// Whether our 2xx was acknowledged.
     pub acked: bool,
     /// What they described last.
@@ -325,6 +327,15 @@ impl Ua {
         self.calls.iter().any(|call| call.state == State::Up)
     }
 
+    /// Forgets its calls without a word, as a phone that restarts.
+    pub fn forget_calls(&mut self) {
+        for index in 0..self.calls.len() {
+            if self.calls[index].state == State::Up {
+                self.over(index, false);
+            }
+        }
+    }
+
     /// Calls that are not over.
     pub fn open(&self) -> usize {
         self.calls.iter().filter(|call| call.state != State::Over).count()
@@ -393,6 +404,7 @@ impl Ua {
             ended_by_peer: false,
             finals: Vec::new(),
             requests: Vec::new(),
+            notified: Vec::new(),
             acked: false,
             peer_sdp: None,
             my_sdp: Sdp {

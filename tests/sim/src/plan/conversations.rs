@@ -1,0 +1,137 @@
+//! Plans in which agents hold, consult and transfer while things fail.
+
+use serde::{Deserialize, Serialize};
+use tandem_cluster::{
+    command::Command,
+    conversation::{Ask, Target},
+    leg::{LegPhase, LegRole},
+};
+use tandem_routing::{entity::ContactState, name::CallerNumber};
+
+use super::{AGENTS, Action, NODES, Plan, Step};
+use crate::world::{World, agents::OUTSIDE_NUMBER, center::NUMBER, net::Chance, node::REALM};
+
+/// Seeds from here on give plans with conversations.
+pub const FIRST_SEED: u64 = 1 << 32;
+
+/// What an agent wants. Targets are as they are dialled.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Wish {
+    Hold,
+    Resume,
+    Join,
+    Complete,
+    Transfer(String),
+    Consult(String),
+    HangUp,
+    /// Their phone forgets the call, as after a restart.
+    Forget,
+}
+
+/// How they ask for it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Means {
+    /// The API of this node.
+    Command(u64),
+    Keys,
+    Info,
+    /// The phone's own keys for a second call and a transfer.
+    Phone,
+}
+
+/// The number by which colleagues dial the agent at this place in [`AGENTS`].
+pub(super) fn number_of(agent: usize) -> String {
+    format!("1{agent}")
+}
+
+/// Puts agents' wishes between the steps of an ordinary plan.
+pub(super) fn add_to(mut plan: Plan) -> Plan {
+    let mut chance = Chance::new(!plan.seed);
+    (plan.features.agents, plan.features.conversations) = (AGENTS.len(), true);
+    // With more callers than that, no colleague would be free.
+    plan.features.callers = plan.features.callers.min(3);
+    plan.features.upgraded_after = None;
+    let names_others =
+        |step: &Step| step.action.people().iter().any(|who| super::CALLERS[3..].contains(who));
+    for step in std::mem::take(&mut plan.steps).into_iter().filter(|step| !names_others(step)) {
+        plan.steps.push(step);
+        for _ in 0..chance.below(3) {
+            let (which, wish) = (chance.below(4), wish(&mut chance));
+            let by =
+                [Means::Command(1 + chance.below(NODES)), Means::Keys, Means::Info, Means::Phone];
+            let by = by[chance.below(4) as usize];
+            plan.steps.push(Step {
+                after: chance.below(2_500),
+                action: Action::Wish { which, wish, by },
+            });
+        }
+    }
+    plan
+}
+
+fn wish(chance: &mut Chance) -> Wish {
+    let target = match chance.below(8) {
+        0..=3 => number_of(chance.below(AGENTS.len() as u64) as usize),
+        4 | 5 => OUTSIDE_NUMBER.to_owned(),
+        _ => NUMBER.to_owned(),
+    };
+    match chance.below(20) {
+        0 => Wish::Hold,
+        1 | 2 => Wish::Resume,
+        3..=5 => Wish::Join,
+        6 | 7 => Wish::Complete,
+        8..=10 => Wish::Transfer(target),
+        11 => Wish::HangUp,
+        12 => Wish::Forget,
+        _ => Wish::Consult(target),
+    }
+}
+
+/// One of the agents who have a caller acts; false when there is none.
+pub(super) fn perform(world: &mut World, which: u64, wish: &Wish, by: Means) -> bool {
+    let machine = &world.log.machine;
+    let talking = machine.legs().iter().filter_map(|leg| {
+        let LegRole::Agent { agent, .. } = leg.role else { return None };
+        let state = machine.queue().contacts().get(&leg.contact)?.state;
+        let talks =
+            leg.phase == LegPhase::Active && matches!(state, ContactState::Connected { .. });
+        let name = machine.queue().agents().get(&agent)?.name.to_string();
+        talks.then_some((leg.contact, name))
+    });
+    let talking: Vec<_> = talking.collect();
+    let Some((contact, who)) = talking.get(which as usize % talking.len().max(1)).cloned() else {
+        return false;
+    };
+    let dialled = |text: &str| Target::Dialled {
+        text: CallerNumber::new(text),
+        number: CallerNumber::new(text),
+    };
+    let (ask, keys) = match wish {
+        Wish::Hold => (Ask::Hold, "*7".to_owned()),
+        Wish::Resume => (Ask::Resume, "*0".to_owned()),
+        Wish::Join => (Ask::Join, "*3".to_owned()),
+        Wish::Complete => (Ask::Complete, "*4".to_owned()),
+        Wish::Transfer(to) => (Ask::Transfer(dialled(to)), format!("*1{to}#")),
+        Wish::Consult(to) => (Ask::Consult(dialled(to)), format!("*2{to}#")),
+        Wish::HangUp => {
+            let call = world.call_that_is_up(&who, |_| true);
+            return call.map(|call| world.ua(&who).bye(call)).is_some();
+        }
+        Wish::Forget => {
+            world.ua(&who).forget_calls();
+            return true;
+        }
+    };
+    match (by, wish) {
+        (Means::Command(node), _) => {
+            world.ask(node, Command::Converse { contact, ask }, 3_000).is_some()
+        }
+        (Means::Phone, Wish::Transfer(to)) => world.refer(&who, &format!("{to}@{REALM}")),
+        (Means::Phone, Wish::Consult(to)) => world.dial(&who, to).is_some(),
+        (Means::Phone, Wish::Complete) => world.refer_replacing(&who),
+        (Means::Info, _) => world.signal_keys(&who, &keys),
+        (Means::Keys | Means::Phone, _) => world.press_keys(&who, &keys),
+    }
+}
