@@ -25,7 +25,10 @@ use tokio::{
     time::sleep_until,
 };
 
-use crate::cluster::{replica::Raft, transport::Network};
+use crate::cluster::{
+    replica::Raft,
+    transport::{Network, raft_state},
+};
 
 /// Callers that may wait for one proof.
 const WAITING_MAX: usize = 4_096;
@@ -159,12 +162,12 @@ struct Leadership {
 
 /// `None` when this node has voted for another one, or does not lead.
 async fn leadership(raft: &Raft, this: NodeId) -> Option<Leadership> {
-    let state = raft.with_raft_state(|state| Leadership {
+    let state = raft_state::read(raft, |state| Leadership {
         vote: *state.vote_ref(),
         last: state.log_ids.last().copied(),
         members: state.membership_state.effective().membership().clone(),
     });
-    let leadership = state.await.ok()?;
+    let leadership = state.await?;
     let vote = &leadership.vote;
     (vote.committed && vote.leader_id.node_id == this.0).then_some(leadership)
 }

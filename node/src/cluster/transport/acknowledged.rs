@@ -16,7 +16,7 @@ use tonic::{
     metadata::{BinaryMetadataValue, MetadataMap},
 };
 
-use super::codec;
+use super::{codec, raft_state};
 use crate::cluster::replica::Raft;
 
 /// Ends in `-bin`: gRPC's rule for bytes.
@@ -115,11 +115,11 @@ pub(crate) async fn compare(
     metadata: &MetadataMap,
 ) -> Result<Result<(), Lost>, Status> {
     let Some(position) = read(metadata)? else { return Ok(Ok(())) };
-    let state =
-        raft.with_raft_state(|state| (*state.vote_ref(), state.log_ids.last().map(|id| id.index)));
-    let (vote, last) = state
-        .await
-        .map_err(|error| Status::unavailable(format!("this node's Raft has stopped: {error}")))?;
+    let state = raft_state::read(raft, |state| {
+        (*state.vote_ref(), state.log_ids.last().map(|id| id.index))
+    });
+    let (vote, last) =
+        state.await.ok_or_else(|| Status::unavailable("this node's Raft has stopped"))?;
     Ok(judge(&position, &vote, last))
 }
 

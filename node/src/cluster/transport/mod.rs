@@ -9,6 +9,7 @@ mod heartbeat_stream;
 mod identity;
 mod network;
 mod peers;
+pub(super) mod raft_state;
 mod round_trips;
 mod snapshot_transfers;
 
