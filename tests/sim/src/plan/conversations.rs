@@ -68,6 +68,14 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
             });
         }
     }
+    // The relays are judged when all has settled, so many plans should end with three parties.
+    if plan.seed.is_multiple_of(2) {
+        let wishes = [Wish::Resume, Wish::Consult(OUTSIDE_NUMBER.to_owned()), Wish::Join];
+        plan.steps.extend(wishes.map(|wish| Step {
+            after: 4_000,
+            action: Action::Wish { which: 0, wish, by: Means::Keys },
+        }));
+    }
     plan
 }
 
