@@ -4,6 +4,7 @@
 //! |---|---|
 //! | numbers on the wire (CSeq, SDP version) are reserved in the log before they are used | [`sent`] |
 //! | what is reserved never shrinks while a leg lives | [`after_apply`] |
+//! | a leg's new owner has a higher epoch (S2) | [`after_apply`] |
 //! | only a node whose life is current and whose lease runs originates requests (S2) | [`sent`] |
 //! | a request within a dialog comes from the leg's owner in the log | [`sent`] |
 //! | no agent has two conversations (R2) | [`after_apply`] |
@@ -21,7 +22,7 @@ use tandem_cluster::{
     command::{Envelope, Outcome, Rejection},
     conversation::Stage,
     ids::{AgentId, Epoch, LegEpoch, LegId, NodeId},
-    leg::{Control, Leg, LegPhase, LegRole, MediaDirection},
+    leg::{Control, Leg, LegPhase, LegRole, MediaDirection, Owner},
 };
 use tandem_routing::{command::Event, entity::ContactState};
 use tandem_sip::transaction::Transmit;
@@ -51,6 +52,7 @@ pub struct Checks {
     branches: BTreeSet<(u64, String)>,
     /// Reserved CSeq and SDP version of each leg.
     reserved: BTreeMap<LegId, (u32, u64)>,
+    owners: BTreeMap<LegId, (Owner, LegEpoch)>,
     /// First outcome of each command.
     outcomes: BTreeMap<(NodeId, Epoch, u64), Outcome>,
     consulting: Consulting,
@@ -177,6 +179,12 @@ pub fn after_apply(world: &mut World) {
             if now.0 < before.0 || now.1 < before.1 {
                 wrong.push(format!("{}: reserved {before:?} became {now:?}", leg.id));
             }
+        }
+        if let Some((owner, epoch)) = world.checks.owners.insert(leg.id, (leg.owner, leg.epoch))
+            && owner != leg.owner
+            && epoch >= leg.epoch
+        {
+            wrong.push(format!("S2: {} has a new owner and no higher epoch", leg.id));
         }
         if let (LegRole::Agent { agent, .. }, LegPhase::Active) = (leg.role, &leg.phase)
             && let Some(other) = talking.insert(agent, leg.id)
