@@ -13,9 +13,9 @@ use tandem_rtp::{
 use crate::support::{
     certificates::Authority,
     lossy::{Faults, LossyProxy},
-    phone::Phone,
+    phone::{Phone, audio},
     relays::{Lab, Node, remote_peer},
-    until_now,
+    until, until_now,
 };
 
 fn is_up(relay: &Relay) -> bool {
@@ -72,6 +72,19 @@ async fn foreign_relays_are_refused() {
 
 /// Dials a relay's link port with any certificate and any first words; returns how the relay closed.
 async fn dial_raw(lab: &Lab, link: SocketAddr, role: Role, words: &[u8]) -> (u64, String) {
+    let connection = connect_raw(lab, link, role).await;
+    let (mut send, _receive) = connection.open_bi().await.expect("a stream");
+    send.write_all(words).await.expect("sent");
+    match connection.closed().await {
+        quinn::ConnectionError::ApplicationClosed(closed) => {
+            (closed.error_code.into_inner(), String::from_utf8_lossy(&closed.reason).into_owned())
+        }
+        other => (u64::MAX, other.to_string()),
+    }
+}
+
+/// A connection with a certificate of this role for the name `a`.
+async fn connect_raw(lab: &Lab, link: SocketAddr, role: Role) -> quinn::Connection {
     let certificate = lab.authority.issue(role, "a");
     let chain = vec![CertificateDer::from_pem_slice(certificate.cert.as_bytes()).expect("PEM")];
     let key = PrivateKeyDer::from_pem_slice(certificate.key.as_bytes()).expect("PEM");
@@ -91,15 +104,7 @@ async fn dial_raw(lab: &Lab, link: SocketAddr, role: Role, words: &[u8]) -> (u64
     let config = quinn::ClientConfig::new(std::sync::Arc::new(crypto));
     let endpoint = quinn::Endpoint::client(([127, 0, 0, 1], 0).into()).expect("a port");
     let connecting = endpoint.connect_with(config, link, Role::Relay.dns_name());
-    let connection = connecting.expect("an address").await.expect("of this cluster");
-    let (mut send, _receive) = connection.open_bi().await.expect("a stream");
-    send.write_all(words).await.expect("sent");
-    match connection.closed().await {
-        quinn::ConnectionError::ApplicationClosed(closed) => {
-            (closed.error_code.into_inner(), String::from_utf8_lossy(&closed.reason).into_owned())
-        }
-        other => (u64::MAX, other.to_string()),
-    }
+    connecting.expect("an address").await.expect("of this cluster")
 }
 
 fn hello(relay: &str, versions: VersionRange) -> Vec<u8> {
@@ -246,5 +251,47 @@ async fn restarted_relays_link_again() {
             if restarted == "a" { (1, "b", links[1]) } else { (2, "a", links[0]) };
         want(&mut node, &phone, leg, other, link).await;
         until_now("the link is up again", || is_up(staying) && is_up(&again)).await;
+    }
+}
+
+// Goal: a relay that offers only version 1, as the first release does, gets and sends that version's datagrams; one
+// that offers both gets version 2.
+#[tokio::test(flavor = "multi_thread")]
+async fn links_speak_the_agreed_version() {
+    // Before the packet: the sender's ordinal from version 2 on, and twice the receiver's.
+    let versions: [(u16, &[u8], &[u8]); 2] =
+        [(1, &[2 * 9], &[2 * 5]), (2, &[5, 2 * 9], &[9, 2 * 5])];
+    for (highest, from_relay, to_relay) in versions {
+        let lab = Lab::new();
+        let relay = lab.start("b");
+        let mut node = lab.node(relay.control_address()).await;
+        let connection = connect_raw(&lab, relay.link_address(), Role::Relay).await;
+        let (mut send, _receive) = connection.open_bi().await.expect("a stream");
+        send.write_all(&hello("a", VersionRange { lowest: 1, highest })).await.expect("sent");
+        let phone = Phone::new();
+        // The relay with the smaller id dials, so nobody uses this address.
+        let wanted = node.session(5, &phone, remote_peer(9, "a", phone.address()));
+        let to = node.put_done(wanted).await;
+        let tagged = |leg: u32| {
+            let plain = audio(1, 7);
+            [&[0x81], &plain[1..12], &leg.to_be_bytes(), &plain[12..]].concat()
+        };
+        let mut datagram = None;
+        until("a datagram comes", async || {
+            phone.send(to, &audio(1, 7));
+            let read = tokio::time::timeout(Duration::from_millis(20), connection.read_datagram());
+            datagram = read.await.ok().map(|read| read.expect("the link stands"));
+            datagram.is_some()
+        })
+        .await;
+        assert_eq!(datagram.expect("just read"), [from_relay, &tagged(5)].concat());
+        let sent = || relay.vitals().counters.sent.get();
+        let before = sent();
+        connection.send_datagram([to_relay, &tagged(9)].concat().into()).expect("sent");
+        until_now("it is passed on", || {
+            relay.vitals().links.status()[0].received == 1 && sent() > before
+        })
+        .await;
+        assert_eq!(phone.hang_up().numbers(), [7], "version {highest}");
     }
 }
