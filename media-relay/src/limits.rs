@@ -21,8 +21,6 @@ pub const WORKERS_MAX: u32 = 32;
 pub const SLOT_BYTES_MAX: usize = 1_536;
 /// Time between two ticks of all sessions.
 pub const TICK: Duration = Duration::from_millis(20);
-/// Lateness of a tick beyond which the missed ones are skipped.
-pub const TICK_LATE_MAX: Duration = Duration::from_millis(100);
 /// Ticks between two looks at which owners listen.
 pub const OWNER_CHECK_TICKS: u64 = 50;
 /// Socket events taken from the system at once.
@@ -137,3 +135,4 @@ const _: () = assert!(LINK_KEEP_ALIVE.as_millis() * 3 < LINK_IDLE_TIMEOUT.as_mil
 const _: () = assert!(LINK_BACKOFF_MIN.as_millis() < LINK_BACKOFF_MAX.as_millis());
 const _: () = assert!(LINK_SEND_BUFFER > 16 * 1_200, "one batch of a busy millisecond fits");
 const _: () = assert!(LINK_CHUNK > 8 * (RTP_PACKET_MAX + DATAGRAM_HEAD_MAX));
+const _: () = assert!(TICK.as_secs() == 0, "the timer is set in nanoseconds");

@@ -6,12 +6,12 @@
 //! than once, and none costs an allocation or a task. Making and ending sessions is
 //! `sessions.rs`. What does not live here: what becomes of a packet (`tandem-rtp`).
 
+mod ids;
 mod sessions;
 mod slot;
 mod worker;
 
 use std::{
-    collections::HashMap,
     net::{IpAddr, SocketAddr},
     panic::{AssertUnwindSafe, catch_unwind},
     sync::Arc,
@@ -31,6 +31,7 @@ use crate::{
     clock::RelayClock, control::events::EventHub, counters::Counters, link::Links, ports::PortPool,
 };
 
+use ids::IdMap;
 pub use sessions::{PutRefused, Removed, WantedSession};
 use slot::{Scratch, Slot};
 use worker::WorkerHandle;
@@ -50,7 +51,7 @@ pub struct MediaPlane {
     counters: Arc<Counters>,
     events: Arc<EventHub>,
     ports: Arc<PortPool>,
-    table: RwLock<HashMap<LegId, Arc<Slot>>>,
+    table: RwLock<IdMap<LegId, Arc<Slot>>>,
     lifecycle: Mutex<Lifecycle>,
     workers: Vec<WorkerHandle>,
 }
@@ -106,7 +107,7 @@ impl MediaPlane {
             counters: setup.counters,
             events: setup.events,
             ports: setup.ports,
-            table: RwLock::new(HashMap::new()),
+            table: RwLock::new(IdMap::default()),
             lifecycle: Mutex::new(Lifecycle {
                 fence: EpochFence::default(),
                 intake: Intake::Open,

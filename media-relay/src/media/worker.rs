@@ -2,10 +2,10 @@
 //!
 //! Each worker has its own set of sockets (epoll, level-triggered) and its own list of slots. Making
 //! and ending sessions reaches it as commands, and a bell (an eventfd) wakes it. The tick of 20 ms
-//! follows a fixed grid, so that music never drifts; without sessions a worker sleeps.
+//! is a timer among the sockets: it follows a fixed grid, so that music never drifts, and the wait for each
+//! packet sets no timer of its own. Without sessions a worker sleeps.
 
 use std::{
-    collections::HashMap,
     io,
     net::UdpSocket,
     panic::{AssertUnwindSafe, catch_unwind},
@@ -15,30 +15,36 @@ use std::{
         mpsc::{RecvTimeoutError, SyncSender, sync_channel},
     },
     thread,
-    time::Instant,
 };
 
 use parking_lot::Mutex;
 use rustix::{
     buffer::spare_capacity,
-    event::{EventfdFlags, Timespec, epoll, eventfd},
+    event::{EventfdFlags, epoll, eventfd},
     fd::OwnedFd,
+    time::{
+        Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create,
+        timerfd_settime,
+    },
 };
 use tandem_rtp::{limits::DATAGRAM_MAX, session::Channel};
 use tokio::sync::oneshot;
 
 use super::{
     MediaPlane,
+    ids::IdMap,
     slot::{Activity, Scratch, Slot},
 };
-use crate::limits::{LET_GO_MAX, OWNER_CHECK_TICKS, POLL_EVENTS_MAX, TICK, TICK_LATE_MAX};
+use crate::limits::{LET_GO_MAX, OWNER_CHECK_TICKS, POLL_EVENTS_MAX, TICK};
 
 const BELL: u64 = u64::MAX;
+const TIMER: u64 = u64::MAX - 1;
 
 /// The part of a worker that others reach.
 pub(super) struct WorkerHandle {
     poll: OwnedFd,
     bell: OwnedFd,
+    timer: OwnedFd,
     commands: Mutex<Vec<Command>>,
     stop: AtomicBool,
 }
@@ -110,10 +116,21 @@ impl WorkerHandle {
         let poll = epoll::create(epoll::CreateFlags::CLOEXEC)?;
         let bell = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
         epoll::add(&poll, &bell, epoll::EventData::new_u64(BELL), epoll::EventFlags::IN)?;
-        Ok(Self { poll, bell, commands: Mutex::new(Vec::new()), stop: AtomicBool::new(false) })
+        let timer = timerfd_create(
+            TimerfdClockId::Monotonic,
+            TimerfdFlags::CLOEXEC | TimerfdFlags::NONBLOCK,
+        )?;
+        epoll::add(&poll, &timer, epoll::EventData::new_u64(TIMER), epoll::EventFlags::IN)?;
+        Ok(Self {
+            poll,
+            bell,
+            timer,
+            commands: Mutex::new(Vec::new()),
+            stop: AtomicBool::new(false),
+        })
     }
 
-    /// Gives the worker a slot. The command stands before the sockets can report anything.
+    /// Gives the worker a slot. A packet that is reported before the command is obeyed is reported again.
     pub(super) fn add(&self, slot: &Arc<Slot>) -> io::Result<()> {
         self.command(Command::Add(Arc::clone(slot)));
         let watched = self.watch(slot, Channel::Rtp, &slot.rtp).and_then(|()| {
@@ -173,7 +190,7 @@ impl WorkerHandle {
         if let Err(error) = rustix::io::write(&self.bell, &1u64.to_ne_bytes())
             && error != rustix::io::Errno::WOULDBLOCK
         {
-            tracing::error!(%error, "a media thread cannot be woken; it wakes by its next tick");
+            tracing::error!(%error, "a media thread cannot be woken; restart the relay");
         }
     }
 }
@@ -181,10 +198,9 @@ impl WorkerHandle {
 struct Worker<'a> {
     plane: &'a MediaPlane,
     handle: &'a WorkerHandle,
-    slots: HashMap<u64, Arc<Slot>>,
+    slots: IdMap<u64, Arc<Slot>>,
     scratch: Scratch,
     datagram: Box<[u8; DATAGRAM_MAX]>,
-    next_tick: Instant,
     ticks: u64,
 }
 
@@ -193,10 +209,9 @@ impl<'a> Worker<'a> {
         Self {
             plane,
             handle,
-            slots: HashMap::new(),
+            slots: IdMap::default(),
             scratch: Scratch::new(),
             datagram: Box::new([0; DATAGRAM_MAX]),
-            next_tick: Instant::now(),
             ticks: 0,
         }
     }
@@ -204,42 +219,35 @@ impl<'a> Worker<'a> {
     fn run(mut self) {
         let mut events = Vec::with_capacity(POLL_EVENTS_MAX);
         while !self.handle.stop.load(Ordering::Acquire) {
-            let timeout = self.time_to_tick();
-            match epoll::wait(&self.handle.poll, spare_capacity(&mut events), timeout.as_ref()) {
+            match epoll::wait(&self.handle.poll, spare_capacity(&mut events), None) {
                 Ok(_) | Err(rustix::io::Errno::INTR) => {}
                 Err(error) => {
                     tracing::error!(%error, "waiting for packets failed; this thread pauses a tick");
                     thread::sleep(TICK);
                 }
             }
-            self.obey();
+            // Packets first: a mix plays what has come.
+            let mut is_due = false;
             for event in events.drain(..) {
-                let data = event.data.u64();
-                if data == BELL {
-                    self.silence_bell();
-                } else {
-                    self.receive(data);
+                match event.data.u64() {
+                    BELL => {
+                        silence(&self.handle.bell);
+                        self.obey();
+                    }
+                    TIMER => is_due = true,
+                    data => self.receive(data),
                 }
             }
-            self.tick_when_due();
+            if is_due {
+                // Missed ticks count as one: each session makes up for them by itself.
+                silence(&self.handle.timer);
+                self.tick();
+            }
         }
-    }
-
-    /// Time until the next tick; `None` while there is nothing to tick for.
-    fn time_to_tick(&self) -> Option<Timespec> {
-        if self.slots.is_empty() {
-            return None;
-        }
-        let left = self.next_tick.saturating_duration_since(Instant::now());
-        // At most one tick away, so it always fits.
-        Timespec::try_from(left).ok()
     }
 
     fn obey(&mut self) {
         let commands = std::mem::take(&mut *self.handle.commands.lock());
-        if commands.is_empty() {
-            return;
-        }
         let was_empty = self.slots.is_empty();
         for command in commands {
             match command {
@@ -252,23 +260,24 @@ impl<'a> Worker<'a> {
                 Command::Answer(asked) => drop(asked.send(())),
             }
         }
-        if was_empty {
-            self.next_tick = Instant::now();
+        if was_empty != self.slots.is_empty() {
+            self.set_timer();
         }
     }
 
-    fn silence_bell(&self) {
-        let mut count = [0; 8];
-        if let Err(error) = rustix::io::read(&self.handle.bell, &mut count)
-            && error != rustix::io::Errno::WOULDBLOCK
+    /// Ticks from now on, or, without sessions, no more.
+    fn set_timer(&self) {
+        let nanos = |tv_nsec| Timespec { tv_sec: 0, tv_nsec };
+        let first = nanos((!self.slots.is_empty()).into());
+        let times = Itimerspec { it_value: first, it_interval: nanos(TICK.subsec_nanos().into()) };
+        if let Err(error) = timerfd_settime(&self.handle.timer, TimerfdTimerFlags::empty(), &times)
         {
-            tracing::error!(%error, "the bell of a media thread is broken");
+            tracing::error!(%error, "the timer of a media thread cannot be set; restart the relay");
         }
     }
 
     fn receive(&mut self, data: u64) {
         let Some(slot) = self.slots.get(&(data >> 1)) else { return };
-        let slot = Arc::clone(slot);
         let (channel, socket) = match data & 1 {
             0 => (Channel::Rtp, Some(&slot.rtp)),
             _ => (Channel::Rtcp, slot.rtcp.get()),
@@ -279,23 +288,15 @@ impl<'a> Worker<'a> {
         let contained = catch_unwind(AssertUnwindSafe(|| {
             let Ok((len, from)) = socket.recv_from(&mut self.datagram[..]) else { return };
             let Some(bytes) = self.datagram.get(..len) else { return };
-            self.plane.handle_phone_packet(&slot, channel, from, bytes, &mut self.scratch);
+            self.plane.handle_phone_packet(slot, channel, from, bytes, &mut self.scratch);
         }));
         if contained.is_err() {
             self.scratch.clear();
-            self.plane.drop_broken(&slot);
+            self.plane.drop_broken(slot);
         }
     }
 
-    fn tick_when_due(&mut self) {
-        let now = Instant::now();
-        if self.slots.is_empty() || now < self.next_tick {
-            return;
-        }
-        self.next_tick += TICK;
-        if now > self.next_tick + TICK_LATE_MAX {
-            self.next_tick = now + TICK;
-        }
+    fn tick(&mut self) {
         self.ticks += 1;
         let listening = self.ticks.is_multiple_of(OWNER_CHECK_TICKS);
         let owners = listening.then(|| self.plane.events.listening());
@@ -325,6 +326,15 @@ impl<'a> Worker<'a> {
                 Broken::Yes => self.plane.drop_broken(&slot),
             }
         }
+    }
+}
+
+/// Takes the count of the bell or the timer, so that it is not reported again.
+fn silence(counter: &OwnedFd) {
+    if let Err(error) = rustix::io::read(counter, &mut [0; 8])
+        && error != rustix::io::Errno::WOULDBLOCK
+    {
+        tracing::error!(%error, "the bell or the timer of a media thread is broken");
     }
 }
 
