@@ -38,6 +38,8 @@ cargo xtask COMMAND
   bench million ...       what 1,000,000 queued callers cost a node's store; --callers N, --out FOLDER
   bench raise ...         what a raise of the machine version costs beside them; the same options
   bench telemetry ...     what metrics and traces cost, on and off; --only PART, --out FOLDER
+  bench edge ...          what a packet and a call cost, beside rtpengine and Kamailio; --only PART,
+                          --out FOLDER, --percent N of the calls
   released [N]            builds the released programs that live tests run beside today's, once per machine;
                           with N, format N's write the samples in tests/released/N anew
   setup [--yes]           install what building and testing need; also done by demo and test
@@ -51,7 +53,7 @@ Options
 
 Environment
   CARGO_TARGET_DIR        where builds go; ~/.cache/tandem/target when it is not set
-  TANDEM_PROGRAMS         bench telemetry measures the programs in this folder (an absolute path)
+  TANDEM_PROGRAMS         bench telemetry and bench edge measure the programs in this folder (an absolute path)
   TANDEM_SEED             replays random tests with this seed
 ";
 
@@ -100,7 +102,12 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
             bench(&next, &[&["--raise", "yes"], options].concat())
         }
         Some(&"bench") if rest.first() == Some(&"telemetry") => {
-            bench_telemetry(consent, rest.get(1..).unwrap_or(&[]))
+            setup::run(consent, setup::For::Counting)?;
+            bench_programs(consent, "telemetry", rest.get(1..).unwrap_or(&[]))
+        }
+        Some(&"bench") if rest.first() == Some(&"edge") => {
+            setup::run(consent, setup::For::Edge)?;
+            bench_programs(consent, "edge", rest.get(1..).unwrap_or(&[]))
         }
         Some(&"bench") if rest.first() == Some(&"store") => {
             bench_store(consent, rest.get(1..).unwrap_or(&[]))
@@ -178,13 +185,12 @@ fn bench(which: &[&str], rest: &[&str]) -> Result<(), Failure> {
 }
 
 /// The programs are built as for production; the one that calls them need not be.
-fn bench_telemetry(consent: Consent, rest: &[&str]) -> Result<(), Failure> {
-    setup::run(consent, setup::For::Counting)?;
+fn bench_programs(consent: Consent, which: &str, rest: &[&str]) -> Result<(), Failure> {
     let programs = match env::var("TANDEM_PROGRAMS") {
         Ok(built) => built,
         Err(_) => package::programs(consent, None)?.display().to_string(),
     };
-    let words = ["test", "--quiet", "--workspace", "--bench", "telemetry"];
+    let words = ["test", "--quiet", "--workspace", "--bench", which];
     measure(&words, rest, &[("TANDEM_PROGRAMS", &programs)])
 }
 

@@ -21,6 +21,8 @@ pub(crate) enum For {
     Tests,
     /// Also the comparison of the store with its peer.
     Peer,
+    /// Also the comparison of relay and call control with their peers.
+    Edge,
     /// Also counting the instructions of a node.
     Counting,
     /// Also Debian packages of the programs.
@@ -59,7 +61,7 @@ const PACKAGES: &[Package] = &[
         name: "sip-tester",
         present: || program("sipp"),
         why: "SIPp plays callers and agents in the tests",
-        wanted: &[For::Tests],
+        wanted: &[For::Tests, For::Edge],
     },
     Package {
         name: "baresip-core",
@@ -70,8 +72,14 @@ const PACKAGES: &[Package] = &[
     Package {
         name: KAMAILIO,
         present: || Path::new("/usr/sbin/kamailio").exists(),
-        why: "is a proxy in front of the tests' cluster; its own service is not needed and stays off",
-        wanted: &[For::Tests],
+        why: "is a proxy in tests and benchmarks; its own service is not needed and stays off",
+        wanted: &[For::Tests, For::Edge],
+    },
+    Package {
+        name: RTPENGINE,
+        present: || program("rtpengine"),
+        why: "is measured beside the relay; its own service is not needed and stays off",
+        wanted: &[For::Edge],
     },
     Package {
         name: "tshark",
@@ -135,6 +143,7 @@ const PACKAGES: &[Package] = &[
 const ETCD: &str = "etcd-server";
 const KAMAILIO: &str = "kamailio";
 const PROMETHEUS: &str = "prometheus";
+const RTPENGINE: &str = "rtpengine-daemon";
 
 /// Installs what is missing and builds RocksDB if this machine has not yet.
 pub(crate) fn run(consent: Consent, wanted: For) -> Result<(), Failure> {
@@ -171,7 +180,7 @@ pub(crate) fn install(consent: Consent, wanted: For) -> Result<(), Failure> {
     if names.contains(&ETCD) {
         quiet_service("etcd")?;
     }
-    for service in [KAMAILIO, PROMETHEUS] {
+    for service in [KAMAILIO, PROMETHEUS, RTPENGINE] {
         if names.contains(&service) {
             quiet_service(service)?;
         }

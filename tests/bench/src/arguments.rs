@@ -36,6 +36,15 @@ pub const TELEMETRY: Parts = &[
     ),
 ];
 
+/// What packets and calls cost.
+pub const EDGE: Parts = &[
+    ("packet", "processor time and delay of a relayed packet, beside rtpengine"),
+    ("leg", "memory of a relayed leg, beside rtpengine"),
+    ("call", "processor time of a call without audio, beside Kamailio"),
+    ("dialogs", "2,000 calls without audio at once, and the memory of a dialog"),
+    ("audio", "500 calls with audio at once"),
+];
+
 /// What was asked.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Arguments {

@@ -1,0 +1,72 @@
+//! Three sites with one queue and its agents.
+
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use futures_util::future::try_join_all;
+use tandem_chaos::{
+    center::{self, AgentSetup, QueueSetup},
+    cluster::{LocalCluster, Plan, Timing},
+};
+
+use crate::Setup;
+
+pub(crate) const SITES: usize = 3;
+pub(crate) const NUMBER: &str = "8000";
+/// Agents are made by this many clients at once.
+const CLIENTS: usize = 32;
+
+/// Certificates and settings; nothing runs yet.
+pub(crate) fn prepare(dir: &Path, setup: &Setup) -> Result<LocalCluster> {
+    let plan = Plan::three_sites(dir, &setup.programs, 93);
+    let cluster = LocalCluster::prepare(Plan { timing: Timing::BETWEEN_CITIES, ..plan })?;
+    for site in 0..SITES {
+        cluster.put_settings(site, "relay", "sessions_max = 4000")?;
+    }
+    Ok(cluster)
+}
+
+pub(crate) struct Center {
+    pub(crate) cluster: LocalCluster,
+    pub(crate) agents: Vec<AgentSetup>,
+}
+
+impl Center {
+    /// Founds the cluster. The agents are ready as soon as their phones register.
+    pub(crate) async fn open(dir: &Path, setup: &Setup, agents: usize) -> Result<Self> {
+        let mut cluster = prepare(dir, setup)?;
+        cluster.found().await?;
+        center::configure(&cluster, &[QueueSetup::new("q", NUMBER, "")], &[]).await?;
+        let agent = |n| AgentSetup {
+            name: format!("agent{n}"),
+            site: n % SITES,
+            skills: Vec::new(),
+            queues: vec!["q".to_owned()],
+        };
+        let agents: Vec<_> = (0..agents).map(agent).collect();
+        let parts = agents.chunks(agents.len().div_ceil(CLIENTS)).map(async |part| {
+            center::configure(&cluster, &[], part).await?;
+            center::log_in(&cluster, part).await
+        });
+        try_join_all(parts).await?;
+        Ok(Self { cluster, agents })
+    }
+
+    pub(crate) fn nodes(&self) -> Result<Vec<i32>> {
+        (0..SITES).map(|site| Ok(self.cluster.node(site)?.pid())).collect()
+    }
+
+    pub(crate) fn relays(&self) -> Result<Vec<i32>> {
+        (0..SITES).map(|site| Ok(self.cluster.relay(site)?.pid())).collect()
+    }
+
+    pub(crate) async fn log_entries(&self) -> Result<u64> {
+        Ok(self.cluster.api(self.cluster.leader().await?)?.status().await?.last_log_index)
+    }
+
+    /// Callers who talk to an agent now.
+    pub(crate) async fn connected(&self) -> Result<usize> {
+        let totals = self.cluster.api(0)?.status_local().await?.totals.context("totals")?;
+        Ok(usize::try_from(totals.connected)?)
+    }
+}
