@@ -1,11 +1,16 @@
 //! `tandem trunk`.
 
+use std::path::PathBuf;
+
 use clap::{Args, Subcommand};
-use tandem_proto::api::v1::{ListTrunksReply, ListTrunksRequest, RemoveTrunkRequest};
+use tandem_proto::api::v1::{
+    ListTrunksReply, ListTrunksRequest, RemoveTrunkRequest, SetTrunkPasswordRequest, Trunk,
+};
 use tandem_routing::settings::{Kind, TrunkEntry, trunk};
 
 use super::{
     CliError, Connection, Reading,
+    agent::password,
     connect::{Session, block_on},
     options::{Put, Set},
     output::{self, or_dash},
@@ -23,7 +28,7 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// The cluster's trunks. Those in nodes' settings files are not among them.
+    /// The cluster's trunks with their calls, health and registration. Those in nodes' settings files are not among them.
     #[command(after_help = "Example:\n  tandem trunk list")]
     List {
         #[command(flatten)]
@@ -57,6 +62,17 @@ enum Command {
         #[command(flatten)]
         reading: Reading,
     },
+    /// Set the password of a trunk's account at the carrier.
+    #[command(
+        after_help = "Example:\n  printf %s \"$SECRET\" | tandem trunk password carrier --file -"
+    )]
+    Password {
+        /// Its name.
+        name: String,
+        /// File with the password, "-" for standard input.
+        #[arg(long)]
+        file: PathBuf,
+    },
     /// Remove a trunk with its password.
     #[command(after_help = "Example:\n  tandem trunk remove carrier")]
     Remove {
@@ -81,6 +97,17 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             Command::Set { name, settings } => settings::set(&session, form, name, &settings).await,
             Command::Show { name, reading } => {
                 settings::show(&session, form, (Kind::Trunk, name), reading).await
+            }
+            Command::Password { name, file } => {
+                let (password, idempotency_key) = (password(file)?, session.key());
+                let request = SetTrunkPasswordRequest { name, password, idempotency_key };
+                let reply = session
+                    .change(|channel| {
+                        let request = request.clone();
+                        async { TrunksClient::new(channel).set_password(request).await }
+                    })
+                    .await?;
+                output::print(form, &reply, |_| "done".to_owned())
             }
             Command::Remove { name } => {
                 let request = RemoveTrunkRequest { name, idempotency_key: session.key() };
@@ -107,7 +134,34 @@ fn table(reply: &ListTrunksReply) -> String {
                 "" => "no".to_owned(),
                 _ => format!("order {}, share {}", cell(&trunk::ORDER), cell(&trunk::SHARE)),
             },
+            format!("{} of {}", row.calls, cell(&trunk::CALLS_MAX)),
+            health(row),
+            registration(row),
         ]
     });
-    output::table(["trunk", "hosts", "sites", "outbound"], rows)
+    output::table(["trunk", "hosts", "sites", "outbound", "calls", "health", "registration"], rows)
+}
+
+fn health(trunk: &Trunk) -> String {
+    match (&trunk.reached_by[..], &trunk.unreached_by[..]) {
+        ([], []) => "unchecked".to_owned(),
+        (_, []) => "reachable".to_owned(),
+        ([], _) => "unreachable".to_owned(),
+        (_, nodes) => format!("unreachable from {}", nodes.join(", ")),
+    }
+}
+
+/// `refused (403) at lon-1`.
+fn registration(row: &Trunk) -> String {
+    let mut text = or_dash(&row.registration);
+    if row.registration_status > 0 {
+        text = format!("{text} ({})", row.registration_status);
+    }
+    if !row.registrar.is_empty() {
+        text = format!("{text} at {}", row.registrar);
+    }
+    if row.settings.contains_key(trunk::USER.key) && !row.has_password {
+        text.push_str(", no password");
+    }
+    text
 }

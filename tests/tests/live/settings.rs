@@ -27,21 +27,21 @@ fn shell(lab: &Lab, desk: &Path, script: &str) -> Output {
         .unwrap()
 }
 
+/// Runs a script, and expects its exit code and a part of what it says.
+fn expect(lab: &Lab, desk: &Path, script: &str, code: i32, part: &str) {
+    let output = shell(lab, desk, script);
+    let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    let status = output.status.code();
+    assert!(status == Some(code) && said.contains(part), "{script}: {status:?}\n{said}");
+}
+
 // Goal: the page leads to a queue with hours, agents from a spreadsheet and one changed skill, at every node. A file with
 // one fault imports nobody; put says what it removes; a name's twin is refused.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_administrator_follows_the_page() {
     let lab = Lab::start().await;
     let desk = tempfile::tempdir().unwrap();
-    let run = |script: &str| {
-        let output = shell(&lab, desk.path(), script);
-        let said = [output.stdout, output.stderr].concat();
-        (output.status.code(), String::from_utf8(said).unwrap())
-    };
-    let says = |script: &str, code: i32, part: &str| {
-        let (status, said) = run(script);
-        assert!(status == Some(code) && said.contains(part), "{script}: {status:?}\n{said}");
-    };
+    let says = |script: &str, code, part: &str| expect(&lab, desk.path(), script, code, part);
     let agent = |name: &str| json(&lab, &[2], &["agent", "list", name])["agents"][0].clone();
     fs::write(desk.path().join("agents.csv"), blocks("csv").next().unwrap()).unwrap();
     says(&blocks("sh").collect::<String>(), 0, "skill: -spanish=9 +french=5\n");
@@ -90,5 +90,88 @@ async fn a_new_administrator_follows_the_page() {
         0,
         "removed: --agents 5\n",
     );
+    lab.end();
+}
+
+// Goal: trunks, phones and the settings of transfers are made by commands and by files, reach every node, and go with a
+// rollback. What cannot work is refused with its cause. No export, event or log holds a password or a PIN.
+#[tokio::test(flavor = "multi_thread")]
+async fn trunks_and_phones_are_administered() {
+    let lab = Lab::start().await;
+    let desk = tempfile::tempdir().unwrap();
+    let says = |script: &str, code, part: &str| expect(&lab, desk.path(), script, code, part);
+    let trunks = || json(&lab, &[2], &["trunk", "list"])["trunks"].clone();
+    let phone = || json(&lab, &[2], &["phone", "list"])["phones"][0].clone();
+
+    // Without health checks and registration nothing is sent to the host.
+    let put =
+        format!("tandem trunk put carrier --host {} --check-every 0", lab.cluster.sip(0).ip());
+    says(&format!("{put} --user u --outbound --order 2"), 0, "done");
+    says("tandem trunk list", 0, "order 2, share 1");
+    says("tandem trunk set carrier --calls-max 30", 0, "calls-max: 1000 -> 30\n");
+    says(&format!("{put} --user u"), 0, "removed: --outbound --order 2 --calls-max 30\n");
+    assert_eq!(trunks()[0]["settings"]["order"], "1");
+    says("tandem trunk put other", 1, "hosts or accept_from must say");
+    says("tandem trunk put other --host sip:x", 1, "must be an address or a DNS name");
+    says("tandem trunk set carrier --register --reset user", 1, "register needs user");
+    says("tandem trunk set carrier --site rome", 1, "there is no site rome");
+    says("tandem trunk set nothing --order 2", 1, "there is no trunk nothing");
+
+    says(
+        "tandem agent put amy --site lon --number 007; tandem phone put desk --site lon",
+        0,
+        "done",
+    );
+    says("tandem agent put bob --site lon --number 007", 1, "agent amy has the number 007");
+    says("tandem phone put amy --site lon", 1, "registers as amy already");
+    says("tandem agent put desk --site lon", 1, "registers as desk already");
+    says("tandem phone set desk --site fra", 0, "site: lon -> fra");
+    says("tandem phone list", 0, "it has no password");
+    says("tandem phone seat desk amy", 0, "done");
+    assert_eq!((&phone()["site"], &phone()["agent"]), (&"fra".into(), &"amy".into()));
+    says("tandem phone seat desk bob", 1, "there is no agent bob");
+    says("tandem phone seat desk", 2, "AGENT");
+    says("tandem phone seat desk --nobody", 0, "done");
+    assert_eq!(phone()["agent"], "");
+
+    let secret = "730194628551";
+    for what in ["trunk password carrier", "phone password desk", "agent pin amy"] {
+        says(&format!("echo {secret} | tandem {what} --file -"), 0, "done");
+        says(&format!("echo {secret} | tandem {what}-2 --file -"), 1, "there is no");
+    }
+    says("echo 12a4 | tandem agent pin amy --file -", 1, "must be 4 to 12 digits");
+    assert!(trunks()[0]["has_password"] == true && phone()["has_password"] == true);
+    let all =
+        "tandem config export; tandem events --until-now --format json; tandem trunk show carrier";
+    let shown = String::from_utf8(shell(&lab, desk.path(), all).stdout).unwrap();
+    assert!(shown.contains("[[trunk]]") && shown.contains("\"thing\":\"phone\""), "{shown}");
+    assert!((0..3).map(|node| lab.log(node)).chain([shown]).all(|text| !text.contains(secret)));
+
+    let set = "tandem queue put sales --outside-number +49; tandem queue set sales";
+    says(&format!("{set} --outside-number +44 --outside-number -49"), 0, "number: -+49 ++44\n");
+    says("tandem queue set sales --outside-number 0049", 1, "must be a plus and the first digits");
+    says("tandem tenant put acme --break-reason 1=lunch; tandem tenant show acme", 0, "1=lunch");
+    says("tandem tenant set default --break-reason 2=training", 0, "+2=training");
+
+    says(
+        "tandem config export > center.toml; tandem config apply center.toml",
+        0,
+        "nothing to change",
+    );
+    let before = json(&lab, &[0], &["config", "export"])["version"].to_string();
+    let more = "[[trunk]]\nname = 'second'\naccept_from = ['192.0.2.0/24']\n\
+                [[phone]]\nname = 'desk'\nsite = 'lon'\naddress = '1 Mill Lane'\n";
+    fs::write(desk.path().join("more.toml"), more).unwrap();
+    says("tandem config apply more.toml --yes", 0, "1 trunk new; 1 phone changed");
+    assert_eq!(trunks()[1]["name"], "second");
+    assert_eq!(phone()["settings"]["address"], "1 Mill Lane");
+    says(&format!("tandem config rollback {before} --yes"), 0, "trunk second is removed");
+    says("tandem config export | cmp - center.toml", 0, "");
+    assert!(trunks()[0]["has_password"] == true && phone()["has_password"] == true);
+
+    // What gets the name again does not get the password.
+    says("tandem trunk remove carrier; tandem phone remove desk", 0, "done");
+    says("tandem config apply center.toml --yes", 0, "1 trunk, 1 phone new");
+    assert!(trunks()[0]["has_password"] == false && phone()["has_password"] == false);
     lab.end();
 }
