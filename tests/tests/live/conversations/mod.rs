@@ -1,1 +1,12 @@
 //! Transfers, consultations and shared phones, with real phones.
+//!
+//! Everybody sends a tone of their own, so a test knows who hears whom, also in a mix. The cases of a
+//! test run side by side in one cluster, each with its own agents and queues.
+
+mod ears;
+mod floor;
+mod kills;
+mod operations;
+mod peers;
+mod shifts;
+mod transfer_key;

@@ -1,0 +1,277 @@
+//! Calls on hold, in consultation, in a three-way call and in a transfer outlive nodes and relays.
+
+use std::net::SocketAddr;
+
+use futures_util::{FutureExt, future::LocalBoxFuture};
+use tandem_phone::RunTime;
+
+use super::{
+    ears::{
+        Hears::{Anything, Music, Nobody, Only},
+        Person, hear, until,
+    },
+    floor::{Floor, Stand, Team, side_by_side},
+    operations::{By, Operation, Target},
+    transfer_key,
+};
+use crate::support::PATIENCE_MS;
+
+/// The site where things die.
+const SITE: usize = 1;
+const PARTIES: [Party; 3] = [Party::Caller, Party::Agent, Party::Colleague];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Victim {
+    Node,
+    Leader,
+    Relay,
+    /// Node and relay at once.
+    Host,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Party {
+    Caller,
+    Agent,
+    Colleague,
+}
+
+/// Where a conversation is at the kill.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Moment {
+    OnHold,
+    Consulting,
+    ThreeWay,
+    /// The agent presses the keys of a blind transfer.
+    Dialling,
+    /// The colleague's phone rings for it.
+    Ringing,
+    /// The colleague answers it.
+    Answering,
+}
+
+/// The site of that party is hit; the other two are at the other sites.
+struct Case {
+    moment: Moment,
+    party: Party,
+    team: Team,
+}
+
+// Goal: the node of each party is killed, also as the leader, then its relay, then both, while calls are
+// on hold, in consultation, three-way and at three moments of a transfer. Every call goes on, nobody
+// hears one packet of a wrong voice, and hold and transfer work afterwards.
+#[tokio::test(flavor = "multi_thread")]
+async fn conversations_outlive_nodes_and_relays() {
+    let mut floor = Floor::open().await;
+    let mut cases = Vec::new();
+    for (moment, parties) in [
+        (Moment::OnHold, &PARTIES[..2]),
+        (Moment::Consulting, &PARTIES),
+        (Moment::ThreeWay, &PARTIES),
+        (Moment::Dialling, &[Party::Agent]),
+        (Moment::Ringing, &PARTIES),
+        (Moment::Answering, &PARTIES[..2]),
+    ] {
+        for &party in parties {
+            let sites = match party {
+                Party::Caller => [SITE, 2, 0],
+                Party::Agent => [0, SITE, 2],
+                Party::Colleague => [2, 0, SITE],
+            };
+            cases.push(Case { moment, party, team: floor.team(sites).await });
+        }
+    }
+    for victim in [Victim::Node, Victim::Leader, Victim::Relay, Victim::Host] {
+        round(&mut floor, &cases, victim).await;
+    }
+    floor.close().await;
+}
+
+async fn round(floor: &mut Floor, cases: &[Case], victim: Victim) {
+    let contacts = each(cases, victim, |_, case| case.prepare(floor).boxed_local()).await;
+    lead_at(floor, if victim == Victim::Leader { SITE } else { 0 }).await;
+    let killed = floor.world.now();
+    let cluster = &mut floor.lab.cluster;
+    match victim {
+        Victim::Node | Victim::Leader => cluster.kill_node(SITE),
+        Victim::Relay => cluster.kill_relay(SITE),
+        Victim::Host => cluster.kill_site(SITE),
+    }
+    .unwrap();
+    let silences = each(cases, victim, |index, case| {
+        case.recovers(floor, &contacts[index], victim, killed).boxed_local()
+    })
+    .await;
+    for (Case { moment, party, .. }, ms) in cases.iter().zip(silences) {
+        println!("killed: {victim:?} of the {party:?}, {moment:?}; longest silence {ms} ms");
+    }
+    each(cases, victim, |index, case| case.goes_on(floor, &contacts[index], victim).boxed_local())
+        .await;
+    if victim != Victim::Relay {
+        floor.lab.cluster.start_node(SITE).unwrap();
+        floor.lab.cluster.until_answers(SITE).await.unwrap();
+        floor.lab.cluster.until_up(&[0, 1, 2]).await.unwrap();
+    }
+}
+
+async fn each<'a, T>(
+    cases: &'a [Case],
+    victim: Victim,
+    act: impl Fn(usize, &'a Case) -> LocalBoxFuture<'a, T>,
+) -> Vec<T> {
+    let named = |(index, case): (usize, &'a Case)| {
+        (format!("{:?}, {victim:?} of the {:?}", case.moment, case.party), act(index, case))
+    };
+    side_by_side(cases.iter().enumerate().map(named).collect()).await
+}
+
+async fn lead_at(floor: &Floor, site: usize) {
+    let cluster = &floor.lab.cluster;
+    if cluster.leader().await.unwrap() != site {
+        cluster.api(site).unwrap().transfer_leader(cluster.places()[site].id).await.unwrap();
+    }
+    cluster.until("that site leads", async || Ok(cluster.leader().await? == site)).await.unwrap();
+}
+
+/// Whether a call of this person is signalled by that node.
+async fn is_at(person: &Person, node: SocketAddr) -> bool {
+    for call in person.calls().await {
+        if call.report().await.unwrap().remote_target == Some(node.to_string()) {
+            return true;
+        }
+    }
+    false
+}
+
+impl Case {
+    fn hit(&self) -> &Person {
+        match self.party {
+            Party::Caller => &self.team.caller,
+            Party::Agent => &self.team.amy,
+            Party::Colleague => &self.team.bob,
+        }
+    }
+
+    /// Returns the contact's id.
+    async fn prepare(&self, floor: &Floor) -> String {
+        let team = &self.team;
+        for (agent, desk) in [(&team.amy, &team.amys), (&team.bob, &team.bobs)] {
+            // A phone that has gone to another node returns when it restarts.
+            let home = floor.lab.cluster.sip(desk.site);
+            agent.phone().power_off().await.unwrap();
+            agent.phone().power_on().await.unwrap();
+            agent.phone().wait_registered_at(home, PATIENCE_MS).await.unwrap();
+        }
+        let contact = team.connect(floor).await;
+        let does = async |what| By::Keys.does(floor, &team.amy, &contact, what).await;
+        let bob = Target::Agent(&team.bobs);
+        let stand = match self.moment {
+            Moment::Dialling => Stand::Talking,
+            Moment::OnHold => {
+                does(Operation::Hold).await;
+                Stand::OnHold
+            }
+            Moment::Ringing | Moment::Answering => {
+                does(Operation::Transfer(bob)).await;
+                Stand::Ringing
+            }
+            Moment::Consulting => {
+                does(Operation::Consult(bob)).await;
+                team.bob_is_consulted("before").await;
+                Stand::Consulting
+            }
+            Moment::ThreeWay => {
+                does(Operation::Consult(bob)).await;
+                team.bob_is_consulted("before").await;
+                does(Operation::Join).await;
+                Stand::ThreeWay
+            }
+        };
+        team.is("before", stand).await;
+        let is_hit = is_at(self.hit(), floor.lab.cluster.sip(SITE)).await;
+        assert!(is_hit, "{} is at another node: this would prove nothing", self.hit());
+        contact
+    }
+
+    fn stand_afterwards(&self, victim: Victim) -> Stand {
+        match (self.moment, victim) {
+            (Moment::OnHold, _) => Stand::OnHold,
+            (Moment::Consulting, _) => Stand::Consulting,
+            (Moment::ThreeWay, _) => Stand::ThreeWay,
+            // Keys are audio, and a dead relay hears none: the agent presses them later.
+            (Moment::Dialling, Victim::Relay | Victim::Host) => Stand::Talking,
+            (Moment::Dialling, _) | (Moment::Ringing, Victim::Relay) => Stand::Ringing,
+            // The node of a phone that rings takes the transfer with it.
+            (Moment::Ringing, _) if self.party == Party::Colleague => Stand::Talking,
+            (Moment::Ringing, _) => Stand::Ringing,
+            (Moment::Answering, _) => Stand::Transferred,
+        }
+    }
+
+    /// Returns the longest time for which somebody missed a voice or the music.
+    async fn recovers(&self, floor: &Floor, contact: &str, victim: Victim, killed: RunTime) -> u64 {
+        let team = &self.team;
+        let (caller, amy, bob) = (&team.caller, &team.amy, &team.bob);
+        let stand = self.stand_afterwards(victim);
+        if (self.moment, stand) == (Moment::Dialling, Stand::Ringing) {
+            By::Keys
+                .does(floor, amy, contact, Operation::Transfer(Target::Agent(&team.bobs)))
+                .await;
+        } else if self.moment == Moment::Answering {
+            bob.answers().await;
+        }
+        team.is("after the kill", stand).await;
+        if victim != Victim::Relay {
+            let dead = floor.lab.cluster.sip(SITE);
+            let moved = async || (!is_at(self.hit(), dead).await).then_some(());
+            until("another node has the leg", moved).await;
+            team.is("after the takeover", stand).await;
+        }
+        let (both, no_amy, no_bob) = ([amy, bob], [caller, bob], [caller, amy]);
+        let listeners = match self.moment {
+            Moment::ThreeWay => {
+                vec![(caller, Only(&both)), (amy, Only(&no_amy)), (bob, Only(&no_bob))]
+            }
+            Moment::Consulting => {
+                vec![(caller, Music), (amy, Only(&both[1..])), (bob, Only(&both[..1]))]
+            }
+            _ => vec![(caller, Anything)],
+        };
+        let mut longest = 0;
+        for (person, wanted) in listeners {
+            longest = longest.max(person.silence_ms(killed, wanted).await);
+        }
+        longest
+    }
+
+    /// Keys, commands and the transfer key work, and no key of before acts again.
+    async fn goes_on(&self, floor: &Floor, contact: &str, victim: Victim) {
+        let team = &self.team;
+        let (caller, amy, bob) = (&team.caller, &team.amy, &team.bob);
+        let to_bob = Operation::Transfer(Target::Agent(&team.bobs));
+        match self.stand_afterwards(victim) {
+            Stand::OnHold => {
+                By::Keys.does(floor, amy, contact, Operation::Resume).await;
+                team.is("resume afterwards", Stand::Talking).await;
+                By::Command.does(floor, amy, contact, to_bob).await;
+                team.bob_takes_over("transfer afterwards").await;
+            }
+            Stand::Talking => {
+                By::Keys.does(floor, amy, contact, to_bob).await;
+                team.bob_takes_over("transfer afterwards").await;
+            }
+            Stand::Ringing => team.bob_takes_over("answer afterwards").await,
+            Stand::Consulting | Stand::ThreeWay => {
+                By::Keys.does(floor, amy, contact, Operation::Complete).await;
+                team.is("complete afterwards", Stand::Transferred).await;
+            }
+            Stand::Transferred => {}
+        }
+        By::Info.does(floor, bob, contact, Operation::Hold).await;
+        hear("hold afterwards", &[(caller, Music), (bob, Nobody)]).await;
+        By::Command.does(floor, bob, contact, Operation::Resume).await;
+        team.is("resume afterwards", Stand::Transferred).await;
+        transfer_key::blind(caller, bob, &amy.name, amy).await;
+        team.end(floor).await;
+    }
+}
