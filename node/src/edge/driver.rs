@@ -176,7 +176,7 @@ impl Driver {
             self.meter.input(&input);
             self.control.handle(self.now(), input);
             while let Some(output) = self.control.poll_output() {
-                self.meter.output(&output);
+                self.meter.output(&output, &self.control);
                 inputs.extend(self.carry_out(output));
             }
         }

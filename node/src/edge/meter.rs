@@ -64,7 +64,6 @@ const STATUSES: [(u16, &str); 20] = [
 #[derive(Debug)]
 pub(super) struct Meter {
     observed: Arc<Observed>,
-    settings: Settings,
     /// By direction, method and status; no status: a request.
     messages: BTreeMap<(Direction, &'static str, Option<&'static str>), Counter>,
     legs: Gauge,
@@ -83,7 +82,6 @@ impl Meter {
         });
         Self {
             observed,
-            settings: settings.clone(),
             messages: BTreeMap::new(),
             legs: m::LEGS.gauge(&[]),
             phones: m::PHONES.gauge(&[]),
@@ -122,7 +120,7 @@ impl Meter {
         }
     }
 
-    pub(super) fn output(&mut self, output: &Output) {
+    pub(super) fn output(&mut self, output: &Output, control: &CallControl) {
         match output {
             Output::Transmit(transmit) if self.sees_messages() => {
                 if let Some((call_id, sip)) = sent(transmit) {
@@ -135,7 +133,7 @@ impl Meter {
                 }
             }
             Output::Note(note) => {
-                self.count(note);
+                Self::count(note, control);
                 if let Some((leg, what)) = What::of_note(note) {
                     self.observed.traces.step(leg, || what);
                 }
@@ -156,10 +154,10 @@ impl Meter {
         self.observed.traces.message(call_id, sip);
     }
 
-    fn count(&self, note: &Note) {
+    fn count(note: &Note, control: &CallControl) {
         let refused = |from: Option<std::net::SocketAddr>, code| {
-            let trunk = from.and_then(|from| self.settings.trunk_of(from.ip()));
-            m::CALLS_REFUSED.count(&[trunk.map_or("", |(_, trunk)| &trunk.name), status(code)]);
+            let trunk = from.and_then(|from| control.trunk_at(from.ip()));
+            m::CALLS_REFUSED.count(&[trunk.unwrap_or_default(), status(code)]);
         };
         match note {
             Note::CallAnswered { .. } => m::CALLS_ACCEPTED.count(&[]),

@@ -10,7 +10,7 @@ use tandem_sip::{
 };
 
 use super::{Line, Role};
-use crate::{core::Core, io::Now, settings::TrunkId};
+use crate::{CallControl, core::Core, io::Now, settings::TrunkId};
 
 /// The trunk of an incoming call.
 #[derive(Debug)]
@@ -22,20 +22,32 @@ pub(crate) struct Door {
     pub(crate) trust: Trust,
 }
 
+impl CallControl {
+    /// The name of the first trunk that admits calls from this address.
+    #[must_use]
+    pub fn trunk_at(&self, source: IpAddr) -> Option<&str> {
+        let own = self.core.settings.trunk_of(source).map(|(_, trunk)| trunk.name.as_str());
+        own.or_else(|| self.core.lines_at(source).next().map(|line| line.trunk.name.as_str()))
+    }
+}
+
 impl Core {
+    fn lines_at(&self, source: IpAddr) -> impl Iterator<Item = &Line> {
+        self.trunks.lines.values().filter(move |line| {
+            line.listing.role != Role::Bystander
+                && line.networks.iter().any(|network| network.contains(source))
+        })
+    }
+
     pub(crate) fn door_of(&self, source: IpAddr, invite: &Request) -> Option<Door> {
         if let Some((id, trunk)) = self.settings.trunk_of(source) {
             let own = Some((id, trunk.calls_max as usize));
             return Some(Door { own, configured: None, trust: trunk.trust });
         }
-        let admits = |line: &&Line| {
-            line.listing.role != Role::Bystander
-                && line.networks.iter().any(|network| network.contains(source))
-        };
         // Several accounts at one carrier share its addresses. It sends each call to the Contact that registered.
         let user = invite.uri.as_sip().and_then(|uri| uri.user_decoded());
         let is_anothers = |line: &&Line| user.as_deref() != Some(line.user().as_bytes());
-        let line = self.trunks.lines.values().filter(admits).min_by_key(is_anothers)?;
+        let line = self.lines_at(source).min_by_key(is_anothers)?;
         Some(Door { own: None, configured: Some(line.trunk.name.clone()), trust: line.trust() })
     }
 
