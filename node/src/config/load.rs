@@ -200,6 +200,8 @@ listen = "127.0.1.1:7200"
 [sip]
 udp = ["127.0.1.1:5060"]
 tcp = ["127.0.1.1:5060"]
+public_udp = "192.0.2.10:5060"
+public_tcp = "192.0.2.10:5060"
 realm = "tandem"
 digest = ["sha-256", "md5"]
 register_min_s = 30
@@ -220,6 +222,7 @@ cluster_key = "cluster.key"
 id = "lon-1"
 cluster = "demo"
 media_address = "127.0.1.1"
+public_media_address = "192.0.2.10"
 media_ports = "20000-21999"
 control = "127.0.1.1:7300"
 link = "127.0.1.1:7301"
