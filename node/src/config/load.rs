@@ -300,8 +300,8 @@ keep = 7
         for (from, to, parts) in [
             ("lease_ms =", "leese_ms =", ["line 17", "[cluster]", "nearest is \"lease_ms\""]),
             ("[api]", "[apy]", ["line 23", "apy", "nearest is \"api\""]),
-            ("calls_max", "call_max", ["line 38", "[sip.trunk]", "nearest is \"calls_max\""]),
-            ("workers =", "wokers =", ["line 58", "[relay]", "nearest is \"workers\""]),
+            ("calls_max", "call_max", ["line 40", "[sip.trunk]", "nearest is \"calls_max\""]),
+            ("workers =", "wokers =", ["line 61", "[relay]", "nearest is \"workers\""]),
         ] {
             let message = error(&FULL.replacen(from, to, 1));
             for part in parts {
