@@ -82,7 +82,7 @@ pub const PLAY_ON_US: u64 = 2_000_000;
 pub const PEERS_MAX: usize = 4;
 /// Audio of one peer that waits to be mixed, in samples (200 ms).
 /// At the limit: it is dropped.
-pub const MIX_BUFFER_SAMPLES: usize = 200 * SAMPLES_PER_MS as usize;
+pub const MIX_BUFFER_SAMPLES: usize = 1_600;
 /// How early a mix wants each packet, in samples.
 pub const MIX_MARGIN_SAMPLES: usize = FRAME_SAMPLES;
 /// Frames after which a mix gives up delay that no packet needed (2 s).
