@@ -22,8 +22,8 @@ pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 7 } else { 6 };
 pub trait Row: Clone + Debug + PartialEq + Serialize + DeserializeOwned {
     /// Identifies the entity within its table.
     type Key: Clone + Debug + Ord + Serialize + DeserializeOwned;
-    /// Where the rows stand: [`Numbered`](crate::shelf::Numbered) for keys that are numbers, else
-    /// [`Ordered`](crate::shelf::Ordered).
+    /// Where the rows stand: [`Numbered`](crate::row_map::Numbered) for keys that are numbers, else
+    /// [`Ordered`](crate::row_map::Ordered).
     type RowMap<V: Clone + Debug>: RowMap<Self::Key, V>;
 
     /// Which table; part of every row key. Never reused for another meaning.
