@@ -14,6 +14,10 @@ const KEPT: &[(&str, &str)] = &[
     ("adopted-twice", include_str!("../plans/adopted-twice.json")),
     ("leg-outlives-its-call", include_str!("../plans/leg-outlives-its-call.json")),
     ("lease-under-a-new-leader", include_str!("../plans/lease-under-a-new-leader.json")),
+    (
+        "held-before-the-answer-commits",
+        include_str!("../plans/held-before-the-answer-commits.json"),
+    ),
 ];
 
 fn first_seed() -> u64 {

@@ -260,6 +260,7 @@ impl Machine {
             };
         });
         if waited_for && self.queue.reached(leg.contact, events) {
+            self.follow_early_hold(leg.contact);
             return Ok(Reply::Done);
         }
         self.end_leg(leg.id, EndCause::NotReached);

@@ -421,4 +421,11 @@ impl Machine {
         let hold = if self.is_on_hold(contact) { Hold::Begins } else { Hold::Ends };
         self.queue.set_hold(contact, hold);
     }
+
+    /// The agent's phone may have held the call before the log connected it. Older versions missed that hold.
+    pub(super) fn follow_early_hold(&mut self, contact: ContactId) {
+        if self.header().machine_version >= crate::conversation::CONVERSATIONS_SINCE {
+            self.follow_hold(contact);
+        }
+    }
 }

@@ -139,6 +139,7 @@ impl Machine {
         match self.queue.apply(self.group, &accept, events) {
             Ok(reply) => {
                 self.update_leg(id, |leg| leg.phase = LegPhase::Active);
+                self.follow_early_hold(contact);
                 Ok(Reply::Queue(reply))
             }
             Err(_) => {

@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tandem_callcontrol::io::{Load, Note, Source};
 use tandem_cluster::{
     command::{Envelope, Outcome, Rejection},
-    conversation::Stage,
+    conversation::{CONVERSATIONS_SINCE, Stage},
     ids::{AgentId, Epoch, LegEpoch, LegId, NodeId},
     leg::{Control, Leg, LegPhase, LegRole, MediaDirection, Owner},
 };
@@ -56,6 +56,8 @@ pub struct Checks {
     /// First outcome of each command.
     outcomes: BTreeMap<(NodeId, Epoch, u64), Outcome>,
     consulting: Consulting,
+    /// An agent talked under a machine version without conversations.
+    had_old_calls: bool,
     /// Largest numbers that left for a leg: CSeq, SDP version.
     pub used: BTreeMap<LegId, (u32, u64)>,
 }
@@ -192,7 +194,10 @@ pub fn after_apply(world: &mut World) {
             wrong.push(format!("R2: {agent:?} talks in {} and {other}", leg.id));
         }
     }
-    wrong.extend(conversations::after_entry(&world.log.machine));
+    let machine = &world.log.machine;
+    world.checks.had_old_calls |=
+        machine.header().machine_version < CONVERSATIONS_SINCE && !talking.is_empty();
+    wrong.extend(conversations::after_entry(machine, !world.checks.had_old_calls));
     world.checks.consulting.follow(&world.log.machine);
     world.checks.violations.append(&mut wrong);
 }
