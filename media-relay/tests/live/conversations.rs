@@ -94,7 +94,8 @@ fn hertz(stage: u32, who: usize) -> f64 {
 fn packets_with(recording: &Recording, hertz: f64) -> u32 {
     let samples = recording.samples();
     // A tone of amplitude 6,000 has a power of 9,000,000.
-    samples.chunks(160).filter(|frame| power(frame, hertz) > 4e6).count() as u32
+    // A shorter rest at the end is too short to tell the tones apart.
+    samples.chunks_exact(160).filter(|frame| power(frame, hertz) > 4e6).count() as u32
 }
 
 // Goal: through a call, a consultation, a conversation of three and a transfer, each phone hears those who name it and
