@@ -10,7 +10,7 @@ const TAKEOVERS: &[f64] = &[0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
 
 /// Everything that a node serves.
 pub const GROUPS: &[Group] =
-    &[QUEUES, PROMISES, SITES, MEMBERS, NODE, CONSENSUS, DISK, SIP, PROCESS];
+    &[QUEUES, PROMISES, SITES, TRUNKS, MEMBERS, NODE, CONSENSUS, DISK, SIP, PROCESS];
 
 // Fifteen series for each queue on each node: one more takes 1,000 queues on three nodes to the limit of 50,000.
 declare!(QUEUES, "Queues: what callers get", Cluster {
@@ -56,6 +56,13 @@ declare!(SITES, "Sites and agents", Cluster {
     SITE_FROM_ELSEWHERE: Counter "tandem_site_answered_from_elsewhere_total" [site] "Of those, contacts that came in at another site.";
     AGENT_STATE: Gauge "tandem_agent_state" [tenant, agent, site, state]
         "Always 1; one series for each agent who is at work, with the states of tandem_site_agents. Only with the setting agent_metrics.";
+});
+
+declare!(TRUNKS, "Configured trunks", Cluster {
+    TRUNK_CHANNELS: Gauge "tandem_trunk_channels" [trunk] "Calls in both directions, at all nodes.";
+    TRUNK_CHANNELS_MAX: Gauge "tandem_trunk_channels_max" [trunk] "The setting calls_max.";
+    TRUNK_REACHABLE: Gauge "tandem_trunk_reachable" [trunk, member] "1 while an address answers that node's health checks; absent without checks.";
+    TRUNK_REGISTERED: Gauge "tandem_trunk_registered" [trunk] "1 while a node is registered; absent without the setting register.";
 });
 
 declare!(MEMBERS, "Members of the cluster", Cluster {

@@ -1,4 +1,4 @@
-//! Metrics of the replicated state: queues, sites, agents, members.
+//! Metrics of the replicated state: queues, sites, agents, trunks, members.
 //!
 //! The state is read in short looks, because decisions wait for each (`api/survey.rs`). Only a node that is current serves
 //! these series: the figures of one that is cut off would stand beside the true ones and could not be told from them.
@@ -8,6 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 use tandem_cluster::{
     machine::Machine,
     node::{NodeState, Verdict},
+    trunk::{Health, Registration},
 };
 use tandem_media_relay::{
     config::TelemetryConfig,
@@ -169,6 +170,7 @@ impl Center {
         self.write_sites(&seen, page);
         self.write_decisions(core, &seen, page);
         write_members(core, &seen, page);
+        core.store.read(|replica, _| write_trunks(&replica.0, page));
         true
     }
 
@@ -241,6 +243,23 @@ impl Center {
         let longest_ms = seen.queues.values().map(|queue| queue.contacts.longest_wait_ms).max();
         let longest_s = longest_ms.unwrap_or_default() as f64 / 1e3;
         page.set(&m::SINCE_OFFER, &[], longest_s.min(tally.last_offer.elapsed().as_secs_f64()));
+    }
+}
+
+fn write_trunks(machine: &Machine, page: &mut Page) {
+    for trunk in machine.queue().trunks() {
+        let (name, status) = (trunk.name.as_str(), machine.trunk_status(&trunk.name));
+        page.number(&m::TRUNK_CHANNELS, &[name], status.calls as u64);
+        page.number(&m::TRUNK_CHANNELS_MAX, &[name], trunk.calls_max.into());
+        if trunk.register_s.is_some() {
+            let holds = status.reports.iter().any(|it| it.registration == Registration::Registered);
+            page.flag(&m::TRUNK_REGISTERED, &[name], holds);
+        }
+        for report in status.reports.iter().filter(|it| it.health != Health::Unchecked) {
+            let Some(node) = machine.nodes().get(&report.node) else { continue };
+            let labels = &[name, node.name.as_str()];
+            page.flag(&m::TRUNK_REACHABLE, labels, report.health == Health::Reachable);
+        }
     }
 }
 
