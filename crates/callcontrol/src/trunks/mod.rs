@@ -49,6 +49,8 @@ pub(crate) struct Trunks {
     machine_version: u16,
     other_nodes: Vec<SocketAddr>,
     lines: BTreeMap<Name, Line>,
+    /// Trunks as they were, until the carrier has answered the REGISTER that removes our Contact.
+    unregistering: BTreeMap<Name, Line>,
     lookups: BTreeMap<Query, Lookup>,
     /// Our OPTIONS and REGISTER requests whose transactions are open.
     asked: BTreeMap<ClientTx, Name>,
@@ -86,6 +88,7 @@ impl Trunks {
     /// A new epoch has dropped all transactions, and the log counts none of our reports any more.
     pub(crate) fn start_again(&mut self, now: Now) {
         self.asked.clear();
+        self.unregistering.clear();
         for line in self.lines.values_mut() {
             line.peers.iter_mut().for_each(Peer::forget_check);
             line.account = Account::default();
@@ -141,7 +144,20 @@ impl Core {
         let Directory { machine_version, trunks, other_nodes } = directory;
         (self.trunks.machine_version, self.trunks.other_nodes) = (machine_version, other_nodes);
         let mut known = std::mem::take(&mut self.trunks.lines);
+        let registers = |name: &Name| {
+            trunks.iter().any(|(trunk, _)| trunk.name == *name && trunk.register_s.is_some())
+        };
+        self.trunks.unregistering.retain(|name, _| !registers(name));
+        for line in known.values_mut().filter(|line| !registers(&line.trunk.name)) {
+            self.unregister(now, line);
+        }
         for (trunk, listing) in trunks {
+            let is_new = known.get(&trunk.name).is_none_or(|old| old.trunk != trunk);
+            let is_tcp = trunk.transport == TrunkTransport::Tcp && listing.role != Role::Bystander;
+            if is_new && is_tcp && self.settings.tcp.is_none() {
+                let what = "the carrier cannot connect to this node: set [sip] tcp";
+                self.trunk_fails(&trunk.name, what.into());
+            }
             let (peers, account, report_after) = match known.remove(&trunk.name) {
                 Some(old) => {
                     let is_same = old.trunk == trunk
@@ -204,9 +220,14 @@ impl Core {
         response: Option<&Response>,
     ) -> bool {
         let Some(name) = self.trunks.asked.get(&client_tx).cloned() else { return false };
-        if response.is_none_or(|response| response.status.is_final())
-            && let Some(mut line) = self.trunks.lines.remove(&name)
-        {
+        if response.is_some_and(|response| response.status.is_provisional()) {
+            return true;
+        }
+        if let Some(mut line) = self.trunks.unregistering.remove(&name) {
+            self.register_answered(now, &mut line, client_tx, response);
+            self.keep_unregistering(line);
+        }
+        if let Some(mut line) = self.trunks.lines.remove(&name) {
             self.check_answered(now, &mut line, client_tx, response);
             self.register_answered(now, &mut line, client_tx, response);
             self.trunks.lines.insert(name, line);

@@ -59,7 +59,7 @@ struct Open {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Purpose {
     Register,
-    RemoveStale,
+    Remove,
 }
 
 impl Account {
@@ -92,16 +92,51 @@ impl Core {
             let lifetime_s = lifetime_s.max(line.account.lifetime_s_min);
             (self.account_contact(line), lifetime_s, Purpose::Register)
         } else if let Some(stale) = line.account.stale.pop() {
-            (stale, 0, Purpose::RemoveStale)
+            (stale, 0, Purpose::Remove)
         } else {
             return line.account.due;
         };
-        let mut request = self.own_request(line, Method::Register)?;
-        request.call_id = line.account.call_id.get_or_insert(request.call_id).clone();
-        request.headers.push_address(HeaderName::Contact, &contact);
-        request.headers.push(HeaderName::Expires, lifetime_s.into());
+        let request = self.register_request(line, &contact, lifetime_s)?;
         self.send_register(now, line, request, peer, (purpose, 0));
         Some(now.instant + TRUNK_ANSWERS_WITHIN)
+    }
+
+    /// Removes our Contact for a trunk that is gone or no longer registers (section 10.2.2). It is tried once.
+    pub(super) fn unregister(&mut self, now: Now, line: &mut Line) {
+        let asked = line.account.open.as_ref().map(|open| open.peer);
+        let Some(peer) = line.account.peer.or(asked) else { return };
+        let mut old = Line {
+            trunk: line.trunk.clone(),
+            listing: line.listing.clone(),
+            account: std::mem::take(&mut line.account),
+            peers: Vec::new(),
+            networks: line.networks.clone(),
+            report_after: None,
+        };
+        let contact = self.account_contact(&old);
+        if let Some(request) = self.register_request(&mut old, &contact, 0) {
+            self.send_register(now, &mut old, request, peer, (Purpose::Remove, 0));
+            self.keep_unregistering(old);
+        }
+    }
+
+    pub(super) fn keep_unregistering(&mut self, line: Line) {
+        if line.account.open.is_some() {
+            self.trunks.unregistering.insert(line.trunk.name.clone(), line);
+        }
+    }
+
+    fn register_request(
+        &mut self,
+        line: &mut Line,
+        contact: &NameAddr,
+        lifetime_s: u32,
+    ) -> Option<Request> {
+        let mut request = self.own_request(line, Method::Register)?;
+        request.call_id = line.account.call_id.get_or_insert(request.call_id).clone();
+        request.headers.push_address(HeaderName::Contact, contact);
+        request.headers.push(HeaderName::Expires, lifetime_s.into());
+        Some(request)
     }
 
     fn account_contact(&self, line: &Line) -> NameAddr {
@@ -142,7 +177,7 @@ impl Core {
         }
         match response {
             // A Contact that was not removed expires by itself.
-            _ if open.purpose == Purpose::RemoveStale => {}
+            _ if open.purpose == Purpose::Remove => {}
             Some(response) if response.status.is_success() => {
                 self.registered(now, line, &open, response);
             }

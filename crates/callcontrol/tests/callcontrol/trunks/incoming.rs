@@ -2,15 +2,18 @@
 
 use std::time::Duration;
 
-use tandem_callcontrol::io::{Found, Resolved};
+use tandem_callcontrol::io::{Found, Note, Resolved};
 use tandem_cluster::{
     ids::NodeId,
     trunk::{Health, Registration},
 };
-use tandem_routing::settings::{Kind, Value};
+use tandem_routing::{
+    command::Command,
+    settings::{Kind, Value},
+};
 
 use super::{A, B, PASSWORD, Play, USER, at, list, sdp};
-use crate::world::center::NUMBER;
+use crate::world::{center::NUMBER, log::name};
 
 // Goal: a trunk admits calls from its addresses at its sites, and its capacity counts the calls of all nodes.
 #[test]
@@ -144,6 +147,20 @@ fn one_node_registers() {
     play.end();
 }
 
+// Goal: a trunk that stops registering, or is removed with its password, leaves no Contact at the carrier.
+#[test]
+fn a_registration_is_removed() {
+    let mut play = registering(7, PASSWORD);
+    play.until(3_000, "it registers", |play| play.bindings.len() == 1);
+    play.set(Kind::Trunk, "a", &[("register", Value::Flag(false))]);
+    play.until(1_000, "it unregisters", |play| play.bindings.is_empty());
+    play.set(Kind::Trunk, "a", &[("register", Value::Flag(true))]);
+    play.until(3_000, "it registers again", |play| play.bindings.len() == 1);
+    play.world.queue(Command::RemoveTrunk { trunk: name("a") }).unwrap();
+    play.until(1_000, "it unregisters again", |play| play.bindings.is_empty());
+    play.end();
+}
+
 // Goal: a wrong password is reported and not tried again and again; the right one is tried at once.
 #[test]
 fn a_wrong_password_is_reported() {
@@ -176,4 +193,22 @@ fn public_addresses_replace_the_sockets() {
     play.world.ua("amy").hang_up();
     let bye = play.take("BYE").msg;
     assert!(bye.get("Via").starts_with("SIP/2.0/UDP 192.0.2.200:5080;"), "{bye:?}");
+}
+
+// Goal: a node that does not listen on TCP says once that a trunk needs that.
+#[test]
+fn tcp_needs_a_socket() {
+    let mut play = Play::new(8);
+    for (node, listens) in [(1, false), (2, true)] {
+        play.world.crash_node(node, true);
+        let row = play.world.nodes.get_mut(&node).unwrap();
+        row.settings.tcp = listens.then_some(row.udp);
+        play.world.start_node(node);
+        play.run(1_000);
+    }
+    play.set(Kind::Trunk, "a", &[("hosts", list(&[A])), ("transport", "tcp".into())]);
+    play.run(5_000);
+    let says_so =
+        |note: &Note| matches!(note, Note::TrunkFails { what, .. } if what.contains("[sip] tcp"));
+    assert_eq!([1, 2].map(|node| play.world.noted(node, says_so)), [1, 0]);
 }
