@@ -474,6 +474,7 @@ impl Core {
     pub(crate) fn reconcile(&mut self, now: Now, leg: &mut Leg) {
         self.follow_transfer(now, leg);
         self.answer_if_connected(now, leg);
+        self.return_caller(now, leg);
         match leg.view.as_ref().map(|view| &view.goal) {
             Some(Goal::End { cause, .. }) => {
                 let cause = *cause;

@@ -109,7 +109,7 @@ impl CallControl {
                 self.registrar.register(&mut self.core, now, server_tx, request, source, to_tag);
             }
             Method::Options => self.core.options(now, server_tx),
-            Method::Bye | Method::Update | Method::Prack => {
+            Method::Bye | Method::Update | Method::Prack | Method::Notify => {
                 let status = StatusCode::CALL_OR_TRANSACTION_DOES_NOT_EXIST;
                 self.core.answer(now, server_tx, status);
             }
@@ -187,6 +187,9 @@ impl Core {
         };
         if response.is_some_and(|it| self.answers_challenge(now, leg, client_tx, it)) {
             return;
+        }
+        if leg.is_our_refer(client_tx) {
+            return self.refer_answered(now, leg, response);
         }
         if inviting == Some(client_tx) {
             return match response {

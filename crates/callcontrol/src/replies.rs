@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// What we do inside and outside of dialogs.
-pub(crate) const METHODS: [Method; 10] = [
+pub(crate) const METHODS: [Method; 11] = [
     Method::Invite,
     Method::Ack,
     Method::Cancel,
@@ -32,6 +32,7 @@ pub(crate) const METHODS: [Method; 10] = [
     Method::Prack,
     Method::Register,
     Method::Refer,
+    Method::Notify,
     Method::Info,
 ];
 

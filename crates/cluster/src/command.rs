@@ -20,7 +20,7 @@ pub use crate::batch::{
 use crate::{
     binding::PhoneTarget,
     configuration::ApplyConfiguration,
-    conversation::{Ask, CONVERSATIONS_SINCE, PhoneAsks, Refusal, SecondCall},
+    conversation::{Ask, CONVERSATIONS_SINCE, PhoneAsks, Refusal, ReturnReport, SecondCall},
     ids::{
         AgentId, BootId, ClusterId, ContactId, DiskId, Epoch, LegEpoch, LegId, NodeId, OfferNumber,
         PhoneId, TenantId,
@@ -145,6 +145,8 @@ pub enum Command {
     ReportTrunk { trunk: Name, health: Health, registration: Registration },
     /// Stores a trunk's password, sealed for [`crate::trunk::password_context`].
     PutTrunkPassword { trunk: Name, sealed: Sealed },
+    /// How the return of a caller to their carrier goes.
+    LegReturns(LegFact<ReturnReport>),
 }
 
 impl Command {
@@ -164,6 +166,7 @@ impl Command {
             Self::Phone(_) => PHONES_SINCE,
             Self::AdmitTrunkCall(_)
             | Self::LegDials(_)
+            | Self::LegReturns(_)
             | Self::PassHeaders(_)
             | Self::ReportTrunk { .. }
             | Self::PutTrunkPassword { .. } => TRUNKS_SINCE,

@@ -17,7 +17,7 @@ use tandem_routing::{
 };
 
 use crate::{
-    ids::{AgentId, ContactId, LegId, TenantId},
+    ids::{AgentId, ContactId, LegId, Ordinal, TenantId},
     leg::{DialogRecord, MediaRecord},
 };
 
@@ -35,7 +35,7 @@ pub struct Conversation {
 }
 
 /// What goes on in a conversation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stage {
     /// Agent and caller talk, unless the agent's phone holds the call.
     Talking,
@@ -45,6 +45,50 @@ pub enum Stage {
     Third(Third),
     /// The caller talks with this outside party. The agent has left, and the contact has ended.
     Outside(LegId),
+    /// The caller's carrier is to connect them to an outside number.
+    Returning(Return),
+}
+
+/// One attempt to return a caller to their carrier.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Return {
+    /// The ordinal of the command that began it.
+    pub attempt: Ordinal,
+    pub number: CallerNumber,
+    pub step: ReturnStep,
+    /// When the log gives up, should nobody report.
+    pub until: ClusterTime,
+}
+
+/// See [`Return`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ReturnStep {
+    /// The caller's INVITE is to get a 302.
+    Redirect,
+    /// The carrier is to get a REFER.
+    Refer,
+    /// It has accepted the REFER, and calls the number.
+    Accepted,
+}
+
+/// See [`Command::LegReturns`](crate::command::Command::LegReturns).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReturnReport {
+    pub attempt: Ordinal,
+    pub news: ReturnNews,
+}
+
+/// See [`ReturnReport`]. Appended to, never reordered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ReturnNews {
+    /// The carrier has accepted the REFER.
+    Accepted,
+    /// It has refused the REFER, so it calls nobody.
+    Refused,
+    /// It has not reached the number, or could not be asked.
+    Failed,
+    /// It has connected the caller, or the 302 is sent.
+    Succeeded,
 }
 
 /// A third party, and why they were called.
@@ -97,7 +141,7 @@ impl Conversation {
     pub fn third(&self) -> Option<Third> {
         match self.stage {
             Stage::Third(third) => Some(third),
-            Stage::Talking | Stage::Holding | Stage::Outside(_) => None,
+            Stage::Talking | Stage::Holding | Stage::Outside(_) | Stage::Returning(_) => None,
         }
     }
 }
@@ -224,4 +268,11 @@ pub enum Refusal {
     NumberIsNotAllowed(Name),
     #[error("no running node has a trunk for outgoing calls (docs/operating/transfers.md)")]
     NoTrunk,
+    #[error("the carrier is transferring the caller, and cannot be stopped; wait for the result")]
+    CarrierTransfers,
+    #[error(
+        "a waiting caller can be transferred only to an outside number, only before the call is answered, and only \
+         if their trunk's returns_by is redirect or both (docs/operating/trunks.md)"
+    )]
+    NoRedirect,
 }

@@ -7,6 +7,7 @@
 //! |consultation|music|third party|agent|
 //! |three-way|agent, third party|caller, third party|caller, agent|
 //! |outside|third party||caller|
+//! |returning to the carrier|music|ring-back||
 //!
 //! If the agent's phone made a second call, it consults on that leg. Its first leg then stays bridged with the caller, and
 //! the phone itself holds or resumes that call.
@@ -33,6 +34,10 @@ impl Machine {
                     other.and_then(|other| self.bridge(other)).map_or(Goal::Treat, Goal::talk),
                 );
             }
+            Stage::Returning(ref it) if is_caller => {
+                return Some(Goal::Return(Box::new(it.clone())));
+            }
+            Stage::Returning(_) => return Some(Goal::RingBack),
             Stage::Third(third) => third,
         };
         let agent = third.second_call.or_else(|| Some(self.agents_leg(leg.contact)?.id));
@@ -65,7 +70,7 @@ impl Machine {
     /// The agent's leg that waits for this outgoing call. Relays pass audio only between legs that name each other.
     pub(crate) fn listener_of(&self, outgoing: &Leg) -> Option<Bridge> {
         let contact = outgoing.contact;
-        let agent = match (outgoing.role, self.conversations.get(&contact).map(|row| row.stage)) {
+        let agent = match (outgoing.role, self.conversations.get(&contact).map(|row| &row.stage)) {
             (LegRole::Caller, _) => {
                 self.index.leg_by_offer.get(&self.being_called_for(contact)?).copied()
             }
@@ -96,13 +101,14 @@ impl Machine {
             let media = self.agents_leg(contact).and_then(Leg::media);
             media.is_some_and(|media| is_deaf(media.direction))
         };
-        match self.conversations.get(&contact).map_or(Stage::Talking, |row| row.stage) {
+        match self.conversations.get(&contact).map_or(&Stage::Talking, |row| &row.stage) {
             Stage::Talking
             | Stage::Third(Third { purpose: Purpose::Consult, second_call: Some(_), .. }) => {
                 by_phone()
             }
             Stage::Outside(_) | Stage::Third(Third { purpose: Purpose::ThreeWay, .. }) => false,
             Stage::Holding | Stage::Third(_) => true,
+            Stage::Returning(_) => true,
         }
     }
 }

@@ -11,7 +11,7 @@ use tandem_routing::{
 
 use crate::{
     binding::Binding,
-    conversation::{Conversation, Party},
+    conversation::{Conversation, Party, Stage},
     ids::{AgentId, ContactId, LegId, NodeId, OfferNumber, PhoneId},
     leg::{Control, Leg, LegPhase, LegRole, Owner, Transport},
     node::{IdempotencyRow, Node},
@@ -27,6 +27,8 @@ pub(crate) enum Expiry {
     Deserted(LegId),
     /// A third party's phone has rung for too long, and its owner has not said so.
     Third(ContactId),
+    /// A carrier has not said what became of a caller whom it was to take back.
+    Return(ContactId),
 }
 
 /// Order of takeover.
@@ -112,6 +114,7 @@ impl Index {
     }
 
     pub(crate) fn add_conversation(&mut self, row: &Conversation) {
+        self.expiries.extend(returning(row));
         match row.third().map(|third| third.party) {
             Some(Party::Queued(waiting)) => _ = self.consultations.insert(waiting, row.contact),
             Some(Party::Ringing { until, .. }) => {
@@ -122,6 +125,9 @@ impl Index {
     }
 
     pub(crate) fn remove_conversation(&mut self, row: &Conversation) {
+        if let Some(expiry) = returning(row) {
+            self.expiries.remove(&expiry);
+        }
         match row.third().map(|third| third.party) {
             Some(Party::Queued(waiting)) => _ = self.consultations.remove(&waiting),
             Some(Party::Ringing { until, .. }) => {
@@ -185,6 +191,13 @@ fn deserted(leg: &Leg) -> Option<(ClusterTime, Expiry)> {
         (Control::Deserted { since }, LegPhase::Active) => {
             Some((since + Millis(CONFIRM_HOLD_MS), Expiry::Deserted(leg.id)))
         }
+        _ => None,
+    }
+}
+
+fn returning(row: &Conversation) -> Option<(ClusterTime, Expiry)> {
+    match &row.stage {
+        Stage::Returning(it) => Some((it.until, Expiry::Return(row.contact))),
         _ => None,
     }
 }

@@ -89,6 +89,9 @@ pub const PASSED_HEADERS_MAX: usize = 16;
 /// A trunk's sealed password.
 /// At the limit: refused.
 pub const TRUNK_PASSWORD_BYTES_MAX: usize = 1_024;
+/// Time for a carrier to accept our REFER.
+/// At the limit: the caller returns to the agent.
+pub const RETURN_ACCEPTED_WITHIN_MS: u64 = 10_000;
 /// SIP sockets of one node.
 /// At the limit: the node cannot register.
 pub const ENDPOINTS_MAX: usize = 16;

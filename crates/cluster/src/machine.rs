@@ -588,6 +588,7 @@ impl Machine {
                 self.report_trunk(proposer, trunk, *health, *registration)
             }
             Command::PutTrunkPassword { trunk, sealed } => self.put_trunk_password(trunk, sealed),
+            Command::LegReturns(fact) => self.leg_returns(proposer, fact, events),
         }
         .map(|reply| match reply {
             Reply::Queue(tandem_routing::command::Reply::Done) => Reply::Done,

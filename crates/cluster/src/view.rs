@@ -9,7 +9,7 @@ use tandem_routing::{name::Name, time::Millis};
 
 use crate::{
     binding::PhoneTarget,
-    conversation::Done,
+    conversation::{Done, Return},
     ids::{LegId, NodeId, OfferNumber},
     leg::{
         Codec, EndCause, EndingFrom, Endpoint, Invitation, Leg, LegPhase, LegRole, MediaRecord,
@@ -55,6 +55,8 @@ pub enum Goal {
     RingBack,
     /// An agent hears nothing, because they hold the caller.
     Silence,
+    /// The caller hears music while their carrier is asked to take them back.
+    Return(Box<Return>),
     /// The leg is ended.
     End {
         /// What there is to end.

@@ -36,6 +36,7 @@ pub struct Trunk {
     pub numbers_out: NumberFormat,
     pub dialled_in: DialledIn,
     pub identity: Identity,
+    pub returns_by: ReturnsBy,
 }
 
 /// Makes an enum with the word of each variant.
@@ -75,6 +76,7 @@ worded!(
 );
 worded!(DialledIn { RequestUri = "request-uri", To = "to", });
 worded!(Identity { Trusted = "trusted", Untrusted = "untrusted", });
+worded!(ReturnsBy { Never = "never", Refer = "refer", Redirect = "redirect", Both = "both", });
 
 impl Trunk {
     /// Reads settings that were checked. What is not among them has its default.
@@ -108,6 +110,7 @@ impl Trunk {
             numbers_out: chosen(NumberFormat::ALL, &trunk::NUMBERS_OUT, values),
             dialled_in: chosen(DialledIn::ALL, &trunk::DIALLED_IN, values),
             identity: chosen(Identity::ALL, &trunk::IDENTITY, values),
+            returns_by: chosen(ReturnsBy::ALL, &trunk::RETURNS_BY, values),
         }
     }
 

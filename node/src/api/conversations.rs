@@ -93,6 +93,15 @@ impl View<'_> {
             Stage::Holding => {
                 return Some(api::Conversation { state: "holding".to_owned(), ..<_>::default() });
             }
+            Stage::Returning(_) => {
+                let (state, party_state) = ("transferring".to_owned(), "returning".to_owned());
+                return Some(api::Conversation {
+                    state,
+                    party_state,
+                    outside: true,
+                    ..<_>::default()
+                });
+            }
             Stage::Third(third) => third,
         };
         let state = match third.purpose {

@@ -115,15 +115,18 @@ impl Core {
 pub(crate) fn status_of(refusal: &Refusal) -> StatusCode {
     match refusal {
         Refusal::UnknownTarget => StatusCode::NOT_FOUND,
-        Refusal::ColleagueIsBusy(_) | Refusal::ThirdPartyIsThere => StatusCode::BUSY_HERE,
+        Refusal::ColleagueIsBusy(_) | Refusal::ThirdPartyIsThere | Refusal::CarrierTransfers => {
+            StatusCode::BUSY_HERE
+        }
         Refusal::Queue(_)
         | Refusal::ColleagueHasNoPhone(_)
         | Refusal::NotAnsweredYet
         | Refusal::NoTrunk => StatusCode::TEMPORARILY_UNAVAILABLE,
         // RFC 3891 section 3.
         Refusal::NoThirdParty => StatusCode::CALL_OR_TRANSACTION_DOES_NOT_EXIST,
-        Refusal::NoConversation | Refusal::NotTheirCaller | Refusal::NumberIsNotAllowed(_) => {
-            StatusCode::FORBIDDEN
-        }
+        Refusal::NoConversation
+        | Refusal::NoRedirect
+        | Refusal::NotTheirCaller
+        | Refusal::NumberIsNotAllowed(_) => StatusCode::FORBIDDEN,
     }
 }

@@ -19,7 +19,7 @@ use tandem_sip::{
 
 use super::{
     Ending, Heard, Leg, Stage, TimerKind, admission::leg_transport, facts::Fact,
-    progress::Provisionals, record, ring::hop_of,
+    progress::Provisionals, record, returning::Returning, ring::hop_of,
 };
 use crate::{
     core::Core,
@@ -36,7 +36,8 @@ pub(crate) struct TrunkSide {
     pub(crate) name: Option<Name>,
     dialling: Option<Box<Dialling>>,
     pub(crate) provisionals: Provisionals,
-    /// Our latest re-INVITE or BYE, which the carrier may challenge.
+    pub(super) returning: Option<Box<Returning>>,
+    /// Our latest re-INVITE, REFER or BYE, which the carrier may challenge.
     challengeable: Option<Box<(ClientTx, Request)>>,
     /// Headers of the peer's answer and BYE, until the log has them.
     pub(crate) of_answer: Vec<PassedHeader>,
@@ -258,11 +259,11 @@ impl Core {
 
     /// True for a request that must be sent again if the carrier challenges it.
     pub(crate) fn may_be_challenged(&self, leg: &Leg, request: &Request) -> bool {
-        matches!(request.method, Method::Invite | Method::Bye)
+        matches!(request.method, Method::Invite | Method::Refer | Method::Bye)
             && self.line_of(leg).is_some_and(Line::has_password)
     }
 
-    /// Sends a challenged re-INVITE or BYE once more, with credentials. True when that request replaces the first.
+    /// Sends a challenged request once more, with credentials. True when that request replaces the first.
     pub(crate) fn answers_challenge(
         &mut self,
         now: Now,
@@ -290,6 +291,9 @@ impl Core {
             (Stage::Ending(Ending::Bye(bye)), _) if *bye == client_tx => *bye = again,
             (_, Some(reinvite)) if reinvite.client_tx == client_tx => reinvite.client_tx = again,
             _ => {}
+        }
+        if let Some(it) = leg.trunk.returning.as_mut().filter(|it| it.refer == Some(client_tx)) {
+            it.refer = Some(again);
         }
         true
     }

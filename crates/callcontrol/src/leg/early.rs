@@ -256,6 +256,8 @@ impl Leg {
     /// without the log's knowledge, so the takeover asks them.
     pub(crate) fn was_never_answered(&self) -> bool {
         let view = self.view.as_ref();
-        view.is_some_and(|view| view.goal == Goal::Treat && view.leg.is_unanswered_caller())
+        view.is_some_and(|view| {
+            matches!(view.goal, Goal::Treat | Goal::Return(_)) && view.leg.is_unanswered_caller()
+        })
     }
 }

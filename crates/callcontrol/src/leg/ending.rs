@@ -123,7 +123,7 @@ impl Core {
         // Once a leg has ended, its other pending facts are obsolete.
         let matters = |fact: &Fact| {
             matches!(fact, Fact::Answered { .. } | Fact::Alive | Fact::Pressed(_) | Fact::Asks)
-                || matches!(fact, Fact::Passes(_))
+                || matches!(fact, Fact::Passes(_) | Fact::Returns(_))
         };
         leg.facts.retain(matters);
         self.tell(leg, Fact::Ended(how));

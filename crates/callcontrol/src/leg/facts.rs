@@ -5,6 +5,7 @@
 
 use tandem_cluster::{
     command::{Answered, Command, LegEnd, LegFact, Outcome, Rejection, Reply, Report, Ringing},
+    conversation::ReturnReport,
     leg::LegRole,
     passed::{PassedIn, Passes},
 };
@@ -49,6 +50,8 @@ pub(crate) enum Fact {
     Dials,
     /// The peer sent headers for the contact's other legs.
     Passes(PassedIn),
+    /// News of the caller's return to their carrier.
+    Returns(ReturnReport),
 }
 
 /// A fact whose proposal is in flight.
@@ -133,6 +136,7 @@ impl Core {
                 let fact = Box::new(leg.asks.waiting.front()?.clone());
                 Command::LegAsks(LegFact { leg: id, epoch, fact })
             }
+            Fact::Returns(fact) => Command::LegReturns(LegFact { leg: id, epoch, fact }),
             Fact::GivenAway => Command::HandOverLeg(LegFact { leg: id, epoch, fact: () }),
             Fact::Ended(how) => Command::LegEnded(LegFact { leg: id, epoch, fact: how }),
             Fact::Dials => {

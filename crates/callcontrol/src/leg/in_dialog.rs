@@ -65,6 +65,7 @@ impl Core {
             Method::Refer if leg.may_ask() => self.refer(now, leg, server_tx, request),
             // Only agents transfer.
             Method::Refer => self.answer(now, server_tx, StatusCode::FORBIDDEN),
+            Method::Notify => self.notified(now, leg, server_tx, request),
             Method::Info => self.info(now, leg, server_tx, request),
             ref method => self.answer_not_allowed(now, server_tx, method),
         }

@@ -431,7 +431,7 @@ pub(crate) fn source(leg: &Leg, at: &Name) -> Source {
     }
     match leg.view.as_ref().map(|view| &view.goal) {
         _ if leg.asks.tone_until.is_some() => Source::Tone(Tone::Refused),
-        Some(Goal::Treat) => Source::Music,
+        Some(Goal::Treat | Goal::Return(_)) => Source::Music,
         // The phone answered, but the log has not accepted the answer yet.
         Some(Goal::Ring(_)) => Source::Beep,
         Some(Goal::RingBack) => Source::Tone(Tone::RingBack),

@@ -18,6 +18,7 @@ pub(crate) mod progress;
 pub(crate) mod record;
 pub(crate) mod refer;
 pub(crate) mod reinvite;
+pub(crate) mod returning;
 pub(crate) mod ring;
 pub(crate) mod ringing;
 pub(crate) mod session_timer;

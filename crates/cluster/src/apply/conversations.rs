@@ -4,7 +4,7 @@
 use tandem_routing::{
     Destination, Hold,
     command::{Event, Rejection as QueueRejection},
-    entity::{Channel, ContactState, EndReason, WorkState},
+    entity::{Channel, Contact, ContactState, EndReason, WorkState},
     limits::{CALLBACK_DIGITS_MAX, CALLBACK_DIGITS_MIN, OFFER_BACKSTOP_MS},
     name::{CallerNumber, Name},
     time::Millis,
@@ -14,8 +14,8 @@ use super::callbacks::OutgoingCall;
 use crate::{
     command::{LegFact, Outcome, Rejection, Reply},
     conversation::{
-        Ask, AskId, Conversation, Done, Party, PhoneAsks, Purpose, Refusal, SecondCall, Stage,
-        Target, Third,
+        Ask, AskId, Conversation, Done, Party, PhoneAsks, Purpose, Refusal, ReturnStep, SecondCall,
+        Stage, Target, Third,
     },
     ids::{AgentId, ContactId, LegEpoch, LegId, QueueId, TenantId},
     leg::{Control, EndCause, Leg, LegPhase, LegRole, Owner},
@@ -36,7 +36,7 @@ struct Call {
     tenant: TenantId,
     queue: QueueId,
     agent: AgentId,
-    /// The owner of the agent's leg.
+    /// The node that should call an outside party.
     owner: Owner,
 }
 
@@ -48,11 +48,17 @@ impl Machine {
         ask: &Ask,
         events: &mut Vec<Event>,
     ) -> Outcome {
-        self.queue
-            .contacts()
-            .get(&contact)
-            .ok_or(Rejection::Queue(QueueRejection::ContactMustBeLive(contact)))?;
-        self.carry_out(contact, ask, events).map_err(Rejection::Conversation)?;
+        let row = self.queue.contacts().get(&contact);
+        let row = row.ok_or(Rejection::Queue(QueueRejection::ContactMustBeLive(contact)))?;
+        let done = match ask {
+            Ask::Transfer(Target::Dialled { number, .. })
+                if row.is_waiting() && self.return_of(contact).is_none() =>
+            {
+                self.redirect(contact, number)
+            }
+            _ => self.carry_out(contact, ask, events),
+        };
+        done.map_err(Rejection::Conversation)?;
         Ok(Reply::Done)
     }
 
@@ -139,6 +145,9 @@ impl Machine {
     }
 
     fn call(&self, id: ContactId) -> Result<Call, Refusal> {
+        if self.return_of(id).is_some() {
+            return Err(Refusal::CarrierTransfers);
+        }
         let contact = self.queue.contacts().get(&id).filter(|row| row.channel == Channel::Voice);
         let leg = self.agents_leg(id).filter(|_| self.callers_leg(id).is_some());
         match (contact, leg) {
@@ -168,6 +177,9 @@ impl Machine {
             (Ask::Resume, _) => self.dismiss_third(id, EndCause::PeerHungUp, events),
             (Ask::Transfer(target), _) => match self.find(&call, target)? {
                 Found::Queue(to) => self.transfer_to_queue(id, &to, events)?,
+                Found::Outside(number) if self.may_refer(id) => {
+                    self.begin_return(id, number, ReturnStep::Refer);
+                }
                 found => self.begin_third(&call, found, Purpose::Transfer, events)?,
             },
             (Ask::Consult(target), _) => {
@@ -228,26 +240,51 @@ impl Machine {
             let row = self.queue.numbers().get(name).filter(|row| row.tenant == call.tenant);
             row.map(|row| Found::Queue(Destination::number(row)))
         };
+        let outside =
+            || self.check_outside(call.queue, number).map(|()| Found::Outside(number.clone()));
         (self.queue.agent_numbered(home, text).map(|row| Found::Agent(row.id)))
             .or_else(|| name.as_ref().and_then(own_number))
             .or_else(|| number.expose().parse().ok().as_ref().and_then(own_number))
             .or_else(|| name.as_ref().and_then(agent))
             .or_else(|| name.as_ref().and_then(queue))
-            .map_or_else(|| self.outside(call, number), Ok)
+            .map_or_else(outside, Ok)
     }
 
-    /// An outside number, if the contact's queue allows it. Otherwise any agent's phone could run up a bill.
-    fn outside(&self, call: &Call, number: &CallerNumber) -> Result<Found, Refusal> {
+    /// Checks that a queue allows an outside number. Otherwise any agent's phone could run up a bill.
+    pub(super) fn check_outside(
+        &self,
+        queue: QueueId,
+        number: &CallerNumber,
+    ) -> Result<(), Refusal> {
         let digits = number.expose().strip_prefix('+').unwrap_or(number.expose());
         let is_number = (CALLBACK_DIGITS_MIN..=CALLBACK_DIGITS_MAX).contains(&digits.len())
             && digits.bytes().all(|digit| digit.is_ascii_digit());
-        let queue = self.queue.queues().get(&call.queue).filter(|_| is_number);
+        let queue = self.queue.queues().get(&queue).filter(|_| is_number);
         let queue = queue.ok_or(Refusal::UnknownTarget)?;
         if self.queue.allows_outside(queue, number.expose()) {
-            Ok(Found::Outside(number.clone()))
+            Ok(())
         } else {
             Err(Refusal::NumberIsNotAllowed(queue.name.clone()))
         }
+    }
+
+    /// Calls an outside number for a caller whom the carrier does not take back. Their agent may have hung up.
+    pub(super) fn transfer_through_us(
+        &mut self,
+        id: ContactId,
+        number: CallerNumber,
+        events: &mut Vec<Event>,
+    ) -> Result<(), Refusal> {
+        let rows = self.queue.contacts().get(&id).zip(self.callers_leg(id));
+        let Some((
+            &Contact { state: ContactState::Connected { agent, .. }, tenant, queue, .. },
+            leg,
+        )) = rows
+        else {
+            return Err(Refusal::NoConversation);
+        };
+        let call = Call { contact: id, tenant, queue, agent, owner: leg.owner };
+        self.begin_third(&call, Found::Outside(number), Purpose::Transfer, events)
     }
 
     fn begin_third(

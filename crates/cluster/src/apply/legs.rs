@@ -406,7 +406,7 @@ impl Machine {
             EndReason::NotReached => EndCause::NotReached,
             EndReason::Transferred | EndReason::Consultation => EndCause::OfferWithdrawn,
         };
-        let stage = self.conversations.get(&contact.id).map(|row| row.stage);
+        let stage = self.conversations.get(&contact.id).map(|row| &row.stage);
         if !matches!(stage, Some(Stage::Outside(_))) {
             self.end_legs(contact.id, cause);
             self.conversation_ended(contact.id, events);

@@ -8,6 +8,7 @@ mod endings;
 mod legs;
 mod nodes;
 mod parties;
+mod returns;
 mod seats;
 mod takeover;
 mod trunks;

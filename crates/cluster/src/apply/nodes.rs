@@ -310,6 +310,7 @@ impl Machine {
                 Expiry::Idempotency(key) => self.remove_idempotency(key),
                 Expiry::Deserted(caller) => self.deserted_for_long(*caller, events),
                 Expiry::Third(contact) => self.third_failed(*contact, events),
+                Expiry::Return(contact) => self.return_failed(*contact, events),
             }
             self.index.expiries.remove(&(at, expiry));
         }

@@ -6,7 +6,7 @@ use tandem_routing::{AgentPhone, command::Event, entity::EndReason};
 use super::legs::renew;
 use crate::{
     command::{Answered, LegEnd, Outcome, Rejection, Reply},
-    conversation::{Party, Purpose, Stage, Third},
+    conversation::{Party, Purpose, Return, Stage, Third},
     ids::{ContactId, LegId, OfferNumber},
     leg::{EndCause, EndingFrom, Leg, LegPhase, LegRole},
     machine::Machine,
@@ -80,6 +80,9 @@ impl Machine {
         let Some(conversation) = self.conversations.get(&id) else { return false };
         let third = match conversation.stage {
             Stage::Third(third) if leg.role != LegRole::Caller => third,
+            Stage::Returning(Return { step, .. }) => {
+                return self.left_during_return(leg, how, step, events);
+            }
             Stage::Outside(_) => {
                 let cause = if how == LegEnd::PeerHungUp {
                     EndCause::PeerHungUp

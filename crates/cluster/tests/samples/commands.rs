@@ -117,6 +117,7 @@ pub(crate) fn label(command: &Command) -> &'static str {
         Command::PassHeaders(_) => "pass_headers",
         Command::ReportTrunk { .. } => "report_trunk",
         Command::PutTrunkPassword { .. } => "put_trunk_password",
+        Command::LegReturns(_) => "leg_returns",
     }
 }
 

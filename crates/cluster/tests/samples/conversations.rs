@@ -6,8 +6,8 @@ use serde::{Serialize, de::DeserializeOwned};
 use tandem_cluster::{
     command::{Command, LegFact, Outcome, Rejection, Reply},
     conversation::{
-        Ask, AskId, Conversation, Done, Party, PhoneAsks, Purpose, Refusal, SecondCall, Stage,
-        Target, Third,
+        Ask, AskId, Conversation, Done, Party, PhoneAsks, Purpose, Refusal, Return, ReturnNews,
+        ReturnReport, ReturnStep, SecondCall, Stage, Target, Third,
     },
     feed::{Recipient, What},
     ids::{AgentId, ContactId, LegEpoch, LegId, OfferNumber, Ordinal, PhoneId, QueueId},
@@ -154,4 +154,29 @@ fn conversations_keep_their_encoding() {
         talk: Millis(2),
     };
     keep(samples, "record", recipients.map(transferred));
+}
+
+// Goal: what the return of a caller to their carrier writes is read and written as it always was.
+#[test]
+fn returns_keep_their_encoding() {
+    let samples = &mut Samples::read("returns-1.hex");
+    let (attempt, until) = (Ordinal(79), ClusterTime(9));
+    let news =
+        [ReturnNews::Accepted, ReturnNews::Refused, ReturnNews::Failed, ReturnNews::Succeeded];
+    let command = |news| {
+        let fact = ReturnReport { attempt, news };
+        Command::LegReturns(LegFact { leg: LEG, epoch: LegEpoch(2), fact })
+    };
+    keep(samples, "command", news.map(command));
+    keep(samples, "refusal", [Refusal::CarrierTransfers, Refusal::NoRedirect]);
+    let row = |step| {
+        let number = CallerNumber::new("+4930123456");
+        let stage = Stage::Returning(Return { attempt, number, step, until });
+        Conversation { contact: CONTACT, tenant: TENANT, stage, done: Done::default() }
+    };
+    keep(
+        samples,
+        "conversation",
+        [ReturnStep::Redirect, ReturnStep::Refer, ReturnStep::Accepted].map(row),
+    );
 }

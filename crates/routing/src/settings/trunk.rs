@@ -9,13 +9,14 @@ use super::{
 };
 use crate::{
     limits::{SITES_MAX, TRUNK_CHECK_MS_MIN, TRUNK_HOSTS_MAX, TRUNK_NETWORKS_MAX},
-    trunk::{DialledIn, Identity, NumberFormat, Transport},
+    trunk::{DialledIn, Identity, NumberFormat, ReturnsBy, Transport},
 };
 
 const TRANSPORTS: [&str; Transport::ALL.len()] = words(Transport::ALL);
 const FORMATS: [&str; NumberFormat::ALL.len()] = words(NumberFormat::ALL);
 const PLACES: [&str; DialledIn::ALL.len()] = words(DialledIn::ALL);
 const IDENTITIES: [&str; Identity::ALL.len()] = words(Identity::ALL);
+const RETURNS: [&str; ReturnsBy::ALL.len()] = words(ReturnsBy::ALL);
 
 settings! { TRUNK:
     /// The trunk's name.
@@ -67,6 +68,9 @@ settings! { TRUNK:
     /// Whether its P-Asserted-Identity is believed.
     IDENTITY = Setting::new("identity", OneOf(&IDENTITIES))
         .default_word("trusted").option("identity").since(SINCE);
+    /// How the carrier takes back a caller who is transferred outside.
+    RETURNS_BY = Setting::new("returns_by", OneOf(&RETURNS))
+        .default_word("never").option("returns-by").since(SINCE);
 }
 
 /// Checks what the settings of a trunk ask of each other.

@@ -57,11 +57,11 @@ fn holds(leg: &Leg) -> bool {
 /// Who must hear whom. A party that is missing hears nobody.
 fn wanted(machine: &Machine, contact: ContactId, call: &Parties<'_>) -> BTreeSet<(LegId, LegId)> {
     let third = call.thirds.first().copied().filter(|leg| leg.phase == LegPhase::Active);
-    let stage = machine.conversations().get(&contact).map_or(Stage::Talking, |row| row.stage);
+    let stage = machine.conversations().get(&contact).map_or(&Stage::Talking, |row| &row.stage);
     let speaker = call.second_call.or(call.agent);
     let groups = match stage {
         Stage::Talking => vec![vec![call.caller, call.agent]],
-        Stage::Holding => vec![],
+        Stage::Holding | Stage::Returning(_) => vec![],
         Stage::Outside(_) => vec![vec![call.caller, third]],
         Stage::Third(it) => match it.purpose {
             Purpose::Consult if call.second_call.is_some() => {
@@ -141,7 +141,9 @@ fn alone(machine: &Machine, id: ContactId, call: &Parties<'_>) -> Option<&'stati
     let state = machine.queue().contacts().get(&id).map(|row| row.state);
     let is_transferred = state.is_none();
     let talks = matches!(state, Some(ContactState::Connected { .. }));
-    let rings = call.thirds.iter().any(|leg| leg.phase == LegPhase::Inviting);
+    let stage = machine.conversations().get(&id).map(|row| &row.stage);
+    let rings = call.thirds.iter().any(|leg| leg.phase == LegPhase::Inviting)
+        || matches!(stage, Some(Stage::Returning(_)));
     let row = machine.conversations().get(&id).and_then(|row| row.third());
     match call.caller {
         None if !call.thirds.is_empty() || call.second_call.is_some() => Some("a third party"),

@@ -4,6 +4,7 @@ mod by_agent;
 mod headers;
 mod incoming;
 mod outgoing;
+mod returns;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
