@@ -22,7 +22,13 @@ fn sum(page: &str, name: &str, labels: &[&str]) -> Option<f64> {
 }
 
 /// Waits until a metric has a value; a page is served again for a second.
-async fn until_is(lab: &Lab, at: SocketAddr, name: &str, labels: &[&str], value: Option<f64>) {
+pub(crate) async fn until_is(
+    lab: &Lab,
+    at: SocketAddr,
+    name: &str,
+    labels: &[&str],
+    value: Option<f64>,
+) {
     let is = async || Ok(sum(&page(at), name, labels) == value);
     let waited = lab.cluster.until(&format!("{name} {labels:?} is {value:?}"), is).await;
     waited.unwrap_or_else(|error| panic!("{error}\n{}", page(at)));

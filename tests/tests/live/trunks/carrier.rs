@@ -17,7 +17,12 @@ use tandem_phone::{
     media::{RTP_HEADER_BYTES, g711_decode, g711_encode, goertzel_share},
     sip::{Head, Message, RtpCodec},
 };
-use tokio::net::UdpSocket;
+use tokio::{
+    net::UdpSocket,
+    sync::mpsc::{UnboundedReceiver, unbounded_channel},
+};
+
+use super::server::{Server, Transport};
 
 pub(super) const DOMAIN: &str = "carrier.test";
 pub(super) const USER: &str = "acme";
@@ -55,28 +60,33 @@ pub(super) struct State {
 #[derive(Clone)]
 pub(super) struct Carrier {
     state: Arc<Mutex<State>>,
-    servers: [Arc<UdpSocket>; 2],
+    pub(super) transport: Transport,
+    pub(super) servers: [Server; 2],
     audio: SocketAddr,
     pub(super) name_server: SocketAddr,
 }
 
 impl Carrier {
     /// Starts on three addresses of this loopback network.
-    pub(super) async fn start([a, b, c]: [u8; 3]) -> Self {
+    pub(super) async fn start([a, b, c]: [u8; 3], transport: Transport) -> Self {
         let hosts = [1, 2, 3].map(|last| Ipv4Addr::new(a, b, c, last));
-        let bind =
-            async |host: Ipv4Addr, port| Arc::new(UdpSocket::bind((host, port)).await.unwrap());
-        let servers = [bind(hosts[0], 5070).await, bind(hosts[1], 5070).await];
-        let (names, audio) = (bind(hosts[2], 0).await, bind(hosts[2], 0).await);
+        let bind = async || Arc::new(UdpSocket::bind((hosts[2], 0)).await.unwrap());
+        let [(first, at_first), (second, at_second)] = [unbounded_channel(), unbounded_channel()];
+        let servers = [
+            Server::start(transport, (hosts[0], 5070).into(), first).await,
+            Server::start(transport, (hosts[1], 5070).into(), second).await,
+        ];
+        let (names, audio) = (bind().await, bind().await);
         let carrier = Self {
             state: Arc::default(),
+            transport,
             servers,
             audio: audio.local_addr().unwrap(),
             name_server: names.local_addr().unwrap(),
         };
-        tokio::spawn(serve_names(names, hosts));
-        tokio::spawn(carrier.clone().serve_sip(0));
-        tokio::spawn(carrier.clone().serve_sip(1));
+        tokio::spawn(serve_names(names, hosts, transport));
+        tokio::spawn(carrier.clone().serve_sip(0, at_first));
+        tokio::spawn(carrier.clone().serve_sip(1, at_second));
         tokio::spawn(carrier.clone().speak(Arc::clone(&audio)));
         tokio::spawn(carrier.clone().listen(audio));
         carrier
@@ -87,7 +97,7 @@ impl Carrier {
     }
 
     pub(super) fn address(&self, server: usize) -> SocketAddr {
-        self.servers[server].local_addr().unwrap()
+        self.servers[server].at
     }
 
     pub(super) fn sdp(&self) -> String {
@@ -108,12 +118,12 @@ impl Carrier {
     }
 
     /// Sends a message whose header lines each end with a line break.
-    pub(super) async fn send(&self, server: usize, to: SocketAddr, head: &str, sdp: &str) {
-        let kind = if sdp.is_empty() { "" } else { "Content-Type: application/sdp\n" };
-        let contact = format!("Contact: <sip:far@{}>", self.address(server));
-        let head = format!("{head}{contact}\n{kind}Content-Length: {}\n\n", sdp.len());
-        let text = head.replace('\n', "\r\n") + sdp;
-        self.servers[server].send_to(text.as_bytes(), to).await.unwrap();
+    pub(super) async fn send(&self, server: usize, to: SocketAddr, head: &str, body: &str) {
+        let kind = if body.starts_with("v=") { "Content-Type: application/sdp\n" } else { "" };
+        let contact =
+            format!("Contact: <sip:far@{}{}>", self.address(server), self.transport.parameter());
+        let head = format!("{head}{contact}\n{kind}Content-Length: {}\n\n", body.len());
+        self.servers[server].send(to, head.replace('\n', "\r\n") + body).await;
     }
 
     pub(super) async fn respond(&self, to: &Got, status: u16, more: &str, sdp: &str) {
@@ -126,10 +136,9 @@ impl Carrier {
         self.send(to.server, to.from, &(head + more), sdp).await;
     }
 
-    async fn serve_sip(self, server: usize) {
-        let mut buffer = [0; 4_096];
-        while let Ok((len, from)) = self.servers[server].recv_from(&mut buffer).await {
-            let got = Got { server, from, message: Message::parse(&buffer[..len]).unwrap() };
+    async fn serve_sip(self, server: usize, mut inbox: UnboundedReceiver<(SocketAddr, Message)>) {
+        while let Some((from, message)) = inbox.recv().await {
+            let got = Got { server, from, message };
             if let Some((status, more)) = self.judge(&got) {
                 self.respond(&got, status, &more, "").await;
             }
@@ -151,7 +160,7 @@ impl Carrier {
             "REGISTER" if !is_authorized(message, "Authorization") => {
                 Some((401, challenge("WWW-Authenticate")))
             }
-            "INVITE" | "BYE" if !is_authorized(message, "Proxy-Authorization") => {
+            "INVITE" | "REFER" | "BYE" if !is_authorized(message, "Proxy-Authorization") => {
                 Some((407, challenge("Proxy-Authenticate")))
             }
             "REGISTER" => {
@@ -227,7 +236,8 @@ fn is_authorized(request: &Message, header: &str) -> bool {
 }
 
 /// The domain's SRV records prefer the first host.
-async fn serve_names(socket: Arc<UdpSocket>, hosts: [Ipv4Addr; 3]) {
+async fn serve_names(socket: Arc<UdpSocket>, hosts: [Ipv4Addr; 3], transport: Transport) {
+    let service = format!("_sip._{}.{DOMAIN}", transport.word());
     let mut buffer = [0; 512];
     while let Ok((len, from)) = socket.recv_from(&mut buffer).await {
         let query = Packet::parse(&buffer[..len]).unwrap();
@@ -236,7 +246,7 @@ async fn serve_names(socket: Arc<UdpSocket>, hosts: [Ipv4Addr; 3]) {
             RData::SRV(SRV { priority, weight: 0, port: 5070, target: Name::new_unchecked(target) })
         };
         let records = match name.to_string().as_str() {
-            "_sip._udp.carrier.test" => {
+            asked if asked == service => {
                 vec![srv(2, "two.carrier.test"), srv(1, "one.carrier.test")]
             }
             "one.carrier.test" => vec![RData::A(A::from(hosts[0]))],

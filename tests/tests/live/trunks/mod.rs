@@ -1,6 +1,7 @@
 //! Carriers that demand registration, fail over and send early media.
 
 mod carrier;
+mod server;
 
 use std::{fs, net::SocketAddr};
 
@@ -13,10 +14,13 @@ use tandem_phone::{AnswerPolicy, Call, SentAudio, World, WorldOptions};
 use crate::{
     configuration::json,
     support::{Lab, NUMBER, PATIENCE_MS, QUEUE, agents},
+    telemetry::until_is,
 };
 use carrier::{AGENT_HZ, CARRIER_HZ, Carrier, DOMAIN, Got, PASSWORD, State, USER};
+use server::Transport;
 
 const CALLER: &str = "+441632960001";
+const OUTSIDE: &str = "+441632960777";
 /// Half a second of audio.
 const PACKETS: usize = 25;
 
@@ -44,7 +48,11 @@ impl Rig {
     }
 
     async fn until_registered(&self, site: usize, server: usize) {
-        let contact = format!("<sip:{USER}@{}>", self.lab.cluster.sip(site));
+        let contact = format!(
+            "<sip:{USER}@{}{}>",
+            self.lab.cluster.sip(site),
+            self.carrier.transport.parameter()
+        );
         self.until("one node is registered", |state| {
             state.bindings.iter().eq([(&contact, &server)])
         })
@@ -74,15 +82,17 @@ impl Rig {
         cseq: &str,
         to: &str,
         more: &str,
-        sdp: &str,
+        body: &str,
     ) {
         let (at, (number, method)) = (self.carrier.address(0), cseq.split_once(' ').unwrap());
-        let branch = if method == "ACK" && call == "callback" { "INVITE" } else { method };
+        let is_refused = ["callback", "redirected"].contains(&call);
+        let branch = if method == "ACK" && is_refused { "INVITE" } else { method };
+        let transport = self.carrier.transport.word().to_uppercase();
         let head = format!(
-            "{method} sip:{USER}@{node} SIP/2.0\nVia: SIP/2.0/UDP {at};branch=z9hG4bK{call}{number}{branch}\n\
+            "{method} sip:{USER}@{node} SIP/2.0\nVia: SIP/2.0/{transport} {at};branch=z9hG4bK{call}{number}{branch}\n\
              Max-Forwards: 70\nFrom: <sip:{CALLER}@{DOMAIN}>;tag=near\nTo: {to}\nCall-ID: {call}\nCSeq: {cseq}\n{more}"
         );
-        self.carrier.send(0, node, &head, sdp).await;
+        self.carrier.send(0, node, &head, body).await;
     }
 
     /// The carrier calls the registered Contact, and acknowledges the reliable 183. Returns the dialog's To.
@@ -98,6 +108,18 @@ impl Rig {
         to
     }
 
+    /// Transfers the only contact to an outside number, through this site's node.
+    fn transfer(&self, site: usize) {
+        let contacts = json(&self.lab, &[site], &["contact", "list"]);
+        let id = contacts["contacts"][0]["id"].as_str().unwrap();
+        json(&self.lab, &[site], &["contact", "transfer", id, "--number", OUTSIDE]);
+    }
+
+    async fn until_metric(&self, site: usize, name: &str, value: f64) {
+        let at = self.lab.cluster.metrics(site);
+        until_is(&self.lab, at, name, &["trunk=\"carrier\""], Some(value)).await;
+    }
+
     /// The agent hangs up, and the carrier gets a BYE with credentials.
     async fn hang_up(&self, desk: &Call) {
         desk.hang_up().await.unwrap();
@@ -107,12 +129,23 @@ impl Rig {
 
 // Goal: a carrier that is found by SRV records demands registration and digest. Its caller waits in early media until an
 // agent answers. It loses one of its two addresses, and a callback goes to the other, whose 183 the agent hears. When
-// the registered node is killed, another one registers. Tones prove who hears whom.
+// the registered node is killed, another one registers and keeps the call. The carrier takes callers back by 302 and
+// REFER. Tones prove who hears whom, and metrics follow.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_carrier_demands_everything() {
+    demand_everything(Transport::Udp).await;
+}
+
+// Goal: the same with a carrier that speaks only TCP, and closes its connections during a call.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_carrier_speaks_tcp() {
+    demand_everything(Transport::Tcp).await;
+}
+
+async fn demand_everything(transport: Transport) {
     let mut lab = Lab::prepare();
     let [a, b, _, _] = lab.cluster.plan().sites[0].address.octets();
-    let carrier = Carrier::start([a, b, 8]).await;
+    let carrier = Carrier::start([a, b, 8], transport).await;
     lab.put("sip", &format!("name_servers = [\"{}\"]", carrier.name_server));
     lab.cluster.found().await.unwrap();
     let options = WorldOptions { voices_hz: vec![CARRIER_HZ, AGENT_HZ], ..WorldOptions::default() };
@@ -129,15 +162,24 @@ async fn a_carrier_demands_everything() {
     run(
         &lab,
         &format!(
-            "trunk put carrier --host {DOMAIN} --user {USER} --outbound --dialled-in to --check-every 3600"
+            "trunk put carrier --host {DOMAIN} --user {USER} --outbound --dialled-in to --check-every 3600 \
+             --returns-by both --transport {}",
+            transport.word()
         ),
     );
     json(&lab, &[0], &["trunk", "password", "carrier", "--file", file.to_str().unwrap()]);
     run(&lab, "trunk set carrier --register");
     run(&lab, &format!("queue set-number {NUMBER} --answer by-agent"));
+    run(&lab, &format!("queue set {QUEUE} --outside-number +44"));
     let mut rig = Rig { lab, world, carrier };
     rig.until_registered(0, 0).await;
     let (node, agent) = (rig.lab.cluster.sip(0), &agents[0].name);
+    let at_carrier = format!("<sip:{OUTSIDE}@{DOMAIN}>");
+
+    let to = rig.call_in(node, "redirected").await;
+    rig.transfer(0);
+    assert_eq!(rig.take("302").await.message.header("Contact"), Some(at_carrier.as_str()));
+    rig.request(node, "redirected", "1 ACK", &to, "", "").await;
 
     let to = rig.call_in(node, "first").await;
     rig.until("the caller hears music", |state| state.of_music >= PACKETS).await;
@@ -149,6 +191,8 @@ async fn a_carrier_demands_everything() {
     let from = desk.invite_header("From").await.unwrap().unwrap();
     assert!(from.starts_with(&format!("\"{CALLER} ({QUEUE}, 0:")), "{from}");
     desk.send_audio(SentAudio::Tone { hz: AGENT_HZ }).await.unwrap();
+    rig.both_hear(&desk).await;
+    rig.carrier.servers[0].close_connections();
     rig.both_hear(&desk).await;
     run(&rig.lab, &format!("agent not-ready {agent}"));
     rig.hang_up(&desk).await;
@@ -175,8 +219,35 @@ async fn a_carrier_demands_everything() {
     rig.hang_up(&desk).await;
     rig.until_registered(0, 1).await;
 
+    rig.carrier.state().dead = None;
+    let to = rig.call_in(node, "referred").await;
+    let desk = phone.wait_call(PATIENCE_MS).await.unwrap();
+    rig.take("200").await;
+    rig.request(node, "referred", "1 ACK", &to, "", "").await;
+    desk.send_audio(SentAudio::Tone { hz: AGENT_HZ }).await.unwrap();
+    rig.both_hear(&desk).await;
     faults::inject(&mut rig.lab.cluster, &rig.world, FaultKind::KillNode, 0).await.unwrap();
-    rig.until_registered(1, 1).await;
+    let takeover = rig.take("INVITE").await;
+    rig.carrier.respond(&takeover, 200, "", &rig.carrier.sdp()).await;
+    rig.until_registered(1, 0).await;
+    rig.both_hear(&desk).await;
+    rig.until_metric(1, "tandem_trunk_channels", 1.0).await;
+    rig.until_metric(1, "tandem_trunk_registered", 1.0).await;
+    rig.until_metric(1, "tandem_trunk_reachable", 2.0).await;
+
+    rig.transfer(1);
+    let refer = rig.take("REFER").await;
+    assert_eq!(refer.message.header("Refer-To"), Some(at_carrier.as_str()));
+    rig.carrier.respond(&refer, 202, "", "").await;
+    let owner = SocketAddr::new(refer.from.ip(), node.port());
+    let news = "Event: refer\nSubscription-State: terminated\nContent-Type: message/sipfrag\n";
+    rig.request(owner, "referred", "3 NOTIFY", &to, news, "SIP/2.0 200 OK\r\n").await;
+    assert_eq!(rig.take("200").await.message.header("CSeq"), Some("3 NOTIFY"));
+    rig.carrier.respond(&rig.take("BYE").await, 200, "", "").await;
+    rig.until_metric(1, "tandem_trunk_channels", 0.0).await;
+
+    json(&rig.lab, &[1], &["trunk", "remove", "carrier"]);
+    rig.until("the Contact is removed", |state| state.bindings.is_empty()).await;
     assert!((0..3).all(|site| !rig.lab.log(site).contains(PASSWORD)));
     rig.world.stop(5_000).await.unwrap();
     rig.lab.end();
