@@ -79,17 +79,20 @@ fn argument(notation: Notation, verb: Verb) -> Arg {
     }
 }
 
+pub(super) fn is_prefixes(shape: Shape) -> bool {
+    matches!(shape, Shape::List(Shape::Written(Syntax::Prefix), ..))
+}
+
 fn change(notation: &Notation, verb: Verb, text: &str) -> Result<Change, String> {
     let shape = notation.setting.shape;
     let is_signed = verb == Verb::Set && notation.is_repeated();
-    let is_prefixes = matches!(shape, Shape::List(Shape::Written(Syntax::Prefix), ..));
     let edit = match text.split_at_checked(1) {
         None if shape.is_text() => {
             return Ok(Change { key: notation.reset_key(), edit: Edit::Reset });
         }
         _ if is_signed && text.starts_with("--") => return Err("its value is missing".to_owned()),
         // A prefix's own plus is no sign: `+49` adds it, and `-49` or `-+49` takes it out.
-        Some((sign @ ("+" | "-"), rest)) if is_signed && is_prefixes => {
+        Some((sign @ ("+" | "-"), rest)) if is_signed && is_prefixes(shape) => {
             let prefix = notation.read(&format!("+{}", rest.strip_prefix('+').unwrap_or(rest)))?;
             if sign == "+" { Edit::Add(prefix) } else { Edit::Remove(prefix) }
         }

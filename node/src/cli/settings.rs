@@ -16,7 +16,7 @@ use super::{
     CliError, Form, Reading,
     connect::Session,
     foresight,
-    options::{Put, Set},
+    options::{Put, Set, is_prefixes},
     output,
 };
 use crate::{
@@ -232,9 +232,14 @@ impl Difference {
             let [gone, new] = [&self.gone, &self.new].map(|items| output::or_dash(&items.concat()));
             return format!("{name}: {gone} -> {new}");
         }
-        let gone = self.gone.iter().map(|item| format!("-{item}"));
+        // As `set` takes them: the sign stands in place of a prefix's own plus.
+        let signed = |sign, item: &String| match is_prefixes(self.notation.setting.shape) {
+            true => format!("{sign}{}", item.trim_start_matches('+')),
+            false => format!("{sign}{item}"),
+        };
+        let gone = self.gone.iter().map(|item| signed('-', item));
         let items: Vec<String> =
-            gone.chain(self.new.iter().map(|item| format!("+{item}"))).collect();
+            gone.chain(self.new.iter().map(|item| signed('+', item))).collect();
         format!("{name}: {}", items.join(" "))
     }
 

@@ -148,7 +148,7 @@ async fn trunks_and_phones_are_administered() {
     assert!((0..3).map(|node| lab.log(node)).chain([shown]).all(|text| !text.contains(secret)));
 
     let set = "tandem queue put sales --outside-number +49; tandem queue set sales";
-    says(&format!("{set} --outside-number +44 --outside-number -49"), 0, "number: -+49 ++44\n");
+    says(&format!("{set} --outside-number +44 --outside-number -49"), 0, "number: -49 +44\n");
     says("tandem queue set sales --outside-number 0049", 1, "must be a plus and the first digits");
     says("tandem tenant put acme --break-reason 1=lunch; tandem tenant show acme", 0, "1=lunch");
     says("tandem tenant set default --break-reason 2=training", 0, "+2=training");
