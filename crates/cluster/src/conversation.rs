@@ -275,4 +275,8 @@ pub enum Refusal {
          if their trunk's returns_by is redirect or both (docs/operating/trunks.md)"
     )]
     NoRedirect,
+    #[error(
+        "this agent of another tenant cannot take a call now; try later, or transfer to a queue"
+    )]
+    ColleagueAbroadIsUnavailable,
 }

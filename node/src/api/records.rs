@@ -1,6 +1,8 @@
 //! Records of the feed as the API says them.
 
-use tandem_cluster::feed::{FeedRow, OverflowCause, Recipient, Record, Standing, Thing, What};
+use tandem_cluster::feed::{
+    ConsultationStep, Consulted, FeedRow, OverflowCause, Recipient, Record, Standing, Thing, What,
+};
 use tandem_proto::api::v1::{CallerNumbers, Event};
 use tandem_routing::{
     entity::{DeviceState, SiteState, Unreached},
@@ -14,7 +16,7 @@ use super::{
 };
 
 /// The name of each kind.
-pub(super) const KINDS: [&str; 26] = [
+pub(super) const KINDS: [&str; 32] = [
     "contact-entered",
     "contact-overflowed",
     "contact-moved",
@@ -41,6 +43,12 @@ pub(super) const KINDS: [&str; 26] = [
     "caller-reached",
     "caller-returned",
     "contact-transferred",
+    "hold-begun",
+    "hold-ended",
+    "consultation-begun",
+    "consultation-answered",
+    "consultation-joined",
+    "consultation-ended",
 ];
 
 /// The events of a stored row.
@@ -342,6 +350,29 @@ fn said(what: What, numbers: CallerNumbers) -> Event {
                 ..event
             }
         }
+        What::HoldBegun { contact, queue, agent } => Event {
+            contact: contact.to_string(),
+            queue: queue.to_string(),
+            agent: agent.to_string(),
+            ..event
+        },
+        What::HoldEnded { contact, queue, agent, lasted } => Event {
+            contact: contact.to_string(),
+            queue: queue.to_string(),
+            agent: agent.to_string(),
+            lasted_ms: lasted.0,
+            ..event
+        },
+        What::Consultation { contact, queue, agent, with, .. } => {
+            let (contact, queue, agent) =
+                (contact.to_string(), queue.to_string(), agent.to_string());
+            let event = Event { contact, queue, agent, ..event };
+            match with {
+                Consulted::Agent(agent) => Event { to_agent: agent.to_string(), ..event },
+                Consulted::Queue(queue) => Event { to_queue: queue.to_string(), ..event },
+                Consulted::Outside => event,
+            }
+        }
     }
 }
 
@@ -373,6 +404,14 @@ fn kind(what: &What) -> &'static str {
         What::CallerReached { .. } => "caller-reached",
         What::CallerReturned { .. } => "caller-returned",
         What::ContactTransferred { .. } => "contact-transferred",
+        What::HoldBegun { .. } => "hold-begun",
+        What::HoldEnded { .. } => "hold-ended",
+        What::Consultation { step, .. } => match step {
+            ConsultationStep::Begun => "consultation-begun",
+            ConsultationStep::Answered => "consultation-answered",
+            ConsultationStep::Joined => "consultation-joined",
+            ConsultationStep::Ended => "consultation-ended",
+        },
     }
 }
 

@@ -320,7 +320,7 @@ async fn nobody_is_left_with_nobody() {
 }
 
 // Goal: a supervisor holds, consults, joins and transfers by commands, and sees each stage. A caller is listed once they
-// are held for longer than their queue allows. The transfer is among the events.
+// are held for longer than their queue allows. Holds, consultation and transfer are among the events.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_supervisor_follows_a_transfer() {
     let desk = Desk::open().await;
@@ -370,6 +370,16 @@ async fn a_supervisor_follows_a_transfer() {
     let events = ["events", "--until-now", "--agent", "bob", "--kind", "contact-transferred"];
     let told = text(&events);
     assert!(told.contains("sales amy to bob"), "{told}");
+    let kinds = "hold-begun,hold-ended,consultation-begun,consultation-answered,consultation-joined,\
+                 consultation-ended";
+    let told = text(&["events", "--until-now", "--kind", kinds]);
+    let steps: Vec<&str> = told.lines().filter_map(|line| line.split_whitespace().nth(2)).collect();
+    assert_eq!(
+        steps.join(" "),
+        "hold-begun hold-ended hold-begun consultation-begun consultation-answered hold-ended \
+         consultation-joined consultation-ended"
+    );
+    assert_eq!(told.matches("sales amy to bob").count(), 4, "{told}");
     desk.leave(&caller).await;
     bob.wait_ended(PATIENCE_MS).await.unwrap();
     desk.close().await;

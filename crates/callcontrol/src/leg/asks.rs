@@ -120,6 +120,7 @@ pub(crate) fn status_of(refusal: &Refusal) -> StatusCode {
         }
         Refusal::Queue(_)
         | Refusal::ColleagueHasNoPhone(_)
+        | Refusal::ColleagueAbroadIsUnavailable
         | Refusal::NotAnsweredYet
         | Refusal::NoTrunk => StatusCode::TEMPORARILY_UNAVAILABLE,
         // RFC 3891 section 3.

@@ -215,10 +215,11 @@ impl Machine {
         if self.third_of(call.contact).is_some() {
             return Err(Refusal::ThirdPartyIsThere);
         }
-        // An agent who serves another tenant's queue has their colleagues at home.
+        // An agent who serves another tenant's queue dials their colleagues at home. The API names that tenant's agents.
         let home = self.queue.agents().get(&call.agent).map_or(call.tenant, |row| row.tenant);
-        let agent =
-            |name: &Name| self.queue.agent_named(home, name).map(|row| Found::Agent(row.id));
+        let agent = |tenant, name: &Name| {
+            self.queue.agent_named(tenant, name).map(|row| Found::Agent(row.id))
+        };
         let queue = |name: &Name| {
             self.queue
                 .queue_named(call.tenant, name)
@@ -226,7 +227,7 @@ impl Machine {
         };
         let (text, number) = match target {
             Target::Agent(name) => {
-                return agent(name)
+                return agent(call.tenant, name)
                     .ok_or(Refusal::Queue(QueueRejection::AgentMustExist(name.clone())));
             }
             Target::Queue(name) => {
@@ -245,7 +246,7 @@ impl Machine {
         (self.queue.agent_numbered(home, text).map(|row| Found::Agent(row.id)))
             .or_else(|| name.as_ref().and_then(own_number))
             .or_else(|| number.expose().parse().ok().as_ref().and_then(own_number))
-            .or_else(|| name.as_ref().and_then(agent))
+            .or_else(|| name.as_ref().and_then(|name| agent(home, name)))
             .or_else(|| name.as_ref().and_then(queue))
             .map_or_else(outside, Ok)
     }
@@ -331,8 +332,12 @@ impl Machine {
         let (Some(colleague), Some(agent), Some(contact)) = rows else {
             return Err(Refusal::NoConversation);
         };
+        let refusal = |named: fn(Name) -> Refusal| match colleague.tenant == call.tenant {
+            true => named(colleague.name.clone()),
+            false => Refusal::ColleagueAbroadIsUnavailable,
+        };
         if !colleague.has_room(Channel::Voice) {
-            return Err(Refusal::ColleagueIsBusy(colleague.name.clone()));
+            return Err(refusal(Refusal::ColleagueIsBusy));
         }
         // The display names the one whom the colleague will hear first.
         let caller = match purpose {
@@ -340,7 +345,7 @@ impl Machine {
             Purpose::Consult | Purpose::ThreeWay => CallerNumber::new(agent.name.as_str()),
         };
         let invitation = self.invitation(colleague, caller, contact.called.clone());
-        let invitation = invitation.ok_or(Refusal::ColleagueHasNoPhone(colleague.name.clone()))?;
+        let invitation = invitation.ok_or_else(|| refusal(Refusal::ColleagueHasNoPhone))?;
         let tenant = colleague.tenant;
         let offer = self.queue.call_colleague(call.contact, id, events);
         Ok(self.ring_agent(tenant, call.contact, LegRole::Agent { agent: id, offer }, invitation))

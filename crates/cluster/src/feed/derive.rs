@@ -46,8 +46,8 @@ impl Machine {
 const CAUSES_SINCE: u16 = 4;
 
 /// One command being looked at.
-struct Noting<'a> {
-    machine: &'a Machine,
+pub(super) struct Noting<'a> {
+    pub(super) machine: &'a Machine,
     draft: &'a mut Draft,
     envelope: &'a Envelope,
     /// What the command did.
@@ -65,6 +65,8 @@ impl<'a> Noting<'a> {
         if done {
             self.configured();
         }
+        let changes = self.conversation_changes();
+        self.conversations_ended(&changes);
         let mut agents = self.agents_before();
         for (at, event) in self.events.iter().enumerate() {
             if let Event::AgentChanged(id) = event {
@@ -79,13 +81,14 @@ impl<'a> Noting<'a> {
         for (id, before) in agents {
             self.agent(id, before);
         }
+        self.conversations_begun(&changes);
     }
 
-    fn now(&self) -> ClusterTime {
+    pub(super) fn now(&self) -> ClusterTime {
         self.machine.queue.now()
     }
 
-    fn push(&mut self, tenant: TenantId, what: What) {
+    pub(super) fn push(&mut self, tenant: TenantId, what: What) {
         let named = tenant != TenantId::CLUSTER && tenant != TenantId::DEFAULT;
         let row = self.machine.queue.tenants().get(&tenant).filter(|_| named);
         let tenant_name = row.map(|row| row.name.clone());
@@ -98,7 +101,7 @@ impl<'a> Noting<'a> {
         latest(self.machine.queue.queues(), &id)
     }
 
-    fn queue(&self, id: QueueId) -> Name {
+    pub(super) fn queue(&self, id: QueueId) -> Name {
         self.queue_row(id).map_or_else(|| number(&id), |row| row.name.clone())
     }
 
@@ -108,7 +111,7 @@ impl<'a> Noting<'a> {
     }
 
     /// Tenant, name and site of an agent.
-    fn agent_name(&self, id: AgentId) -> (Name, Name) {
+    pub(super) fn agent_name(&self, id: AgentId) -> (Name, Name) {
         match latest(self.machine.queue.agents(), &id) {
             Some(row) => (row.name.clone(), self.site(row.site)),
             None => (number(&id), number(&SiteId::default())),
@@ -632,7 +635,7 @@ impl<'a> Noting<'a> {
 }
 
 /// A row as it is, or as it was last if the running command has removed it.
-fn latest<'a, R: Row>(table: &'a Table<R>, key: &R::Key) -> Option<&'a R> {
+pub(super) fn latest<'a, R: Row>(table: &'a Table<R>, key: &R::Key) -> Option<&'a R> {
     let gone = || table.changed().filter(|(id, _)| *id == key).filter_map(|(_, row)| row).last();
     table.get(key).or_else(gone)
 }

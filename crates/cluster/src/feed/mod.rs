@@ -9,6 +9,7 @@
 //! The node has the stream to consumers (`node/src/api/events.rs`), retention, and the output formats
 //! (`node/src/cli`).
 
+mod conversations;
 mod derive;
 mod reader;
 
@@ -25,7 +26,10 @@ use tandem_routing::{
     time::{ClusterTime, Millis, UtcMillis},
 };
 
-pub use self::reader::{At, Begin, Page, Reader, Torn};
+pub use self::{
+    conversations::{ConsultationStep, Consulted},
+    reader::{At, Begin, Page, Reader, Torn},
+};
 use crate::{
     ids::{ContactId, GroupId, OfferNumber, Ordinal, TenantId},
     limits::{FEED_ROW_BYTES_MAX, FEED_ROW_RECORDS_MAX},
@@ -200,6 +204,18 @@ pub enum What {
         caller: CallerNumber,
         waited: Millis,
         talk: Millis,
+    },
+    /// The caller hears music instead of their agent.
+    HoldBegun { contact: ContactId, queue: Name, agent: Name },
+    /// The hold is over, also if the caller has left or was passed on.
+    HoldEnded { contact: ContactId, queue: Name, agent: Name, lasted: Millis },
+    /// The agent's consultation with a third party has taken a step.
+    Consultation {
+        contact: ContactId,
+        queue: Name,
+        agent: Name,
+        with: Consulted,
+        step: ConsultationStep,
     },
 }
 

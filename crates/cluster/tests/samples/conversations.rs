@@ -9,7 +9,7 @@ use tandem_cluster::{
         Ask, AskId, Conversation, Done, Party, PhoneAsks, Purpose, Refusal, Return, ReturnNews,
         ReturnReport, ReturnStep, SecondCall, Stage, Target, Third,
     },
-    feed::{Recipient, What},
+    feed::{ConsultationStep, Consulted, Recipient, What},
     ids::{AgentId, ContactId, LegEpoch, LegId, OfferNumber, Ordinal, PhoneId, QueueId},
     leg::{EndCause, LegRole},
     phone::{Code, PhoneCommand, Pin, Seat},
@@ -154,6 +154,28 @@ fn conversations_keep_their_encoding() {
         talk: Millis(2),
     };
     keep(samples, "record", recipients.map(transferred));
+    keep(samples, "refusal_abroad", [Refusal::ColleagueAbroadIsUnavailable]);
+}
+
+// Goal: the events of holds and consultations are read and written as they always were.
+#[test]
+fn holds_and_consultations_keep_their_encoding() {
+    let samples = &mut Samples::read("feed-1-since-6.hex");
+    let (contact, queue, agent) = (CONTACT, || name("sales"), || name("amy"));
+    let holds = [
+        What::HoldBegun { contact, queue: queue(), agent: agent() },
+        What::HoldEnded { contact, queue: queue(), agent: agent(), lasted: Millis(3) },
+    ];
+    keep(samples, "hold", holds);
+    let steps = [
+        (Consulted::Queue(name("billing")), ConsultationStep::Begun),
+        (Consulted::Agent(name("bob")), ConsultationStep::Answered),
+        (Consulted::Outside, ConsultationStep::Joined),
+        (Consulted::Outside, ConsultationStep::Ended),
+    ];
+    let record =
+        |(with, step)| What::Consultation { contact, queue: queue(), agent: agent(), with, step };
+    keep(samples, "consultation", steps.map(record));
 }
 
 // Goal: what the return of a caller to their carrier writes is read and written as it always was.

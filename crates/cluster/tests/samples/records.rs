@@ -40,8 +40,11 @@ pub(crate) fn record_label(what: &What) -> &'static str {
         What::CallbackEnded { .. } => "callback_ended",
         What::CallerReached { .. } => "caller_reached",
         What::CallerReturned { .. } => "caller_returned",
-        // Its samples are in `conversations`.
+        // Their samples are in `conversations`.
         What::ContactTransferred { .. } => "contact_transferred",
+        What::HoldBegun { .. } => "hold_begun",
+        What::HoldEnded { .. } => "hold_ended",
+        What::Consultation { .. } => "consultation",
     }
 }
 

@@ -1,0 +1,168 @@
+//! Derives the records of holds and consultations, from the rows before and after a command.
+//!
+//! What ends stands before the command's other records, and what begins after them. So every hold and consultation
+//! lies between a contact's connection and its transfer or end.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use tandem_routing::{
+    entity::{Contact, ContactState},
+    name::Name,
+    table::{Row, Table},
+    time::ClusterTime,
+};
+
+use super::{
+    What,
+    derive::{Noting, latest},
+};
+use crate::{
+    conversation::{CONVERSATIONS_SINCE, Party, Purpose, Third},
+    ids::{AgentId, ContactId},
+    leg::LegRole,
+};
+
+/// Whom an agent consults. Appended to, never reordered.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Consulted {
+    Agent(Name),
+    /// Until one of its agents answers.
+    Queue(Name),
+    Outside,
+}
+
+/// Appended to, never reordered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ConsultationStep {
+    Begun,
+    Answered,
+    /// It has become a three-way call.
+    Joined,
+    Ended,
+}
+
+/// A call with an agent, before or after the command.
+#[derive(Clone, Copy)]
+struct Talk<'a> {
+    row: &'a Contact,
+    agent: AgentId,
+    /// Not the target of a blind transfer.
+    consults: Option<Third>,
+}
+
+/// A call whose hold or consultation the command may have changed.
+pub(super) struct Change<'a> {
+    before: Option<Talk<'a>>,
+    after: Option<Talk<'a>>,
+}
+
+impl<'a> Talk<'a> {
+    fn of(row: Option<&'a Contact>, third: Option<Third>) -> Option<Self> {
+        let row = row?;
+        let ContactState::Connected { agent, .. } = row.state else { return None };
+        let consults = third.filter(|third| third.purpose != Purpose::Transfer);
+        Some(Self { row, agent, consults })
+    }
+}
+
+/// Who holds the caller, and since when.
+fn hold(talk: Option<Talk<'_>>) -> Option<(AgentId, ClusterTime)> {
+    talk.and_then(|talk| Some((talk.agent, talk.row.on_hold?)))
+}
+
+fn consultation(talk: Option<Talk<'_>>) -> Option<Third> {
+    talk?.consults
+}
+
+impl<'a> Noting<'a> {
+    pub(super) fn conversation_changes(&self) -> Vec<Change<'a>> {
+        let (contacts, conversations) =
+            (self.machine.queue.contacts(), &self.machine.conversations);
+        if self.machine.header().machine_version < CONVERSATIONS_SINCE {
+            return Vec::new();
+        }
+        // A phone's own hold makes no row of a conversation.
+        let held = contacts.changed().filter(|(id, before)| {
+            before.iter().copied().chain(contacts.get(id)).any(|row| row.on_hold.is_some())
+        });
+        let ids: BTreeSet<ContactId> =
+            held.map(|(id, _)| *id).chain(conversations.changed().map(|(id, _)| *id)).collect();
+        let change = |id: &ContactId| Change {
+            before: Talk::of(
+                found(contacts, id),
+                found(conversations, id).and_then(|row| row.third()),
+            ),
+            after: Talk::of(contacts.get(id), self.machine.third_of(*id)),
+        };
+        ids.iter().map(change).collect()
+    }
+
+    pub(super) fn conversations_ended(&mut self, changes: &[Change<'_>]) {
+        for &Change { before, after } in changes {
+            let Some(talk) = before else { continue };
+            if let (Some(third), None) = (talk.consults, consultation(after)) {
+                self.consultation(talk, third, ConsultationStep::Ended);
+            }
+            if let Some((_, since)) = hold(before).filter(|_| hold(before) != hold(after)) {
+                let ((contact, queue, agent), lasted) = (self.names(talk), self.now().since(since));
+                self.push(talk.row.tenant, What::HoldEnded { contact, queue, agent, lasted });
+            }
+        }
+    }
+
+    pub(super) fn conversations_begun(&mut self, changes: &[Change<'_>]) {
+        for &Change { before, after } in changes {
+            let Some(talk) = after else { continue };
+            if hold(after).is_some() && hold(before) != hold(after) {
+                let (contact, queue, agent) = self.names(talk);
+                self.push(talk.row.tenant, What::HoldBegun { contact, queue, agent });
+            }
+            let Some(third) = talk.consults else { continue };
+            let step = match consultation(before) {
+                None => ConsultationStep::Begun,
+                Some(was)
+                    if was.party != third.party && matches!(third.party, Party::Answered(_)) =>
+                {
+                    ConsultationStep::Answered
+                }
+                Some(was)
+                    if (was.purpose, third.purpose) == (Purpose::Consult, Purpose::ThreeWay) =>
+                {
+                    ConsultationStep::Joined
+                }
+                Some(_) => continue,
+            };
+            self.consultation(talk, third, step);
+        }
+    }
+
+    fn names(&self, talk: Talk<'_>) -> (ContactId, Name, Name) {
+        (talk.row.id, self.queue(talk.row.queue), self.agent_name(talk.agent).0)
+    }
+
+    fn consultation(&mut self, talk: Talk<'_>, third: Third, step: ConsultationStep) {
+        let Some(with) = self.consulted(third.party) else { return };
+        let (contact, queue, agent) = self.names(talk);
+        self.push(talk.row.tenant, What::Consultation { contact, queue, agent, with, step });
+    }
+
+    fn consulted(&self, party: Party) -> Option<Consulted> {
+        Some(match party {
+            Party::Queued(waiting) => {
+                Consulted::Queue(self.queue(latest(self.machine.queue.contacts(), &waiting)?.queue))
+            }
+            Party::Ringing { leg, .. } | Party::Answered(leg) => {
+                match latest(&self.machine.legs, &leg)?.role {
+                    LegRole::Agent { agent, .. } => Consulted::Agent(self.agent_name(agent).0),
+                    _ => Consulted::Outside,
+                }
+            }
+        })
+    }
+}
+
+/// A row as the running command found it.
+fn found<'a, R: Row>(table: &'a Table<R>, key: &R::Key) -> Option<&'a R> {
+    table.changed().find(|(id, _)| *id == key).map_or_else(|| table.get(key), |(_, row)| row)
+}
