@@ -434,6 +434,7 @@ impl Core {
         };
         let response = self.sip.response_for(server_tx, StatusCode::OK).ok()?;
         let mut response = Self::describe_us(response).with_body(SDP, body);
+        leg.offer_attended_transfer(&mut response.headers);
         let contact = self.contact(leg.id, sip_transport(leg.sip.transport));
         response.headers.push_address(HeaderName::Contact, &contact);
         if let Some(timer) = &leg.sip.timer {

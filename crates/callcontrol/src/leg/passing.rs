@@ -161,6 +161,7 @@ impl Core {
         if matches!(leg.kind, Kind::CalledBack(_)) {
             invite.headers.set(HeaderName::Supported, SipText::from_static("timer, 100rel"));
         }
+        leg.offer_attended_transfer(&mut invite.headers);
         let Some(shown) = leg.view.as_ref().and_then(|view| view.sip.shown.as_ref()) else {
             return;
         };

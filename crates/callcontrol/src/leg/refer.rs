@@ -16,7 +16,7 @@ use tandem_sip::{
     transaction::ServerTx,
 };
 
-use super::{Leg, admission::sip_transport};
+use super::{Kind, Leg, TakeoverStep, admission::sip_transport};
 use crate::{core::Core, io::Now, limits::TRANSFER_FORGOTTEN_AFTER};
 
 const SIPFRAG: SipText = SipText::from_static("message/sipfrag");
@@ -44,6 +44,20 @@ impl Leg {
     pub(crate) fn has_asked_for_transfer(&self, now: Now) -> bool {
         self.asks.referral.is_some()
             || self.asks.reported.is_some_and(|(at, _)| now.instant - at < TRANSFER_FORGOTTEN_AFTER)
+    }
+
+    /// Phones begin an attended transfer only with a peer that names this extension (RFC 3891 section 6.2).
+    pub(crate) fn offer_attended_transfer(&self, headers: &mut Headers) {
+        if matches!(self.kind, Kind::Agent(_) | Kind::SecondCall) {
+            headers.push(HeaderName::Supported, SipText::from_static("replaces"));
+        }
+    }
+
+    /// Takes over the last REFER that the log knows. The lost owner may have reported its failure already; a phone
+    /// answers the repetition with 481, which leaves the call alone (RFC 5057 section 5.1).
+    pub(crate) fn adopt_referral(&mut self) {
+        let cseq = self.view.as_ref().map(|view| view.done.cseq).filter(|cseq| *cseq > 0);
+        self.asks.referral = cseq.map(|cseq| Box::new(Referral { cseq, unanswered: None }));
     }
 }
 
@@ -86,9 +100,12 @@ impl Core {
     /// Reports the result of a transfer once the log has it.
     pub(crate) fn follow_transfer(&mut self, now: Now, leg: &mut Leg) {
         let (Some(referral), Some(view)) = (&leg.asks.referral, &leg.view) else { return };
+        let is_reached = leg.takeover.as_ref().is_none_or(|it| it.step == TakeoverStep::Confirming);
         let status = match view.goal {
             Goal::End { cause: EndCause::Transferred, .. } => StatusCode::OK,
             Goal::End { .. } => StatusCode::REQUEST_TERMINATED,
+            // A NOTIFY is sent once, so it waits until the phone has answered its new node.
+            _ if !is_reached => return,
             // While the request waits, its reply will say why.
             _ if view.done.failed_cseq >= referral.cseq && leg.asks.waiting.is_empty() => {
                 StatusCode::TEMPORARILY_UNAVAILABLE

@@ -54,6 +54,7 @@ impl Core {
                 leg.sip.dialog.iter_mut().for_each(Dialog::confirm);
                 leg.takeover = Some(Takeover::begin(now, Cause::Adopted));
                 (leg.doubted, leg.asked) = (leg.doubted_since(), leg.doubted_since());
+                leg.adopt_referral();
                 self.start_session_timer(leg);
                 self.sync_media(leg);
                 self.prepare_successor(now, leg);
@@ -243,6 +244,7 @@ impl Core {
                 }
                 self.sync_media(leg);
                 self.tell(leg, Fact::Confirmed);
+                self.follow_transfer(now, leg);
                 if settled == Settled::Kept {
                     self.takeover_refused(now, leg);
                 }

@@ -262,6 +262,10 @@ fn a_second_call() {
     assert!(!world.see("bob").is_up() && world.hears_music("carol"));
     world.dial("amy", "bob").unwrap();
     world.run(4_000);
+    // Without this, baresip does not begin an attended transfer.
+    let mut calls = world.see("amy").calls.iter().filter(|call| call.answered.is_some());
+    assert!(calls.all(|call| call.peer_supports("replaces")));
+    assert!(!world.see("carol").call().peer_supports("replaces"), "a caller cannot transfer");
     assert!(world.refer_replacing("amy"));
     world.run(3_000);
     assert_eq!(world.see("amy").calls[0].notified.last(), Some(&200));
@@ -293,6 +297,51 @@ fn every_stage_survives_every_loss() {
             assert_hear(&world, &[&["carol", "bob"]]);
         }
     }
+}
+
+// Goal: a phone whose node dies during its transfer learns the result from the next owner, also if the transfer fails
+// with that node. It can then transfer again.
+#[test]
+fn the_next_owner_reports_a_transfer() {
+    let (bob, outside) = (format!("bob@{REALM}"), format!("{OUTSIDE_NUMBER}@{REALM}"));
+    // Amy's node calls outside numbers, so that call is lost with it.
+    for (target, declines, result) in
+        [(&bob, false, 200), (&bob, true, 480), (&outside, false, 480)]
+    {
+        let mut world = talking(11);
+        let answers = world.ua("bob").plan.invited;
+        if declines {
+            world.ua("bob").plan.invited = Reaction::Rejects(2_000, 603);
+        }
+        world.refer("amy", target);
+        world.run(300);
+        assert_eq!(world.see("amy").calls[0].notified, [100]);
+        world.crash_node(2, true);
+        world.run(8_000);
+        assert_eq!(world.see("amy").calls[0].notified, [100, result], "{target}");
+        if result != 200 {
+            assert_hear(&world, &[&["carol", "amy"]]);
+            world.ua("bob").plan.invited = answers;
+            world.refer("amy", &bob);
+            world.run(6_000);
+            assert_eq!(world.see("amy").calls[0].notified, [100, result, 100, 200]);
+        }
+        assert_hear(&world, &[&["carol", "bob"]]);
+    }
+}
+
+// Goal: a phone that hangs up when the next owner reports a failure rings again, as it would without the takeover.
+#[test]
+fn a_failed_transfer_returns_after_a_takeover() {
+    let mut world = talking(12);
+    world.ua("bob").plan.invited = Reaction::Rejects(5_000, 603);
+    world.refer("amy", &format!("bob@{REALM}"));
+    world.run(300);
+    world.crash_node(2, true);
+    world.run(5_500);
+    world.ua("amy").hang_up();
+    world.run(8_000);
+    assert_hear(&world, &[&["carol", "amy"]]);
 }
 
 // Goal: if an agent's phone is lost during a consultation, the caller returns to the queue and never hears the third party.

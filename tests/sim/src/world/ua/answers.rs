@@ -5,6 +5,16 @@ use std::net::SocketAddr;
 use super::{Answer, OnCancel, Reaction, Resend, Respond, State, T1, T1X64, Timer, Ua};
 use crate::world::text::{Msg, address, compose};
 
+impl super::Call {
+    /// Whether the peer named this extension when the call began.
+    #[must_use]
+    pub fn peer_supports(&self, extension: &str) -> bool {
+        let said =
+            if self.outgoing { self.ok.as_ref() } else { self.invite.as_ref().map(|it| &it.0) };
+        said.is_some_and(|msg| msg.all("Supported").any(|tags| tags.contains(extension)))
+    }
+}
+
 impl Ua {
     pub(super) fn requested(&mut self, from: SocketAddr, msg: &Msg) {
         let method = msg.method();
