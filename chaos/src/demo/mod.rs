@@ -302,7 +302,8 @@ fn invitation(cluster: &LocalCluster, run: &Path) -> String {
     format!(
         "\nThe cluster stays up; Ctrl-C ends it.\n\n\
          Call in with any softphone on this machine (no account, UDP, G.711):\n  \
-         sip:{}@{first}   {}\n  sip:{}@{first}   {}\n\n\
+         sip:{}@{first}   {}\n  sip:{}@{first}   {}\n\
+         Bind every phone to 127.0.0.1 (baresip: net_interface 127.0.0.1); calls from other addresses get 403.\n\n\
          Look, in another terminal:\n  \
          export TANDEM_NODE={}\n  export TANDEM_CERTS={certs}\n  \
          export PATH={programs}:$PATH\n  tandem cluster status\n  tandem queue list\n\n\
