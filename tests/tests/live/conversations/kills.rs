@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 
 use futures_util::{FutureExt, future::LocalBoxFuture};
-use tandem_phone::RunTime;
+use tandem_phone::{Call, RunTime};
 
 use super::{
     ears::{
-        Hears::{Anything, Music, Nobody, Only},
+        Hears::{Anything, Music, NoCall, Nobody, Only},
         Person, hear, until,
     },
     floor::{Floor, Stand, Team, side_by_side},
@@ -34,6 +34,8 @@ enum Party {
     Caller,
     Agent,
     Colleague,
+    /// The agent and the third party, at one site. The agent's node makes every outside call.
+    Both,
 }
 
 /// Where a conversation is at the kill.
@@ -48,13 +50,43 @@ enum Moment {
     Ringing,
     /// The colleague answers it.
     Answering,
+    /// The colleague's phone rings for a REFER, whose result the agent's phone awaits.
+    Referring,
+    /// The agent consults by a second call, which goes through the site that is hit.
+    SecondCall,
+    /// The agent's phone has sent REFER with Replaces, and the colleague's phone still rings.
+    Replacing,
+    /// An outside number rings for a REFER.
+    OutsideRinging,
+    OutsideConsulting,
+    /// The caller has been transferred to an outside number.
+    OutsideTalking,
 }
 
-/// The site of that party is hit; the other two are at the other sites.
+impl Moment {
+    fn is_outside(self) -> bool {
+        matches!(self, Self::OutsideRinging | Self::OutsideConsulting | Self::OutsideTalking)
+    }
+
+    fn awaits_notify(self) -> bool {
+        matches!(self, Self::Referring | Self::Replacing | Self::OutsideRinging)
+    }
+}
+
+/// The site of that party is hit; the others are at the other sites.
 struct Case {
     moment: Moment,
     party: Party,
+    /// In a case with an outside party, that is Bob.
     team: Team,
+}
+
+/// A call that awaits the kill.
+struct Prepared {
+    contact: String,
+    /// The one in which the agent has answered the caller.
+    first: Call,
+    second: Option<Call>,
 }
 
 // Goal: the node of each party is killed, also as the leader, then its relay, then both, while calls are
@@ -62,23 +94,49 @@ struct Case {
 // hears one packet of a wrong voice, and hold and transfer work afterwards.
 #[tokio::test(flavor = "multi_thread")]
 async fn conversations_outlive_nodes_and_relays() {
-    let mut floor = Floor::open().await;
-    let mut cases = Vec::new();
-    for (moment, parties) in [
+    play(&[
         (Moment::OnHold, &PARTIES[..2]),
         (Moment::Consulting, &PARTIES),
         (Moment::ThreeWay, &PARTIES),
         (Moment::Dialling, &[Party::Agent]),
         (Moment::Ringing, &PARTIES),
         (Moment::Answering, &PARTIES[..2]),
-    ] {
+    ])
+    .await;
+}
+
+// Goal: the same kills hit transfers by the phone's own key, second calls and outside parties. A phone
+// that waits for the result of its REFER gets it, from whichever node.
+#[tokio::test(flavor = "multi_thread")]
+async fn refers_and_outside_calls_outlive_nodes_and_relays() {
+    play(&[
+        (Moment::Referring, &[Party::Caller, Party::Agent, Party::Colleague, Party::Both]),
+        (Moment::SecondCall, &PARTIES),
+        (Moment::Replacing, &[Party::Agent]),
+        (Moment::OutsideRinging, &[Party::Caller, Party::Both]),
+        (Moment::OutsideConsulting, &[Party::Both]),
+        (Moment::OutsideTalking, &[Party::Caller, Party::Both]),
+    ])
+    .await;
+}
+
+/// One cluster has voices for about fifteen cases.
+async fn play(moments: &[(Moment, &[Party])]) {
+    let mut floor = Floor::open().await;
+    let mut cases = Vec::new();
+    for &(moment, parties) in moments {
         for &party in parties {
             let sites = match party {
                 Party::Caller => [SITE, 2, 0],
                 Party::Agent => [0, SITE, 2],
                 Party::Colleague => [2, 0, SITE],
+                Party::Both => [0, SITE, SITE],
             };
-            cases.push(Case { moment, party, team: floor.team(sites).await });
+            let mut team = floor.team(sites).await;
+            if moment.is_outside() {
+                team.bob = floor.outsider(&team.amys.queue).await;
+            }
+            cases.push(Case { moment, party, team });
         }
     }
     for victim in [Victim::Node, Victim::Leader, Victim::Relay, Victim::Host] {
@@ -88,7 +146,7 @@ async fn conversations_outlive_nodes_and_relays() {
 }
 
 async fn round(floor: &mut Floor, cases: &[Case], victim: Victim) {
-    let contacts = each(cases, victim, |_, case| case.prepare(floor).boxed_local()).await;
+    let calls = each(cases, victim, |_, case| case.prepare(floor).boxed_local()).await;
     lead_at(floor, if victim == Victim::Leader { SITE } else { 0 }).await;
     let killed = floor.world.now();
     let cluster = &mut floor.lab.cluster;
@@ -99,13 +157,13 @@ async fn round(floor: &mut Floor, cases: &[Case], victim: Victim) {
     }
     .unwrap();
     let silences = each(cases, victim, |index, case| {
-        case.recovers(floor, &contacts[index], victim, killed).boxed_local()
+        case.recovers(floor, &calls[index].contact, victim, killed).boxed_local()
     })
     .await;
     for (Case { moment, party, .. }, ms) in cases.iter().zip(silences) {
         println!("killed: {victim:?} of the {party:?}, {moment:?}; longest silence {ms} ms");
     }
-    each(cases, victim, |index, case| case.goes_on(floor, &contacts[index], victim).boxed_local())
+    each(cases, victim, |index, case| case.goes_on(floor, &calls[index], victim).boxed_local())
         .await;
     if victim != Victim::Relay {
         floor.lab.cluster.start_node(SITE).unwrap();
@@ -148,14 +206,23 @@ impl Case {
         match self.party {
             Party::Caller => &self.team.caller,
             Party::Agent => &self.team.amy,
-            Party::Colleague => &self.team.bob,
+            Party::Colleague | Party::Both => &self.team.bob,
         }
     }
 
-    /// Returns the contact's id.
-    async fn prepare(&self, floor: &Floor) -> String {
+    fn bob(&self) -> Target<'_> {
         let team = &self.team;
-        for (agent, desk) in [(&team.amy, &team.amys), (&team.bob, &team.bobs)] {
+        if self.moment.is_outside() {
+            Target::Outside(&team.bob.name)
+        } else {
+            Target::Agent(&team.bobs)
+        }
+    }
+
+    async fn prepare(&self, floor: &Floor) -> Prepared {
+        let team = &self.team;
+        let colleague = (!self.moment.is_outside()).then_some((&team.bob, &team.bobs));
+        for (agent, desk) in [(&team.amy, &team.amys)].into_iter().chain(colleague) {
             // A phone that has gone to another node returns when it restarts.
             let home = floor.lab.cluster.sip(desk.site);
             agent.phone().power_off().await.unwrap();
@@ -164,7 +231,11 @@ impl Case {
         }
         let contact = team.connect(floor).await;
         let does = async |what| By::Keys.does(floor, &team.amy, &contact, what).await;
-        let bob = Target::Agent(&team.bobs);
+        let (bob, first, mut second) = (self.bob(), team.amy.call().await, None);
+        let second_call = async || {
+            let sites_away = (SITE + 3 - team.amys.site) % 3;
+            transfer_key::second_call(floor, team, sites_away).await.1
+        };
         let stand = match self.moment {
             Moment::Dialling => Stand::Talking,
             Moment::OnHold => {
@@ -175,7 +246,7 @@ impl Case {
                 does(Operation::Transfer(bob)).await;
                 Stand::Ringing
             }
-            Moment::Consulting => {
+            Moment::Consulting | Moment::OutsideConsulting => {
                 does(Operation::Consult(bob)).await;
                 team.bob_is_consulted("before").await;
                 Stand::Consulting
@@ -186,25 +257,47 @@ impl Case {
                 does(Operation::Join).await;
                 Stand::ThreeWay
             }
+            Moment::Referring | Moment::OutsideRinging => {
+                first.transfer(&team.bob.name).await.unwrap();
+                Stand::Ringing
+            }
+            Moment::SecondCall => {
+                second = Some(second_call().await);
+                team.bob_is_consulted("before").await;
+                Stand::Consulting
+            }
+            Moment::Replacing => {
+                first.transfer_replacing(&second_call().await).await.unwrap();
+                Stand::Ringing
+            }
+            Moment::OutsideTalking => {
+                transfer_key::blind(&team.caller, &team.amy, &team.bob.name, &team.bob).await;
+                Stand::Transferred
+            }
         };
         team.is("before", stand).await;
         let is_hit = is_at(self.hit(), floor.lab.cluster.sip(SITE)).await;
         assert!(is_hit, "{} is at another node: this would prove nothing", self.hit());
-        contact
+        Prepared { contact, first, second }
     }
 
     fn stand_afterwards(&self, victim: Victim) -> Stand {
-        match (self.moment, victim) {
-            (Moment::OnHold, _) => Stand::OnHold,
-            (Moment::Consulting, _) => Stand::Consulting,
-            (Moment::ThreeWay, _) => Stand::ThreeWay,
+        match self.moment {
+            Moment::OnHold => Stand::OnHold,
+            Moment::Consulting | Moment::SecondCall | Moment::OutsideConsulting => {
+                Stand::Consulting
+            }
+            Moment::ThreeWay => Stand::ThreeWay,
             // Keys are audio, and a dead relay hears none: the agent presses them later.
-            (Moment::Dialling, Victim::Relay | Victim::Host) => Stand::Talking,
-            (Moment::Dialling, _) | (Moment::Ringing, Victim::Relay) => Stand::Ringing,
-            // The node of a phone that rings takes the transfer with it.
-            (Moment::Ringing, _) if self.party == Party::Colleague => Stand::Talking,
-            (Moment::Ringing, _) => Stand::Ringing,
-            (Moment::Answering, _) => Stand::Transferred,
+            Moment::Dialling if matches!(victim, Victim::Relay | Victim::Host) => Stand::Talking,
+            Moment::Dialling => Stand::Ringing,
+            Moment::Ringing | Moment::Referring | Moment::Replacing | Moment::OutsideRinging => {
+                // The node of a phone that rings takes the transfer with it.
+                let is_lost =
+                    victim != Victim::Relay && matches!(self.party, Party::Colleague | Party::Both);
+                if is_lost { Stand::Talking } else { Stand::Ringing }
+            }
+            Moment::Answering | Moment::OutsideTalking => Stand::Transferred,
         }
     }
 
@@ -223,8 +316,10 @@ impl Case {
         team.is("after the kill", stand).await;
         if victim != Victim::Relay {
             let dead = floor.lab.cluster.sip(SITE);
-            let moved = async || (!is_at(self.hit(), dead).await).then_some(());
-            until("another node has the leg", moved).await;
+            for person in [caller, amy, bob] {
+                let moved = async || (!is_at(person, dead).await).then_some(());
+                until("another node has the leg", moved).await;
+            }
             team.is("after the takeover", stand).await;
         }
         let (both, no_amy, no_bob) = ([amy, bob], [caller, bob], [caller, amy]);
@@ -232,9 +327,10 @@ impl Case {
             Moment::ThreeWay => {
                 vec![(caller, Only(&both)), (amy, Only(&no_amy)), (bob, Only(&no_bob))]
             }
-            Moment::Consulting => {
+            Moment::Consulting | Moment::SecondCall | Moment::OutsideConsulting => {
                 vec![(caller, Music), (amy, Only(&both[1..])), (bob, Only(&both[..1]))]
             }
+            Moment::OutsideTalking => vec![(caller, Only(&both[1..])), (bob, Only(&no_amy[..1]))],
             _ => vec![(caller, Anything)],
         };
         let mut longest = 0;
@@ -245,33 +341,60 @@ impl Case {
     }
 
     /// Keys, commands and the transfer key work, and no key of before acts again.
-    async fn goes_on(&self, floor: &Floor, contact: &str, victim: Victim) {
-        let team = &self.team;
+    async fn goes_on(&self, floor: &Floor, prepared: &Prepared, victim: Victim) {
+        let (team, contact) = (&self.team, &prepared.contact);
         let (caller, amy, bob) = (&team.caller, &team.amy, &team.bob);
-        let to_bob = Operation::Transfer(Target::Agent(&team.bobs));
-        match self.stand_afterwards(victim) {
-            Stand::OnHold => {
+        self.bob_gets_the_caller(floor, prepared, self.stand_afterwards(victim)).await;
+        if self.moment.is_outside() {
+            bob.hangs_up().await;
+            hear("the outside party hangs up", &[(caller, NoCall)]).await;
+        } else {
+            By::Info.does(floor, bob, contact, Operation::Hold).await;
+            hear("hold afterwards", &[(caller, Music), (bob, Nobody)]).await;
+            By::Command.does(floor, bob, contact, Operation::Resume).await;
+            team.is("resume afterwards", Stand::Transferred).await;
+            transfer_key::blind(caller, bob, &amy.name, amy).await;
+        }
+        team.end(floor).await;
+    }
+
+    async fn bob_gets_the_caller(&self, floor: &Floor, prepared: &Prepared, stand: Stand) {
+        let (team, Prepared { contact, first, second }) = (&self.team, prepared);
+        let (caller, amy, bob) = (&team.caller, &team.amy, &team.bob);
+        let to_bob = Operation::Transfer(self.bob());
+        match (stand, second) {
+            (Stand::OnHold, _) => {
                 By::Keys.does(floor, amy, contact, Operation::Resume).await;
                 team.is("resume afterwards", Stand::Talking).await;
                 By::Command.does(floor, amy, contact, to_bob).await;
-                team.bob_takes_over("transfer afterwards").await;
+                team.bob_takes_over("answer afterwards").await;
             }
-            Stand::Talking => {
+            (Stand::Talking, _) if self.moment.awaits_notify() => {
+                transfer_key::fails(first).await;
+                first.hold().await.unwrap();
+                team.is("hold after the failure", Stand::OnHold).await;
+                transfer_key::blind(caller, amy, &bob.name, bob).await;
+            }
+            (Stand::Talking, _) => {
                 By::Keys.does(floor, amy, contact, to_bob).await;
-                team.bob_takes_over("transfer afterwards").await;
+                team.bob_takes_over("answer afterwards").await;
             }
-            Stand::Ringing => team.bob_takes_over("answer afterwards").await,
-            Stand::Consulting | Stand::ThreeWay => {
+            (Stand::Ringing, _) => {
+                team.bob_takes_over("answer afterwards").await;
+                if self.moment.awaits_notify() {
+                    transfer_key::succeeds(amy, first).await;
+                }
+            }
+            (Stand::Consulting, Some(second)) => {
+                second.hold().await.unwrap();
+                first.transfer_replacing(second).await.unwrap();
+                transfer_key::succeeds(amy, first).await;
+            }
+            (Stand::Consulting | Stand::ThreeWay, _) => {
                 By::Keys.does(floor, amy, contact, Operation::Complete).await;
-                team.is("complete afterwards", Stand::Transferred).await;
             }
-            Stand::Transferred => {}
+            (Stand::Transferred, _) => {}
         }
-        By::Info.does(floor, bob, contact, Operation::Hold).await;
-        hear("hold afterwards", &[(caller, Music), (bob, Nobody)]).await;
-        By::Command.does(floor, bob, contact, Operation::Resume).await;
-        team.is("resume afterwards", Stand::Transferred).await;
-        transfer_key::blind(caller, bob, &amy.name, amy).await;
-        team.end(floor).await;
+        team.is("transfer afterwards", Stand::Transferred).await;
     }
 }

@@ -46,6 +46,11 @@ pub(super) async fn succeeds(agent: &Person, call: &Call) {
     agent.hangs_up().await;
 }
 
+pub(super) async fn fails(call: &Call) {
+    let codes = outcome(call).await;
+    assert!(matches!(codes[..], [100, 400..700]), "{codes:?}");
+}
+
 /// The caller talks to `from` before, and to `to` afterwards.
 pub(super) async fn blind(caller: &Person, from: &Person, target: &str, to: &Person) {
     let call = from.call().await;
@@ -88,8 +93,7 @@ async fn blind_and_in_vain(floor: &Floor) {
     call.transfer(&team.bobs.agent).await.unwrap();
     team.is("transfer", Stand::Ringing).await;
     team.bob.rings().await.reject(486, "Busy Here").await.unwrap();
-    let codes = outcome(&call).await;
-    assert!(matches!(codes[..], [100, 400..700]), "{codes:?}");
+    fails(&call).await;
     team.is("Bob is busy", Stand::Talking).await;
 
     call.transfer("nobody").await.unwrap();
