@@ -35,7 +35,7 @@ use crate::{
 #[derive(Debug)]
 pub struct CallControl {
     pub(crate) core: Core,
-    pub(crate) legs: BTreeMap<LegId, Leg>,
+    pub(crate) legs: BTreeMap<LegId, Box<Leg>>,
     /// Callers' legs by trunk.
     calls: BTreeMap<TrunkId, usize>,
     pub(crate) registrar: Registrar,
@@ -184,7 +184,8 @@ impl CallControl {
                             && self.registrar.may_be_one(agent.into(), invited, &contact_uri)
                 })
             };
-            let legs: Vec<LegId> = self.legs.values().filter(is_its).map(|leg| leg.id).collect();
+            let legs: Vec<LegId> =
+                self.legs.values().map(Box::as_ref).filter(is_its).map(|leg| leg.id).collect();
             for leg in legs {
                 let named = Uri::parse(&contact_uri).ok().and_then(|uri| address_of(&uri));
                 self.with_leg(leg, |core, leg| core.take_source(now, leg, &source, named));
@@ -253,7 +254,7 @@ impl CallControl {
         if let Kind::Caller(Some(trunk)) = leg.kind {
             *self.calls.entry(trunk).or_default() += 1;
         }
-        self.legs.insert(leg.id, leg);
+        self.legs.insert(leg.id, Box::new(leg));
     }
 
     /// Callers' legs of this trunk.
@@ -310,7 +311,7 @@ impl CallControl {
         self.core.note(Note::LegDropped { leg: id });
     }
 
-    fn forget(&mut self, id: LegId) -> Option<Leg> {
+    fn forget(&mut self, id: LegId) -> Option<Box<Leg>> {
         let mut leg = self.legs.remove(&id)?;
         self.core.release(&mut leg);
         if let Kind::Caller(Some(trunk)) = leg.kind

@@ -450,7 +450,7 @@ impl Core {
         self.set_timer(leg.id, TimerKind::Ok, ok.again.poll_timeout());
         leg.sip.glare.theirs_began();
         leg.sip.stated = leg.media.local.clone();
-        leg.sip.ok = Some(ok);
+        leg.sip.ok = Some(Box::new(ok));
         leg.sip.refreshed = now.instant;
         self.start_session_timer(leg);
     }

@@ -164,7 +164,7 @@ impl Core {
         let invite = self.invite_skeleton(leg, &invitation);
         let hop = hop_of(self, leg);
         if let Some(ack) = self.end_stray(now, &invite, &hop, response) {
-            leg.sip.acks.keep(response, ack);
+            leg.sip.acks.keep(response, &ack);
         }
     }
 

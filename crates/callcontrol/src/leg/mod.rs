@@ -32,6 +32,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use bytes::Bytes;
 use tandem_cluster::{
     ids::{AgentId, LegEpoch, LegId, OfferNumber},
     leg::{Codec, Control, Endpoint, LegRole, MediaDirection, StreamOrigin, Transport},
@@ -299,13 +300,13 @@ pub(crate) struct SipSide {
     /// Our session timer policy; `None`: no session timer.
     pub(crate) timer_policy: Option<SessionTimerPolicy>,
     pub(crate) refreshed: Instant,
-    pub(crate) ok: Option<OkSent>,
-    pub(crate) reinvite: Option<Reinvite>,
+    pub(crate) ok: Option<Box<OkSent>>,
+    pub(crate) reinvite: Option<Box<Reinvite>>,
     /// Our first INVITE, kept after its answer because forked phones may answer it too.
     pub(crate) invited: Option<ClientTx>,
     pub(crate) acks: AckKeeper,
-    /// The ACK for the last 2xx to one of our re-INVITEs.
-    pub(crate) last_ack: Option<Request>,
+    /// The ACK for the last 2xx to one of our re-INVITEs, and its CSeq number.
+    pub(crate) last_ack: Option<(u32, Bytes)>,
     pub(crate) audit: Option<Audit>,
     /// When we sent the first audit that got neither a response nor audio.
     pub(crate) silent_since: Option<Instant>,

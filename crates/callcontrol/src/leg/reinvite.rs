@@ -69,7 +69,7 @@ impl Core {
                 leg.sip.not_before = None;
                 leg.sip.stated = leg.media.next_local().cloned();
                 leg.sip.glare.ours_began();
-                leg.sip.reinvite = Some(sent);
+                leg.sip.reinvite = Some(Box::new(sent));
             }
             // No socket or reserved numbers yet. Their arrival or the timer retries.
             None => {
@@ -261,14 +261,14 @@ impl Core {
     fn acknowledge(&mut self, leg: &mut Leg, response: &Response) {
         let hop = hop_of(self, leg);
         let number = response.cseq.number;
-        if let Some(ack) = leg.sip.last_ack.as_mut().filter(|ack| ack.cseq.number == number) {
-            self.sip.send_ack(ack, &hop);
+        if let Some((_, ack)) = leg.sip.last_ack.as_ref().filter(|(of, _)| *of == number) {
+            self.sip.repeat_ack(ack, &hop);
             return;
         }
         let Some(dialog) = leg.sip.dialog.as_ref() else { return };
         let mut ack = dialog.ack(number, &Default::default(), None);
         self.sip.send_ack(&mut ack, &hop);
-        leg.sip.last_ack = Some(ack);
+        leg.sip.last_ack = Some((number, ack.to_bytes()));
     }
 
     fn take_new_session(

@@ -219,7 +219,7 @@ impl Core {
         match leg.sip.acks.on_2xx(response) {
             TwoXx::New => {}
             TwoXx::Repeated(ack) => {
-                self.sip.send_ack(ack, &hop);
+                self.sip.repeat_ack(ack, &hop);
                 return;
             }
             TwoXx::Ignored => return,
@@ -256,7 +256,7 @@ impl Core {
         take_peer(leg);
         let hop = hop_of(self, leg);
         self.sip.send_ack(&mut ack, &hop);
-        leg.sip.acks.keep(response, ack);
+        leg.sip.acks.keep(response, &ack);
         leg.sip.timer = session_timer::judge_response(response).ok().flatten();
         leg.sip.refreshed = now.instant;
         self.start_session_timer(leg);

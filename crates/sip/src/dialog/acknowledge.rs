@@ -5,6 +5,7 @@ use crate::limits::LIST_VALUES_MAX;
 use crate::message::{Request, Response};
 use crate::text::SipText;
 use crate::transaction::{TimerConfig, later};
+use bytes::Bytes;
 use std::time::{Duration, Instant};
 
 /// Decides when a 2xx to an INVITE is sent again: after T1, then doubling up to T2, for 64*T1, on every
@@ -62,7 +63,7 @@ impl OkRetransmission {
 /// transaction (RFC 6026: 64*T1 after the first 2xx).
 #[derive(Debug, Default)]
 pub struct AckKeeper {
-    acks: Vec<(SipText, Request)>,
+    acks: Vec<(SipText, Bytes)>,
 }
 
 /// What a 2xx is.
@@ -71,7 +72,7 @@ pub enum TwoXx<'a> {
     /// The first of its dialog: make an ACK and keep it with [`AckKeeper::keep`].
     New,
     /// A copy: send this ACK again.
-    Repeated(&'a mut Request),
+    Repeated(&'a Bytes),
     /// More dialogs than any fork can make: ignore it.
     Ignored,
 }
@@ -83,10 +84,10 @@ impl AckKeeper {
     }
 
     /// Looks a 2xx up by its To tag.
-    pub fn on_2xx(&mut self, response: &Response) -> TwoXx<'_> {
+    pub fn on_2xx(&self, response: &Response) -> TwoXx<'_> {
         let tag = response.to_tag().cloned().unwrap_or_default();
         let full = self.is_full();
-        match self.acks.iter_mut().find(|(known, _)| *known == tag) {
+        match self.acks.iter().find(|(known, _)| *known == tag) {
             Some((_, ack)) => TwoXx::Repeated(ack),
             None if full => TwoXx::Ignored,
             None => TwoXx::New,
@@ -94,9 +95,11 @@ impl AckKeeper {
     }
 
     /// Keeps the ACK that was sent (with its Via, so that copies are equal).
-    pub fn keep(&mut self, response: &Response, ack: Request) {
+    pub fn keep(&mut self, response: &Response, ack: &Request) {
         if !self.is_full() {
-            self.acks.push((response.to_tag().cloned().unwrap_or_default(), ack));
+            let tag = response.to_tag().map(SipText::detached).unwrap_or_default();
+            self.acks.reserve_exact(1);
+            self.acks.push((tag, ack.to_bytes()));
         }
     }
 

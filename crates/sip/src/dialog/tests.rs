@@ -309,8 +309,8 @@ fn repeated_2xx_get_the_same_ack() {
     let mut keeper = AckKeeper::new();
     assert!(matches!(keeper.on_2xx(&ok), TwoXx::New));
     let ack = dialog.ack(1, &Headers::new(), None);
-    keeper.keep(&ok, ack.clone());
-    assert!(matches!(keeper.on_2xx(&ok), TwoXx::Repeated(kept) if *kept == ack));
+    keeper.keep(&ok, &ack);
+    assert!(matches!(keeper.on_2xx(&ok), TwoXx::Repeated(kept) if *kept == ack.to_bytes()));
     assert!(matches!(keeper.on_2xx(&fork), TwoXx::New));
 }
 

@@ -1,6 +1,6 @@
 //! [`Request`].
 
-use super::write::{MandatoryFields, write_message};
+use super::write::{MandatoryFields, finish, write_message};
 use super::{CSeq, CallId, HeaderName, Headers, Method, NameAddr, Uri, Via};
 use crate::limits::MAX_FORWARDS_INITIAL;
 use crate::text::SipText;
@@ -92,7 +92,7 @@ impl Request {
             cseq: &self.cseq,
         };
         write_message(&mut out, &fields, &self.headers, &self.body);
-        out.into()
+        finish(out)
     }
 }
 

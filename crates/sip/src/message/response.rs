@@ -1,6 +1,6 @@
 //! [`Response`], and how one is made from its request.
 
-use super::write::{MandatoryFields, write_message};
+use super::write::{MandatoryFields, finish, write_message};
 use super::{CSeq, CallId, HeaderName, Headers, Method, NameAddr, Request, StatusCode, Via};
 use crate::text::SipText;
 use bytes::Bytes;
@@ -105,7 +105,7 @@ impl Response {
             cseq: &self.cseq,
         };
         write_message(&mut out, &fields, &self.headers, &self.body);
-        out.into()
+        finish(out)
     }
 }
 

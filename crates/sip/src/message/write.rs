@@ -1,6 +1,7 @@
 //! Writes a message's headers and body.
 
 use super::{CSeq, CallId, Headers, NameAddr, Via};
+use bytes::Bytes;
 
 /// The fields that every message has.
 pub(super) struct MandatoryFields<'a> {
@@ -44,4 +45,9 @@ pub(super) fn write_message(
     }
     out.extend_from_slice(format!("Content-Length: {}\r\n\r\n", body.len()).as_bytes());
     out.extend_from_slice(body);
+}
+
+/// Gives back the room that writing reserved: transactions keep a message for half a minute.
+pub(super) fn finish(out: Vec<u8>) -> Bytes {
+    out.into_boxed_slice().into()
 }

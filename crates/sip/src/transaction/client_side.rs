@@ -22,7 +22,7 @@ use std::time::Instant;
 /// All client transactions.
 #[derive(Default)]
 pub(super) struct ClientTable {
-    entries: BTreeMap<ClientTx, ClientEntry>,
+    entries: BTreeMap<ClientTx, Box<ClientEntry>>,
     by_key: BTreeMap<ClientKey, ClientTx>,
     by_owner: BTreeSet<(Owner, ClientTx)>,
     by_connection: BTreeSet<(ConnectionId, ClientTx)>,
@@ -35,9 +35,8 @@ struct ClientEntry {
     owner: Owner,
     flow: Flow,
     reconnect: Option<SocketAddr>,
-    /// What ACK and CANCEL are made from.
-    skeleton: Box<Request>,
-    bytes: Bytes,
+    /// `None` after the final response: from then on the transaction only absorbs copies.
+    request: Option<Box<Unanswered>>,
     ack: Option<Bytes>,
     timers: RunningTimers,
     reporting: Reporting,
@@ -45,6 +44,13 @@ struct ClientEntry {
     /// What the gate holds back.
     withheld: Option<Originated>,
     requests_sent: u32,
+}
+
+/// A request that has no final response yet.
+struct Unanswered {
+    /// What ACK and CANCEL are made from.
+    skeleton: Request,
+    bytes: Bytes,
 }
 
 enum Machine {
@@ -108,10 +114,10 @@ impl ClientTable {
         if let Some(connection) = entry.flow.connection {
             self.by_connection.insert((connection, tx));
         }
-        self.entries.insert(tx, entry);
+        self.entries.insert(tx, Box::new(entry));
     }
 
-    fn remove(&mut self, tx: ClientTx) -> Option<ClientEntry> {
+    fn remove(&mut self, tx: ClientTx) -> Option<Box<ClientEntry>> {
         let entry = self.entries.remove(&tx)?;
         self.by_key.remove(&entry.key);
         self.by_owner.remove(&(entry.owner, tx));
@@ -225,16 +231,21 @@ impl TransactionLayer {
     }
 
     /// Sends an ACK for a 2xx (RFC 3261 section 13.2.2.4), which has no transaction. An ACK without Via
-    /// gets one; keep the request and send it again for each repeated 2xx.
+    /// gets one; keep its bytes for [`TransactionLayer::repeat_ack`].
     pub fn send_ack(&mut self, ack: &mut Request, hop: &Hop) -> Sent {
         if ack.vias.is_empty() {
             ack.vias.push(hop.via(&mut self.prng));
         }
+        self.repeat_ack(&ack.to_bytes(), hop)
+    }
+
+    /// Sends an ACK again, for a repeated 2xx.
+    pub fn repeat_ack(&mut self, ack: &Bytes, hop: &Hop) -> Sent {
         if self.gate == Gate::Held {
             self.counters.withheld += 1;
             return Sent::Withheld;
         }
-        let (flow, bytes) = (hop.flow, ack.to_bytes());
+        let (flow, bytes) = (hop.flow, ack.clone());
         self.transmit(Transmit { flow, reconnect: hop.reconnect, bytes, transaction: None });
         Sent::Yes
     }
@@ -275,6 +286,11 @@ impl TransactionLayer {
         );
         self.run_client(now, tx, actions, Some((response, *source)));
         self.send_wanted_cancel(now, tx);
+        if class != ResponseClass::Provisional
+            && let Some(entry) = self.clients.entries.get_mut(&tx)
+        {
+            entry.request = None;
+        }
     }
 
     pub(super) fn client_timer(&mut self, now: Instant, tx: ClientTx, timer: Timer, key: TimerKey) {
@@ -374,8 +390,10 @@ impl TransactionLayer {
             owner: new.owner,
             flow: new.flow,
             reconnect: new.reconnect,
-            skeleton: Box::new(new.request.skeleton()),
-            bytes: new.bytes,
+            request: Some(Box::new(Unanswered {
+                skeleton: new.request.skeleton(),
+                bytes: new.bytes,
+            })),
             ack: None,
             timers: RunningTimers::default(),
             reporting: new.reporting,
@@ -484,7 +502,7 @@ impl TransactionLayer {
             Originated::Request => {
                 entry.requests_sent += 1;
                 self.counters.requests_resent += u64::from(entry.requests_sent > 1);
-                Some(entry.bytes.clone())
+                entry.request.as_ref().map(|request| request.bytes.clone())
             }
         };
         let (flow, reconnect) = (entry.flow, entry.reconnect);
@@ -497,8 +515,8 @@ impl TransactionLayer {
     /// Makes the ACK from the first failure; repeated ones get the same.
     fn make_ack(&mut self, tx: ClientTx, response: Option<&Response>) {
         let Some(entry) = self.clients.entries.get_mut(&tx) else { return };
-        if let (None, Some(response)) = (&entry.ack, response) {
-            entry.ack = Some(ack_for_failure(&entry.skeleton, response).to_bytes());
+        if let (Some(request), Some(response)) = (&entry.request, response) {
+            entry.ack = Some(ack_for_failure(&request.skeleton, response).to_bytes());
         }
     }
 
@@ -518,11 +536,12 @@ impl TransactionLayer {
     fn send_cancel(&mut self, now: Instant, tx: ClientTx, reasons: &[Reason]) {
         let Some(entry) = self.clients.entries.get_mut(&tx) else { return };
         let Machine::Invite(machine) = &mut entry.machine else { return };
-        if entry.cancel == CancelState::Sent {
+        let Some(request) = entry.request.as_ref().filter(|_| entry.cancel != CancelState::Sent)
+        else {
             return;
-        }
+        };
         entry.cancel = CancelState::Sent;
-        let cancel = build_cancel(&entry.skeleton, reasons);
+        let cancel = build_cancel(&request.skeleton, reasons);
         let (hop, owner) = (Hop::from_flow(entry.flow), entry.owner);
         let actions = machine.step(invite_client::Input::CancelSent, &self.config.timers);
         self.run_client(now, tx, actions, None);

@@ -39,6 +39,11 @@ impl ServerKey {
         })
     }
 
+    /// A copy that does not keep the whole message in memory.
+    pub(crate) fn detached(&self) -> Self {
+        Self { branch: self.branch.detached(), host: self.host.detached(), ..self.clone() }
+    }
+
     /// The same branch with the smallest method: where a search for a CANCEL's target starts.
     pub(crate) fn first_of_branch(&self) -> Self {
         Self { method: Method::Invite, ..self.clone() }
@@ -72,8 +77,8 @@ impl MergeKey {
             return None;
         }
         Some(Self {
-            call_id: request.call_id.clone(),
-            from_tag: request.from_tag()?.clone(),
+            call_id: request.call_id.detached(),
+            from_tag: request.from_tag()?.detached(),
             cseq: request.cseq.number,
             method: request.method.clone(),
         })

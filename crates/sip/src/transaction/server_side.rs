@@ -18,7 +18,7 @@ use std::time::Instant;
 /// All server transactions.
 #[derive(Default)]
 pub(super) struct ServerTable {
-    entries: BTreeMap<ServerTx, ServerEntry>,
+    entries: BTreeMap<ServerTx, Box<ServerEntry>>,
     by_key: BTreeMap<ServerKey, ServerTx>,
     by_request: BTreeMap<MergeKey, ServerTx>,
     by_owner: BTreeSet<(Owner, ServerTx)>,
@@ -30,10 +30,10 @@ struct ServerEntry {
     merge_key: Option<MergeKey>,
     owner: Option<Owner>,
     route: ReplyRoute,
-    /// What responses of the layer are made from.
-    skeleton: Box<Request>,
+    /// What responses of the layer are made from; `None` after the final one.
+    skeleton: Option<Box<Request>>,
     to_tag: SipText,
-    /// The core's last response.
+    /// The core's last response, while a copy of the request may ask for it.
     response: Option<Bytes>,
     timers: RunningTimers,
     reporting: Reporting,
@@ -62,10 +62,10 @@ impl ServerTable {
         if let Some(key) = &entry.merge_key {
             self.by_request.insert(key.clone(), tx);
         }
-        self.entries.insert(tx, entry);
+        self.entries.insert(tx, Box::new(entry));
     }
 
-    fn remove(&mut self, tx: ServerTx) -> Option<ServerEntry> {
+    fn remove(&mut self, tx: ServerTx) -> Option<Box<ServerEntry>> {
         let entry = self.entries.remove(&tx)?;
         self.by_key.remove(&entry.key);
         if let Some(key) = &entry.merge_key {
@@ -110,21 +110,32 @@ impl TransactionLayer {
             return Err(RespondError::AlreadyAnswered);
         }
         entry.response = Some(response.to_bytes());
+        if class != ResponseClass::Provisional {
+            entry.skeleton = None;
+        }
         self.run_server(now, server_tx, actions);
+        // The core repeats this one by itself (RFC 6026 section 7.1).
+        if class == ResponseClass::Success
+            && let Some(entry) = self.servers.entries.get_mut(&server_tx)
+            && matches!(entry.machine, Machine::Invite(_))
+        {
+            entry.response = None;
+        }
         Ok(())
     }
 
     /// A response to a request of the core's, with the layer's tag, ready to be completed.
     ///
     /// # Errors
-    /// [`RespondError::Unknown`].
+    /// [`RespondError`].
     pub fn response_for(
         &self,
         server_tx: ServerTx,
         status: StatusCode,
     ) -> Result<Response, RespondError> {
         let entry = self.servers.entries.get(&server_tx).ok_or(RespondError::Unknown)?;
-        Ok(Response::to_request(&entry.skeleton, status, &entry.to_tag))
+        let skeleton = entry.skeleton.as_ref().ok_or(RespondError::AlreadyAnswered)?;
+        Ok(Response::to_request(skeleton, status, &entry.to_tag))
     }
 
     /// Where the answers to a request go.
@@ -165,7 +176,7 @@ impl TransactionLayer {
             return Err(RespondError::Unknown);
         }
         let (machine, actions) = InviteServer::adopt(reliability(&route.flow), &self.config.timers);
-        let tx = self.insert_server(Machine::Invite(machine), key, invite, route, to_tag);
+        let tx = self.insert_server(Machine::Invite(machine), &key, invite, route, &to_tag);
         self.own_server_transaction(tx, owner);
         self.run_server(now, tx, actions);
         Ok(tx)
@@ -262,7 +273,7 @@ impl TransactionLayer {
             let (machine, actions) = Server::start(reliability, &config);
             (Machine::Other(machine), actions)
         };
-        let tx = self.insert_server(machine, key, &request, route, to_tag.clone());
+        let tx = self.insert_server(machine, &key, &request, route, &to_tag);
         self.run_server(now, tx, actions);
         if merged {
             // 8.2.2.2: the same request came by another way before.
@@ -313,8 +324,7 @@ impl TransactionLayer {
     fn answer_quietly(&mut self, now: Instant, tx: ServerTx, status: StatusCode) {
         let Some(entry) = self.servers.entries.get_mut(&tx) else { return };
         entry.reporting = Reporting::Quiet;
-        let response = Response::to_request(&entry.skeleton, status, &entry.to_tag);
-        let answered = self.respond(now, tx, &response);
+        let answered = self.response_for(tx, status).and_then(|it| self.respond(now, tx, &it));
         debug_assert_eq!(answered, Ok(()), "a new transaction takes its first response");
     }
 
@@ -365,20 +375,20 @@ impl TransactionLayer {
     fn insert_server(
         &mut self,
         machine: Machine,
-        key: ServerKey,
+        key: &ServerKey,
         request: &Request,
         route: ReplyRoute,
-        to_tag: SipText,
+        to_tag: &SipText,
     ) -> ServerTx {
         let tx = self.next_server_id();
         let entry = ServerEntry {
             machine,
-            key,
+            key: key.detached(),
             merge_key: None,
             owner: None,
             route,
-            skeleton: Box::new(request.skeleton()),
-            to_tag,
+            skeleton: Some(Box::new(request.skeleton())),
+            to_tag: to_tag.detached(),
             response: None,
             timers: RunningTimers::default(),
             reporting: Reporting::ToCore,
@@ -440,7 +450,7 @@ impl TransactionLayer {
 
     fn send_trying(&mut self, tx: ServerTx) {
         let Some(entry) = self.servers.entries.get(&tx) else { return };
-        let trying = Response::to_request(&entry.skeleton, StatusCode::TRYING, &entry.to_tag);
+        let Ok(trying) = self.response_for(tx, StatusCode::TRYING) else { return };
         let id = Some(TransactionId::Server(tx));
         let transmit = Transmit::reply(&entry.route, trying.to_bytes(), id);
         self.transmit(transmit);
