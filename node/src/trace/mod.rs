@@ -69,6 +69,10 @@ impl LegTrace {
             self.steps.remove(STEPS_MAX / 2);
             self.left_out = self.left_out.saturating_add(1);
         }
+        // Most traces have about ten steps, and doubling would leave a third of their memory unused.
+        if self.steps.len() == self.steps.capacity() {
+            self.steps.reserve_exact(2);
+        }
         self.steps.push(Step { utc_us: utc_us(), what });
     }
 
