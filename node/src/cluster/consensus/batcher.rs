@@ -1,7 +1,7 @@
 //! Batches commands into log entries on the leader. All waiting commands share one entry, and each gets its own reply.
 //!
-//! There is no fixed delay. While there is capacity in flight, a command leaves as soon as no other task is about to
-//! write; otherwise commands accumulate.
+//! While there is capacity in flight, a command leaves as soon as no other task is about to write; otherwise commands
+//! accumulate. Only the routine commands of many calls wait for company (see `pace`).
 
 use std::{sync::Arc, time::Duration};
 
@@ -16,8 +16,12 @@ use tandem_cluster::{
     ids::{Epoch, GroupId, NodeId},
 };
 use tandem_raft_store::{EntryData, StoreHandle, TypeConfig};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
+use tokio::{
+    sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot},
+    time::Instant,
+};
 
+use super::pace::{Pace, may_wait};
 use crate::cluster::{
     liveness::LeaseTable,
     replica::{Clock, Raft, Replica},
@@ -78,6 +82,8 @@ pub struct Batcher {
     queue: mpsc::Sender<Waiting>,
     /// What may wait, in KiB.
     memory: Arc<Semaphore>,
+    /// Ends the wait for company.
+    urgent: Arc<Notify>,
 }
 
 impl Batcher {
@@ -93,10 +99,10 @@ impl Batcher {
         round_trips: RoundTrips,
     ) -> Self {
         let (queue, waiting) = mpsc::channel(WAITING_MAX);
-        tokio::spawn(
-            EntryWriter { raft, clock, store, lease_table, silence_max, round_trips }.run(waiting),
-        );
-        Self { queue, memory: Arc::new(Semaphore::new(WAITING_KIB_MAX as usize)) }
+        let urgent = Arc::new(Notify::new());
+        let writer = EntryWriter { raft, clock, store, lease_table, silence_max, round_trips };
+        tokio::spawn(writer.run(waiting, Arc::clone(&urgent)));
+        Self { queue, memory: Arc::new(Semaphore::new(WAITING_KIB_MAX as usize)), urgent }
     }
 
     /// Puts commands (one [`Room::of_group`] of [`GROUP_MAX`]) into the log and waits for their outcomes.
@@ -111,12 +117,16 @@ impl Batcher {
         let memory = Arc::clone(&self.memory).try_acquire_many_owned(kib);
         let memory = memory.map_err(|_| NotCommitted::Overloaded)?;
         let (reply, outcomes) = oneshot::channel();
+        let is_urgent = !envelopes.iter().all(|envelope| may_wait(&envelope.command));
         self.queue.try_send(Waiting { envelopes, reply, _memory: memory }).map_err(|error| {
             match error {
                 mpsc::error::TrySendError::Full(_) => NotCommitted::Overloaded,
                 mpsc::error::TrySendError::Closed(_) => NotCommitted::Stopped,
             }
         })?;
+        if is_urgent {
+            self.urgent.notify_one();
+        }
         outcomes.await.unwrap_or(Err(NotCommitted::Unknown))
     }
 }
@@ -132,21 +142,28 @@ struct EntryWriter {
 }
 
 impl EntryWriter {
-    async fn run(self, mut waiting: mpsc::Receiver<Waiting>) {
+    async fn run(self, mut waiting: mpsc::Receiver<Waiting>, urgent: Arc<Notify>) {
+        let mut pace = Pace::new(Instant::now());
         let in_flight = Arc::new(Semaphore::new(ENTRIES_IN_FLIGHT as usize));
         let mut left = None;
         loop {
             let first = match left.take() {
                 Some(first) => first,
-                None => match waiting.recv().await {
-                    Some(first) => first,
-                    None => return,
-                },
+                None => {
+                    let Some(first) = waiting.recv().await else { return };
+                    let wait = pace.wait(Instant::now());
+                    if !wait.is_zero() {
+                        // Either end of the wait is as good as the other.
+                        tokio::time::timeout(wait, urgent.notified()).await.ok();
+                    }
+                    first
+                }
             };
             let room = self.room(&in_flight).await;
             others_write(&waiting).await;
             let (groups, over) = gather(first, &mut waiting);
             left = over;
+            pace.count_entry(Instant::now());
             match room {
                 Ok(permit) => self.propose(groups, permit).await,
                 Err(error) => refuse(groups, error),

@@ -1,0 +1,78 @@
+//! Lets the routine commands of calls share log entries when there are many.
+//!
+//! An entry costs every node a sync and several wake-ups, whatever it holds. A quiet cluster writes each command at
+//! once. A busy one lets them wait for the next entry, which no caller can hear.
+
+use std::time::Duration;
+
+use tandem_cluster::command::Command;
+use tokio::time::Instant;
+
+/// The longest wait of a call's routine command for others to share its log entry.
+const SHARE: Duration = Duration::from_millis(20);
+/// Entries that may follow each other at once after a quiet time: those of several whole calls.
+const BURST: u32 = 16;
+
+/// Whether a command may wait. Takeovers, deadlines and what people ask for never do, and take the others along.
+pub(super) const fn may_wait(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::AdmitCall(_)
+            | Command::AdmitTrunkCall(_)
+            | Command::LegRinging(_)
+            | Command::LegAnswered(_)
+            | Command::LegReport(_)
+            | Command::LegEnded(_)
+    )
+}
+
+/// Counts recent entries.
+#[derive(Debug)]
+pub(super) struct Pace {
+    /// When a whole burst is allowed again.
+    rested: Instant,
+}
+
+impl Pace {
+    pub(super) const fn new(now: Instant) -> Self {
+        Self { rested: now }
+    }
+
+    /// How long commands that may wait do so.
+    pub(super) fn wait(&self, now: Instant) -> Duration {
+        self.rested.duration_since(now).saturating_sub(SHARE * BURST)
+    }
+
+    pub(super) fn count_entry(&mut self, now: Instant) {
+        self.rested = (self.rested.max(now) + SHARE).min(now + SHARE * (BURST + 1));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: nothing waits in a quiet cluster, a busy one makes one entry per interval, and no flood of other entries
+    // makes the wait longer than that.
+    #[test]
+    fn only_a_busy_log_makes_commands_wait() {
+        let mut now = Instant::now();
+        let mut pace = Pace::new(now);
+        for _ in 0..=BURST {
+            assert_eq!(pace.wait(now), Duration::ZERO);
+            pace.count_entry(now);
+        }
+        for _ in 0..100 {
+            assert_eq!(pace.wait(now), SHARE);
+            now += SHARE;
+            pace.count_entry(now);
+        }
+        (0..10_000).for_each(|_| pace.count_entry(now));
+        assert_eq!(pace.wait(now), SHARE);
+        for _ in 0..100 {
+            now += SHARE;
+            assert_eq!(pace.wait(now), Duration::ZERO);
+            pace.count_entry(now);
+        }
+    }
+}
