@@ -191,6 +191,16 @@ impl Db {
         }
     }
 
+    /// What the write buffers of all families hold now.
+    pub(crate) fn write_buffer_bytes(&self) -> Result<u64, StoreError> {
+        self.with(|db| {
+            let of =
+                |name| db.property_int_value_cf(family(db, name), "rocksdb.size-all-mem-tables");
+            // The property exists for every family.
+            Ok(FAMILIES.into_iter().filter_map(|name| of(name).ok().flatten()).sum())
+        })
+    }
+
     /// Ends the wait of whoever writes. A writer who is ahead of the flushes waits inside RocksDB, and if a
     /// full disk keeps it from flushing, it waits until there is space: for ever, and deaf to our
     /// own stop. For a store that has stopped: no flush begins after this.

@@ -17,6 +17,7 @@ use crate::format::snapshot::SnapshotInfo;
 use crate::halt::Halt;
 use crate::limits::HISTORY_PAGE_ROWS;
 use crate::live::Live;
+use crate::log_view::LogView;
 use crate::machine::{Machine, Row};
 use crate::mark::Marker;
 use crate::queue::{Op, Queue};
@@ -32,6 +33,7 @@ pub(crate) struct HandleParts<M> {
     pub(crate) keys: Keys,
     pub(crate) identity: Identity,
     pub(crate) live: Arc<Live<M>>,
+    pub(crate) view: Arc<LogView>,
     pub(crate) queue: Queue,
     pub(crate) marker: Arc<Marker>,
     pub(crate) counters: Arc<CounterCells>,
@@ -92,6 +94,14 @@ impl<M: Machine> StoreHandle<M> {
     pub fn counters(&self) -> Counters {
         let parts = &self.parts;
         parts.counters.read(parts.queue.bytes_waiting(), parts.marker.writes())
+    }
+
+    /// Memory of the write buffers and of the newest log entries. [`crate::Options::memory_bytes`] bounds it.
+    ///
+    /// # Errors
+    /// [`StoreError`] if the store is closed.
+    pub fn buffer_bytes(&self) -> Result<u64, StoreError> {
+        Ok(self.parts.db.write_buffer_bytes()? + self.parts.view.cached_bytes() as u64)
     }
 
     /// Why the store stopped, if it did.

@@ -178,6 +178,10 @@ impl LogView {
         (inner.purged, inner.last)
     }
 
+    pub(crate) fn cached_bytes(&self) -> usize {
+        self.inner.lock().cached_bytes
+    }
+
     pub(crate) fn vote(&self) -> Option<Vote> {
         self.inner.lock().vote
     }

@@ -5,15 +5,17 @@
 //! them (see `held_rows`). What any crash leaves keeps two promises: a purge is never on disk without the
 //! rows that it relies on, and a row never without the log entry that made it.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::mpsc;
+use std::time::Duration;
 
+use parking_lot::{Condvar, Mutex};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 use crate::error::StoreError;
 use crate::format::records::StateRecord;
 use crate::halt::Halt;
-use crate::limits::{QUEUE_BYTES, QUEUE_OP_BYTES};
+use crate::limits::{GROUP_BYTES, GROUP_OPS, QUEUE_BYTES, QUEUE_OP_BYTES, ROW_BATCH_BYTES};
 use crate::machine::{Row, RowChange};
 use crate::types::{Entry, IoFlushed, LogId, StoredMembership, Vote};
 
@@ -91,30 +93,95 @@ impl Room {
     }
 }
 
-/// An operation with its room.
-pub(crate) struct Queued {
-    op: Op,
-    room: Room,
+/// What both sides share.
+#[derive(Default)]
+struct Line {
+    waiting: Mutex<Waiting>,
+    bell: Condvar,
 }
 
-impl Queued {
-    pub(crate) fn into_parts(self) -> (Op, Room) {
-        (self.op, self.room)
+#[derive(Default)]
+struct Waiting {
+    ops: VecDeque<(Op, Room)>,
+    /// Of the operations that rang no bell.
+    quiet_bytes: usize,
+    /// The writer sleeps without a time limit.
+    is_idle: bool,
+    /// One side has gone.
+    is_closed: bool,
+}
+
+/// Closes the line when the last of the senders goes.
+struct Senders(Arc<Line>);
+
+impl Drop for Senders {
+    fn drop(&mut self) {
+        self.0.waiting.lock().is_closed = true;
+        self.0.bell.notify_one();
+    }
+}
+
+/// The writer's side.
+pub(crate) struct Receiver(Arc<Line>);
+
+impl Receiver {
+    /// Takes what waits, up to the limits of a group; waits `rest` at most if there is nothing. The room in the queue
+    /// is given back when the second part is dropped. `None` when every sender is gone.
+    pub(crate) fn take_group(&self, rest: Option<Duration>) -> Option<(Vec<Op>, Vec<Room>)> {
+        let mut waiting = self.0.waiting.lock();
+        if waiting.ops.is_empty() {
+            if waiting.is_closed {
+                return None;
+            }
+            waiting.is_idle = rest.is_none();
+            match rest {
+                Some(rest) => _ = self.0.bell.wait_for(&mut waiting, rest),
+                None => self.0.bell.wait(&mut waiting),
+            }
+            waiting.is_idle = false;
+        }
+        waiting.quiet_bytes = 0;
+        let (mut ops, mut rooms, mut bytes) = (Vec::new(), Vec::new(), 0);
+        while ops.len() < GROUP_OPS
+            && bytes < GROUP_BYTES
+            && let Some((op, room)) = waiting.ops.pop_front()
+        {
+            bytes += room.bytes();
+            ops.push(op);
+            rooms.push(room);
+        }
+        Some((ops, rooms))
+    }
+}
+
+impl Drop for Receiver {
+    fn drop(&mut self) {
+        let mut waiting = self.0.waiting.lock();
+        waiting.is_closed = true;
+        let unheard = std::mem::take(&mut waiting.ops);
+        drop(waiting);
+        drop(unheard);
     }
 }
 
 /// The sending side.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub(crate) struct Queue {
-    sender: mpsc::Sender<Queued>,
+    senders: Arc<Senders>,
     room: Arc<Semaphore>,
     halt: Arc<Halt>,
 }
 
+impl std::fmt::Debug for Queue {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Queue").field("bytes", &self.bytes_waiting()).finish_non_exhaustive()
+    }
+}
+
 impl Queue {
-    pub(crate) fn new(room: Arc<Semaphore>, halt: Arc<Halt>) -> (Self, mpsc::Receiver<Queued>) {
-        let (sender, receiver) = mpsc::channel();
-        (Self { sender, room, halt }, receiver)
+    pub(crate) fn new(room: Arc<Semaphore>, halt: Arc<Halt>) -> (Self, Receiver) {
+        let line = Arc::new(Line::default());
+        (Self { senders: Arc::new(Senders(Arc::clone(&line))), room, halt }, Receiver(line))
     }
 
     /// Queues an operation of about `bytes`, after waiting for room.
@@ -133,9 +200,24 @@ impl Queue {
         Ok(Room(Some(room.map_err(|_| self.halt.closed())?)))
     }
 
-    /// Queues an operation in room that was reserved for it.
+    /// Queues an operation in room that was reserved for it. Nobody waits for rows or the commit position, so they
+    /// do not wake a writer that will wake up by itself: they travel with the next append.
     pub(crate) fn send(&self, room: Room, op: Op) -> Result<(), StoreError> {
-        self.sender.send(Queued { op, room }).map_err(|_| self.halt.closed())
+        let line = &self.senders.0;
+        let mut waiting = line.waiting.lock();
+        if waiting.is_closed {
+            return Err(self.halt.closed());
+        }
+        waiting.quiet_bytes += room.bytes();
+        let can_wait = matches!(op, Op::Committed { .. } | Op::Rows(_))
+            && !waiting.is_idle
+            && waiting.quiet_bytes < ROW_BATCH_BYTES;
+        waiting.ops.push_back((op, room));
+        drop(waiting);
+        if !can_wait {
+            line.bell.notify_one();
+        }
+        Ok(())
     }
 
     /// Queues an operation that says when it is done, and waits for that.

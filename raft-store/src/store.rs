@@ -3,7 +3,6 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::mpsc::Receiver;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
@@ -32,7 +31,7 @@ use crate::machine::{ApplyObserver, Machine};
 use crate::manifest;
 use crate::mark::{self, MarkFound, Marker};
 use crate::options::{Options, Start};
-use crate::queue::{Queue, Queued};
+use crate::queue::{Queue, Receiver};
 use crate::recovery::{RecoveryReport, TORN_TAIL};
 use crate::snapshot::build::BuildParts;
 use crate::snapshot::shelf::Shelf;
@@ -317,6 +316,7 @@ fn open_existing<M: Machine>(
         keys: shared.keys,
         identity,
         live: Arc::clone(&live),
+        view: Arc::clone(&shared.view),
         queue: queue.clone(),
         marker: Arc::clone(&shared.marker),
         counters: Arc::clone(&shared.counters),
@@ -375,7 +375,7 @@ impl Shared {
 fn start_threads(
     shared: &Shared,
     writer: Writer,
-    queue: Receiver<Queued>,
+    queue: Receiver,
     dir: DataDir,
     mark_interval: Duration,
 ) -> Result<JoinHandle<()>, OpenError> {

@@ -15,7 +15,6 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, RecvTimeoutError};
 
 use rocksdb::{DB, WriteBatch, WriteOptions};
 
@@ -31,11 +30,11 @@ use crate::format::records::{
 use crate::halt::Halt;
 use crate::held_rows::{HeldRows, may_overtake_rows};
 use crate::hooks::{CrashPoint, Hooks, Planted};
-use crate::limits::{GROUP_BYTES, GROUP_OPS, ROW_KEY_BYTES, ROW_VALUE_BYTES};
+use crate::limits::{GROUP_BYTES, ROW_KEY_BYTES, ROW_VALUE_BYTES};
 use crate::log_view::LogView;
 use crate::machine::{Row, RowChange};
 use crate::mark::Marker;
-use crate::queue::{Done, Op, Queued, Room, RowBatch};
+use crate::queue::{Done, Op, Receiver, RowBatch};
 use crate::types::{Entry, IoFlushed, LogId, StoredMembership, Vote};
 
 /// What the writer shares with the rest of the store.
@@ -92,19 +91,9 @@ impl Writer {
 
     /// Works until a stop is queued or every sender is gone, and then leaves everything synced and
     /// marked.
-    pub(crate) fn run(mut self, queue: &Receiver<Queued>) {
-        loop {
-            let rest = self.held.as_ref().map(HeldRows::rest);
-            let next = match rest {
-                Some(rest) => queue.recv_timeout(rest),
-                None => queue.recv().map_err(RecvTimeoutError::from),
-            };
-            let (ops, room) = match next {
-                Ok(first) => take_group(first, queue),
-                // The group that has nothing but the held rows.
-                Err(RecvTimeoutError::Timeout) => (Vec::new(), Vec::new()),
-                Err(RecvTimeoutError::Disconnected) => break,
-            };
+    pub(crate) fn run(mut self, queue: &Receiver) {
+        // A group may have nothing but the held rows.
+        while let Some((ops, room)) = queue.take_group(self.held.as_ref().map(HeldRows::rest)) {
             let stopped = self.do_group(ops);
             drop(room);
             if stopped {
@@ -510,24 +499,6 @@ impl Group {
             }
         }
     }
-}
-
-/// Takes what waits, up to the limits of a group. The room in the queue is given back when the
-/// second part is dropped, after the group is done.
-fn take_group(first: Queued, queue: &Receiver<Queued>) -> (Vec<Op>, Vec<Room>) {
-    let mut ops = Vec::new();
-    let mut room = Vec::new();
-    let mut bytes = 0;
-    let mut next = Some(first);
-    while let Some(queued) = next {
-        let (op, permit) = queued.into_parts();
-        bytes += permit.bytes();
-        ops.push(op);
-        room.push(permit);
-        let full = ops.len() >= GROUP_OPS || bytes >= GROUP_BYTES;
-        next = if full { None } else { queue.try_recv().ok() };
-    }
-    (ops, room)
 }
 
 fn report(waiters: Vec<Waiter>, result: &Result<(), StoreError>) {

@@ -117,6 +117,9 @@ fn disk(core: &Core, page: &mut Page) {
     page.number(&m::DISK_SYNCS, &[], counters.syncs);
     page.number(&m::DISK_WRITTEN, &[], counters.entry_bytes);
     page.number(&m::DISK_QUEUED, &[], counters.queue_bytes);
+    if let Ok(bytes) = core.store.buffer_bytes() {
+        page.number(&m::DISK_BUFFERS, &[], bytes);
+    }
     let fitness = core.health.of(core.member.node).unwrap_or_default();
     page.micros(&m::DISK_SYNC, &[], micros(fitness.sync).max(counters.sync_us_pending));
     if let Some(room) = fitness.room {

@@ -1,6 +1,10 @@
 //! Three sites with one queue and its agents.
 
-use std::path::Path;
+use std::{
+    io::{Read, Write},
+    net::TcpStream,
+    path::Path,
+};
 
 use anyhow::{Context, Result};
 use futures_util::future::try_join_all;
@@ -62,6 +66,20 @@ impl Center {
 
     pub(crate) async fn log_entries(&self) -> Result<u64> {
         Ok(self.cluster.api(self.cluster.leader().await?)?.status().await?.last_log_index)
+    }
+
+    /// Memory of all nodes' stores that is bounded, and fills with any work.
+    pub(crate) fn buffer_bytes(&self) -> Result<f64> {
+        let of = |site| {
+            let mut stream = TcpStream::connect(self.cluster.metrics(site))?;
+            stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n")?;
+            let mut page = String::new();
+            stream.read_to_string(&mut page)?;
+            let line = page.lines().find(|line| line.starts_with("tandem_disk_buffer_bytes"));
+            let (_, bytes) = line.and_then(|it| it.rsplit_once(' ')).context("no such metric")?;
+            Ok(bytes.parse::<f64>()?)
+        };
+        (0..SITES).map(of).sum()
     }
 
     /// Callers who talk to an agent now.

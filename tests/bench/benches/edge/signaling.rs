@@ -83,8 +83,8 @@ pub(crate) async fn at_once(report: &mut Report, setup: &Setup) -> Result<()> {
     let length = Duration::from_secs((calls / setup.calls_per_second()) as u64) + TOGETHER;
     let running = Calls::start(dir.path(), setup, servers(&center), each, length).await?;
     // The first calls also fill caches and pools.
-    let mut readings = [(calls / 4, 0.0), (calls, 0.0)];
-    for (connected, bytes) in &mut readings {
+    let mut readings = [(calls / 4, 0.0, 0.0), (calls, 0.0, 0.0)];
+    for (connected, bytes, buffers) in &mut readings {
         let wanted = *connected;
         until(&format!("{wanted} callers talk to agents"), async || {
             *connected = center.connected().await?;
@@ -93,14 +93,19 @@ pub(crate) async fn at_once(report: &mut Report, setup: &Setup) -> Result<()> {
         .await
         .with_context(|| format!("{connected} talk now"))?;
         *bytes = process::memory(&nodes)?;
+        *buffers = center.buffer_bytes()?;
     }
     running.until_done().await?;
-    let [(few, before), (all, after)] = readings;
-    let each = (after - before) / (2 * (all - few)) as f64;
+    let [(few, before, buffers_before), (all, after, buffers_after)] = readings;
+    let dialogs = (2 * (all - few)) as f64;
+    let (grown, buffers) = ((after - before) / dialogs, (buffers_after - buffers_before) / dialogs);
+    let each = grown - buffers;
     report.say(&format!(
-        "No call failed. For each further dialog the three nodes together grew by {} bytes: its owner's part, three \
-         replicas of its rows, and its share of the log in memory.",
-        number(each)
+        "No call failed. For each further dialog the three nodes together grew by {} bytes. {} of them went into the \
+         stores' buffers, which are bounded. The rest is the owner's part, with its transactions and trace, and three \
+         replicas of the rows.",
+        number(grown),
+        number(buffers)
     ));
     report.judge(
         "memory of a dialog, on all nodes",
