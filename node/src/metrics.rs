@@ -113,7 +113,7 @@ declare!(DISK, "Disk and backups", Process {
     DISK_SYNCS: Counter "tandem_disk_syncs_total" [] "Syncs of the log. Entries for each sync = entries / syncs.";
     DISK_WRITTEN: Counter "tandem_disk_log_written_bytes_total" [] "Bytes of the entries written to the log.";
     DISK_QUEUED: Gauge "tandem_disk_queued_bytes" [] "Bytes that wait to be written.";
-    DISK_BUFFERS: Gauge "tandem_disk_buffer_bytes" [] "Memory of the store's write buffers and of the newest log entries; at most 36 MiB.";
+    DISK_BUFFERS: Gauge "tandem_disk_buffer_bytes" [] "Memory of the store's write buffers and of the newest log entries; about 36 MiB at most.";
     DISK_FREE: Gauge "tandem_disk_free_bytes" [] "What the node may still write under its data directory.";
     DISK_SIZE: Gauge "tandem_disk_size_bytes" [] "The size of that file system.";
     BACKUP_INTERVAL: Gauge "tandem_backup_interval_seconds" [] "The setting every_hours; absent without scheduled backups, as the next two.";
