@@ -291,7 +291,7 @@ impl LocalCluster {
     }
 
     /// Waits until these nodes are up in the replicated state, as the first of them that answers
-    /// sees it, linearizably.
+    /// sees it, linearizably, and hold their leases.
     ///
     /// # Errors
     /// When it takes too long.
@@ -306,7 +306,19 @@ impl LocalCluster {
             }
             Ok(false)
         })
-        .await
+        .await?;
+        // A node learns of its registration a moment after the log has it, and answers 503 until then.
+        for (index, id) in nodes.iter().zip(ids) {
+            self.until("the node holds its lease", async || {
+                let Ok(status) = self.api(*index)?.status_local().await else { return Ok(true) };
+                let own = status.nodes.iter().find(|node| node.id == id);
+                Ok(own.is_some_and(|node| {
+                    node.life == "up" && !["no-lease", "not-up"].contains(&&*node.takes_calls_why)
+                }))
+            })
+            .await?;
+        }
+        Ok(())
     }
 
     /// Waits until something holds.
