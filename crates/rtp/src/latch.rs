@@ -149,15 +149,6 @@ impl SourceLatch {
         SourceVerdict::Accepted
     }
 
-    /// The one address whose packets the RTP port needs for now: every other would be refused. It ends well before
-    /// another source may take over.
-    pub fn sole_source(&self, now: MonotonicTime) -> Option<SocketAddr> {
-        let heard = self.heard.filter(|heard| heard.from == self.remote.rtp && !heard.is_left)?;
-        let is_speaking = now.micros_since(heard.last) < SOURCE_SILENT_US / 2;
-        // RTCP may come from any of the peer's ports.
-        (is_speaking && !self.is_mux()).then_some(heard.from)
-    }
-
     /// Where RTP goes.
     pub fn rtp_target(&self) -> SocketAddr {
         self.outer.unwrap_or(self.remote.rtp)
@@ -216,30 +207,6 @@ mod tests {
     /// Of a phone whose signalling comes from there.
     fn signalled_from(from: &str) -> Origins {
         Origins { signalling: Some(address(from).ip()), ..Origins::none() }
-    }
-
-    // Goal: a source is the sole one only while the latch would refuse all others.
-    #[test]
-    fn the_sole_source() {
-        let heard = |remote, from| {
-            let mut latch = SourceLatch::new(remote, signalled_from(NAT));
-            assert_eq!(latch.sole_source(ms(0)), None, "nobody is heard yet");
-            assert_eq!(latch.judge_rtp(ms(0), address(from), Expected), Accepted);
-            latch
-        };
-        let mut latch = heard(phone(), PHONE);
-        assert_eq!(latch.sole_source(ms(SILENT_MS / 2 - 1)), Some(address(PHONE)));
-        for other in [PHONE_OTHER_PORT, NAT, STRANGER] {
-            assert_eq!(latch.judge_rtp(ms(SILENT_MS - 1), address(other), Expected), Refused);
-        }
-        assert_eq!(latch.sole_source(ms(SILENT_MS / 2)), None, "it has fallen silent");
-        latch.update(phone(), trunk());
-        assert_eq!(latch.sole_source(ms(0)), None, "a new description");
-        for (remote, from) in
-            [(phone(), NAT), (phone(), PHONE_OTHER_PORT), (remote(PHONE, PHONE), PHONE)]
-        {
-            assert_eq!(heard(remote, from).sole_source(ms(0)), None, "{from}");
-        }
     }
 
     /// Of a trunk with this network.

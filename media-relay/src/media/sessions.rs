@@ -21,7 +21,7 @@ use thiserror::Error;
 
 use super::{
     GROUP, Intake, Lifecycle, MediaPlane,
-    slot::{Activity, Listens, Slot, SlotState},
+    slot::{Activity, Slot, SlotState},
     worker::Wait,
 };
 use crate::{
@@ -225,8 +225,6 @@ impl MediaPlane {
         change_links(lifecycle, &mut state.links, &wanted.peer_links)?;
         let now = self.clock.now();
         state.session.describe(now, description)?;
-        let phone = state.session.sole_source(now);
-        slot.listen_to(&mut state, phone);
         slot.report_keys(self, now, &mut state);
         Ok(slot.local_rtp(self))
     }
@@ -260,12 +258,7 @@ impl MediaPlane {
             ports,
             rtp: sockets.rtp,
             rtcp: sockets.rtcp.map_or_else(OnceLock::new, OnceLock::from),
-            state: Mutex::new(SlotState {
-                session,
-                links,
-                activity: Activity::Active,
-                listens: Listens::ToAnybody,
-            }),
+            state: Mutex::new(SlotState { session, links, activity: Activity::Active }),
         });
         handle.add(&slot).map_err(PutRefused::Socket)?;
         let address = slot.local_rtp(self);

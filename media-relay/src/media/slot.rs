@@ -36,15 +36,6 @@ pub(super) struct SlotState {
     /// One for each peer on another relay.
     pub(super) links: Vec<LinkFlow>,
     pub(super) activity: Activity,
-    pub(super) listens: Listens,
-}
-
-/// Whose packets the kernel passes to the RTP socket.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Listens {
-    ToAnybody,
-    /// The socket is connected, which spares the kernel two route lookups for each packet.
-    ToThePhone,
 }
 
 /// Whether a slot still takes part.
@@ -132,28 +123,7 @@ impl Slot {
             planted::bug(session.leg(), "tick");
             session.handle_tick(now, sink);
         });
-        let phone = state.session.sole_source(now);
-        self.listen_to(&mut state, phone);
         state.activity
-    }
-
-    /// Connects the RTP socket to `phone`, or opens it to anybody. After a failure, the next tick tries again.
-    pub(super) fn listen_to(&self, state: &mut SlotState, phone: Option<SocketAddr>) {
-        let changed = match (state.listens, phone) {
-            (Listens::ToAnybody, Some(phone)) => {
-                self.rtp.connect(phone).map(|()| Listens::ToThePhone)
-            }
-            (Listens::ToThePhone, None) => rustix::net::connect_unspec(&self.rtp)
-                .map(|()| Listens::ToAnybody)
-                .map_err(Into::into),
-            _ => return,
-        };
-        match changed {
-            Ok(listens) => state.listens = listens,
-            Err(error) => {
-                tracing::debug!(leg = %self.leg, %error, "a socket's peer was not changed")
-            }
-        }
     }
 
     /// Tells the owner of the key presses that a description brought, or that it has not heard of.
@@ -187,7 +157,7 @@ impl Slot {
         scratch: Option<&mut Scratch>,
         handle: impl FnOnce(&mut MediaSession, &mut SlotSink<'_>) -> R,
     ) -> R {
-        let SlotState { session, links, activity, listens } = state;
+        let SlotState { session, links, activity } = state;
         let (owner, epoch) = (session.owner(), session.epoch());
         let mut sink = SlotSink {
             slot: self,
@@ -197,7 +167,6 @@ impl Slot {
             scratch,
             events: Vec::new(),
             activity: *activity,
-            connected_to: session.sole_source(now).filter(|_| *listens == Listens::ToThePhone),
         };
         let result = handle(session, &mut sink);
         *activity = sink.activity;
@@ -217,7 +186,6 @@ struct SlotSink<'a> {
     /// Rare; an empty vector costs nothing.
     events: Vec<SessionEvent>,
     activity: Activity,
-    connected_to: Option<SocketAddr>,
 }
 
 impl Sink for SlotSink<'_> {
@@ -255,12 +223,7 @@ impl SlotSink<'_> {
             Channel::Rtcp => self.slot.rtcp.get().unwrap_or(&self.slot.rtp),
         };
         let counters = &self.plane.counters;
-        let sent = if channel == Channel::Rtp && self.connected_to == Some(to) {
-            socket.send(packet)
-        } else {
-            socket.send_to(packet, to)
-        };
-        match sent {
+        match socket.send_to(packet, to) {
             Ok(_) => counters.sent.increment(),
             // A full buffer drops the packet, as the network would.
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {

@@ -120,40 +120,11 @@ async fn strangers_are_not_heard() {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     let counts = node.describe().await.counters.expect("counted");
-    assert_eq!(counts.received, 51);
-    // While a phone speaks from its described address, the kernel drops what others send.
-    assert!((51..100).contains(&counts.dropped_source), "{counts:?}");
+    assert_eq!((counts.dropped_source, counts.received), (100, 51));
     assert_eq!(stranger.hang_up().packets.len(), 0, "nothing leaks to a stranger");
     assert_eq!(agent.hang_up().numbers(), (0..50).collect::<Vec<_>>(), "nothing is injected");
     let music = nat.hang_up().rtp().count();
     assert!(music >= 40, "the learned phone hears {music} packets of music");
-}
-
-// Goal: a socket that was connected to a speaking phone hears the phone's new port after a silence, and a new
-// description's address at once. Its own port stays.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_connected_socket_follows_its_phone() {
-    let lab = Lab::new();
-    let relay = lab.start("following");
-    let mut node = lab.node(relay.control_address()).await;
-    let (first, other_port, described) = (Phone::new(), Phone::new(), Phone::at("127.0.0.2"));
-    let wanted = node.session(1, &first, music());
-    let to = node.put_done(wanted).await;
-    let received = || relay.vitals().counters.received.get();
-    first.speak(to, 1, 0, 10);
-    until("the first port is heard", async || received() == 10).await;
-    until("the other port is heard", async || {
-        other_port.send(to, &audio(2, 1));
-        received() > 10
-    })
-    .await;
-    first.speak(to, 1, 10, 10);
-    let wanted = node.session(1, &described, music());
-    assert_eq!(node.put_done(wanted).await, to);
-    described.speak(to, 3, 0, 10);
-    let heard = async || received() > 30;
-    until("every packet of the described address is heard", heard).await;
-    assert!(described.hang_up().rtp().count() > 0, "the music follows");
 }
 
 async fn next(events: &mut Streaming<RelayEvent>) -> (u64, Event) {

@@ -324,11 +324,6 @@ impl MediaSession {
         &self.source
     }
 
-    /// See [`SourceLatch::sole_source`].
-    pub fn sole_source(&self, now: MonotonicTime) -> Option<SocketAddr> {
-        self.latch.as_ref().filter(|_| self.rtcp_mode != RtcpMode::Mux)?.sole_source(now)
-    }
-
     /// Whether RTCP shares the RTP port.
     pub fn rtcp_mode(&self) -> RtcpMode {
         self.rtcp_mode
