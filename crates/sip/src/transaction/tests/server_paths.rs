@@ -75,10 +75,13 @@ fn accepted_invites() {
     let mut side = Side::new(Transport::Udp);
     side.receive(incoming(Method::Invite, BRANCH));
     let tx = side.server_tx();
-    side.respond(tx, StatusCode::OK).unwrap();
+    let [ok, busy] = [StatusCode::OK, StatusCode::BUSY_HERE]
+        .map(|status| side.layer.response_for(tx, status).unwrap());
+    side.layer.respond(side.now, tx, &ok).unwrap();
     side.receive(incoming(Method::Invite, BRANCH));
-    side.respond(tx, StatusCode::OK).unwrap();
-    assert_eq!(side.respond(tx, StatusCode::BUSY_HERE), Err(RespondError::AlreadyAnswered));
+    side.layer.respond(side.now, tx, &ok).unwrap();
+    assert_eq!(side.layer.respond(side.now, tx, &busy), Err(RespondError::AlreadyAnswered));
+    assert_eq!(side.respond(tx, StatusCode::OK), Err(RespondError::AlreadyAnswered));
     side.receive(incoming(Method::Ack, BRANCH));
     side.receive(incoming(Method::Ack, "z9hG4bKack"));
     assert_eq!(side.take_sent(), ["200", "200"]);
