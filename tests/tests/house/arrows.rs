@@ -9,19 +9,27 @@ use super::metadata;
 /// Which room may know which: the picture of `docs/architecture.md`. Tests of a room may know more:
 /// the second list.
 const ARROWS: &[(&str, &[&str], &[&str])] = &[
-    ("tandem-routing", &[], &[]),
+    ("tandem-flow", &[], &[]),
+    ("tandem-routing", &["tandem-flow"], &[]),
     ("tandem-sip", &[], &[]),
     ("tandem-rtp", &[], &[]),
     ("tandem-proto", &[], &[]),
-    ("tandem-cluster", &["tandem-routing"], &[]),
+    ("tandem-cluster", &["tandem-flow", "tandem-routing"], &[]),
     (
         "tandem-callcontrol",
-        &["tandem-cluster", "tandem-routing", "tandem-rtp", "tandem-sip"],
+        &["tandem-cluster", "tandem-flow", "tandem-routing", "tandem-rtp", "tandem-sip"],
         &["tandem-sim"],
     ),
     (
         "tandem-sim",
-        &["tandem-callcontrol", "tandem-cluster", "tandem-routing", "tandem-rtp", "tandem-sip"],
+        &[
+            "tandem-callcontrol",
+            "tandem-cluster",
+            "tandem-flow",
+            "tandem-routing",
+            "tandem-rtp",
+            "tandem-sip",
+        ],
         &[],
     ),
     ("tandem-raft-store", &[], &[]),
@@ -31,6 +39,7 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
         &[
             "tandem-callcontrol",
             "tandem-cluster",
+            "tandem-flow",
             "tandem-media-relay",
             "tandem-proto",
             "tandem-raft-store",

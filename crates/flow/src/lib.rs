@@ -1,0 +1,4 @@
+//! What callers hear.
+
+pub mod play;
+pub mod speech;
