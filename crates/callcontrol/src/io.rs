@@ -27,6 +27,7 @@ use tandem_cluster::{
     seal::Sealed,
     view::LegView,
 };
+use tandem_flow::play::{Audio, Play};
 use tandem_routing::{entity::SiteState, name::Name, time::ClusterTime};
 use tandem_rtp::network::Network;
 use tandem_sip::{
@@ -325,6 +326,16 @@ pub struct SessionSpec {
     /// What is sent.
     pub source: Source,
     pub keys: KeySpec,
+    pub recorded: RecordedSpec,
+}
+
+/// What a relay must know about the parts of a leg's recordings.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct RecordedSpec {
+    /// It may forget the parts up to this number.
+    pub done: u64,
+    /// New parts get higher numbers.
+    pub numbered: u64,
 }
 
 /// What a relay must know about a leg's keys.
@@ -363,6 +374,8 @@ pub enum Source {
     /// A short tone: answered, not connected yet.
     Beep,
     Tone(Tone),
+    /// Prompts, and what follows them.
+    Play(Box<Play>),
     /// What these parties say, mixed if there are several. They hear this leg too.
     Peers(Vec<Peer>),
 }
@@ -419,6 +432,10 @@ pub enum MediaEvent {
     Stopped,
     /// A key was pressed. Numbers rise within a leg; 0: the relay does not number presses.
     Dtmf { key: char, number: u64 },
+    /// The pieces of this playing end in `left_ms`. A new owner is told again, so it may come twice.
+    Played { serial: u32, left_ms: u32 },
+    /// A part of a recording. Numbers rise within a leg; it may come twice.
+    Recorded { number: u64, audio: Audio },
     /// The relay had to begin the stream anew under another SSRC.
     Restarted {
         /// The new source.

@@ -71,6 +71,7 @@ fn source(source: &Source) -> wire::session::Source {
     match source {
         Source::Silence => To::Silence(wire::Silence {}),
         Source::Music => To::Music(wire::Music { name: "default".to_owned() }),
+        Source::Play(_) => To::Music(wire::Music { name: "default".to_owned() }),
         Source::Beep => To::Beep(wire::Beep::default()),
         Source::Tone(tone) => {
             let tone = match tone {
@@ -200,6 +201,7 @@ mod tests {
             },
             source: Source::Silence,
             keys: Default::default(),
+            recorded: Default::default(),
         };
         let told = session(&spec, began);
         assert_eq!((told.dtmf_payload_type, told.dtmf_payload_type_received), (96, 101));

@@ -81,6 +81,8 @@ impl What {
             }
             MediaEvent::Stopped => ("audio arrives no more", None),
             MediaEvent::Dtmf { .. } => ("a key is pressed", None),
+            MediaEvent::Played { .. } => ("a prompt ends", None),
+            MediaEvent::Recorded { .. } => ("the caller is recorded", None),
             MediaEvent::Restarted { .. } => ("the relay begins its stream anew", None),
             MediaEvent::Gone => ("the relay has ended the session", None),
         };
@@ -164,6 +166,8 @@ impl Session {
         let what = match &self.source {
             Source::Silence => "sends silence".to_owned(),
             Source::Music => "plays music".to_owned(),
+            Source::Play(play) if play.pieces.is_empty() => "plays music or silence".to_owned(),
+            Source::Play(_) => "plays a prompt".to_owned(),
             Source::Beep => "plays a beep".to_owned(),
             Source::Tone(Tone::Done) => "plays a beep".to_owned(),
             Source::Tone(Tone::Refused) => "plays the tone of a refusal".to_owned(),

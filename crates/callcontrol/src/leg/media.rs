@@ -317,6 +317,7 @@ impl Core {
                 self.media_changed(leg);
             }
             MediaEvent::Dtmf { key, number } => self.key_pressed(now, leg, key, number),
+            MediaEvent::Played { .. } | MediaEvent::Recorded { .. } => {}
         }
     }
 }
@@ -387,6 +388,7 @@ fn wanted(leg: &Leg) -> SessionSpec {
         origin: media.origin,
         source: source(leg, &media.relay.id),
         keys: leg.key_spec(),
+        recorded: crate::io::RecordedSpec::default(),
     }
 }
 
