@@ -18,6 +18,7 @@ pub mod keys;
 mod lines;
 pub mod metrics;
 pub mod phones;
+pub mod prompts;
 pub mod relay;
 pub mod run;
 mod supervisor;

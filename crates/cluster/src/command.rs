@@ -30,6 +30,7 @@ use crate::{
     node::{DUTY_SINCE, RelayRecord, SipEndpoint},
     passed::Passes,
     phone::{PHONES_SINCE, PhoneCommand},
+    prompt::{PROMPTS_SINCE, PromptCommand, PromptRejection},
     seal::Sealed,
     trunk::{AdmitTrunkCall, Dials, Health, Registration, TRUNKS_SINCE},
 };
@@ -147,6 +148,8 @@ pub enum Command {
     PutTrunkPassword { trunk: Name, sealed: Sealed },
     /// How the return of a caller to their carrier goes.
     LegReturns(LegFact<ReturnReport>),
+    /// Stores, names and removes prompts.
+    Prompt(PromptCommand),
 }
 
 impl Command {
@@ -170,6 +173,7 @@ impl Command {
             | Self::PassHeaders(_)
             | Self::ReportTrunk { .. }
             | Self::PutTrunkPassword { .. } => TRUNKS_SINCE,
+            Self::Prompt(_) => PROMPTS_SINCE,
             _ => 1,
         }
     }
@@ -583,4 +587,6 @@ pub enum Rejection {
     PhoneMustHaveAgent,
     #[error("trunk {0} carries as many calls as its calls_max allows")]
     TrunkMustHaveRoom(Name),
+    #[error(transparent)]
+    Prompt(#[from] PromptRejection),
 }

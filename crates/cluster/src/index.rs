@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tandem_flow::play::SoundId;
 use tandem_routing::{
     limits::CONFIRM_HOLD_MS,
     name::Name,
@@ -15,6 +16,7 @@ use crate::{
     ids::{AgentId, ContactId, LegId, NodeId, OfferNumber, PhoneId},
     leg::{Control, Leg, LegPhase, LegRole, Owner, Transport},
     node::{IdempotencyRow, Node},
+    prompt::Sound,
     trunk::TrunkLeg,
 };
 
@@ -29,6 +31,8 @@ pub(crate) enum Expiry {
     Third(ContactId),
     /// A carrier has not said what became of a caller whom it was to take back.
     Return(ContactId),
+    /// No prompt names it.
+    Sound(SoundId),
 }
 
 /// Order of takeover.
@@ -179,6 +183,10 @@ impl Index {
         if let Some(calls @ 2..) = self.calls_by_trunk.remove(&row.trunk) {
             self.calls_by_trunk.insert(row.trunk.clone(), calls - 1);
         }
+    }
+
+    pub(crate) fn sound_expiry(row: &Sound) -> Option<(ClusterTime, Expiry)> {
+        row.expires().map(|at| (at, Expiry::Sound(row.id)))
     }
 
     pub(crate) fn idempotency_expiry(row: &IdempotencyRow) -> (ClusterTime, Expiry) {

@@ -92,6 +92,25 @@ pub const TRUNK_PASSWORD_BYTES_MAX: usize = 1_024;
 /// Time for a carrier to accept our REFER.
 /// At the limit: the caller returns to the agent.
 pub const RETURN_ACCEPTED_WITHIN_MS: u64 = 10_000;
+/// Length of a prompt.
+/// At the limit: refused.
+pub const PROMPT_MS_MAX: u64 = 600_000;
+/// The same in samples.
+pub const PROMPT_BYTES_MAX: usize = 8 * PROMPT_MS_MAX as usize;
+/// Audio of all tenants' prompts, at 8,000 bytes a second.
+/// At the limit: refused.
+///
+/// Every node keeps it in memory.
+pub const PROMPTS_BYTES_MAX: u64 = 128 * 1024 * 1024;
+/// Prompts of all tenants, in all languages.
+/// At the limit: refused.
+pub const PROMPTS_MAX: usize = 10_000;
+/// Audio in one command and one row. It is part of the format.
+pub const PROMPT_PART_BYTES: usize = 60 * 1024;
+/// Audio that apply stores as a prompt within one command.
+pub const PROMPT_AT_ONCE_BYTES_MAX: usize = 1024 * 1024;
+/// An upload that gets no further part for so long is removed.
+pub const PROMPT_UPLOAD_IDLE_MS: u64 = 300_000;
 /// SIP sockets of one node.
 /// At the limit: the node cannot register.
 pub const ENDPOINTS_MAX: usize = 16;
@@ -137,6 +156,8 @@ const _: () = {
             <= COMMAND_BYTES_MAX,
         "the largest dialog that is taken fits a command, with its media"
     );
+    assert!(PROMPT_PART_BYTES + 64 <= COMMAND_BYTES_MAX, "a part fits a command");
+    assert!(PROMPT_PART_BYTES.is_multiple_of(64), "a part is whole blocks of SHA-256");
     assert!(IDEMPOTENCY_MS <= tandem_routing::limits::CLUSTER_TIME_JUMP_MS_MAX);
 };
 /// Shared phones at which one agent sits.

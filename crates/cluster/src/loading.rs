@@ -62,6 +62,9 @@ impl Machine {
         const TRUNK_REPORT: u8 = TableTag::TrunkReport as u8;
         const TRUNK_PASSWORD: u8 = TableTag::TrunkPassword as u8;
         const PASSED: u8 = TableTag::Passed as u8;
+        const PROMPT: u8 = TableTag::Prompt as u8;
+        const SOUND: u8 = TableTag::Sound as u8;
+        const SOUND_PART: u8 = TableTag::SoundPart as u8;
         let unknown = || LoadError::UnknownRow { key: format!("{key:02x?}") };
         if key.get(..2) != Some(&self.group.0.to_be_bytes()[..]) {
             return Err(unknown());
@@ -89,6 +92,9 @@ impl Machine {
             TRUNK_REPORT => self.trunk_reports.load(key, value, digest),
             TRUNK_PASSWORD => self.trunk_passwords.load(key, value, digest),
             PASSED => self.passed.load(key, value, digest),
+            PROMPT => self.prompts.load(key, value, digest),
+            SOUND => self.sounds.load(key, value, digest),
+            SOUND_PART => self.sound_parts.load(key, value, digest),
             other => self.queue.load_row(other, key, value, digest).ok_or_else(unknown)?,
         };
         loaded.map_err(LoadError::Row)

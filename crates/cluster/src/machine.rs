@@ -36,6 +36,7 @@ use crate::{
     once::Admission,
     passed::Passed,
     phone::{Pin, Seat},
+    prompt::{Part, Prompt, Sound},
     trunk::{TrunkLeg, TrunkPassword, TrunkReport},
 };
 
@@ -135,6 +136,9 @@ pub struct Machine {
     pub(crate) trunk_reports: Table<TrunkReport>,
     pub(crate) trunk_passwords: Table<TrunkPassword>,
     pub(crate) passed: Table<Passed>,
+    pub(crate) prompts: Table<Prompt>,
+    pub(crate) sounds: Table<Sound>,
+    pub(crate) sound_parts: Table<Part>,
     pub(crate) index: Index,
     pub(crate) digest: Digest,
     /// Steps of takeover that the running entry may still do.
@@ -154,7 +158,7 @@ macro_rules! each_table {
         each_table! { in $machine, $table, $body,
             header nodes legs bindings credentials replies idempotency checkpoints windows
             configuration feed_head outbound_trunks conversion conversations seats pins
-            trunk_legs trunk_reports trunk_passwords passed
+            trunk_legs trunk_reports trunk_passwords passed prompts sounds sound_parts
         }
     };
     (in $machine:expr, $table:ident, $body:expr, $($name:ident)*) => {{
@@ -477,6 +481,9 @@ impl Machine {
             .chain(self.trunk_reports.stored_rows(group))
             .chain(self.trunk_passwords.stored_rows(group))
             .chain(self.passed.stored_rows(group))
+            .chain(self.prompts.stored_rows(group))
+            .chain(self.sounds.stored_rows(group))
+            .chain(self.sound_parts.stored_rows(group))
     }
 
     pub(crate) fn rebuild(&mut self) {
@@ -486,6 +493,7 @@ impl Machine {
         self.conversations.iter().for_each(|row| index.add_conversation(row));
         index.seats.extend(self.seats.iter().map(|seat| (seat.agent, seat.phone)));
         index.expiries.extend(self.idempotency.iter().map(Index::idempotency_expiry));
+        index.expiries.extend(self.sounds.iter().filter_map(Index::sound_expiry));
         self.trunk_legs.iter().for_each(|row| index.add_trunk_leg(row));
         self.index = index;
     }
@@ -589,6 +597,7 @@ impl Machine {
             }
             Command::PutTrunkPassword { trunk, sealed } => self.put_trunk_password(trunk, sealed),
             Command::LegReturns(fact) => self.leg_returns(proposer, fact, events),
+            Command::Prompt(command) => self.prompt_command(command),
         }
         .map(|reply| match reply {
             Reply::Queue(tandem_routing::command::Reply::Done) => Reply::Done,

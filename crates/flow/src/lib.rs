@@ -1,4 +1,5 @@
 //! What callers hear.
 
+pub mod first_set;
 pub mod play;
 pub mod speech;

@@ -41,6 +41,7 @@ impl Machine {
             self.forget_agent(agent, events);
         }
         apply.changes.iter().for_each(|change| self.forget_removed_trunk(change));
+        apply.changes.iter().for_each(|change| self.forget_removed_tenants_prompts(change));
         self.keep_document(current, apply.tenant, apply.before.as_ref());
         let version = current + 1;
         let made = Made::Whole {

@@ -292,6 +292,7 @@ impl Machine {
             self.forget_phone(phone, events);
         }
         self.forget_removed_trunk(command);
+        self.forget_removed_tenants_prompts(command);
         if !goes_on {
             self.count_configured(command, &events[before..]);
         }
@@ -311,6 +312,7 @@ impl Machine {
                 Expiry::Deserted(caller) => self.deserted_for_long(*caller, events),
                 Expiry::Third(contact) => self.third_failed(*contact, events),
                 Expiry::Return(contact) => self.return_failed(*contact, events),
+                Expiry::Sound(id) => self.expire_sound(*id),
             }
             self.index.expiries.remove(&(at, expiry));
         }

@@ -118,6 +118,8 @@ pub(crate) fn label(command: &Command) -> &'static str {
         Command::ReportTrunk { .. } => "report_trunk",
         Command::PutTrunkPassword { .. } => "put_trunk_password",
         Command::LegReturns(_) => "leg_returns",
+        // Their samples are in `prompts`.
+        Command::Prompt(_) => "prompt",
     }
 }
 

@@ -11,6 +11,7 @@ mod common;
 
 mod commands;
 mod conversations;
+mod prompts;
 mod records;
 mod trunks;
 

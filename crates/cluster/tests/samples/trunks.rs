@@ -63,7 +63,7 @@ pub(crate) fn commands() -> [Command; 5] {
     ]
 }
 
-fn keeps<R: Row>(samples: &mut Samples, label: &str, row: R) {
+pub(crate) fn keeps<R: Row>(samples: &mut Samples, label: &str, row: R) {
     let kept = samples.expect(label, &encode_row(&row));
     assert_eq!(hex(&kept), hex(&encode_row(&row)), "{label} is written differently");
     assert_eq!(decode_row::<R>(&kept), Ok(row), "{label} is read differently");

@@ -117,6 +117,9 @@ pub enum TableTag {
     TrunkReport = 52,
     TrunkPassword = 53,
     Passed = 54,
+    Prompt = 55,
+    Sound = 56,
+    SoundPart = 57,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

@@ -1,0 +1,5 @@
+// Written by prompts/make.py.
+
+use super::Included;
+
+pub(super) static ALL: &[Included] = &[];
