@@ -18,6 +18,7 @@ pub mod ids;
 pub mod invariants;
 pub mod limits;
 pub mod name;
+pub mod outlook;
 pub mod preview;
 pub mod requirement;
 pub mod row_map;
@@ -30,6 +31,7 @@ pub mod time;
 pub mod trunk;
 
 mod apply;
+mod flows;
 mod index;
 mod matching;
 pub mod reach;

@@ -130,6 +130,10 @@ pub const SHORT_ABANDON_MS: u64 = 5_000;
 pub const EXPECTED_FROM_MS: u64 = 3_600_000;
 /// How long an agent takes for a contact, as long as nothing was counted.
 pub const EXPECTED_HANDLE_MS: u64 = 180_000;
+/// The highest place in line that is announced.
+pub const PLACE_TOLD_MAX: u32 = 999;
+/// Rules that lead to a queue, and lines that share its agents, that one announcement looks at.
+pub const OUTLOOK_QUEUES_MAX: usize = 256;
 /// Rebalance plans kept.
 /// At the limit: the oldest is dropped.
 pub const PLANS_KEPT: usize = 100;

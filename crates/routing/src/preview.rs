@@ -247,6 +247,11 @@ impl State {
     /// anything was, three minutes.
     #[must_use]
     pub fn handle_time(&self, queue: QueueId) -> Millis {
+        self.counted_lately(queue).handle_time().unwrap_or(Millis(EXPECTED_HANDLE_MS))
+    }
+
+    /// What was counted of a queue in the last hour.
+    pub(crate) fn counted_lately(&self, queue: QueueId) -> QueueInterval {
         let mut sum = QueueInterval::default();
         let mut from = ClusterTime(self.interval().0.saturating_sub(EXPECTED_FROM_MS));
         // Intervals begin together, but not always a quarter of an hour after the last: clocks are corrected.
@@ -256,7 +261,7 @@ impl State {
             }
             from = ClusterTime(next.start.0 + 1);
         }
-        sum.handle_time().unwrap_or(Millis(EXPECTED_HANDLE_MS))
+        sum
     }
 
     /// How long a contact that came now would wait in a queue; `None` when nobody who serves it is at work.

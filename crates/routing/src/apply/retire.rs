@@ -163,6 +163,8 @@ impl State {
     fn lead_elsewhere(&mut self, number: &Number, to: &Target<QueueId>) {
         match to {
             Target::Queue(to) => {
+                self.index.inflow.count_number(number, -1);
+                self.index.inflow.count_number(&Number { queue: *to, ..number.clone() }, 1);
                 self.numbers.update(&number.number, |row| row.queue = *to);
             }
             Target::Away => {
@@ -179,6 +181,7 @@ impl State {
         let goes_there = row.retiring.as_ref().is_some_and(|row| leads(&row.to));
         let goes_there = goes_there || row.rules.also.iter().any(|also| also.queue == target);
         if goes_there || row.rules.overflow.iter().any(|rule| leads(&rule.to)) {
+            self.index.inflow.remove_way(queue, target);
             self.queues.update(&queue, |row| {
                 let rules = Arc::make_mut(&mut row.rules);
                 rules.overflow.retain(|rule| !leads(&rule.to));

@@ -60,7 +60,8 @@ impl Index {
     pub(crate) fn change_agent(&mut self, before: &IndexedAgent, agent: &Agent) {
         let after = IndexedAgent::of(agent);
         self.change_load(Some(before), Some(&after));
-        let is_there = |indexed: &IndexedAgent| (indexed.logged_in, indexed.reached);
+        let is_there =
+            |indexed: &IndexedAgent| (indexed.logged_in, indexed.reached, indexed.takes_no_more);
         if !before.takes.is_empty()
             || !after.takes.is_empty()
             || is_there(before) != is_there(&after)

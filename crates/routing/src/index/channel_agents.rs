@@ -4,7 +4,7 @@ use super::{
     boards::Boards,
     dense::Dense,
     filter::{Attribute, Columns, Filter},
-    site_seats::{Seat, Seats, SiteSeats},
+    site_seats::{Duty, Seat, Seats, SiteSeats},
 };
 use crate::{
     entity::{Agent, Channel},
@@ -52,7 +52,7 @@ impl ChannelAgents {
             if agent.takes().has(channel) {
                 boards.show(agent, seat);
             }
-            site_seats.staff(seat, agent.is_at_work_for(channel));
+            site_seats.staff(seat, Duty::of(agent, channel));
         });
     }
 

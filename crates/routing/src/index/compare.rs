@@ -8,8 +8,9 @@ use super::{
     channel_agents::ChannelAgents,
     extras::ExtrasIndex,
     filter::Attribute,
+    inflow::Inflow,
     queue_lines::{ClassId, ClassKey, KeptFor, Line, LineKind, QueueLines},
-    site_seats::{Order, Seat},
+    site_seats::{Duty, Order, Seat},
 };
 use crate::{
     entity::{Usage, WaitKey},
@@ -43,6 +44,8 @@ pub(crate) struct Comparable<'a> {
     callbacks: &'a BTreeMap<(Name, CallerNumber), ContactId>,
     waiting_at: &'a BTreeMap<(QueueId, SiteId), u32>,
     joined: &'a BTreeMap<QueueId, u32>,
+    calls_aside: &'a BTreeSet<(QueueId, WaitKey)>,
+    inflow: &'a Inflow,
     boards: BTreeMap<(usize, Order), Vec<ReadyKey>>,
     shut: BTreeSet<Option<Attribute>>,
     seats: BTreeMap<(usize, AgentId), ComparableSeat<'a>>,
@@ -58,7 +61,7 @@ struct ComparableLines {
 #[derive(Debug, PartialEq, Eq)]
 struct ComparableSeat<'a> {
     site: SiteId,
-    is_staffed: bool,
+    duty: Duty,
     levels: BTreeMap<Attribute, u8>,
     orders: &'a [Order],
 }
@@ -78,7 +81,7 @@ impl Index {
         };
         let seat = |channel_agents: &ChannelAgents, seat: &'_ Seat| {
             let site_seats = channel_agents.seats_by_site.get(seat.site.0);
-            (seat.site, site_seats.is_some_and(|site_seats| site_seats.has_staff_at(seat)))
+            (seat.site, site_seats.map_or(Duty::Away, |site_seats| site_seats.duty_at(seat)))
         };
         let agents_by_channel = || self.agents_by_channel.iter().enumerate();
         Comparable {
@@ -120,6 +123,8 @@ impl Index {
             callbacks: &self.callbacks,
             waiting_at: &self.waiting_at,
             joined: &self.joined,
+            calls_aside: &self.calls_aside,
+            inflow: &self.inflow,
             private: self
                 .private
                 .iter()
@@ -145,14 +150,14 @@ impl Index {
                         .map(move |(agent, row)| (at, channel_agents, agent, row))
                 })
                 .map(|(at, channel_agents, agent, row)| {
-                    let (site, is_staffed) = seat(channel_agents, row);
+                    let (site, duty) = seat(channel_agents, row);
                     let levels = row
                         .levels
                         .iter()
                         .filter_map(|(column, level)| Some((self.columns.what(*column)?, *level)))
                         .collect();
                     let orders = &row.orders;
-                    ((at, AgentId(agent)), ComparableSeat { site, is_staffed, levels, orders })
+                    ((at, AgentId(agent)), ComparableSeat { site, duty, levels, orders })
                 })
                 .collect(),
         }

@@ -28,6 +28,7 @@ impl Index {
     fn enter(&mut self, indexed: &IndexedContact) {
         let id = self.use_class(indexed);
         self.count(indexed, 1);
+        self.calls_aside.extend(indexed.aside());
         if let Some(place) = indexed.place {
             self.stand(indexed.queue, id, place);
         }
@@ -36,6 +37,9 @@ impl Index {
     /// Reverses [`Index::enter`].
     fn exit(&mut self, indexed: &IndexedContact) {
         self.count(indexed, -1);
+        if let Some(aside) = indexed.aside() {
+            self.calls_aside.remove(&aside);
+        }
         if let (Some(place), Some(id)) = (indexed.place, self.class_id_of(indexed)) {
             self.leave(indexed.queue, id, place);
         }
@@ -70,6 +74,12 @@ impl Index {
         if before.waits != after.waits || before.serving != after.serving {
             self.count(before, -1);
             self.count(after, 1);
+        }
+        if before.aside() != after.aside() {
+            if let Some(aside) = before.aside() {
+                self.calls_aside.remove(&aside);
+            }
+            self.calls_aside.extend(after.aside());
         }
         if before.alone != after.alone {
             if let Some(agent) = before.alone {

@@ -3,10 +3,10 @@
 
 use super::{
     Deadline,
-    queue_lines::{Lane, Place},
+    queue_lines::{KeptFor, Lane, Place},
 };
 use crate::{
-    entity::{Agent, Channel, Channels, Contact, ContactState, LoginState},
+    entity::{Agent, Channel, Channels, Contact, ContactState, LoginState, WaitKey},
     ids::{AgentId, ContactId, QueueId, SiteId, TenantId},
     requirement::SharedRequirement,
     time::ClusterTime,
@@ -37,6 +37,7 @@ pub(crate) struct IndexedContact {
     /// The agent that it waits for exclusively.
     pub(crate) alone: Option<AgentId>,
     pub(crate) place: Option<Place>,
+    key: WaitKey,
     deadlines: [Option<ClusterTime>; KINDS.len()],
     /// The same contact as its additional queues see it.
     pub(crate) also: Vec<Self>,
@@ -73,9 +74,17 @@ impl IndexedContact {
             serving: contact.serving,
             alone: contact.preferred.filter(|_| waits).map(|row| row.agent),
             place: Place::of(contact),
+            key: contact.wait_key(),
             deadlines: if waits { deadlines } else { [None, None, None, None, None, callback] },
             also: Vec::new(),
         }
+    }
+
+    /// The queue and key of a call that has a place, but stands in no line of its class.
+    pub(crate) fn aside(&self) -> Option<(QueueId, WaitKey)> {
+        let in_line = self.place.is_some_and(|place| !matches!(place.kept_for, KeptFor::Agent(_)));
+        let is_call = self.lane.channel == Channel::Voice;
+        (self.waits && is_call && !in_line).then_some((self.queue, self.key))
     }
 
     /// True when both have the same class and no additional queues.
@@ -111,6 +120,8 @@ pub(crate) struct IndexedAgent {
     pub(crate) reached: bool,
     /// Contacts may wait for them.
     pub(crate) at_work: bool,
+    /// See [`Agent::takes_no_more`].
+    pub(crate) takes_no_more: bool,
     /// Contacts and offers that they have.
     pub(crate) engaged: u32,
     /// The channels on which they can get an offer, judging by their row alone.
@@ -128,6 +139,7 @@ impl IndexedAgent {
             logged_in: agent.login != LoginState::LoggedOut,
             reached: agent.is_at_work_for(Channel::Voice),
             at_work: agent.is_at_work(),
+            takes_no_more: agent.takes_no_more(),
             engaged: u32::from(agent.has_call()).saturating_add(agent.hand.len() as u32),
             takes: agent.takes(),
             ends_at: agent.work.ends_at(),

@@ -6,6 +6,7 @@
 //! requirement is tested against 64 agents at once ([`planes`], [`filter`]). `matching` makes the decisions.
 
 mod agents;
+mod ahead;
 pub(crate) mod board;
 mod boards;
 mod channel_agents;
@@ -16,6 +17,7 @@ mod dense;
 mod extras;
 pub(crate) mod filter;
 pub(crate) mod indexed;
+mod inflow;
 mod planes;
 pub(crate) mod queue_lines;
 pub(crate) mod site_seats;
@@ -29,6 +31,7 @@ use self::{
     extras::ExtrasIndex,
     filter::{Attribute, Columns},
     indexed::{IndexedAgent, IndexedContact},
+    inflow::Inflow,
     planes::Column,
     queue_lines::{Class, ClassId, ClassKey, Head, Lane, LineKind, QueueLines},
     site_seats::{Order, Seat},
@@ -119,6 +122,10 @@ pub(crate) struct Index {
     named: BTreeMap<AgentId, u32>,
     /// All contacts that wait exclusively for one agent, including those that are in no line.
     waited_for: BTreeSet<(AgentId, ContactId)>,
+    /// Calls that have a place in a queue and stand in no line of a class: a phone rings for them, they rest, or
+    /// they wait for one agent.
+    calls_aside: BTreeSet<(QueueId, WaitKey)>,
+    pub(crate) inflow: Inflow,
     /// Callback contacts, by the dialled number and the number to call back.
     pub(crate) callbacks: BTreeMap<(Name, CallerNumber), ContactId>,
 }

@@ -230,13 +230,17 @@ impl Line {
         lines.flat_map(move |line| line.range(..key))
     }
 
+    /// The contacts with one restriction.
+    pub(crate) fn set(&self, kept_for: KeptFor) -> Option<&BTreeSet<WaitKey>> {
+        match kept_for {
+            KeptFor::Site(site) => self.site.get(&site),
+            KeptFor::Anybody | KeptFor::Agent(_) => Some(&self.any),
+        }
+    }
+
     /// The next contact after `key` with the same restriction.
     pub(crate) fn next(&self, kept_for: KeptFor, key: WaitKey) -> Option<WaitKey> {
         use std::ops::Bound::{Excluded, Unbounded};
-        let set = match kept_for {
-            KeptFor::Site(site) => self.site.get(&site),
-            KeptFor::Anybody | KeptFor::Agent(_) => Some(&self.any),
-        };
-        set?.range((Excluded(key), Unbounded)).next().copied()
+        self.set(kept_for)?.range((Excluded(key), Unbounded)).next().copied()
     }
 }

@@ -7,7 +7,7 @@ use super::{
     planes::{Column, Planes},
 };
 use crate::{
-    entity::Agent,
+    entity::{Agent, Channel},
     ids::{AgentId, QueueId, SiteId},
     strategy::Strategy,
 };
@@ -69,6 +69,27 @@ pub(crate) struct Seat {
     pub(crate) ready_keys: Vec<ReadyKey>,
 }
 
+/// Whether contacts of a channel can count on an agent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Duty {
+    /// Not at work.
+    Away,
+    /// At work, but on a break or about to take one, or to leave.
+    Off,
+    /// Takes one contact after the other.
+    On,
+}
+
+impl Duty {
+    pub(crate) fn of(agent: &Agent, channel: Channel) -> Self {
+        match (agent.is_at_work_for(channel), agent.takes_no_more()) {
+            (false, _) => Self::Away,
+            (true, true) => Self::Off,
+            (true, false) => Self::On,
+        }
+    }
+}
+
 /// The seats of all sites, by agent id.
 pub(crate) type Seats = Dense<Seat>;
 
@@ -87,6 +108,8 @@ pub(crate) struct SiteSeats {
 struct Block {
     /// The slots of agents at work.
     staffed: u64,
+    /// Of those, the slots of agents on duty.
+    on_duty: u64,
     planes: Planes,
     agents: Vec<AgentId>,
 }
@@ -134,6 +157,7 @@ impl SiteSeats {
     pub(crate) fn clear(&mut self, seat: &Seat) {
         if let Some((block, slot)) = self.block(seat) {
             block.staffed &= !(1 << slot);
+            block.on_duty &= !(1 << slot);
             for (column, _) in &seat.levels {
                 block.planes.clear(*column, slot);
             }
@@ -141,11 +165,13 @@ impl SiteSeats {
         self.free.push(seat.number);
     }
 
-    /// Notes whether the agent of a seat is at work.
-    pub(crate) fn staff(&mut self, seat: &Seat, is_at_work: bool) {
+    /// Notes whether the agent of a seat is at work, and on duty.
+    pub(crate) fn staff(&mut self, seat: &Seat, duty: Duty) {
         if let Some((block, slot)) = self.block(seat) {
             block.staffed &= !(1 << slot);
-            block.staffed |= u64::from(is_at_work) << slot;
+            block.staffed |= u64::from(duty != Duty::Away) << slot;
+            block.on_duty &= !(1 << slot);
+            block.on_duty |= u64::from(duty == Duty::On) << slot;
         }
     }
 
@@ -167,9 +193,30 @@ impl SiteSeats {
         block.is_some_and(|block| block.pass(filter) >> (seat.number % 64) & 1 == 1)
     }
 
-    pub(crate) fn has_staff_at(&self, seat: &Seat) -> bool {
-        let block = self.blocks.get(seat.number as usize / 64);
-        block.is_some_and(|block| block.staffed >> (seat.number % 64) & 1 == 1)
+    pub(crate) fn duty_at(&self, seat: &Seat) -> Duty {
+        let has = |slots: u64| slots >> (seat.number % 64) & 1 == 1;
+        match self.blocks.get(seat.number as usize / 64) {
+            Some(block) if has(block.on_duty) => Duty::On,
+            Some(block) if has(block.staffed) => Duty::Off,
+            _ => Duty::Away,
+        }
+    }
+
+    /// The number of agents on duty who pass the filter.
+    pub(crate) fn on_duty_count(&self, filter: &Filter) -> u32 {
+        self.blocks.iter().map(|block| (block.on_duty & block.pass(filter)).count_ones()).sum()
+    }
+
+    /// The agents on duty who pass the filter.
+    pub(crate) fn on_duty(&self, filter: &Filter) -> impl Iterator<Item = AgentId> {
+        self.blocks.iter().flat_map(|block| {
+            let mut slots = block.on_duty & block.pass(filter);
+            std::iter::from_fn(move || {
+                let agent = block.agents.get(slots.trailing_zeros() as usize)?;
+                slots &= slots - 1;
+                Some(*agent)
+            })
+        })
     }
 
     fn block(&mut self, seat: &Seat) -> Option<(&mut Block, u32)> {

@@ -243,6 +243,7 @@ impl State {
         }
         for number in self.numbers.iter() {
             index.name_agents(number.named_agents(), 1);
+            index.inflow.count_number(number, 1);
             index.use_of(number.tenant).numbers += 1;
         }
         for phone in self.phones.iter() {

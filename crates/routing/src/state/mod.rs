@@ -434,6 +434,7 @@ impl State {
     pub(crate) fn put_queue(&mut self, queue: Queue) {
         if let Some(before) = self.queues.get(&queue.id) {
             self.index.name_agents(before.named_agents(), -1);
+            self.index.inflow.remove_queue(before);
         }
         self.index.name_agents(queue.named_agents(), 1);
         let agents = &self.agents;
@@ -529,16 +530,21 @@ impl State {
 
     pub(crate) fn put_number(&mut self, number: Number) {
         match self.numbers.get(&number.number) {
-            Some(before) => self.index.name_agents(before.named_agents(), -1),
+            Some(before) => {
+                self.index.name_agents(before.named_agents(), -1);
+                self.index.inflow.count_number(before, -1);
+            }
             None => self.index.use_of(number.tenant).numbers += 1,
         }
         self.index.name_agents(number.named_agents(), 1);
+        self.index.inflow.count_number(&number, 1);
         self.numbers.insert(number);
     }
 
     pub(crate) fn remove_number(&mut self, number: &Name) {
         if let Some(number) = self.numbers.remove(number) {
             self.index.name_agents(number.named_agents(), -1);
+            self.index.inflow.count_number(number, -1);
             self.index.use_of(number.tenant).numbers -= 1;
             let (tenant, name) = (number.tenant, number.number.clone());
             self.drop_extras(Kind::Number, tenant, name);

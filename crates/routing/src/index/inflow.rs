@@ -1,0 +1,79 @@
+//! The ways into each queue, and the priorities that callers bring along them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::{
+    entity::{ListUse, Number, Queue},
+    ids::QueueId,
+    limits::OUTLOOK_QUEUES_MAX,
+    rules::Target,
+};
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Inflow {
+    /// How many numbers of a queue have this as their highest priority. Neither priority 0 nor zeros are kept.
+    numbers: BTreeMap<(QueueId, u8), u32>,
+    /// Queues, each with one whose rules send contacts to it.
+    sources: BTreeSet<(QueueId, QueueId)>,
+}
+
+impl Inflow {
+    /// Counts a number when its row is added or removed.
+    pub(crate) fn count_number(&mut self, number: &Number, change: i32) {
+        let of_lists = number.lists.iter().filter_map(|(_, usage)| match usage {
+            ListUse::Priority(priority) => Some(*priority),
+            ListUse::Refuse | ListUse::Only => None,
+        });
+        let highest = of_lists.fold(number.priority, u8::max);
+        if highest == 0 {
+            return;
+        }
+        let count = self.numbers.entry((number.queue, highest)).or_default();
+        *count = count.saturating_add_signed(change);
+        if *count == 0 {
+            self.numbers.remove(&(number.queue, highest));
+        }
+    }
+
+    pub(crate) fn add_queue(&mut self, queue: &Queue) {
+        self.sources.extend(targets(queue).map(|to| (to, queue.id)));
+    }
+
+    pub(crate) fn remove_queue(&mut self, queue: &Queue) {
+        targets(queue).for_each(|to| self.remove_way(queue.id, to));
+    }
+
+    pub(crate) fn remove_way(&mut self, from: QueueId, to: QueueId) {
+        self.sources.remove(&(to, from));
+    }
+
+    /// The highest priority that a number or a list gives to callers who may come to a queue, also by way of
+    /// other queues. `None` when too many queues lead there to tell.
+    pub(crate) fn priority_max(&self, queue: QueueId) -> Option<u8> {
+        if self.numbers.is_empty() {
+            return Some(0);
+        }
+        let (mut seen, mut open, mut highest) = (BTreeSet::from([queue]), vec![queue], 0);
+        let mut ways = 0;
+        while let Some(to) = open.pop() {
+            let own = self.numbers.range((to, 0)..=(to, u8::MAX)).next_back();
+            highest = own.map_or(highest, |((_, priority), _)| highest.max(*priority));
+            for (_, from) in self.sources.range((to, QueueId(0))..).take_while(|way| way.0 == to) {
+                ways += 1;
+                if ways > OUTLOOK_QUEUES_MAX {
+                    return None;
+                }
+                open.extend(seen.insert(*from).then_some(*from));
+            }
+        }
+        Some(highest)
+    }
+}
+
+fn targets(queue: &Queue) -> impl Iterator<Item = QueueId> {
+    let overflow = queue.rules.overflow.iter().filter_map(|rule| match rule.to {
+        Target::Queue(to) => Some(to),
+        Target::Away => None,
+    });
+    overflow.chain(queue.rules.also.iter().map(|also| also.queue))
+}
