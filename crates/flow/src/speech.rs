@@ -4,6 +4,8 @@ use std::{fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 
+use crate::grammar;
+
 /// A language tag in lower case, as `en` or `pt-br`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Language(String);
@@ -68,15 +70,40 @@ pub enum Phrase {
 
 /// The highest place that can be said.
 pub const PLACE_MAX: u32 = 999;
+/// The waits that can be said.
+pub const WAIT_MINUTES: [u32; 8] = [1, 2, 3, 5, 10, 15, 20, 30];
 
 impl Phrase {
-    /// The names of the prompts that say it, in order.
+    /// The names of the prompts that say it, in order. A wait is rounded up; none for what cannot be said.
     #[must_use]
-    pub fn prompts(&self, _language: &Language) -> Vec<String> {
+    pub fn prompts(&self, language: &Language) -> Vec<String> {
+        let one = |name: &str| vec![name.to_owned()];
         match self {
-            Self::Prompt(name) => vec![name.clone()],
-            _ => Vec::new(),
+            Self::Prompt(name) => one(name),
+            Self::Place(1) => one("place-next"),
+            Self::Place(place @ 2..=PLACE_MAX) => {
+                [one("place-before"), grammar::number(language, *place), one("place-after")]
+                    .concat()
+            }
+            Self::Place(_) => Vec::new(),
+            Self::Wait { minutes } => {
+                let rounded = WAIT_MINUTES.iter().find(|said| *said >= minutes);
+                rounded.map(|said| format!("wait-{said}")).into_iter().collect()
+            }
+            Self::Keys(keys) => keys.chars().filter_map(key_prompt).collect(),
+            Self::CallbackOffer(key) => {
+                key_prompt(*key).map_or_else(Vec::new, |key| vec!["callback-offer".to_owned(), key])
+            }
         }
+    }
+}
+
+fn key_prompt(key: char) -> Option<String> {
+    match key {
+        '0'..='9' => Some(format!("number-{key}")),
+        '*' => Some("key-star".to_owned()),
+        '#' => Some("key-hash".to_owned()),
+        _ => None,
     }
 }
 

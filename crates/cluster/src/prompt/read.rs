@@ -33,6 +33,7 @@ impl Machine {
             .or_else(|| own(Some(english.as_str())))
             .or_else(|| self.versions(tenant, name).next().map(|row| row.sound))
             .or_else(|| first_set::sound(&english, name))
+            .or_else(|| first_set::named(name).next().map(|prompt| prompt.id))
     }
 
     /// The longest of the tenant's stored prompts of this name: whichever a caller hears, it is no longer.

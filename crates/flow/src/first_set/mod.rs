@@ -17,6 +17,26 @@ pub struct Included {
     /// Where it begins in its language's packed audio.
     pub start: usize,
     pub bytes: usize,
+    pub text: &'static str,
+}
+
+const fn row(
+    name: &'static str,
+    language: &'static str,
+    id: u128,
+    start: usize,
+    bytes: usize,
+    text: &'static str,
+) -> Included {
+    Included { name, language, id: SoundId(id.to_be_bytes()), start, bytes, text }
+}
+
+impl Included {
+    /// True when its voice sounds like a machine.
+    #[must_use]
+    pub fn is_placeholder(&self) -> bool {
+        table::PLACEHOLDERS.contains(&self.language)
+    }
 }
 
 /// All of them, by name and language.
@@ -32,4 +52,32 @@ pub fn named(name: &str) -> impl Iterator<Item = &'static Included> {
 #[must_use]
 pub fn sound(language: &Language, name: &str) -> Option<SoundId> {
     named(name).find(|prompt| prompt.language == language.primary()).map(|prompt| prompt.id)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::play::Audio;
+
+    // Goal: the table is in the order that the search needs, and keeps the length that apply counts on.
+    #[test]
+    fn the_table_is_sorted_and_short() {
+        assert!(ALL.is_sorted_by(|a, b| (a.name, a.language) < (b.name, b.language)));
+        for prompt in ALL {
+            let length_ms = prompt.bytes as u64 / Audio::BYTES_PER_MS;
+            assert!((100..LENGTH_MS_MAX).contains(&length_ms), "{prompt:?}");
+        }
+    }
+
+    // Goal: whatever Tandem says by itself, it can say in all three languages.
+    #[test]
+    fn own_prompts_are_there() {
+        let (_, own) = include_str!("../speech.rs").split_once("pub mod own {").unwrap();
+        let names: Vec<&str> = own.split('"').skip(1).step_by(2).collect();
+        assert!(names.contains(&crate::speech::own::THANK_YOU));
+        for name in names {
+            let languages: Vec<&str> = named(name).map(|prompt| prompt.language).collect();
+            assert_eq!(languages, ["de", "en", "es"], "{name}");
+        }
+    }
 }
