@@ -33,6 +33,9 @@ fn main() -> Result<(), Box<dyn Error>> {
     let mut config = prost_build::Config::new();
     config.btree_map(["."]);
     config.bytes(["."]);
+    // Keys and audio are personal data: `src/lib.rs` prints these without them.
+    let hidden = ["Dtmf", "SignalledKey", "Recorded", "PutSoundRequest"];
+    config.skip_debug(hidden.map(|message| format!(".tandem.relay.v1.{message}")));
     // For `--output json`.
     config.type_attribute(".tandem.api.v1", "#[derive(serde::Serialize)]");
     config.compile_fds(compiler.file_descriptor_set())?;

@@ -24,6 +24,7 @@ pub mod process;
 pub mod relay;
 pub mod repeats;
 pub mod sockets;
+pub mod sounds;
 pub mod telemetry;
 pub mod text;
 pub mod tls;

@@ -39,8 +39,8 @@ pub const SEGMENT_BYTES_MAX: u32 = 1_220;
 pub const SESSIONS_PER_CALL_MAX: usize = 256;
 /// Calls that one connection may have open at once.
 pub const CALLS_PER_CONNECTION_MAX: u32 = 256;
-/// Largest call, in bytes (256 sessions of well below 1 kB).
-pub const CALL_BYTES_MAX: usize = 512 * 1024;
+/// Largest call, in bytes (256 sessions with the longest playing, 5 kB each).
+pub const CALL_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// Events that wait for one listener before it is cut off.
 pub const EVENTS_QUEUED_MAX: usize = 4_096;
 /// Nodes that listen to one relay.
@@ -50,6 +50,17 @@ pub const LISTENERS_MAX: usize = 64;
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for a TLS handshake of a caller.
 pub const TLS_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Samples of one sound (10 minutes).
+pub const SOUND_BYTES_MAX: usize = 4_800_000;
+/// Memory of a relay for prompts and music, in bytes.
+/// At the limit: unused ones are dropped, and fetched again when needed.
+pub const SOUNDS_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// What a sound counts beside its samples, in bytes; this bounds their number.
+pub const SOUND_OVERHEAD_BYTES: usize = 4_096;
+/// Memory of a relay for recordings that wait for their nodes, in bytes.
+/// At the limit: recordings end.
+pub const RECORDED_BYTES_MAX: usize = 128 * 1024 * 1024;
 
 /// Time for a stopping relay to hand its sessions over.
 /// At the limit: it exits anyway.

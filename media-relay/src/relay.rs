@@ -35,12 +35,13 @@ use crate::{
     counters::Counters,
     limits::{
         CALL_BYTES_MAX, CALL_TIMEOUT, CALLS_PER_CONNECTION_MAX, FILES_RESERVED, LEAVE_MAX,
-        LEAVE_QUIET_MAX, STOP_GRACE, TICK,
+        LEAVE_QUIET_MAX, SOUNDS_BYTES_MAX, STOP_GRACE, TICK,
     },
     link::{LinkIdentity, LinkSetup, LinkStartError, LinkThread, Links},
     media::{MediaPlane, PlaneSetup, Workers},
     ports::PortPool,
     process::{DataDir, DataDirError},
+    sounds::SoundStore,
     stubs::relay_server::RelayServer,
     telemetry::{self, relay::Probe},
     tls::{TlsError, TlsMaterial},
@@ -218,7 +219,9 @@ impl Relay {
         let (stop, phase) = watch::channel(Phase::Running);
         let (end, ended) = watch::channel(None);
         let witness = Witness::new(relay, tls.node_client(), runtime.handle().clone());
-        let service = Control { vitals: Arc::clone(&vitals), plane: Arc::clone(&plane), witness };
+        let sounds = Arc::new(SoundStore::new(SOUNDS_BYTES_MAX));
+        let service =
+            Control { vitals: Arc::clone(&vitals), plane: Arc::clone(&plane), sounds, witness };
         let server = build_server(&tls, service, Arc::clone(&vitals))?;
         runtime.handle().spawn(serve(server, listener, phase.clone(), end.clone()));
         let exit_watch = ExitWatch {

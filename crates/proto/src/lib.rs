@@ -31,3 +31,17 @@ pub mod api {
 
 /// The compiled descriptor set of every file in `proto/`, for gRPC reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));
+
+/// `Debug` for messages that carry keys or audio: it shows one harmless field.
+macro_rules! debug_by {
+    ($($message:ident.$field:ident),*) => {$(
+        impl std::fmt::Debug for relay::v1::$message {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                let mut shown = f.debug_struct(stringify!($message));
+                shown.field(stringify!($field), &self.$field).finish_non_exhaustive()
+            }
+        }
+    )*};
+}
+
+debug_by!(Dtmf.number, SignalledKey.cseq, Recorded.number, PutSoundRequest.offset);

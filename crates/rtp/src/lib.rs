@@ -10,6 +10,7 @@
 //! - [`g711`], [`tune`], [`sounds`]: samples: companding, the music on hold, the tones.
 //! - `mixer`: the sum of several peers.
 //! - [`keys`]: presses, numbered and kept for the owner.
+//! - [`play`], `player`, [`recording`]: prompts towards the phone, and its voice for the owner.
 //! - [`link`]: framing on the QUIC link between two relays.
 //! - [`fence`]: the ownership epochs that outlive a removed session (invariant S2).
 //!
@@ -32,7 +33,10 @@ pub mod link;
 mod mixer;
 pub mod network;
 pub mod packet;
+pub mod play;
+mod player;
 pub mod rate;
+pub mod recording;
 pub mod rtcp;
 pub mod session;
 pub mod sounds;

@@ -121,6 +121,31 @@ pub const SIGNALLED_KEY_MS_MIN: u32 = 40;
 /// Longest press that a signalled key becomes, in milliseconds.
 pub const SIGNALLED_KEY_MS_MAX: u32 = 2_000;
 
+/// Pieces of one playing.
+pub const PIECES_MAX: usize = 128;
+/// Sounds in one list of music.
+pub const MUSIC_SOUNDS_MAX: usize = 64;
+/// Longest pause or recording in a playing, in milliseconds (an hour).
+pub const PIECE_MS_MAX: u32 = 3_600_000;
+/// How far ahead the end of a playing may be reported, in milliseconds.
+pub const LEAD_MS_MAX: u32 = 10_000;
+/// Samples within which a sound that is cut dies away, and music sets in (10 ms).
+pub const FADE_SAMPLES: usize = 80;
+
+/// Length of one part of a recording, in milliseconds.
+pub const RECORDED_PART_MS: u32 = 500;
+/// How long the end of a part waits for packets that were overtaken, in milliseconds.
+pub const RECORDED_REORDER_MS: u32 = 60;
+/// Recorded audio of a leg that waits for its node, in milliseconds.
+/// At the limit: the recording ends.
+pub const RECORDED_KEPT_MS_MAX: u32 = 60_000;
+/// Silence after speech that ends a recording, in microseconds.
+pub const RECORDING_QUIET_US: u64 = 5_000_000;
+/// Time without any speech that ends a recording, in microseconds.
+pub const RECORDING_UNSPOKEN_US: u64 = 10_000_000;
+/// Mean magnitude of a packet's 16-bit samples from which it counts as speech: about 42 dB below full scale.
+pub const SPEECH_LEVEL: usize = 200;
+
 /// Largest leg ordinal plus one: it travels in a QUIC varint beside one bit (RFC 9000 section 16).
 pub const LEG_ORDINAL_END: u64 = 1 << 61;
 /// Longest relay id, in bytes: one DNS label (RFC 1035), because certificates carry it.
@@ -165,3 +190,4 @@ const _: () = assert!(RTCP_PACKET_MAX > 28 + 24 + 8 + 2 + CNAME_LEN_MAX + 4 + 8)
 const _: () = assert!(LINK_MESSAGE_MAX > CLUSTER_ID_LEN_MAX + RELAY_ID_LEN_MAX + 64);
 const _: () = assert!(MIX_MARGIN_SAMPLES + AUDIO_PAYLOAD_MAX <= MIX_BUFFER_SAMPLES);
 const _: () = assert!(SIGNALLED_KEY_MS_MAX * SAMPLES_PER_MS <= u16::MAX as u32, "one segment");
+const _: () = assert!(FADE_SAMPLES <= FRAME_SAMPLES, "a fade lies within one frame");

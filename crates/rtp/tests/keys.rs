@@ -24,7 +24,7 @@ fn presses_wait_for_their_owner() {
     assert_eq!(told(&mut room), [(11, '1'), (12, '0'), (13, '0'), (14, '#')]);
     room.describe(0, |wanted| wanted.keys.done = Some(12));
     assert_eq!(told(&mut room), []);
-    assert_eq!(room.parties[0].session.kept_keys().count(), 2);
+    assert_eq!(room.parties[0].session.kept_events().count(), 2);
     take_over(&mut room);
     room.press(0, '5');
     assert_eq!(told(&mut room), [(13, '0'), (14, '#'), (15, '5')]);
@@ -43,7 +43,7 @@ fn nothing_is_kept_unasked() {
     room.press(0, '2');
     take_over(&mut room);
     assert_eq!(told(&mut room), [(1, '1'), (2, '2')]);
-    assert_eq!(room.parties[0].session.kept_keys().count(), 0);
+    assert_eq!(room.parties[0].session.kept_events().count(), 0);
 }
 
 // Goal: beyond the limit the oldest presses are forgotten, and new ones are still told.

@@ -330,6 +330,8 @@ fn names(events: &[SessionEvent]) -> Vec<String> {
         SessionEvent::Dtmf(press) => format!("key {} {}", press.digit.as_char(), press.duration_ms),
         SessionEvent::Restarted(_) => "restarted".to_owned(),
         SessionEvent::Gone { silent_ms } => format!("gone {silent_ms}"),
+        SessionEvent::Recorded(part) => format!("recorded {}", part.number),
+        SessionEvent::Played(end) => format!("played {}", end.serial),
     };
     events.iter().map(name).collect()
 }

@@ -9,8 +9,9 @@ use std::{
 use tandem_proto::relay::v1::{
     Beep as BeepProto, Codec as CodecProto, Direction as DirectionProto, Endpoint, Latching,
     LegRef, LegStatistics as StatisticsProto, MediaFlowing, MediaRefused, MediaStopped,
-    Peer as PeerProto, RelayEvent, Session, SessionGone, SignalledKey as KeyProto,
-    StreamOrigin as OriginProto, StreamRestarted, Tone as ToneProto, relay_event, session,
+    Peer as PeerProto, Played, Recorded, RelayEvent, Session, SessionGone,
+    SignalledKey as KeyProto, StreamOrigin as OriginProto, StreamRestarted, Tone as ToneProto,
+    relay_event, session,
 };
 use tandem_rtp::{
     dtmf::Digit,
@@ -19,6 +20,7 @@ use tandem_rtp::{
     keys::{KeysDescription, SignalledKey},
     latch::{Origins, Remote},
     network::Network,
+    recording::RecordedDescription,
     session::{
         Beep, Direction, LegStatistics, MediaFormat, Owner, Peer, RtcpMode, SessionDescription,
         SessionEvent, Source,
@@ -35,7 +37,7 @@ const ELAPSED_MS_MAX: u64 = 366 * 86_400_000;
 /// Networks of one trunk.
 const NETWORKS_MAX: usize = 256;
 
-/// A session as the owner wants it; `own` is this relay's name.
+/// A session as the owner wants it, without its playing; `own` is this relay's name.
 pub fn session(own: &RelayId, session: Session) -> Result<WantedSession, String> {
     let mode = if session.rtcp_mux { RtcpMode::Mux } else { RtcpMode::Separate };
     let codec = match session.codec() {
@@ -87,7 +89,12 @@ pub fn session(own: &RelayId, session: Session) -> Result<WantedSession, String>
         cname,
         source,
         also,
+        play: None,
         keys,
+        recorded: RecordedDescription {
+            done: session.recorded_done,
+            numbered: session.recorded_numbered,
+        },
     };
     Ok(WantedSession { description, local_port, peer_links })
 }
@@ -139,6 +146,13 @@ pub fn event(leg: LegId, epoch: u64, event: &SessionEvent) -> RelayEvent {
             duration_ms: press.duration_ms,
             number: press.number,
         }),
+        SessionEvent::Recorded(part) => Event::Recorded(Recorded {
+            number: part.number,
+            samples: part.audio.samples().to_vec().into(),
+        }),
+        SessionEvent::Played(end) => {
+            Event::Played(Played { serial: end.serial, left_ms: end.left_ms })
+        }
         SessionEvent::Restarted(stream) => Event::Restarted(StreamRestarted {
             ssrc: stream.ssrc.0,
             first_sequence: u32::from(stream.first_sequence),

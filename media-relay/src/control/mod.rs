@@ -5,6 +5,7 @@
 
 pub mod convert;
 pub mod events;
+mod play;
 
 use std::{
     pin::Pin,
@@ -14,11 +15,14 @@ use std::{
 
 use tandem_proto::relay::v1::{
     DescribeReply, DescribeRequest, EventsRequest, PutOutcome, PutResult, PutSessionsReply,
-    PutSessionsRequest, RelayEvent, RemoveResult, RemoveSessionsReply, RemoveSessionsRequest,
-    RetireReply, RetireRequest, Session, SessionStatisticsReply, SessionStatisticsRequest,
-    WitnessReply, WitnessRequest,
+    PutSessionsRequest, PutSoundReply, PutSoundRequest, RelayEvent, RemoveResult,
+    RemoveSessionsReply, RemoveSessionsRequest, RetireReply, RetireRequest, Session,
+    SessionStatisticsReply, SessionStatisticsRequest, WitnessReply, WitnessRequest,
 };
-use tandem_rtp::{ids::NodeId, session::Owner};
+use tandem_rtp::{
+    ids::{NodeId, RelayId},
+    session::Owner,
+};
 use tokio_stream::Stream;
 use tonic::{Request, Response, Status, service::Interceptor};
 
@@ -28,6 +32,7 @@ use crate::{
     link::endpoint_proto,
     media::{MediaPlane, PutRefused, Removed},
     relay::Vitals,
+    sounds::{SoundPart, SoundRefused, SoundStore},
     stubs::relay_server::Relay,
     witness::Witness,
 };
@@ -66,6 +71,8 @@ pub struct Control {
     pub vitals: Arc<Vitals>,
     /// The packet path.
     pub plane: Arc<MediaPlane>,
+    /// What sessions may play.
+    pub sounds: Arc<SoundStore>,
     /// The watch over a node.
     pub witness: Arc<Witness>,
 }
@@ -100,11 +107,28 @@ impl Relay for Control {
         let sessions = request.into_inner().sessions;
         check_count(sessions.len())?;
         let (plane, relay) = (Arc::clone(&self.plane), self.vitals.relay.clone());
+        let sounds = Arc::clone(&self.sounds);
         let results = on_thread(move || {
-            sessions.into_iter().map(|session| put(&plane, &relay, session)).collect()
+            sessions.into_iter().map(|session| put(&plane, &sounds, &relay, session)).collect()
         });
         let incarnation = self.vitals.incarnation();
         Ok(Response::new(PutSessionsReply { incarnation, results: results.await? }))
+    }
+
+    async fn put_sound(
+        &self,
+        request: Request<PutSoundRequest>,
+    ) -> Result<Response<PutSoundReply>, Status> {
+        let PutSoundRequest { id, length, offset, samples } = request.into_inner();
+        let id = play::sound_id("id", &id).map_err(Status::invalid_argument)?;
+        let (length, offset, sounds) = (length as usize, offset as usize, Arc::clone(&self.sounds));
+        let put = move || sounds.put(&SoundPart { id, length, offset, samples: &samples });
+        let length = on_thread(put).await?.map_err(|refused| match refused {
+            SoundRefused::Length => Status::invalid_argument(refused.to_string()),
+            SoundRefused::Damaged(_) => Status::data_loss(refused.to_string()),
+            SoundRefused::Full => Status::resource_exhausted(refused.to_string()),
+        })?;
+        Ok(Response::new(PutSoundReply { length: length as u32 }))
     }
 
     async fn remove_sessions(
@@ -221,27 +245,31 @@ async fn on_thread<T: Send + 'static>(
         .map_err(|_| Status::internal("a bug ended this call; see the relay's log"))
 }
 
-fn put(plane: &MediaPlane, own: &tandem_rtp::ids::RelayId, session: Session) -> PutResult {
+fn put(plane: &MediaPlane, sounds: &SoundStore, own: &RelayId, mut session: Session) -> PutResult {
     let leg = session.leg;
-    let refused = |outcome: PutOutcome, detail: String| PutResult {
+    let result = |outcome: PutOutcome, detail: String| PutResult {
         leg,
         outcome: outcome.into(),
         detail,
-        local_rtp: None,
+        ..PutResult::default()
     };
-    let wanted = match convert::session(own, session) {
-        Ok(wanted) => wanted,
-        Err(error) => return refused(PutOutcome::Invalid, error),
+    let playing = session.play.take().map(|wanted| play::play(sounds, &wanted)).transpose();
+    let (mut wanted, (play, missing)) = match (convert::session(own, session), playing) {
+        (Ok(wanted), Ok(playing)) => (wanted, playing.unzip()),
+        (Err(error), _) | (_, Err(error)) => return result(PutOutcome::Invalid, error),
     };
-    match plane.put(wanted) {
-        Ok(local) => PutResult {
-            leg,
-            outcome: PutOutcome::Done.into(),
-            detail: String::new(),
+    wanted.description.play = play;
+    let judged = match missing.filter(|missing| !missing.is_empty()) {
+        None => plane.put(wanted).map(|local| PutResult {
             local_rtp: Some(endpoint_proto(local)),
-        },
-        Err(error) => refused(outcome_of(&error), error.to_string()),
-    }
+            ..result(PutOutcome::Done, String::new())
+        }),
+        Some(missing) => plane.admit(&wanted).map(|()| PutResult {
+            missing_sounds: missing.iter().map(|id| id.0.to_vec().into()).collect(),
+            ..result(PutOutcome::MissingSounds, "this relay lacks sounds; send them".to_owned())
+        }),
+    };
+    judged.unwrap_or_else(|error| result(outcome_of(&error), error.to_string()))
 }
 
 fn outcome_of(refused: &PutRefused) -> PutOutcome {

@@ -22,13 +22,15 @@ use tandem_rtp::{
     fence::EpochFence,
     ids::{LegId, NodeId},
     link::{Datagram, FlowKind, parse_datagram},
-    session::{Channel, Sender, SessionEvent, SessionTimes},
+    recording::RecordingMemory,
+    session::{Channel, Sender, SessionEvent, SessionTimes, Shared},
     sounds::Sounds,
     time::MonotonicTime,
 };
 
 use crate::{
-    clock::RelayClock, control::events::EventHub, counters::Counters, link::Links, ports::PortPool,
+    clock::RelayClock, control::events::EventHub, counters::Counters, limits::RECORDED_BYTES_MAX,
+    link::Links, ports::PortPool,
 };
 
 use ids::IdMap;
@@ -47,7 +49,7 @@ pub struct MediaPlane {
     public_address: IpAddr,
     sessions_max: usize,
     times: SessionTimes,
-    sounds: Arc<Sounds>,
+    shared: Arc<Shared>,
     counters: Arc<Counters>,
     events: Arc<EventHub>,
     ports: Arc<PortPool>,
@@ -103,7 +105,10 @@ impl MediaPlane {
             public_address: setup.public_address,
             sessions_max: setup.sessions_max,
             times: setup.times,
-            sounds: Arc::new(Sounds::synthesise()),
+            shared: Arc::new(Shared {
+                sounds: Sounds::synthesise(),
+                recording_memory: Arc::new(RecordingMemory::new(RECORDED_BYTES_MAX)),
+            }),
             counters: setup.counters,
             events: setup.events,
             ports: setup.ports,
@@ -162,7 +167,7 @@ impl MediaPlane {
             let state = slot.state.lock();
             if state.session.owner().node == node {
                 let told =
-                    state.session.opening_event(now).into_iter().chain(state.session.kept_keys());
+                    state.session.opening_event(now).into_iter().chain(state.session.kept_events());
                 events.extend(told.map(|event| (slot.leg, state.session.epoch().0, event)));
             }
         }

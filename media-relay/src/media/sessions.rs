@@ -104,6 +104,18 @@ impl MediaPlane {
         self.redescribe(&mut lifecycle, &slot, wanted)
     }
 
+    /// Judges a description that cannot be applied yet, and notes its epoch.
+    pub fn admit(&self, wanted: &WantedSession) -> Result<(), PutRefused> {
+        self.check(wanted)?;
+        let description = &wanted.description;
+        let mut lifecycle = self.lifecycle.lock();
+        let existing = self.table.read().get(&description.leg).cloned();
+        if let Some(slot) = existing {
+            slot.state.lock().session.admit(description.epoch, description.revision)?;
+        }
+        fence(&mut lifecycle, description)
+    }
+
     /// Ends a session, unless a higher epoch owns it.
     pub fn remove(&self, leg: LegId, epoch: LegEpoch) -> Removed {
         let mut lifecycle = self.lifecycle.lock();
@@ -225,7 +237,7 @@ impl MediaPlane {
         change_links(lifecycle, &mut state.links, &wanted.peer_links)?;
         let now = self.clock.now();
         state.session.describe(now, description)?;
-        slot.report_keys(self, now, &mut state);
+        slot.report_events(self, now, &mut state);
         Ok(slot.local_rtp(self))
     }
 
@@ -249,8 +261,8 @@ impl MediaPlane {
         lifecycle.next_key += 1;
         let worker = (leg.ordinal() % self.workers.len().max(1) as u64) as usize;
         let handle = self.workers.get(worker).ok_or(PutRefused::Invalid("no media thread"))?;
-        let sounds = Arc::clone(&self.sounds);
-        let session = MediaSession::new(self.clock.now(), description, self.times, sounds);
+        let shared = Arc::clone(&self.shared);
+        let session = MediaSession::new(self.clock.now(), description, self.times, shared);
         let slot = Arc::new(Slot {
             leg,
             key: lifecycle.next_key,
@@ -263,7 +275,7 @@ impl MediaPlane {
         handle.add(&slot).map_err(PutRefused::Socket)?;
         let address = slot.local_rtp(self);
         self.table.write().insert(leg, Arc::clone(&slot));
-        slot.report_keys(self, self.clock.now(), &mut slot.state.lock());
+        slot.report_events(self, self.clock.now(), &mut slot.state.lock());
         Ok(address)
     }
 

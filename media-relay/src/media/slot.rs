@@ -126,14 +126,14 @@ impl Slot {
         state.activity
     }
 
-    /// Tells the owner of the key presses that a description brought, or that it has not heard of.
-    pub(super) fn report_keys(
+    /// Tells the owner of the events that a description brought, or that it has not heard of.
+    pub(super) fn report_events(
         &self,
         plane: &MediaPlane,
         now: MonotonicTime,
         state: &mut SlotState,
     ) {
-        self.with_sink(plane, now, state, None, |session, sink| session.report_keys(sink));
+        self.with_sink(plane, now, state, None, |session, sink| session.report_events(sink));
     }
 
     /// Says goodbye to the phone; nothing is sent afterwards.

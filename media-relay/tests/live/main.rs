@@ -11,5 +11,6 @@ mod keys;
 mod links;
 mod load;
 mod processes;
+mod prompts;
 mod support;
 mod witnesses;

@@ -1,5 +1,8 @@
 //! Between call control's media requests and the relay's protocol.
 
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
 use tandem_callcontrol::io::{
     MediaEvent, MediaReply, Peer, SessionSpec, SignalledKey, Source, Tone,
 };
@@ -7,6 +10,7 @@ use tandem_cluster::{
     ids::{GroupId, LegEpoch, LegId, Ordinal},
     leg::{Codec, Endpoint, MediaDirection},
 };
+use tandem_flow::play::{Audio, Piece, Play, SoundId, Start, Then};
 use tandem_proto::relay::v1 as wire;
 use tandem_routing::time::ClusterTime;
 
@@ -63,6 +67,38 @@ pub(super) fn session(spec: &SessionSpec, now: ClusterTime) -> wire::Session {
         keys_done: Some(spec.keys.done),
         keys_numbered: spec.keys.numbered,
         signalled_keys: spec.keys.signalled.iter().map(signalled_key).collect(),
+        play: match &spec.source {
+            Source::Play(wanted) => Some(play(wanted)),
+            _ => None,
+        },
+        recorded_done: spec.recorded.done,
+        recorded_numbered: spec.recorded.numbered,
+    }
+}
+
+fn play(play: &Play) -> wire::Play {
+    use wire::piece::Piece as To;
+    let sound = |id: &SoundId| Bytes::copy_from_slice(&id.0);
+    let piece = |piece: &Piece| wire::Piece {
+        piece: Some(match piece {
+            Piece::Sound(id) => To::Sound(sound(id)),
+            Piece::Pause { ms } => To::PauseMs(*ms),
+            Piece::Beep => To::Beep(wire::PlainBeep {}),
+            Piece::Record { ms } => To::RecordMs(*ms),
+        }),
+    };
+    let (then, music) = match &play.then {
+        Then::Silence => (wire::PlayThen::Unspecified, Vec::new()),
+        Then::Tune => (wire::PlayThen::Tune, Vec::new()),
+        Then::Music(list) => (wire::PlayThen::Music, list.iter().map(sound).collect()),
+    };
+    wire::Play {
+        serial: play.serial,
+        after_last: play.start == Start::AfterLast,
+        pieces: play.pieces.iter().map(piece).collect(),
+        lead_ms: play.lead_ms,
+        then: then.into(),
+        music,
     }
 }
 
@@ -70,8 +106,9 @@ fn source(source: &Source) -> wire::session::Source {
     use wire::session::Source as To;
     match source {
         Source::Silence => To::Silence(wire::Silence {}),
-        Source::Music => To::Music(wire::Music { name: "default".to_owned() }),
-        Source::Play(_) => To::Music(wire::Music { name: "default".to_owned() }),
+        // For a relay that knows no playings.
+        Source::Play(play) if play.then == Then::Silence => To::Silence(wire::Silence {}),
+        Source::Music | Source::Play(_) => To::Music(wire::Music { name: "default".to_owned() }),
         Source::Beep => To::Beep(wire::Beep::default()),
         Source::Tone(tone) => {
             let tone = match tone {
@@ -134,10 +171,16 @@ pub(super) fn put_reply(result: wire::PutResult) -> MediaReply {
         | PutOutcome::Full
         | PutOutcome::Invalid
         | PutOutcome::Retiring
+        | PutOutcome::MissingSounds
         | PutOutcome::Unspecified => {
             MediaReply::Refused(format!("{} {}", outcome.as_str_name(), result.detail))
         }
     }
+}
+
+/// The sounds that a relay asks for.
+pub(super) fn missing_sounds(result: &wire::PutResult) -> BTreeSet<SoundId> {
+    result.missing_sounds.iter().filter_map(|id| id[..].try_into().ok().map(SoundId)).collect()
 }
 
 /// Converts an event of a session; `None` for other events and for unknown ones.
@@ -155,6 +198,10 @@ pub(super) fn event(event: wire::RelayEvent) -> Option<(LegId, LegEpoch, MediaEv
         Event::Dtmf(dtmf) => {
             MediaEvent::Dtmf { key: dtmf.digit.chars().next()?, number: dtmf.number }
         }
+        Event::Played(end) => MediaEvent::Played { serial: end.serial, left_ms: end.left_ms },
+        Event::Recorded(part) => {
+            MediaEvent::Recorded { number: part.number, audio: Audio(part.samples.into()) }
+        }
         Event::Gone(_) => MediaEvent::Gone,
         Event::Restarted(stream) => MediaEvent::Restarted {
             ssrc: stream.ssrc,
@@ -167,16 +214,14 @@ pub(super) fn event(event: wire::RelayEvent) -> Option<(LegId, LegEpoch, MediaEv
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use tandem_cluster::leg::StreamOrigin;
 
     use super::*;
 
-    // Goal: the media settings that call control learned from a device reach its relay.
-    #[test]
-    fn a_devices_habits_reach_the_relay() {
+    pub(in crate::edge) fn spec() -> SessionSpec {
         let (began, epoch) = (ClusterTime(0), LegEpoch(1));
-        let spec = SessionSpec {
+        SessionSpec {
             leg: LegId::default(),
             epoch,
             revision: 1,
@@ -202,8 +247,31 @@ mod tests {
             source: Source::Silence,
             keys: Default::default(),
             recorded: Default::default(),
+        }
+    }
+
+    // Goal: a playing reaches the relay whole, beside what an older relay is to play in its place.
+    #[test]
+    fn a_playing_has_a_source_for_older_relays() {
+        let id = SoundId([7; 16]);
+        let told = |then| {
+            let pieces = vec![Piece::Sound(id), Piece::Record { ms: 5 }];
+            let play = Play { serial: 3, start: Start::AfterLast, pieces, lead_ms: 200, then };
+            session(&SessionSpec { source: Source::Play(Box::new(play)), ..spec() }, ClusterTime(0))
         };
-        let told = session(&spec, began);
+        assert_eq!(told(Then::Silence).source, Some(source(&Source::Silence)));
+        let music = told(Then::Music(vec![id]));
+        assert_eq!(music.source, Some(source(&Source::Music)));
+        let play = music.play.expect("a playing");
+        assert_eq!((play.serial, play.after_last, play.lead_ms), (3, true, 200));
+        assert_eq!((play.then(), &play.music[0][..]), (wire::PlayThen::Music, &id.0[..]));
+        assert_eq!(play.pieces[1].piece, Some(wire::piece::Piece::RecordMs(5)));
+    }
+
+    // Goal: the media settings that call control learned from a device reach its relay.
+    #[test]
+    fn a_devices_habits_reach_the_relay() {
+        let told = session(&spec(), ClusterTime(0));
         assert_eq!((told.dtmf_payload_type, told.dtmf_payload_type_received), (96, 101));
         assert_eq!(told.packet_ms, 30);
         let latching = told.latching.expect("rules");

@@ -19,6 +19,7 @@ mod relays;
 mod repeated;
 mod tcp;
 mod udp;
+mod uploads;
 
 use tandem_callcontrol::io::Input;
 use tokio::sync::mpsc;

@@ -16,13 +16,20 @@ use tandem_cluster::{
     leg::Endpoint,
     node::Node,
 };
+use tandem_flow::play::SoundId;
 use tandem_proto::relay::v1 as wire;
 use tandem_raft_store::StoreHandle;
 use tandem_routing::name::Name;
-use tokio::{sync::mpsc, task::JoinHandle};
+use tokio::{
+    sync::mpsc,
+    task::{JoinHandle, JoinSet},
+};
 use tonic::{Status, transport::Channel};
 
-use super::{Inbox, convert};
+use super::{
+    Inbox, convert,
+    uploads::{self, Held, Job, Upload},
+};
 use crate::{
     cluster::{
         consensus::Core,
@@ -104,9 +111,10 @@ impl Relays {
     }
 
     fn client(&self, id: &Name, control: &Endpoint) -> Option<Client> {
-        let channel = match self.peers.channel(&control.to_string(), Purpose::Relay) {
-            Ok(channel) => channel,
-            Err(error) => {
+        let channel = |purpose| self.peers.channel(&control.to_string(), purpose);
+        let (channel, sounds) = match (channel(Purpose::Relay), channel(Purpose::Sounds)) {
+            (Ok(channel), Ok(sounds)) => (channel, sounds),
+            (Err(error), _) | (_, Err(error)) => {
                 tracing::error!(relay = %id, %error, "the relay's address is invalid");
                 return None;
             }
@@ -118,6 +126,7 @@ impl Relays {
             process: self.process,
             relay: id.clone(),
             channel,
+            sounds,
             clock: Arc::clone(&self.clock),
             observed: Arc::clone(&self.observed),
             inbox: self.inbox.clone(),
@@ -135,6 +144,8 @@ struct Shared {
     process: u64,
     relay: Name,
     channel: Channel,
+    /// A connection of its own, so that a long upload delays no request.
+    sounds: Channel,
     clock: Arc<Clock>,
     observed: Arc<Observed>,
     inbox: Inbox,
@@ -190,76 +201,135 @@ impl Shared {
     }
 }
 
-/// Carries requests out in their order, as many per call as wait.
+/// Carries requests out, as many per call as wait, and those of one leg in their order.
 async fn serve(shared: Shared, mut waiting: mpsc::Receiver<MediaRequest>) {
+    let mut server = Server { shared, held: Held::new(), uploads: JoinSet::new() };
     let mut requests = Vec::with_capacity(SESSIONS_PER_CALL);
-    while waiting.recv_many(&mut requests, SESSIONS_PER_CALL).await > 0 {
-        let (mut puts, mut removals) = (Vec::new(), Vec::new());
-        for request in requests.drain(..) {
-            match request.what {
-                MediaOperation::Put(spec) => {
-                    if !removals.is_empty() {
-                        remove(&shared, std::mem::take(&mut removals)).await;
-                    }
-                    puts.push((request.ticket, *spec));
+    loop {
+        let deadline = server.held.deadline();
+        tokio::select! {
+            count = waiting.recv_many(&mut requests, SESSIONS_PER_CALL) => if count == 0 { return },
+            Some(ended) = server.uploads.join_next() => match ended {
+                Ok((id, upload)) => server.held.upload_ended(id, upload),
+                Err(error) => {
+                    tracing::error!(%error, "a bug ended the upload of a sound");
+                    server.held.forget_uploads();
                 }
-                MediaOperation::Remove { leg, epoch } => {
-                    if !puts.is_empty() {
-                        put(&shared, std::mem::take(&mut puts)).await;
-                    }
-                    removals.push((request.ticket, leg, epoch));
-                }
-            }
+            },
+            Some(()) = async { tokio::time::sleep_until(deadline?).await; Some(()) } => {}
         }
-        if !puts.is_empty() {
-            put(&shared, puts).await;
-        }
-        if !removals.is_empty() {
-            remove(&shared, removals).await;
-        }
+        let mut jobs = server.held.release(tokio::time::Instant::now());
+        let job = |MediaRequest { ticket, what, .. }| Job { ticket, what, waits: 0 };
+        jobs.extend(requests.drain(..).map(job));
+        server.carry_out(jobs).await;
     }
 }
 
-async fn put(shared: &Shared, puts: Vec<(Ticket, SessionSpec)>) {
-    let results = match call_put(shared, &puts).await {
-        Ok(results) => results,
-        Err(status) => {
-            tracing::debug!(relay = %shared.relay, %status, "a relay did not answer");
-            for (ticket, _) in puts {
-                shared.reply(ticket, MediaReply::Unreachable).await;
+struct Server {
+    shared: Shared,
+    held: Held<Ticket>,
+    uploads: JoinSet<(SoundId, Upload)>,
+}
+
+/// A description on its way.
+struct Put {
+    ticket: Ticket,
+    spec: SessionSpec,
+    /// See [`Job::waits`].
+    waits: u8,
+}
+
+impl Server {
+    async fn carry_out(&mut self, jobs: Vec<Job<Ticket>>) {
+        let (mut puts, mut removals) = (Vec::<Put>::new(), Vec::new());
+        for job in jobs {
+            let is_put = matches!(job.what, MediaOperation::Put(_));
+            // Only its answer tells whether a leg's next request has to wait.
+            let follows = puts.iter().any(|put| put.spec.leg == job.leg());
+            if !is_put || follows || puts.len() >= SESSIONS_PER_CALL {
+                self.put(std::mem::take(&mut puts)).await;
             }
+            if is_put || removals.len() >= SESSIONS_PER_CALL {
+                remove(&self.shared, std::mem::take(&mut removals)).await;
+            }
+            let Some(Job { ticket, what, waits }) = self.held.let_pass(job) else { continue };
+            match what {
+                MediaOperation::Put(spec) => puts.push(Put { ticket, spec: *spec, waits }),
+                MediaOperation::Remove { leg, epoch } => removals.push((ticket, leg, epoch)),
+            }
+        }
+        self.put(puts).await;
+        remove(&self.shared, removals).await;
+    }
+
+    async fn put(&mut self, puts: Vec<Put>) {
+        if puts.is_empty() {
             return;
         }
-    };
-    // The relay's `Leaving` event may not have reached this node yet.
-    if results.iter().any(|result| result.outcome() == wire::PutOutcome::Retiring) {
-        shared.leaves().await;
-    }
-    let mut again = Vec::new();
-    for ((ticket, spec), result) in puts.into_iter().zip(results) {
-        // Another session took the old port meanwhile. Take any port; the peer learns it by a re-INVITE.
-        if result.outcome() == wire::PutOutcome::PortTaken {
-            again.push((ticket, SessionSpec { local_port: None, ..spec }));
-        } else {
-            shared.reply(ticket, convert::put_reply(result)).await;
+        let results = match call_put(&self.shared, &puts).await {
+            Ok(results) => results,
+            Err(status) => {
+                tracing::debug!(relay = %self.shared.relay, %status, "a relay did not answer");
+                for put in puts {
+                    self.shared.reply(put.ticket, MediaReply::Unreachable).await;
+                }
+                return;
+            }
+        };
+        // The relay's `Leaving` event may not have reached this node yet.
+        if results.iter().any(|result| result.outcome() == wire::PutOutcome::Retiring) {
+            self.shared.leaves().await;
+        }
+        let mut again = Vec::new();
+        for (put, result) in puts.into_iter().zip(results) {
+            match result.outcome() {
+                // Another session took the old port meanwhile. Take any port; the peer learns it by a re-INVITE.
+                wire::PutOutcome::PortTaken => {
+                    again.push(Put { spec: SessionSpec { local_port: None, ..put.spec }, ..put });
+                }
+                wire::PutOutcome::MissingSounds if uploads::may_wait(put.waits) => {
+                    self.hold(put, &result);
+                }
+                _ => self.shared.reply(put.ticket, convert::put_reply(result)).await,
+            }
+        }
+        if !again.is_empty() {
+            let results = call_put(&self.shared, &again).await;
+            let mut results = results.into_iter().flatten();
+            for put in again {
+                let reply = results.next().map_or(MediaReply::Unreachable, convert::put_reply);
+                self.shared.reply(put.ticket, reply).await;
+            }
         }
     }
-    if !again.is_empty() {
-        let results = call_put(shared, &again).await;
-        let mut results = results.into_iter().flatten();
-        for (ticket, _) in again {
-            let reply = results.next().map_or(MediaReply::Unreachable, convert::put_reply);
-            shared.reply(ticket, reply).await;
+
+    fn hold(&mut self, Put { ticket, spec, waits }: Put, result: &wire::PutResult) {
+        let job = Job { ticket, what: MediaOperation::Put(Box::new(spec)), waits };
+        let missing = convert::missing_sounds(result);
+        for id in self.held.hold(tokio::time::Instant::now(), job, missing) {
+            let shared = self.shared.clone();
+            self.uploads.spawn(async move { (id, upload(shared, id).await) });
         }
     }
 }
 
-async fn call_put(
-    shared: &Shared,
-    puts: &[(Ticket, SessionSpec)],
-) -> Result<Vec<wire::PutResult>, Status> {
+async fn upload(Shared { store, relay, sounds, .. }: Shared, sound: SoundId) -> Upload {
+    let Some(samples) = store.read(|replica, _| crate::prompts::audio(&replica.0, sound)) else {
+        tracing::info!(%sound, "a prompt was replaced or removed meanwhile, and is left out");
+        return Upload::Failed;
+    };
+    match uploads::upload(sounds, sound, samples.into()).await {
+        Ok(()) => Upload::Done,
+        Err(status) => {
+            tracing::warn!(%relay, %sound, %status, "a relay did not take a prompt: it is left out, and sent again when it is needed");
+            Upload::Failed
+        }
+    }
+}
+
+async fn call_put(shared: &Shared, puts: &[Put]) -> Result<Vec<wire::PutResult>, Status> {
     let now = shared.clock.now();
-    let session = |(_, spec): &(Ticket, SessionSpec)| wire::Session {
+    let session = |Put { spec, .. }: &Put| wire::Session {
         owner_node: shared.node.0,
         owner_process: shared.process,
         ..convert::session(spec, now)
@@ -275,6 +345,9 @@ async fn call_put(
 }
 
 async fn remove(shared: &Shared, removals: Vec<(Ticket, LegId, LegEpoch)>) {
+    if removals.is_empty() {
+        return;
+    }
     let sessions = removals
         .iter()
         .map(|(_, leg, epoch)| wire::RemoveSession {

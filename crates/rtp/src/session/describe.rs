@@ -9,7 +9,7 @@ use thiserror::Error;
 
 use super::{
     Generator, MediaFlow, MediaFormat, MediaSession, Peer, Refusal, Reports, RtpPress,
-    SessionDescription, SessionTimes, Source, playing::Played,
+    SessionDescription, SessionTimes, Shared, Source, playing::Played,
 };
 use crate::{
     dtmf::DtmfReceiver,
@@ -17,8 +17,10 @@ use crate::{
     keys::Keys,
     latch::SourceLatch,
     limits::{PACKETS_BURST_MAX, PACKETS_PER_SECOND_MAX, RTCP_PER_SECOND_MAX},
+    play::Play,
+    player::Player,
     rate::TokenBucket,
-    sounds::Sounds,
+    recording::RecordedDescription,
     stats::ReceiveStatistics,
     stream::{OutgoingStream, StreamOrigin},
     time::MonotonicTime,
@@ -51,7 +53,7 @@ impl MediaSession {
         now: MonotonicTime,
         description: SessionDescription,
         times: SessionTimes,
-        sounds: Arc<Sounds>,
+        shared: Arc<Shared>,
     ) -> Self {
         let latch = description.remote.map(|remote| SourceLatch::new(remote, description.origins));
         let mut session = Self {
@@ -74,6 +76,7 @@ impl MediaSession {
                 peer_heard_at: now,
                 plays_on: None,
             },
+            player: None,
             flow: MediaFlow::Unasked,
             refusal: Refusal::Untold,
             receive: ReceiveStatistics::default(),
@@ -89,11 +92,12 @@ impl MediaSession {
             created_at: now,
             alive_at: now,
             sent: 0,
-            sounds,
+            shared,
         };
         session.keep_packet_length(now);
         session.ask_for_media(now);
         session.describe_keys(now, &description.keys);
+        session.follow_play(description.play, description.recorded);
         session
     }
 
@@ -136,8 +140,12 @@ impl MediaSession {
         self.describe_keys(now, &description.keys);
         if taken_over {
             self.keys.report_again();
+            self.player.iter_mut().for_each(|player| player.report_again());
         }
-        self.change_source(now, description.source, description.also);
+        let (own, due) = (self.own_sound(), self.frame_due(now));
+        self.follow_play(description.play, description.recorded);
+        self.change_source(now, own, description.source, description.also);
+        self.fade_if_cut(now, due);
         self.rtcp_mode = description.rtcp_mode;
         let remote_before = self.latch.as_ref().map(SourceLatch::rtp_target);
         let received_before = self.direction.receives();
@@ -183,8 +191,27 @@ impl MediaSession {
         }
     }
 
-    fn change_source(&mut self, now: MonotonicTime, source: Source, also: Vec<Peer>) {
+    fn follow_play(&mut self, play: Option<Play>, recorded: RecordedDescription) {
+        if play.is_some() && self.player.is_none() {
+            self.player = Some(Box::new(Player::new(Arc::clone(&self.shared.recording_memory))));
+        }
+        if let Some(player) = &mut self.player {
+            player.recorder.follow(recorded);
+            player.follow(play);
+        }
+    }
+
+    /// `own` is what the relay played by itself until now.
+    fn change_source(
+        &mut self,
+        now: MonotonicTime,
+        own: Option<Played>,
+        source: Source,
+        also: Vec<Peer>,
+    ) {
         let goes_on = match (&self.source, &source) {
+            // Beside a playing the source is not heard.
+            _ if matches!(own, Some(Played::Play)) && self.has_play() => true,
             // The same voice, perhaps from another relay, goes on where it was. So does a mix, whoever is in it.
             (Source::Peer(before), Source::Peer(next)) if also.is_empty() => {
                 self.also.is_empty() && before.leg == next.leg
@@ -203,7 +230,6 @@ impl MediaSession {
             self.source = source;
             return;
         }
-        let own = Played::of(&self.source);
         self.source = source;
         self.stream.switch_source();
         // Generated frames keep their grid, so that music follows a beep without a step.

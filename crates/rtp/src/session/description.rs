@@ -9,7 +9,12 @@ use crate::{
     ids::{LegEpoch, LegId, NodeId, PayloadType, RelayId, Revision},
     keys::KeysDescription,
     latch::{Origins, Remote},
-    limits::{CNAME_LEN_MAX, KEYS_KEPT_MAX, PEERS_MAX},
+    limits::{
+        CNAME_LEN_MAX, KEYS_KEPT_MAX, LEAD_MS_MAX, MUSIC_SOUNDS_MAX, PEERS_MAX, PIECE_MS_MAX,
+        PIECES_MAX,
+    },
+    play::{Piece, Play, Then},
+    recording::RecordedDescription,
     sounds::{Music, Tone},
     stream::StreamOrigin,
 };
@@ -51,7 +56,10 @@ pub struct SessionDescription {
     pub source: Source,
     /// Further peers, beside that of `source`.
     pub also: Vec<Peer>,
+    /// Heard in place of `source`, which is music or silence then.
+    pub play: Option<Play>,
     pub keys: KeysDescription,
+    pub recorded: RecordedDescription,
 }
 
 /// Codec and payload types towards one phone.
@@ -144,6 +152,15 @@ pub enum DescriptionInvalid {
     /// More than are kept.
     #[error("more than {KEYS_KEPT_MAX} keys are signalled; leave out those that were taken")]
     SignalledKeys,
+    /// A leg hears one thing.
+    #[error("`play` is given beside a peer or a tone; name music or silence as the source")]
+    PlayBesideSource,
+    /// A playing beyond the limits.
+    #[error(
+        "`play` has more than {PIECES_MAX} pieces or {MUSIC_SOUNDS_MAX} sounds of music, a piece \
+         above {PIECE_MS_MAX} ms or a lead above {LEAD_MS_MAX} ms; shorten it"
+    )]
+    PlayTooLong,
 }
 
 impl SessionDescription {
@@ -175,6 +192,24 @@ impl SessionDescription {
         }
         if legs.len() > PEERS_MAX || (!legs.is_empty() && legs.len() <= self.also.len()) {
             return Err(DescriptionInvalid::Peers);
+        }
+        self.play.as_ref().map_or(Ok(()), |play| self.check_play(play))
+    }
+
+    fn check_play(&self, play: &Play) -> Result<(), DescriptionInvalid> {
+        if !matches!(self.source, Source::Music(_) | Source::Silence) {
+            return Err(DescriptionInvalid::PlayBesideSource);
+        }
+        let is_too_long = |piece: &Piece| match piece {
+            Piece::Pause { ms } | Piece::Record { ms } => *ms > PIECE_MS_MAX,
+            Piece::Sound(_) | Piece::Beep => false,
+        };
+        if play.pieces.len() > PIECES_MAX
+            || play.pieces.iter().any(is_too_long)
+            || play.lead_ms > LEAD_MS_MAX
+            || matches!(&play.then, Then::Music(list) if list.len() > MUSIC_SOUNDS_MAX)
+        {
+            return Err(DescriptionInvalid::PlayTooLong);
         }
         Ok(())
     }

@@ -4,7 +4,7 @@
 //! Such a press stands in the phone's own stream, with its SSRC and clock and in place of its audio. So the
 //! peers' relays, of whatever release, cannot tell it from one that the phone sent.
 
-use super::{DropReason, MediaSession, Output, SessionEvent, Sink};
+use super::{DropReason, MediaSession, Sink};
 use crate::{
     dtmf::{Digit, DtmfEvent, EventPayload},
     ids::{LegId, PayloadType, Ssrc},
@@ -49,17 +49,6 @@ pub(super) struct Playing {
 }
 
 impl MediaSession {
-    /// Tells the owner of the presses that it has not been told of. A tick does so too; call this after a
-    /// description, so that they need not wait.
-    pub fn report_keys(&mut self, sink: &mut impl Sink) {
-        self.keys.report(|press| sink.put(Output::Event(SessionEvent::Dtmf(press))));
-    }
-
-    /// The presses that the owner has not dealt with, for a new listener.
-    pub fn kept_keys(&self) -> impl Iterator<Item = SessionEvent> {
-        self.keys.kept().map(SessionEvent::Dtmf)
-    }
-
     pub(super) fn describe_keys(&mut self, now: MonotonicTime, owner: &KeysDescription) {
         self.keys.follow(owner);
         for key in &owner.signalled {
@@ -71,7 +60,7 @@ impl MediaSession {
                 said => said.clamp(SIGNALLED_KEY_MS_MIN, SIGNALLED_KEY_MS_MAX),
             };
             let digit = key.digit;
-            self.keys.count(DtmfEvent { digit, duration_ms });
+            self.count_key(DtmfEvent { digit, duration_ms });
             let audience: Vec<_> = self.peers().map(|peer| peer.leg).collect();
             if !audience.is_empty() && self.playing.len() < KEYS_KEPT_MAX {
                 let key = Playing { digit, duration_ms, audience, header: None, packets: 0 };
@@ -103,17 +92,17 @@ impl MediaSession {
             self.dtmf.handle(now, ssrc, timestamp, payload)
         };
         if let Some(press) = ended {
-            self.keys.count(press);
-            self.report_keys(sink);
+            self.count_key(press);
+            self.report_events(sink);
         }
         Ok(self.rtp_press)
     }
 
     pub(super) fn tick_keys(&mut self, now: MonotonicTime, sink: &mut impl Sink) {
         if let Some(press) = self.dtmf.handle_tick(now) {
-            self.keys.count(press);
+            self.count_key(press);
         }
-        self.report_keys(sink);
+        self.report_events(sink);
         let Some(mut key) = self.playing.pop_front() else { return };
         let header = *key.header.get_or_insert_with(|| self.header_at(now));
         let event = key.next_packet();
@@ -121,6 +110,13 @@ impl MediaSession {
         self.send_to_peers(&header, &event.encode(), hears, sink);
         if !key.is_over() {
             self.playing.push_front(key);
+        }
+    }
+
+    fn count_key(&mut self, press: DtmfEvent) {
+        self.keys.count(press);
+        if let Some(player) = &mut self.player {
+            player.key_pressed();
         }
     }
 

@@ -27,7 +27,10 @@ use crate::{
     limits::AUDIO_PAYLOAD_MAX,
     mixer::Mixer,
     packet::{self, RtpPacket},
+    play::PlayEnds,
+    player::Player,
     rate::{Admission, TokenBucket},
+    recording::{RecordedPart, RecordingMemory},
     sounds::Sounds,
     stats::ReceiveStatistics,
     stream::{OutgoingStream, PushRefused, StreamRestarted},
@@ -99,6 +102,10 @@ pub enum SessionEvent {
     },
     /// A key was pressed.
     Dtmf(KeyPress),
+    /// A part of a recording is complete.
+    Recorded(RecordedPart),
+    /// The pieces of the playing end.
+    Played(PlayEnds),
     /// The stream had to begin a new SSRC; replicate it as the origin.
     Restarted(StreamRestarted),
     /// Neither phone nor owner was heard for the configured time: the session ends. Said once; the
@@ -195,6 +202,7 @@ pub struct MediaSession {
     /// The SSRC that the owner asked for last; the stream may have moved on from it by itself.
     origin_ssrc: Ssrc,
     generator: Generator,
+    player: Option<Box<Player>>,
     flow: MediaFlow,
     /// Whether the owner was told that audio was refused.
     refusal: Refusal,
@@ -212,7 +220,13 @@ pub struct MediaSession {
     /// When phone or owner was heard last.
     alive_at: MonotonicTime,
     sent: u64,
-    sounds: Arc<Sounds>,
+    shared: Arc<Shared>,
+}
+
+/// What all sessions of a relay have in common.
+pub struct Shared {
+    pub sounds: Sounds,
+    pub recording_memory: Arc<RecordingMemory>,
 }
 
 /// Does media come from the phone?
@@ -290,6 +304,28 @@ impl MediaSession {
         }
     }
 
+    /// Tells the owner of the recorded parts, the presses and the end of a playing that it has not been told of, in this
+    /// order. A tick does so too; call this after a description, so that they need not wait.
+    pub fn report_events(&mut self, sink: &mut impl Sink) {
+        if let Some(player) = &mut self.player {
+            player.recorder.report(|part| sink.put(Output::Event(SessionEvent::Recorded(part))));
+        }
+        self.keys.report(|press| sink.put(Output::Event(SessionEvent::Dtmf(press))));
+        if let Some(end) = self.player.as_mut().and_then(|player| player.take_end()) {
+            sink.put(Output::Event(SessionEvent::Played(end)));
+        }
+    }
+
+    /// Those of them that the owner has not dealt with, for a new listener.
+    pub fn kept_events(&self) -> impl Iterator<Item = SessionEvent> {
+        let parts = self.player.iter().flat_map(|player| player.recorder.kept());
+        let end = self.player.as_ref().and_then(|player| player.kept_end());
+        parts
+            .map(SessionEvent::Recorded)
+            .chain(self.keys.kept().map(SessionEvent::Dtmf))
+            .chain(end.map(SessionEvent::Played))
+    }
+
     /// Figures so far.
     pub fn statistics(&self, now: MonotonicTime) -> LegStatistics {
         let totals = self.receive.totals();
@@ -357,6 +393,9 @@ impl MediaSession {
         let header = packet.header;
         self.receive.record(now, header.ssrc, header.sequence, header.timestamp);
         self.note_flow(now, from, sink);
+        if let (PayloadKind::Audio(codec), Some(player)) = (kind, &mut self.player) {
+            player.recorder.hear(now, codec, &packet);
+        }
         if kind != PayloadKind::Event {
             self.spoken = Some(Spoken { header, samples: packet.payload.len() as u16, at: now });
         } else if self.note_key(now, &packet, sink)? == RtpPress::Twin {

@@ -1,4 +1,4 @@
-//! Audio that the relay generates itself: music, tones, the mix of several peers, what it keeps playing until a new peer is heard,
+//! Audio that the relay generates itself: music, tones, prompts, the mix of several peers, what it keeps playing until a new peer is heard,
 //! and silence that fills gaps.
 
 use std::net::SocketAddr;
@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use super::{Channel, MediaSession, Output, Sink, Source};
 use crate::{
     limits::{CATCH_UP_FRAMES_MAX, FILL_AFTER_US, FRAME_US, PLAY_ON_US},
-    sounds::{Music, Tone},
+    sounds::{Frame, Music, Tone},
     time::MonotonicTime,
 };
 
@@ -26,29 +26,24 @@ pub(super) enum Played {
     Music(Music),
     Beep(Tone),
     Silence,
+    Play,
     Mix,
-}
-
-impl Played {
-    /// What the relay plays for this source by itself.
-    pub(super) const fn of(source: &Source) -> Option<Self> {
-        match source {
-            Source::Music(music) => Some(Self::Music(*music)),
-            Source::Beep(beep) => Some(Self::Beep(beep.tone)),
-            Source::Silence => Some(Self::Silence),
-            Source::Peer(_) => None,
-        }
-    }
 }
 
 impl MediaSession {
     pub(super) fn play(&mut self, now: MonotonicTime, sink: &mut impl Sink) {
-        let (Some(to), Some(played)) = (self.target(), self.played(now)) else {
-            self.generator.next_frame_at = None;
+        let (to, played) = (self.target(), self.played(now));
+        if to.is_none() || played.is_none() {
             if let Some(mixer) = &mut self.mixer {
                 // What waits would be stale when the phone listens again.
                 mixer.keep_only(|_| false);
             }
+            self.player.iter_mut().for_each(|player| player.skip_fade());
+        }
+        // A playing's time runs also while nobody hears it, so that it ends.
+        let Some(played) = played.filter(|played| to.is_some() || matches!(played, Played::Play))
+        else {
+            self.generator.next_frame_at = None;
             return;
         };
         let mut due = self.generator.next_frame_at.unwrap_or(now);
@@ -56,7 +51,14 @@ impl MediaSession {
         let horizon = now.plus_micros(FRAME_US / 2);
         let mut frames = 0;
         while due <= horizon && frames < CATCH_UP_FRAMES_MAX {
-            self.send_frame(now, to, played, sink);
+            if let Some(to) = to {
+                self.send_frame(now, to, played, sink);
+            }
+            match (played, &mut self.player) {
+                (Played::Play, Some(player)) => player.advance(now),
+                (Played::Beep(_), _) => self.generator.beep_position += 1,
+                _ => {}
+            }
             due = due.plus_micros(FRAME_US);
             frames += 1;
         }
@@ -65,9 +67,39 @@ impl MediaSession {
         self.generator.next_frame_at = Some(resumed);
     }
 
+    /// True while the owner names a playing.
+    pub(super) fn has_play(&self) -> bool {
+        self.player.as_ref().is_some_and(|player| player.is_described())
+    }
+
+    /// What the owner wants the relay to play by itself.
+    pub(super) fn own_sound(&self) -> Option<Played> {
+        match &self.source {
+            _ if self.has_play() => Some(Played::Play),
+            Source::Music(music) => Some(Played::Music(*music)),
+            Source::Beep(beep) => Some(Played::Beep(beep.tone)),
+            Source::Silence => Some(Played::Silence),
+            Source::Peer(_) => None,
+        }
+    }
+
+    /// The frame that the relay would play next, unless the phone hears its peers.
+    pub(super) fn frame_due(&self, now: MonotonicTime) -> Option<Frame> {
+        self.frame_of(now, self.played(now)?)
+    }
+
+    /// Avoids the click where a description has put something else in place of the frame that was `due`.
+    pub(super) fn fade_if_cut(&mut self, now: MonotonicTime, due: Option<Frame>) {
+        let next = self.frame_due(now);
+        if let (Some(player), Some(due)) = (&mut self.player, due.filter(|due| Some(*due) != next))
+        {
+            player.fade_out(self.format.codec, &due);
+        }
+    }
+
     /// What the relay itself has to play now; `None` while its one peer is heard.
     fn played(&self, now: MonotonicTime) -> Option<Played> {
-        if let Some(played) = Played::of(&self.source) {
+        if let Some(played) = self.own_sound() {
             return Some(played);
         }
         let Generator { peer_heard_at, plays_on, .. } = self.generator;
@@ -80,6 +112,19 @@ impl MediaSession {
             .or((silent_us >= FILL_AFTER_US).then_some(Played::Silence))
     }
 
+    /// `None` for a mix, whose frames can be taken only once.
+    fn frame_of(&self, now: MonotonicTime, played: Played) -> Option<Frame> {
+        let (sounds, codec) = (&self.shared.sounds, self.format.codec);
+        let position = self.stream.frame_position(now);
+        match played {
+            Played::Music(music) => Some(*sounds.music(music, codec, position)),
+            Played::Beep(tone) => Some(*sounds.tone(tone, codec, self.generator.beep_position)),
+            Played::Silence => Some(*sounds.silence(codec)),
+            Played::Play => Some(self.player.as_ref()?.frame(sounds, codec, position)),
+            Played::Mix => None,
+        }
+    }
+
     fn send_frame(
         &mut self,
         now: MonotonicTime,
@@ -88,25 +133,13 @@ impl MediaSession {
         sink: &mut impl Sink,
     ) {
         let codec = self.format.codec;
-        let mixed;
-        let frame = match played {
-            Played::Music(music) => {
-                self.sounds.music(music, codec, self.stream.frame_position(now))
-            }
-            Played::Beep(tone) => {
-                let position = self.generator.beep_position;
-                self.generator.beep_position += 1;
-                self.sounds.tone(tone, codec, position)
-            }
-            Played::Silence => self.sounds.silence(codec),
-            Played::Mix => {
-                mixed = self.mixer.as_mut().and_then(|mixer| mixer.next_frame(codec));
-                let Some(frame) = &mixed else { return self.stream.skip_frame(now) };
-                frame
-            }
-        };
+        let frame = self.frame_of(now, played).or_else(|| self.mixer.as_mut()?.next_frame(codec));
+        let Some(mut frame) = frame else { return self.stream.skip_frame(now) };
+        if let Some(player) = &mut self.player {
+            player.fade(codec, &mut frame);
+        }
         let sent = &mut self.sent;
-        self.stream.push_frame(now, self.format.payload_type, frame, &mut |packet: &[u8]| {
+        self.stream.push_frame(now, self.format.payload_type, &frame, &mut |packet: &[u8]| {
             *sent += 1;
             sink.put(Output::Transmit { channel: Channel::Rtp, to, packet });
         });

@@ -11,9 +11,10 @@ use tandem_rtp::{
     keys::KeysDescription,
     latch::{Origins, Remote},
     packet::{RtpHeader, write},
+    recording::{RecordedDescription, RecordingMemory},
     session::{
         Channel, Direction, MediaFormat, MediaSession, Output, Owner, Peer, RtcpMode,
-        SessionDescription, SessionEvent, SessionTimes, Source,
+        SessionDescription, SessionEvent, SessionTimes, Shared, Source,
     },
     sounds::Sounds,
     stream::StreamOrigin,
@@ -67,16 +68,24 @@ pub(crate) fn description(ordinal: u64, source: Source) -> SessionDescription {
         cname: "relay@tandem".to_owned(),
         source,
         also: Vec::new(),
+        play: None,
         keys: KeysDescription::default(),
+        recorded: RecordedDescription::default(),
     }
 }
 
 pub(crate) fn session(now: MonotonicTime, description: SessionDescription) -> MediaSession {
     thread_local! {
-        static SOUNDS: Arc<Sounds> = Arc::new(Sounds::synthesise());
+        static SHARED: Arc<Shared> = shared(usize::MAX / 2);
     }
     description.check().expect("valid description");
-    MediaSession::new(now, description, TIMES, SOUNDS.with(Arc::clone))
+    MediaSession::new(now, description, TIMES, SHARED.with(Arc::clone))
+}
+
+/// What the sessions of a relay share that has so much memory for recordings.
+pub(crate) fn shared(recording_bytes: usize) -> Arc<Shared> {
+    let recording_memory = Arc::new(RecordingMemory::new(recording_bytes));
+    Arc::new(Shared { sounds: Sounds::synthesise(), recording_memory })
 }
 
 /// Everything that came out of a session.

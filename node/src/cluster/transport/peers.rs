@@ -38,6 +38,8 @@ pub enum Purpose {
     Command,
     /// Control of relays.
     Relay,
+    /// Prompts and music for relays.
+    Sounds,
 }
 
 /// The pool.
@@ -83,7 +85,11 @@ impl Peers {
         if let Some(channel) = self.channels.lock().get(&key) {
             return Ok(channel.clone());
         }
-        let role = if purpose == Purpose::Relay { Role::Relay } else { Role::Node };
+        let role = if matches!(purpose, Purpose::Relay | Purpose::Sounds) {
+            Role::Relay
+        } else {
+            Role::Node
+        };
         let channel = Endpoint::from_shared(format!("https://{address}"))?
             .tls_config(self.tls.client(role).timeout(TLS_WITHIN))?
             .http2_keep_alive_interval(Duration::from_secs(2))
