@@ -1,9 +1,6 @@
 //! What agents do with their phones besides talking: keys, the transfer key, calls of their own.
 
-use tandem_callcontrol::{
-    credential_context, credential_secret,
-    io::{Input, MediaEvent},
-};
+use tandem_callcontrol::{credential_context, credential_secret};
 use tandem_cluster::{
     command::Command,
     leg::Leg,
@@ -16,7 +13,7 @@ use tandem_routing::{
 use tandem_sip::auth::{Algorithm, Ha1};
 
 use super::{
-    Ev, NodeInput, World,
+    World,
     log::{TENANT, name},
     node::{KEY, REALM},
     text::Msg,
@@ -94,8 +91,8 @@ impl World {
             .relays
             .iter_mut()
             .enumerate()
-            .find_map(|(at, relay)| Some((at, relay.press(to, keys)?)));
-        found.map(|(relay, leg)| self.report_keys(relay, leg)).is_some()
+            .find_map(|(at, relay)| Some((at, relay.press(self.now, to, keys)?)));
+        found.map(|(relay, leg)| self.report_kept(relay, leg)).is_some()
     }
 
     /// The same by INFO, one after the other.
@@ -107,28 +104,6 @@ impl World {
             self.run(150);
         }
         true
-    }
-
-    /// A relay reports all the presses that it keeps for a leg, so the owner gets most of them more than once.
-    pub(super) fn report_keys(&mut self, relay: usize, leg: tandem_cluster::ids::LegId) {
-        let relay = &self.relays[relay];
-        let Some(session) =
-            relay.sessions.get(&leg).filter(|it| !relay.cut_from.contains(&it.owner.0))
-        else {
-            return;
-        };
-        let (epoch, (node, process)) = (session.spec.epoch, session.owner);
-        for (number, key) in session.keys.clone() {
-            let event = MediaEvent::Dtmf { key, number };
-            self.at(
-                10,
-                Ev::Node {
-                    node,
-                    process,
-                    input: NodeInput::Plain(Input::MediaEvent { leg, epoch, event }),
-                },
-            );
-        }
     }
 
     /// An agent's transfer key. False when they have no call.

@@ -2,10 +2,10 @@
 
 use std::net::SocketAddr;
 
-use tandem_callcontrol::io::{Input, MediaEvent, MediaOperation, MediaReply, MediaRequest};
+use tandem_callcontrol::io::{Input, MediaEvent, MediaOperation, MediaReply, MediaRequest, Source};
 use tandem_cluster::ids::{LegId, NodeId};
 
-use super::{Ev, NodeInput, World, node::Node, relay_of};
+use super::{Ev, NodeInput, World, node::Node, playing::Began, relay_of};
 
 /// How long nodes try to reach a relay before they have its sessions made again, in ms.
 const RELAY_AWAY: u64 = 3_000;
@@ -46,8 +46,42 @@ impl World {
             NodeInput::Media { relay: name, incarnation, input: Input::Media { ticket, reply } };
         self.at(after, Ev::Node { node, process, input });
         if let MediaOperation::Put(spec) = &request.what {
-            self.report_keys(index, spec.leg);
+            self.report_kept(index, spec.leg);
         }
+    }
+
+    /// A relay reports all that it keeps for a leg, so the owner gets most of it more than once.
+    pub(super) fn report_kept(&mut self, index: usize, leg: LegId) {
+        let (now, relay) = (self.now, &mut self.relays[index]);
+        let Some(session) = relay.sessions.get_mut(&leg) else { return };
+        session.player.run(now);
+        for began in session.player.began.drain(..) {
+            relay.began.entry(leg).or_default().push(began);
+        }
+        let (epoch, (node, process)) = (session.spec.epoch, session.owner);
+        let events = if relay.cut_from.contains(&node) { vec![] } else { session.kept_events(now) };
+        let before = std::mem::replace(&mut session.due_at, session.player.due_at());
+        if let Some(due_at) = session.due_at.filter(|due_at| Some(*due_at) != before) {
+            self.at(due_at - now, Ev::Playing { relay: index, leg });
+        }
+        for event in events {
+            let input = NodeInput::Plain(Input::MediaEvent { leg, epoch, event });
+            self.at(10, Ev::Node { node, process, input });
+        }
+    }
+
+    pub(super) fn play_on(&mut self, relay: usize, leg: LegId) {
+        if self.relays[relay].sessions.get(&leg).is_some_and(|it| it.due_at == Some(self.now)) {
+            self.report_kept(relay, leg);
+        }
+    }
+
+    /// The playings that any relay began for a leg, the earliest first.
+    pub fn playings_of(&self, leg: LegId) -> Vec<&Began> {
+        let relays = self.relays.iter();
+        let mut all: Vec<_> = relays.filter_map(|relay| relay.began.get(&leg)).flatten().collect();
+        all.sort_by_key(|began| began.at);
+        all
     }
 
     /// A relay dies and comes back as another process so many ms later.
@@ -137,6 +171,12 @@ impl World {
         self.relays[index].cut_from.clear();
         if self.relays[index].up {
             self.relay_up(index);
+        }
+        // Their event streams open anew.
+        let sessions = self.relays[index].sessions.values();
+        let playing = sessions.filter(|session| matches!(session.spec.source, Source::Play(_)));
+        for leg in playing.map(|session| session.spec.leg).collect::<Vec<_>>() {
+            self.report_kept(index, leg);
         }
     }
 

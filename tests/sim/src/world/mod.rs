@@ -16,6 +16,7 @@ pub mod log;
 mod media;
 pub mod net;
 pub mod node;
+pub mod playing;
 pub mod relays;
 pub mod replica;
 mod shell;
@@ -125,6 +126,11 @@ enum Ev {
         process: u64,
         epoch: Epoch,
         sent: Beat,
+    },
+    /// Something is due in a session's playing.
+    Playing {
+        relay: usize,
+        leg: tandem_cluster::ids::LegId,
     },
     /// A request reaches a relay, of which its node knew this start when it left.
     Relay {
@@ -559,6 +565,7 @@ impl World {
             Ev::Thaw { node, process } => self.thaw(node, process),
             Ev::Lost { node, epoch } => self.declare_lost(node, epoch, Evidence::Witness),
             Ev::Media => self.media_tick(),
+            Ev::Playing { relay, leg } => self.play_on(relay, leg),
             Ev::Judge => self.judge(),
         }
     }

@@ -13,6 +13,8 @@ use tandem_cluster::{
     node::RelayRecord,
 };
 
+use super::playing::{Began, Player};
+
 /// Silence after which `Stopped` is said.
 const STOPPED_AFTER: u64 = 2_000;
 /// A session of which neither peer nor owner is heard for so long is ended.
@@ -36,6 +38,8 @@ pub struct Relay {
     pub refuses: bool,
     /// Is about to end, and takes no new session.
     pub leaving: bool,
+    /// The playings that it began, in all its processes.
+    pub began: BTreeMap<LegId, Vec<Began>>,
     fences: BTreeMap<LegId, LegEpoch>,
     next_port: u16,
 }
@@ -54,26 +58,37 @@ pub struct Session {
     numbered: u64,
     /// The CSeq of the last key that came by INFO.
     signalled: u32,
+    pub(super) player: Player,
+    /// When the world is to look at the player next.
+    pub(super) due_at: Option<u64>,
     flow: Flow,
     /// When its peer or its owner was heard last.
     heard: u64,
 }
 
 impl Session {
-    fn press(&mut self, key: char) {
+    /// What the owner has not dealt with, in the order in which it is told.
+    pub(super) fn kept_events(&self, now: u64) -> Vec<MediaEvent> {
+        let keys = self.keys.iter().map(|&(number, key)| MediaEvent::Dtmf { key, number });
+        self.player.kept_parts().chain(keys).chain(self.player.kept_end(now)).collect()
+    }
+
+    fn press(&mut self, now: u64, key: char) {
+        self.player.key_pressed(now);
         self.numbered = self.numbered.max(self.spec.keys.numbered) + 1;
         self.keys.push((self.numbered, key));
     }
 
-    fn follow_keys(&mut self) {
+    fn follow(&mut self, now: u64) {
         let spec = self.spec.keys.clone();
         self.keys.retain(|(number, _)| *number > spec.done);
         for key in spec.signalled {
             if key.cseq > self.signalled {
                 self.signalled = key.cseq;
-                self.press(key.key);
+                self.press(now, key.key);
             }
         }
+        self.player.follow(now, &self.spec.source, self.spec.recorded);
     }
 }
 
@@ -99,6 +114,7 @@ impl Relay {
             slow: 0,
             refuses: false,
             leaving: false,
+            began: BTreeMap::new(),
             fences: BTreeMap::new(),
             next_port: 20_000,
         }
@@ -112,10 +128,10 @@ impl Relay {
     }
 
     /// Keys arrive at a socket. Returns the leg whose session has it.
-    pub fn press(&mut self, to: SocketAddr, keys: &str) -> Option<LegId> {
+    pub fn press(&mut self, now: u64, to: SocketAddr, keys: &str) -> Option<LegId> {
         let (leg, session) =
             self.sessions.iter_mut().find(|(_, session)| Self::socket(session) == to)?;
-        keys.chars().for_each(|key| session.press(key));
+        keys.chars().for_each(|key| session.press(now, key));
         Some(*leg)
     }
 
@@ -174,7 +190,7 @@ impl Relay {
             let raised = session.spec.origin != spec.origin;
             session.spec = spec.clone();
             session.owner = node;
-            session.follow_keys();
+            session.follow(now);
             let used = raised.then_some((spec.origin.ssrc, spec.origin.takeovers));
             return (MediaReply::Ready(session.at.clone()), used);
         }
@@ -205,10 +221,12 @@ impl Relay {
             keys: Vec::new(),
             numbered: 0,
             signalled: 0,
+            player: Player::default(),
+            due_at: None,
             flow,
             heard: now,
         };
-        session.follow_keys();
+        session.follow(now);
         self.sessions.insert(spec.leg, session);
         (MediaReply::Ready(at), Some((spec.origin.ssrc, spec.origin.takeovers)))
     }
