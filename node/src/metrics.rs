@@ -92,6 +92,7 @@ declare!(NODE, "A node's service", Process {
     MEDIA_MOVES: Counter "tandem_media_moves_total" [cause] "Legs whose audio went to another relay: planned, or relay-lost.";
     BUGS: Counter "tandem_bugs_total" [] "Commands that met a bug and were undone on every node.";
     CLOCK_OFFSET: Gauge "tandem_clock_offset_seconds" [] "This machine's clock - the log's, which follows the middle clock of all nodes.";
+    ASKS: Counter "tandem_flow_asks_total" [outcome] "Requests to the programs of call flows: answered, or failed.";
     SPANS: Counter "tandem_otlp_spans_total" [outcome] "Spans for the OpenTelemetry collector: sent, or dropped because it was slow, missing or refused them.";
 });
 

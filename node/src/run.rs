@@ -116,7 +116,7 @@ where
     let key = keys::read(&config.security.cluster_key)?;
     let cluster = listen("[cluster] listen", config.cluster.listen)?;
     let api = listen("[api] listen", config.api.listen)?;
-    let sockets = Sockets::bind(&config.sip)?;
+    let sockets = Sockets::bind(&config)?;
     let settings = settings(&config, &key)?;
     let probe = Probe::start(&config, tls.ends_s(&config.tls.cert).map_err(security)?)?;
 

@@ -163,6 +163,11 @@ impl CallControl {
             }
             Input::Trunks(directory) => self.core.directory_changed(now, *directory),
             Input::Resolved { query, answer } => self.core.resolved(now, &query, answer),
+            Input::Answered { ticket, answer } => {
+                if let Some(TicketUse::Question(leg)) = self.core.tickets.remove(&ticket) {
+                    self.with_leg(leg, |core, leg| core.program_answered(leg, ticket, answer));
+                }
+            }
             Input::Timeout => self.time_passed(now),
         }
     }
@@ -468,6 +473,7 @@ impl Core {
             TimerKind::Ask => self.asks_due(now, leg),
             TimerKind::Keys => self.keys_due(now, leg),
             TimerKind::Tone => self.tone_due(now, leg),
+            TimerKind::Tail => self.tail_is_over(leg),
         }
     }
 
@@ -482,6 +488,7 @@ impl Core {
                 self.end(now, leg, cause);
             }
             _ => {
+                self.follow_visit(leg);
                 self.sync_media(leg);
                 self.ask_if_doubted(now, leg);
             }

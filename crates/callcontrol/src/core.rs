@@ -91,6 +91,8 @@ pub(crate) enum TicketUse {
     Successor(LegId),
     /// What a feature code asks for, or its PIN.
     Code(LegId),
+    /// A flow asks a program.
+    Question(LegId),
     /// The end of a relay session.
     Removal,
     /// More leg ids.

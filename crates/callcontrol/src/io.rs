@@ -24,6 +24,7 @@ use tandem_cluster::{
     machine::Machine,
     node::{Duty, RelayRecord},
     phone::pin_context,
+    playing::Question,
     seal::Sealed,
     view::LegView,
 };
@@ -137,6 +138,8 @@ pub enum Input {
     Trunks(Box<Directory>),
     /// The answer to [`Output::Resolve`]: at least one address, or why there is none.
     Resolved { query: Query, answer: Result<Resolved, String> },
+    /// The answer to [`Output::Ask`]; `None`: the program gave none in time.
+    Answered { ticket: Ticket, answer: Option<tandem_flow::walk::Answer> },
     /// Time has passed.
     Timeout,
 }
@@ -267,8 +270,20 @@ pub enum Output {
     },
     /// Look a trunk's host up in DNS (RFC 3263); answer with [`Input::Resolved`].
     Resolve(Query),
+    /// Ask a flow's program; answer with [`Input::Answered`] within the question's time.
+    Ask { ticket: Ticket, question: Box<Question>, secrets: Secrets },
     /// Something to log and count.
     Note(Note),
+}
+
+/// The digits of secret steps, by step. They go to the asked program, and nowhere else.
+#[derive(Clone, PartialEq, Eq, Default)]
+pub struct Secrets(pub std::collections::BTreeMap<String, String>);
+
+impl std::fmt::Debug for Secrets {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Secrets({})", self.0.len())
+    }
 }
 
 /// A request to a relay.
@@ -416,7 +431,7 @@ pub enum MediaReply {
 }
 
 /// Something that happened to a session.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub enum MediaEvent {
     /// Packets arrive.
     Flowing {
@@ -447,6 +462,22 @@ pub enum MediaEvent {
     },
     /// The relay ended the session by itself.
     Gone,
+}
+
+impl std::fmt::Debug for MediaEvent {
+    /// Without keys: they may be part of a PIN.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Flowing { from } => write!(f, "Flowing({from:?})"),
+            Self::Refused { from } => write!(f, "Refused({from})"),
+            Self::Stopped => f.write_str("Stopped"),
+            Self::Dtmf { number, .. } => write!(f, "Dtmf({number})"),
+            Self::Played { serial, left_ms } => write!(f, "Played({serial}, {left_ms} ms left)"),
+            Self::Recorded { number, audio } => write!(f, "Recorded({number}, {audio:?})"),
+            Self::Restarted { ssrc, .. } => write!(f, "Restarted({ssrc})"),
+            Self::Gone => f.write_str("Gone"),
+        }
+    }
 }
 
 /// How much is open: for metrics and tests.

@@ -224,3 +224,8 @@ const _: () = {
         "the owner's part of what relays count on"
     );
 };
+
+/// Keys and parts of a recording that wait for the log: more than a relay keeps. Further ones are dropped, and logged.
+pub const VISIT_NEWS_MAX: usize = 512;
+/// Bytes of a recording in one command.
+pub const RECORDED_PER_REPORT_MAX: usize = tandem_cluster::limits::COMMAND_BYTES_MAX / 2;

@@ -10,6 +10,7 @@ use tandem_routing::{
     command::{DeclineCause, Rejection as QueueRejection, Reply as QueueReply},
     digest::Digest,
     name::{CallerNumber, Name},
+    settings::FLOWS_SINCE,
     time::Millis,
 };
 
@@ -33,6 +34,7 @@ use crate::{
     prompt::{PROMPTS_SINCE, PromptCommand, PromptRejection},
     seal::Sealed,
     trunk::{AdmitTrunkCall, Dials, Health, Registration, TRUNKS_SINCE},
+    visit::VisitReport,
 };
 
 /// What can be done to the replicated machine.
@@ -150,6 +152,10 @@ pub enum Command {
     LegReturns(LegFact<ReturnReport>),
     /// Stores, names and removes prompts.
     Prompt(PromptCommand),
+    /// What a caller's relay or an asked program has reported.
+    LegVisits(LegFact<VisitReport>),
+    /// Switches a tenant's announcement for everybody on, or off.
+    Announce { tenant: TenantId, prompt: Option<Name> },
 }
 
 impl Command {
@@ -174,6 +180,7 @@ impl Command {
             | Self::ReportTrunk { .. }
             | Self::PutTrunkPassword { .. } => TRUNKS_SINCE,
             Self::Prompt(_) => PROMPTS_SINCE,
+            Self::LegVisits(_) | Self::Announce { .. } => FLOWS_SINCE,
             _ => 1,
         }
     }
@@ -589,4 +596,8 @@ pub enum Rejection {
     TrunkMustHaveRoom(Name),
     #[error(transparent)]
     Prompt(#[from] PromptRejection),
+    #[error(
+        "{user} names the prompt {prompt}, which the cluster does not have: add it with `tandem prompt put`"
+    )]
+    PromptMustExist { prompt: String, user: String },
 }

@@ -13,11 +13,12 @@ use tandem_routing::{
 use crate::{
     binding::Binding,
     conversation::{Conversation, Party, Stage},
-    ids::{AgentId, ContactId, LegId, NodeId, OfferNumber, PhoneId},
+    ids::{AgentId, ContactId, LegId, NodeId, OfferNumber, PhoneId, TenantId},
     leg::{Control, Leg, LegPhase, LegRole, Owner, Transport},
     node::{IdempotencyRow, Node},
     prompt::Sound,
     trunk::TrunkLeg,
+    visit::{Announcement, Visit},
 };
 
 /// What runs out.
@@ -33,6 +34,10 @@ pub(crate) enum Expiry {
     Return(ContactId),
     /// No prompt names it.
     Sound(SoundId),
+    /// A caller's next step or announcement.
+    Visit(ContactId),
+    /// Waiting callers have yet to hear the announcement for everybody.
+    Announcement(TenantId),
 }
 
 /// Order of takeover.
@@ -65,6 +70,7 @@ pub(crate) struct Index {
     pub(crate) seats: BTreeSet<(AgentId, PhoneId)>,
     /// No zeros are kept.
     pub(crate) calls_by_trunk: BTreeMap<Name, usize>,
+    pub(crate) recorded_bytes: usize,
 }
 
 impl Index {
@@ -138,6 +144,26 @@ impl Index {
                 _ = self.expiries.remove(&(until, Expiry::Third(row.contact)))
             }
             Some(Party::Answered(_)) | None => {}
+        }
+    }
+
+    pub(crate) fn add_visit(&mut self, row: &Visit) {
+        self.expiries.extend(row.until.map(|at| (at, Expiry::Visit(row.contact))));
+    }
+
+    pub(crate) fn remove_visit(&mut self, row: &Visit) {
+        if let Some(at) = row.until {
+            self.expiries.remove(&(at, Expiry::Visit(row.contact)));
+        }
+    }
+
+    pub(crate) fn add_announcement(&mut self, row: &Announcement) {
+        self.expiries.extend(row.telling.map(|(at, _)| (at, Expiry::Announcement(row.tenant))));
+    }
+
+    pub(crate) fn remove_announcement(&mut self, row: &Announcement) {
+        if let Some((at, _)) = row.telling {
+            self.expiries.remove(&(at, Expiry::Announcement(row.tenant)));
         }
     }
 

@@ -96,6 +96,8 @@ pub enum EndCause {
     NotReached,
     /// The agent has transferred the caller.
     Transferred,
+    /// The caller's flow, voicemail or rating has come to its end.
+    FlowOver,
 }
 
 /// Whether the owner has the peer's word that the dialog lives.

@@ -23,6 +23,7 @@ pub mod machine;
 pub mod node;
 pub mod passed;
 pub mod phone;
+pub mod playing;
 pub mod prompt;
 pub mod records;
 pub mod refounding;
@@ -30,6 +31,7 @@ pub mod seal;
 pub mod signalling;
 pub mod trunk;
 pub mod view;
+pub mod visit;
 
 mod apply;
 mod conversion;

@@ -163,3 +163,18 @@ const _: () = {
 /// Shared phones at which one agent sits.
 /// At the limit: refused.
 pub const SEATS_PER_AGENT_MAX: usize = 4;
+
+/// What `explain` keeps of a caller's way. At the limit: the middle is left out.
+pub const TRAIL_MAX: usize = 64;
+/// How long after a step should have ended the log goes on without its owner's report (F1).
+pub const VISIT_BACKSTOP_MS: u64 = 20_000;
+/// No prompt or sentence of the first set is longer.
+pub const PHRASE_MS_MAX: u64 = 10_000;
+/// Audio of all voicemails that wait, about nine hours. At the limit: `voicemail` takes its way `otherwise`.
+pub const RECORDED_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// Parts of one recording. Relays send two a second.
+pub const RECORDED_PARTS_MAX: u32 = 512;
+/// Contacts that one entry looks at when the announcement for everybody is switched on.
+pub const ANNOUNCED_PER_ENTRY_MAX: usize = 128;
+/// Rows of the statistics of steps and ratings. At the limit: the oldest go.
+pub const VISIT_INTERVALS_MAX: usize = 500_000;

@@ -65,6 +65,10 @@ impl Machine {
         const PROMPT: u8 = TableTag::Prompt as u8;
         const SOUND: u8 = TableTag::Sound as u8;
         const SOUND_PART: u8 = TableTag::SoundPart as u8;
+        const VISIT: u8 = TableTag::Visit as u8;
+        const RECORDED_PART: u8 = TableTag::RecordedPart as u8;
+        const ANNOUNCEMENT: u8 = TableTag::Announcement as u8;
+        const VISIT_INTERVAL: u8 = TableTag::VisitInterval as u8;
         let unknown = || LoadError::UnknownRow { key: format!("{key:02x?}") };
         if key.get(..2) != Some(&self.group.0.to_be_bytes()[..]) {
             return Err(unknown());
@@ -95,6 +99,10 @@ impl Machine {
             PROMPT => self.prompts.load(key, value, digest),
             SOUND => self.sounds.load(key, value, digest),
             SOUND_PART => self.sound_parts.load(key, value, digest),
+            VISIT => self.visits.load(key, value, digest),
+            RECORDED_PART => self.recorded.load(key, value, digest),
+            ANNOUNCEMENT => self.announcements.load(key, value, digest),
+            VISIT_INTERVAL => self.visit_intervals.load(key, value, digest),
             other => self.queue.load_row(other, key, value, digest).ok_or_else(unknown)?,
         };
         loaded.map_err(LoadError::Row)

@@ -38,6 +38,7 @@ use crate::{
     phone::{Pin, Seat},
     prompt::{Part, Prompt, Sound},
     trunk::{TrunkLeg, TrunkPassword, TrunkReport},
+    visit::{Announcement, RecordedPart, Visit, VisitInterval},
 };
 
 pub use tandem_routing::table::MACHINE_VERSION;
@@ -139,12 +140,18 @@ pub struct Machine {
     pub(crate) prompts: Table<Prompt>,
     pub(crate) sounds: Table<Sound>,
     pub(crate) sound_parts: Table<Part>,
+    pub(crate) visits: Table<Visit>,
+    pub(crate) recorded: Table<RecordedPart>,
+    pub(crate) announcements: Table<Announcement>,
+    pub(crate) visit_intervals: Table<VisitInterval>,
     pub(crate) index: Index,
     pub(crate) digest: Digest,
     /// Steps of takeover that the running entry may still do.
     pub(crate) takeover_left: usize,
     pub(crate) effects: Vec<Effect>,
     pub(crate) history: Vec<EndedContact>,
+    /// Rows of the history too.
+    pub(crate) ended_visits: Vec<RowChange>,
     /// Records of the feed that the running entry has made.
     pub(crate) feed: Draft,
     /// Where those of the running command are made.
@@ -159,6 +166,7 @@ macro_rules! each_table {
             header nodes legs bindings credentials replies idempotency checkpoints windows
             configuration feed_head outbound_trunks conversion conversations seats pins
             trunk_legs trunk_reports trunk_passwords passed prompts sounds sound_parts
+            visits recorded announcements visit_intervals
         }
     };
     (in $machine:expr, $table:ident, $body:expr, $($name:ident)*) => {{
@@ -390,6 +398,7 @@ impl Machine {
         self.queue.begin_command();
         let (event_count, effect_count) = (events.len(), self.effects.len());
         let (history_count, feed_mark) = (self.history.len(), self.feed.mark());
+        let visit_count = self.ended_visits.len();
         let incident = self.queue.counters().ordinal.0;
         let run = catch_unwind(AssertUnwindSafe(|| {
             if let Some(hook) = &self.hooks.before_command {
@@ -400,6 +409,7 @@ impl Machine {
             let composed = events.len();
             self.take_over(events);
             self.compose(composed, events);
+            self.follow_visits(events);
             if self.header().machine_version >= FEED_SINCE {
                 self.note(envelope, events.get(event_count..).unwrap_or_default(), outcome.is_ok());
             }
@@ -412,6 +422,7 @@ impl Machine {
             events.truncate(event_count);
             self.effects.truncate(effect_count);
             self.history.truncate(history_count);
+            self.ended_visits.truncate(visit_count);
             self.feed.cut(feed_mark);
             self.effects.push(Effect::Bug { incident, message: panic_message(&*panic) });
             Err(Rejection::Bug { incident })
@@ -427,6 +438,7 @@ impl Machine {
         let mut changed: BTreeSet<LegId> = self.legs.touched().copied().collect();
         let mut contacts: BTreeSet<_> = self.queue.touched_contacts().collect();
         contacts.extend(self.conversations.touched());
+        contacts.extend(self.visits.touched());
         contacts.extend(changed.iter().filter_map(|id| self.legs.get(id)).map(|leg| leg.contact));
         for contact in contacts {
             changed.extend(self.index.legs_of(contact));
@@ -440,6 +452,7 @@ impl Machine {
         each_table!(self, |table| table.commit());
         self.effects.clear();
         self.history.clear();
+        self.ended_visits.clear();
         self.feed = Draft::default();
         self.take_changes(&mut Vec::new());
         self.convert_all();
@@ -447,7 +460,8 @@ impl Machine {
 
     fn take_history(&mut self) -> Vec<RowChange> {
         let group = self.group;
-        std::mem::take(&mut self.history).into_iter().map(|row| row.stored(group)).collect()
+        let contacts = std::mem::take(&mut self.history).into_iter().map(|row| row.stored(group));
+        contacts.chain(std::mem::take(&mut self.ended_visits)).collect()
     }
 
     fn take_changes(&mut self, changes: &mut Vec<RowChange>) {
@@ -484,6 +498,10 @@ impl Machine {
             .chain(self.prompts.stored_rows(group))
             .chain(self.sounds.stored_rows(group))
             .chain(self.sound_parts.stored_rows(group))
+            .chain(self.visits.stored_rows(group))
+            .chain(self.recorded.stored_rows(group))
+            .chain(self.announcements.stored_rows(group))
+            .chain(self.visit_intervals.stored_rows(group))
     }
 
     pub(crate) fn rebuild(&mut self) {
@@ -495,6 +513,9 @@ impl Machine {
         index.expiries.extend(self.idempotency.iter().map(Index::idempotency_expiry));
         index.expiries.extend(self.sounds.iter().filter_map(Index::sound_expiry));
         self.trunk_legs.iter().for_each(|row| index.add_trunk_leg(row));
+        self.visits.iter().for_each(|row| index.add_visit(row));
+        self.announcements.iter().for_each(|row| index.add_announcement(row));
+        index.recorded_bytes = self.recorded.iter().map(|row| row.audio.0.len()).sum();
         self.index = index;
     }
 
@@ -598,6 +619,8 @@ impl Machine {
             Command::PutTrunkPassword { trunk, sealed } => self.put_trunk_password(trunk, sealed),
             Command::LegReturns(fact) => self.leg_returns(proposer, fact, events),
             Command::Prompt(command) => self.prompt_command(command),
+            Command::LegVisits(fact) => self.leg_visits(proposer, fact, events),
+            Command::Announce { tenant, prompt } => self.announce(*tenant, prompt.as_ref()),
         }
         .map(|reply| match reply {
             Reply::Queue(tandem_routing::command::Reply::Done) => Reply::Done,

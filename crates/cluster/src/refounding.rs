@@ -108,6 +108,7 @@ impl Machine {
             debug_assert!(false, "what is there can be ended: {rejection}");
         }
         self.compose(0, &mut events);
+        self.follow_visits(&mut events);
         self.queue.commit();
     }
 
@@ -125,12 +126,14 @@ impl Machine {
                 self.decide(&QueueCommand::End { contact, reason: EndReason::Failed });
             }
         }
-        // Callers who were transferred to outside numbers have no contact.
-        let transferred: Vec<ContactId> =
-            self.conversations.iter().map(|row| row.contact).collect();
-        for contact in transferred {
+        // Callers in flows, and those who were transferred to outside numbers, have no contact.
+        let transferred = self.conversations.iter().map(|row| row.contact);
+        let others: Vec<ContactId> =
+            transferred.chain(self.visits.iter().map(|row| row.contact)).collect();
+        for contact in others {
             self.end_legs(contact, EndCause::Failed);
             self.close_conversation(contact, &mut Vec::new());
         }
+        self.follow_visits(&mut Vec::new());
     }
 }

@@ -71,6 +71,8 @@ impl Machine {
     /// True when calls to this number get their 200 only once an agent has answered.
     pub(crate) fn is_answered_by_agent(&self, called: &Name) -> bool {
         let number = self.queue.numbers().get(called);
+        // Keys may not pass before the answer.
+        let number = number.filter(|number| self.queue.flow_of_number(number).is_none());
         number.is_some_and(|number| self.queue.answering(number) == Answering::ByAgent)
     }
 }

@@ -17,7 +17,9 @@ use crate::{
     },
     machine::Machine,
     node::RelayRecord,
+    playing::VisitView,
     signalling::SipView,
+    visit::Doing,
 };
 
 /// A leg and what should be.
@@ -38,12 +40,13 @@ pub struct LegView {
     /// The last requests from this leg's phone that the log has acted on.
     pub done: Done,
     pub sip: SipView,
+    pub visit: Option<Box<VisitView>>,
 }
 
 /// What the owner of a leg should make true.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Goal {
-    /// The caller waits, with music; or an agent does, while the caller is called back.
+    /// The caller is in a call flow, or waits with music; or an agent does, while the caller is called back.
     Treat,
     /// The phone rings: an agent's, or that of a caller who is called back.
     Ring(Box<Ring>),
@@ -126,6 +129,7 @@ impl Machine {
             other_phones,
             done,
             sip,
+            visit: self.visit_view(leg),
         })
     }
 
@@ -156,9 +160,9 @@ impl Machine {
                 return self.call_goal(leg).unwrap_or(gone);
             }
         };
-        let invitation =
-            leg.invitation.clone().filter(|_| self.queue.contacts().contains(&leg.contact));
-        let Some(invitation) = invitation else { return gone };
+        let is_wanted = self.queue.contacts().contains(&leg.contact)
+            || self.rings_for_flow(leg.contact, leg.id).is_some();
+        let Some(invitation) = leg.invitation.clone().filter(|_| is_wanted) else { return gone };
         let caller = self.callers_leg(leg.contact);
         let media = caller.and_then(Leg::media);
         Goal::Ring(Box::new(Ring {
@@ -176,13 +180,17 @@ impl Machine {
         match contact.and_then(|contact| self.queue.queues().get(&contact.queue)) {
             Some(queue) if leg.role == LegRole::Outside => queue.rules.callback.ring,
             Some(queue) => queue.ring,
-            None => Millis(0),
+            None => self.rings_for_flow(leg.contact, leg.id).unwrap_or(Millis(0)),
         }
     }
 
     fn caller_goal(&self, leg: &Leg) -> Goal {
         if !self.queue.contacts().contains(&leg.contact) {
-            return Goal::End { from: EndingFrom::Active, cause: EndCause::PeerHungUp };
+            return match self.visit_of(leg).map(|visit| &visit.doing) {
+                Some(Doing::Calling { .. }) => Goal::RingBack,
+                Some(_) => Goal::Treat,
+                None => Goal::End { from: EndingFrom::Active, cause: EndCause::PeerHungUp },
+            };
         }
         let bridge = self.agents_leg(leg.contact).and_then(|other| self.bridge(other));
         bridge.map_or(Goal::Treat, Goal::talk)

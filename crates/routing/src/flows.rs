@@ -1,10 +1,154 @@
-//! What the queue must know of call flows.
+//! Call flows and what waiting callers hear, as the configuration has them. The cluster takes callers through both.
 
-use crate::{ids::TenantId, state::State};
+use std::{collections::BTreeMap, sync::Arc};
+
+use tandem_flow::{graph::Flow, speech::Language};
+
+use crate::{
+    entity::{Number, Queue},
+    ids::TenantId,
+    name::Name,
+    settings::{
+        Kind, Setting, Value, Values,
+        flow::{pairs, texts},
+        number, queue,
+    },
+    state::State,
+    time::Millis,
+};
+
+/// What the callers of one queue hear while they wait, and afterwards.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Treatment {
+    pub greeting: Vec<String>,
+    pub music: Vec<String>,
+    /// One in each announcement, in turn.
+    pub messages: Vec<String>,
+    pub announced: Vec<Announced>,
+    pub every: Millis,
+    /// The flow for each key.
+    pub exit_keys: BTreeMap<char, String>,
+    pub rating: bool,
+}
+
+/// A part of a queue's announcement.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Announced {
+    Place,
+    Wait,
+    Callback,
+}
+
+impl Announced {
+    pub(crate) const ALL: &[(Self, &str)] =
+        &[(Self::Place, "place"), (Self::Wait, "wait"), (Self::Callback, "callback")];
+}
+
+impl Treatment {
+    /// `None` when a queue's extras ask for nothing.
+    pub(crate) fn of(extras: &Values) -> Option<Self> {
+        let get = |setting: &Setting| extras.get(setting.key);
+        let words = texts(get(&queue::ANNOUNCE));
+        let meaning = |word: &String| Announced::ALL.iter().find(|(_, it)| it == word);
+        let every = get(&queue::ANNOUNCE_EVERY_MS).and_then(Value::as_whole);
+        let treatment = Self {
+            greeting: texts(get(&queue::GREETING)),
+            music: texts(get(&queue::MUSIC)),
+            messages: texts(get(&queue::MESSAGES)),
+            announced: words.iter().filter_map(meaning).map(|(part, _)| *part).collect(),
+            every: every.map_or(queue::ANNOUNCE_EVERY_MS.millis(), Millis),
+            exit_keys: pairs(get(&queue::EXIT_KEYS)),
+            rating: get(&queue::RATING).is_some(),
+        };
+        let asks = treatment.prompts().next().is_some()
+            || treatment.repeats()
+            || !treatment.exit_keys.is_empty()
+            || treatment.rating;
+        asks.then_some(treatment)
+    }
+
+    /// True when something is said from time to time.
+    #[must_use]
+    pub fn repeats(&self) -> bool {
+        !self.announced.is_empty() || !self.messages.is_empty()
+    }
+
+    pub fn prompts(&self) -> impl Iterator<Item = &String> {
+        self.greeting.iter().chain(&self.music).chain(&self.messages)
+    }
+}
+
+/// A tenant's entries of an index.
+fn of_tenant<T>(
+    all: &BTreeMap<(TenantId, Name), T>,
+    tenant: TenantId,
+) -> impl Iterator<Item = (&Name, &T)> {
+    let own = all.range((tenant, Name::before_all())..);
+    own.take_while(move |((owner, _), _)| *owner == tenant).map(|((_, name), it)| (name, it))
+}
 
 impl State {
-    /// The highest priority that a tenant's flows give a caller.
-    pub(crate) fn flow_priority_max(&self, _tenant: TenantId) -> u8 {
-        0
+    #[must_use]
+    pub fn flow_named(&self, tenant: TenantId, name: &str) -> Option<&Arc<Flow>> {
+        self.index.extras.flows.get(&(tenant, name.parse().ok()?))
+    }
+
+    /// A tenant's flows, by their names.
+    pub fn flows_of(&self, tenant: TenantId) -> impl Iterator<Item = (&Name, &Arc<Flow>)> {
+        of_tenant(&self.index.extras.flows, tenant)
+    }
+
+    /// The flow that a number's callers go through.
+    #[must_use]
+    pub fn flow_of_number(&self, row: &Number) -> Option<&str> {
+        self.extra(Kind::Number, row.tenant, &row.number, &number::FLOW)?.as_text()
+    }
+
+    /// The language in which a number's callers begin.
+    #[must_use]
+    pub fn language_of_number(&self, row: &Number) -> Language {
+        let tag = self.extra(Kind::Number, row.tenant, &row.number, &number::LANGUAGE);
+        tag.and_then(|tag| tag.as_text()?.parse().ok()).unwrap_or_default()
+    }
+
+    #[must_use]
+    pub fn treatment(&self, row: &Queue) -> Option<&Arc<Treatment>> {
+        self.index.extras.treatments.get(&(row.tenant, row.name.clone()))
+    }
+
+    /// False while all queues only play the tune.
+    #[must_use]
+    pub fn has_treatments(&self) -> bool {
+        !self.index.extras.treatments.is_empty()
+    }
+
+    /// Every prompt that a tenant's flows and queues name, and which one does.
+    pub fn prompts_named(&self, tenant: TenantId) -> impl Iterator<Item = (&str, Kind, &Name)> {
+        let in_flows = self.flows_of(tenant).flat_map(|(name, flow)| {
+            let prompts = flow.steps.iter().flat_map(|step| step.action.prompts());
+            prompts.map(move |prompt| (prompt.as_str(), Kind::Flow, name))
+        });
+        let in_queues = of_tenant(&self.index.extras.treatments, tenant)
+            .flat_map(|(name, it)| it.prompts().map(move |it| (it.as_str(), Kind::Queue, name)));
+        in_flows.chain(in_queues)
+    }
+
+    /// The highest priority that a tenant's flows give.
+    pub(crate) fn flow_priority_max(&self, tenant: TenantId) -> u8 {
+        of_tenant(&self.index.extras.flow_priorities, tenant).map(|(_, it)| *it).max().unwrap_or(0)
+    }
+
+    /// A number or queue that leads to this flow.
+    pub(crate) fn user_of_flow(&self, tenant: TenantId, flow: &Name) -> Option<(Kind, Name)> {
+        let mut numbers = self.numbers.iter().filter(|row| row.tenant == tenant);
+        let number = numbers.find(|row| self.flow_of_number(row) == Some(flow.as_str()));
+        number.map(|row| (Kind::Number, row.number.clone())).or_else(|| {
+            let stays =
+                |name| self.queue_named(tenant, name).is_some_and(|it| it.retiring.is_none());
+            let leads = |it: &Treatment| it.exit_keys.values().any(|to| to == flow.as_str());
+            let mut queues = of_tenant(&self.index.extras.treatments, tenant);
+            let (name, _) = queues.find(|(name, it)| leads(it) && stays(name))?;
+            Some((Kind::Queue, name.clone()))
+        })
     }
 }

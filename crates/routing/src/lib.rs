@@ -14,6 +14,7 @@ pub mod digest;
 pub mod encode;
 pub mod entity;
 pub mod explain;
+pub mod flows;
 pub mod ids;
 pub mod invariants;
 pub mod limits;
@@ -31,12 +32,13 @@ pub mod time;
 pub mod trunk;
 
 mod apply;
-mod flows;
 mod index;
 mod matching;
 pub mod reach;
 
-pub use apply::{AgentPhone, CallerLeg, Destination, Hold, NoOutcome, SettingsOutcome};
+pub use apply::{
+    AgentPhone, Arrival, CallerLeg, Comes, Destination, Hold, NoOutcome, SettingsOutcome,
+};
 
 // The unit tests share the naive model with the scenarios, where this crate has its outside name.
 #[cfg(test)]

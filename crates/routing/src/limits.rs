@@ -12,6 +12,10 @@ pub const NAME_LEN_MAX: usize = 64;
 pub const DISPLAY_NAME_LEN_MAX: usize = 200;
 /// Changes and values in one `set` command, together. An agent with everything has some 1,300.
 pub const SETTING_VALUES_MAX: usize = 2_000;
+/// Call flows of all tenants. At the limit: a new one is refused.
+pub const FLOWS_MAX: usize = 2_000;
+/// Characters of the address that a flow asks.
+pub const URL_LEN_MAX: usize = 500;
 
 /// Sites.
 /// At the limit: refused, also a node at a new site.

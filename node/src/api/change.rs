@@ -100,9 +100,11 @@ pub(super) fn refusal(rejection: &Rejection) -> Status {
             | QueueRejection::SkillMustExist(_)
             | QueueRejection::TrunkMustExist(_)
             | QueueRejection::PhoneMustExist(_)
+            | QueueRejection::FlowMustExist(_)
             | QueueRejection::ListMustExist(_),
         )
         | Rejection::Conversation(Refusal::UnknownTarget)
+        | Rejection::PromptMustExist { .. }
         | Rejection::NodeMustBeMember(_)
         | Rejection::AgentMustExist => Status::not_found(text),
         Rejection::Queue(

@@ -34,6 +34,8 @@ const PROBLEMS_IN_REFUSAL: usize = 10;
 
 /// What the state says when a plan is made.
 struct Snapshot {
+    /// The names of the tenant's own.
+    prompts: std::collections::BTreeSet<String>,
     rows: Rows,
     version: u64,
     /// Whether what is in force is kept with a document.
@@ -176,15 +178,16 @@ impl Api {
         let (as_of, found) = self
             .read(consistency, |machine| snapshot(machine, asked.tenant, asked.version))
             .await?;
-        let Snapshot { rows, version, kept, document } = found;
+        let Snapshot { rows, prompts, version, kept, document } = found;
         let Asked { tenant, mut sources, prune, version: back_to } = asked;
         if let Some(back_to) = back_to {
             let text = text_of(back_to, document.as_ref())?;
             sources = vec![Source { name: format!("version {back_to}"), text }];
         }
         let now = self.utc()?;
-        let made =
-            aside(move || configuration::plan(&rows.into_state(), tenant, &sources, prune, now));
+        let made = aside(move || {
+            configuration::plan(&rows.into_state(), &prompts, tenant, &sources, prune, now)
+        });
         Ok((as_of, version, kept, made.await?))
     }
 
@@ -321,6 +324,7 @@ fn fingerprint(asked: &Asked) -> u128 {
 fn snapshot(machine: &Machine, tenant: TenantId, back_to: Option<u64>) -> Snapshot {
     let latest = machine.configuration_of(tenant).next_back();
     Snapshot {
+        prompts: machine.prompts_of(tenant).map(|row| row.name.to_string()).collect(),
         rows: machine.queue().rows(),
         version: machine.configuration_version(),
         kept: latest.is_some_and(|row| row.document.is_some()),

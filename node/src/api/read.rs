@@ -396,5 +396,6 @@ pub(crate) fn end_reason(reason: EndReason) -> &'static str {
         EndReason::NotReached => "not-reached",
         EndReason::Transferred => "transferred",
         EndReason::Consultation => "consultation",
+        EndReason::ExitKey => "exit-key",
     }
 }

@@ -1,7 +1,8 @@
 //! Records of the feed as the API says them.
 
 use tandem_cluster::feed::{
-    ConsultationStep, Consulted, FeedRow, OverflowCause, Recipient, Record, Standing, Thing, What,
+    ConsultationStep, Consulted, FeedRow, FlowExit, OverflowCause, Recipient, Record, Standing,
+    Thing, What,
 };
 use tandem_proto::api::v1::{CallerNumbers, Event};
 use tandem_routing::{
@@ -373,6 +374,25 @@ fn said(what: What, numbers: CallerNumbers) -> Event {
                 Consulted::Outside => event,
             }
         }
+        What::FlowEntered { contact, flow, caller, called } => {
+            let (contact, called) = (contact.to_string(), called.to_string());
+            Event { contact, flow, caller: number(&caller), called, ..event }
+        }
+        What::FlowLeft { contact, flow, step, how, lasted } => {
+            let (contact, reason) = (contact.to_string(), flow_exit(how).to_owned());
+            Event { contact, flow, step, reason, lasted_ms: lasted.0, ..event }
+        }
+        What::ContactRated { contact, queue, agent, rating } => Event {
+            contact: contact.to_string(),
+            queue: queue.to_string(),
+            agent: agent.to_string(),
+            rating: rating.into(),
+            ..event
+        },
+        What::AnnouncementSwitched { prompt } => {
+            let to = if prompt.is_some() { "on" } else { "off" }.to_owned();
+            Event { name: prompt.map(|it| it.to_string()).unwrap_or_default(), to, ..event }
+        }
     }
 }
 
@@ -412,6 +432,10 @@ fn kind(what: &What) -> &'static str {
             ConsultationStep::Joined => "consultation-joined",
             ConsultationStep::Ended => "consultation-ended",
         },
+        What::FlowEntered { .. } => "flow-entered",
+        What::FlowLeft { .. } => "flow-left",
+        What::ContactRated { .. } => "contact-rated",
+        What::AnnouncementSwitched { .. } => "announcement",
     }
 }
 
@@ -421,6 +445,16 @@ fn stands(standing: &Standing) -> (String, String) {
         Standing::Serving => ("serving".to_owned(), String::new()),
         Standing::WrapUp => ("wrap-up".to_owned(), String::new()),
         Standing::NotReady(why) => ("not-ready".to_owned(), reason_name(why)),
+    }
+}
+
+fn flow_exit(how: FlowExit) -> &'static str {
+    match how {
+        FlowExit::Queued => "queued",
+        FlowExit::Transferred => "transferred",
+        FlowExit::Voicemail => "voicemail",
+        FlowExit::CallerHungUp => "caller-hung-up",
+        FlowExit::HungUpOn => "hung-up-on",
     }
 }
 
@@ -459,6 +493,7 @@ fn thing_name(thing: Thing) -> &'static str {
         Thing::Skill => "skill",
         Thing::Trunk => "trunk",
         Thing::Phone => "phone",
+        Thing::Flow => "flow",
     }
 }
 

@@ -61,6 +61,7 @@ pub const TABLES: &[(&str, &[&str])] = &[
     ("log", &["format", "level"]),
     ("telemetry", TelemetryConfig::KEYS),
     ("backup", &["every_hours", "keep"]),
+    ("ask", &["ca_file"]),
 ];
 
 /// Why settings cannot be used.
@@ -111,8 +112,12 @@ pub fn load(path: &Path) -> Result<Config, ConfigError> {
         &mut config.tls.cert,
         &mut config.tls.key,
     ];
-    let optional =
-        [&mut config.tls.relay_cert, &mut config.tls.relay_key, &mut config.node.backup_dir];
+    let optional = [
+        &mut config.tls.relay_cert,
+        &mut config.tls.relay_key,
+        &mut config.node.backup_dir,
+        &mut config.ask.ca_file,
+    ];
     for file in paths.into_iter().chain(optional.into_iter().flatten()) {
         *file = beside.join(&file);
     }
@@ -256,6 +261,9 @@ otlp_endpoint = "http://127.0.0.1:4317"
 [backup]
 every_hours = 24
 keep = 7
+
+[ask]
+ca_file = "/etc/tandem/certs/crm-ca.pem"
 "#;
 
     fn error(text: &str) -> String {

@@ -42,6 +42,17 @@ pub struct Config {
     /// Scheduled backups.
     #[serde(default)]
     pub backup: BackupConfig,
+    /// The programs that call flows ask.
+    #[serde(default)]
+    pub ask: AskConfig,
+}
+
+/// `[ask]`
+#[derive(Debug, Clone, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub struct AskConfig {
+    /// Authorities that are trusted besides the system's, as PEM.
+    pub ca_file: Option<PathBuf>,
 }
 
 /// `[node]`

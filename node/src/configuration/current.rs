@@ -6,8 +6,8 @@ use tandem_routing::{
     ids::TenantId,
     name::Name,
     settings::{
-        AgentEntry, CalendarEntry, Entry, Kind, NumberEntry, PhoneEntry, QueueEntry, SiteEntry,
-        TenantEntry, TrunkEntry,
+        AgentEntry, CalendarEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry, QueueEntry,
+        SiteEntry, TenantEntry, TrunkEntry,
     },
     state::State,
 };
@@ -23,6 +23,7 @@ pub(super) struct Whole {
     pub(super) agents: BTreeMap<Name, AgentEntry>,
     pub(super) trunks: BTreeMap<Name, TrunkEntry>,
     pub(super) phones: BTreeMap<Name, PhoneEntry>,
+    pub(super) flows: BTreeMap<Name, FlowEntry>,
 }
 
 fn by_name<E: Entry>(entries: impl Iterator<Item = E>) -> BTreeMap<Name, E> {
@@ -47,6 +48,9 @@ impl Whole {
             agents: by_name(agents.map(|row| AgentEntry::of(state, row))),
             trunks: by_name(trunks.map(|row| TrunkEntry::of(state, row))),
             phones: by_name(state.phones_of(tenant).map(|row| PhoneEntry::of(state, row))),
+            flows: by_name(
+                state.flows_of(tenant).map(|(name, _)| FlowEntry::of(state, tenant, name)),
+            ),
         }
     }
 
@@ -61,6 +65,7 @@ impl Whole {
             Kind::Agent => self.agents.contains_key(name),
             Kind::Trunk => self.trunks.contains_key(name),
             Kind::Phone => self.phones.contains_key(name),
+            Kind::Flow => self.flows.contains_key(name),
         }
     }
 }

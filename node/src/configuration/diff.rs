@@ -12,6 +12,7 @@ use tandem_routing::{
     rules::{Overflow, Target},
     settings::{
         AgentEntry, Entry, IfMissing, Kind, QueueEntry, SettingsSpec, Value, Values, agent,
+        queue::EXIT_KEYS,
     },
     time::UtcMillis,
 };
@@ -71,6 +72,7 @@ pub(super) fn differences(before: &Whole, after: &Whole) -> Vec<Difference> {
     put(&before.sites, &after.sites, &mut found);
     put(&before.calendars, &after.calendars, &mut found);
     put(&before.queues, &after.queues, &mut found);
+    put(&before.flows, &after.flows, &mut found);
     put(&before.numbers, &after.numbers, &mut found);
     put(&before.agents, &after.agents, &mut found);
     put(&before.trunks, &after.trunks, &mut found);
@@ -79,6 +81,7 @@ pub(super) fn differences(before: &Whole, after: &Whole) -> Vec<Difference> {
     gone(&before.phones, &after.phones, &mut found);
     gone(&before.sites, &after.sites, &mut found);
     gone(&before.numbers, &after.numbers, &mut found);
+    gone(&before.flows, &after.flows, &mut found);
     gone(&before.queues, &after.queues, &mut found);
     gone(&before.agents, &after.agents, &mut found);
     gone(&before.calendars, &after.calendars, &mut found);
@@ -181,6 +184,7 @@ pub(super) fn steps(
     steps.extras(&current.tenants, &target.tenants);
     steps.extras(&current.sites, &target.sites);
     steps.extras(&current.calendars, &target.calendars);
+    steps.extras(&current.flows, &target.flows);
     steps.extras(&current.queues, &target.queues);
     steps.extras(&current.numbers, &target.numbers);
     steps.free_agents_numbers();
@@ -346,7 +350,7 @@ impl Steps<'_> {
                 let (tenant, mut spec) =
                     (self.tenant, Box::new(SettingsSpec::extras(before, entry)));
                 // They have no other command that could create them.
-                if matches!(E::KIND, Kind::Trunk | Kind::Phone) {
+                if matches!(E::KIND, Kind::Trunk | Kind::Phone | Kind::Flow) {
                     spec.if_missing = IfMissing::Create;
                 }
                 self.push(E::KIND, name, Command::ChangeSettings { tenant, spec });
@@ -383,6 +387,21 @@ impl Steps<'_> {
         }
     }
 
+    /// A flow and a queue may lead to each other, so the queues that go lose their exit keys first.
+    fn remove_flows(&mut self, queues_gone: &[&Name]) {
+        let (tenant, current, target) = (self.tenant, self.current, self.target);
+        for known in queues_gone.iter().filter_map(|name| current.queues.get(*name)) {
+            let mut without = known.clone();
+            if without.extras.remove(EXIT_KEYS.key).is_some() {
+                let spec = SettingsSpec::extras(&known.extras, &without).into();
+                self.push(Kind::Queue, known.name(), Command::ChangeSettings { tenant, spec });
+            }
+        }
+        for name in current.flows.keys().filter(|name| !target.flows.contains_key(*name)) {
+            self.push(Kind::Flow, name, Command::RemoveFlow { tenant, flow: name.clone() });
+        }
+    }
+
     fn removals(&mut self) {
         let tenant = self.tenant;
         let numbers = self.current.numbers.keys();
@@ -402,6 +421,7 @@ impl Steps<'_> {
                 self.configure_queue(&queue);
             }
         }
+        self.remove_flows(&queues);
         for name in queues {
             let queue = name.clone();
             self.push(Kind::Queue, name, Command::RemoveQueue { tenant, queue });

@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, convert::identity};
 use tandem_routing::{
     name::Name,
     settings::{
-        AgentEntry, CalendarEntry, Entry, Kind, NumberEntry, PhoneEntry, QueueEntry, SiteEntry,
-        TenantEntry, TrunkEntry, normal,
+        AgentEntry, CalendarEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry, QueueEntry,
+        SiteEntry, TenantEntry, TrunkEntry, normal,
     },
 };
 use toml::de::{DeTable, DeValue};
@@ -14,7 +14,7 @@ use toml::de::{DeTable, DeValue};
 use super::{
     Prune,
     current::Whole,
-    form,
+    flows, form,
     reader::{Reader, Reference, Toml, unknown},
     source::{At, Texts},
 };
@@ -33,6 +33,9 @@ pub(super) struct Said {
     pub(super) agents: Entries<AgentEntry>,
     pub(super) trunks: Entries<TrunkEntry>,
     pub(super) phones: Entries<PhoneEntry>,
+    pub(super) flows: Entries<FlowEntry>,
+    /// The prompts that they name.
+    pub(super) prompts: Vec<(String, At)>,
     /// Problems, in no order.
     pub(super) problems: Vec<(At, String)>,
     /// Whether all documents could be read: only then it is known what they do not speak of.
@@ -70,6 +73,8 @@ const ELSEWHERE: &[(&str, &str)] = &[
         "callers' numbers are personal data and have a file of their own (tandem callers export)",
     ),
     ("skill", "skills need no table: they are there once somebody has or asks for one"),
+    ("step", "write [[flow.step]], below the [[flow]] that it belongs to"),
+    ("prompt", "prompts are files: add them with tandem prompt put"),
 ];
 
 /// Keys that people may try in a table, and where they belong.
@@ -102,7 +107,7 @@ fn elsewhere(kind: Kind) -> &'static [(&'static str, &'static str)] {
             ),
             ("agent", "who sits at a phone is no configuration: use tandem phone seat"),
         ],
-        Kind::Tenant | Kind::Calendar | Kind::Queue | Kind::Number => &[],
+        Kind::Tenant | Kind::Calendar | Kind::Queue | Kind::Number | Kind::Flow => &[],
     }
 }
 
@@ -128,7 +133,8 @@ pub(super) fn read(texts: &Texts<'_>) -> Said {
 }
 
 fn read_one(texts: &Texts<'_>, file: usize, document: &DeTable<'_>, said: &mut Said) {
-    let mut reader = Reader { texts, file, problems: Vec::new(), references: Vec::new() };
+    let mut reader =
+        Reader { texts, file, problems: Vec::new(), references: Vec::new(), prompts: Vec::new() };
     for (table, value) in document {
         let at = reader.at(table.span().start);
         let word = table.get_ref().as_ref();
@@ -151,10 +157,12 @@ fn read_one(texts: &Texts<'_>, file: usize, document: &DeTable<'_>, said: &mut S
                 Kind::Agent => read_row(row, reader, &mut said.agents, identity),
                 Kind::Trunk => read_row(row, reader, &mut said.trunks, identity),
                 Kind::Phone => read_row(row, reader, &mut said.phones, identity),
+                Kind::Flow => read_row(row, reader, &mut said.flows, identity),
             }
         }
     }
     said.problems.append(&mut reader.problems);
+    said.prompts.append(&mut reader.prompts);
 }
 
 fn read_row<T: Entry>(
@@ -194,6 +202,9 @@ fn read_row<T: Entry>(
     {
         reader.problem(at, format!("{kind} {name}: {fault}"));
     }
+    if T::KIND == Kind::Flow && reader.problems.len() == problems {
+        flows::check(name.as_str(), &entry.values(), value, reader);
+    }
     entries.insert(name, Placed { entry, at, keys, references });
 }
 
@@ -211,6 +222,7 @@ impl Said {
                 Kind::Agent => self.agents.contains_key(name),
                 Kind::Trunk => self.trunks.contains_key(name),
                 Kind::Phone => self.phones.contains_key(name),
+                Kind::Flow => self.flows.contains_key(name),
             };
             let there = current.has(*kind, name);
             let stays = there && (prune == Prune::No || *kind == Kind::Site);
@@ -242,6 +254,7 @@ impl Said {
         look!(agents);
         look!(trunks);
         look!(phones);
+        look!(flows);
         self.problems.append(&mut found);
     }
 }

@@ -22,6 +22,7 @@ pub(super) fn text(tenant: TenantId, whole: &Whole) -> String {
     }
     whole.calendars.values().for_each(|row| entry(&mut text, row));
     whole.queues.values().for_each(|row| entry(&mut text, row));
+    whole.flows.values().for_each(|row| entry(&mut text, row));
     whole.numbers.values().for_each(|row| entry(&mut text, row));
     whole.agents.values().for_each(|row| entry(&mut text, row));
     whole.phones.values().for_each(|row| entry(&mut text, row));

@@ -2,7 +2,7 @@
 
 use tandem_routing::{
     requirement::{NamedRequirement, RequirementError},
-    settings::{Need, Order, Setting, Shape, Value, Values, unmet_choice},
+    settings::{Need, Order, Setting, Shape, Syntax, Value, Values, unmet_choice},
 };
 use toml::de::DeValue;
 
@@ -65,6 +65,10 @@ fn read(shape: &Shape, toml: &Toml<'_>, reader: &mut Reader<'_>) -> Option<Value
         (Shape::Hours, DeValue::String(text)) => hours(text, toml, reader),
         (_, DeValue::String(text)) if shape.is_text() => {
             reader.text(shape, text, reader.start(toml))
+        }
+        // Most steps have one prompt.
+        (Shape::List(of @ Shape::Written(Syntax::Prompt), ..), DeValue::String(_)) => {
+            read(of, toml, reader).map(|one| Value::List(vec![one]))
         }
         (Shape::List(of, order, _), DeValue::Array(items)) => {
             // All of them are read, so that each problem is found.

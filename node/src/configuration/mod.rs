@@ -13,6 +13,7 @@ mod current;
 mod diff;
 mod document;
 mod export;
+mod flows;
 mod form;
 pub(crate) mod notation;
 mod pack;
@@ -57,7 +58,7 @@ use source::{At, Texts};
 /// Problems that are told at a time.
 const PROBLEMS_MAX: usize = 100;
 
-/// What becomes of calendars, queues, numbers, agents, phones and trunks that no document speaks of.
+/// What becomes of calendars, queues, numbers, agents, phones, flows and trunks that no document speaks of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Prune {
     /// They stay as they are.
@@ -92,7 +93,7 @@ pub struct Plan {
 /// What becomes of one thing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
-    /// `tenant`, `site`, `calendar`, `queue`, `number`, `agent`, `trunk` or `phone`.
+    /// `tenant`, `site`, `calendar`, `queue`, `number`, `agent`, `trunk`, `phone` or `flow`.
     pub kind: &'static str,
     pub name: Name,
     /// New, changed or removed.
@@ -112,12 +113,13 @@ pub enum NoPlan {
 }
 
 /// Plans what documents ask for on a state; changes nothing. `now` is what time it is for people: opening
-/// hours are compiled from then on.
+/// hours are compiled from then on. `prompts` are the names of the tenant's own.
 ///
 /// # Errors
 /// Everything that must be corrected, each with its place.
 pub fn plan(
     state: &State,
+    prompts: &BTreeSet<String>,
     tenant: TenantId,
     sources: &[Source],
     prune: Prune,
@@ -130,6 +132,7 @@ pub fn plan(
     check_tenants(&mut said, tenant);
     if said.syntax == Syntax::Sound {
         said.check_references(&current, prune);
+        said.check_prompts(prompts);
     }
     if !said.problems.is_empty() {
         return Err(NoPlan::Documents(told(&texts, said.problems)));
@@ -275,6 +278,7 @@ impl Said {
             Kind::Agent => self.agents.get(name).map(|row| row.at),
             Kind::Trunk => self.trunks.get(name).map(|row| row.at),
             Kind::Phone => self.phones.get(name).map(|row| row.at),
+            Kind::Flow => self.flows.get(name).map(|row| row.at),
         }
     }
 
@@ -289,6 +293,7 @@ impl Said {
             Kind::Agent => self.agents.get(name).map(|row| &row.keys),
             Kind::Trunk => self.trunks.get(name).map(|row| &row.keys),
             Kind::Phone => self.phones.get(name).map(|row| &row.keys),
+            Kind::Flow => self.flows.get(name).map(|row| &row.keys),
         };
         let is_like = |key: &String| key.starts_with(like) || like.starts_with(key.as_str());
         keys?.iter().find(|(key, _)| is_like(key)).map(|(_, at)| *at)
@@ -328,6 +333,8 @@ impl Said {
         target.trunks.extend(trunks);
         let phones = self.phones.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
         target.phones.extend(phones);
+        let flows = self.flows.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
+        target.flows.extend(flows);
         target
     }
 }

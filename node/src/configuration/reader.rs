@@ -3,7 +3,7 @@
 use tandem_media_relay::config::nearest;
 use tandem_routing::{
     name::Name,
-    settings::{Kind, Shape, Value},
+    settings::{Kind, Shape, Syntax, Value},
 };
 use toml::de::DeValue;
 
@@ -28,6 +28,7 @@ pub(super) struct Reader<'a> {
     pub(super) file: usize,
     pub(super) problems: Vec<(At, String)>,
     pub(super) references: Vec<Reference>,
+    pub(super) prompts: Vec<(String, At)>,
 }
 
 impl Reader<'_> {
@@ -70,6 +71,9 @@ impl Reader<'_> {
         }
         if let (Shape::Name(Some(kind)), Ok(name)) = (shape, text.parse()) {
             self.references.push(Reference { kind: *kind, name, at });
+        }
+        if matches!(shape, Shape::Written(Syntax::Prompt)) {
+            self.prompts.push((text.to_owned(), at));
         }
         Some(value)
     }

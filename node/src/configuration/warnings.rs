@@ -189,7 +189,8 @@ fn unmet(
             | Kind::Calendar
             | Kind::Agent
             | Kind::Trunk
-            | Kind::Phone => {}
+            | Kind::Phone
+            | Kind::Flow => {}
         }
         for (skill, level) in asked.into_iter().filter(|(skill, level)| !has(skill, *level)) {
             let at = said.at_key(one.kind, &one.name, "requirement");

@@ -288,6 +288,14 @@ impl Driver {
                 });
                 None
             }
+            Output::Ask { ticket, question, secrets } => {
+                let (asker, inbox) = (self.sockets.asker.clone(), self.inbox.clone());
+                tokio::spawn(async move {
+                    let answer = asker.ask(&question, &secrets).await;
+                    inbox.send(Input::Answered { ticket, answer }).await.ok();
+                });
+                None
+            }
             Output::Note(note) => {
                 self.notes.log(&note);
                 None

@@ -9,6 +9,7 @@
 //! What a message means is decided in `crates/callcontrol`; here bytes become inputs and outputs
 //! become bytes, calls and commands.
 
+mod ask;
 mod convert;
 mod dns;
 mod driver;
@@ -35,11 +36,12 @@ pub const INBOX_MAX: usize = 16_384;
 /// The channel into call control.
 pub type Inbox = mpsc::Sender<Input>;
 
-/// The sockets for phones and trunks, bound but not yet receiving.
+/// The ways to phones, trunks and asked programs. The sockets are bound, but not yet receiving.
 #[derive(Debug)]
 pub struct Sockets {
     pub udp: UdpEdge,
     pub tcp: TcpEdge,
+    pub asker: ask::Asker,
     /// Where the names of trunks are looked up; empty: at the system's servers.
     pub name_servers: Vec<std::net::SocketAddr>,
 }
@@ -48,12 +50,13 @@ impl Sockets {
     /// Opens the sockets of `[sip]`.
     ///
     /// # Errors
-    /// [`crate::exit::Exit::Port`] names the setting.
-    pub fn bind(config: &crate::config::SipConfig) -> Result<Self, crate::exit::Exit> {
+    /// The error names the setting.
+    pub fn bind(config: &crate::config::Config) -> Result<Self, crate::exit::Exit> {
         Ok(Self {
-            udp: UdpEdge::bind(&config.udp)?,
-            tcp: TcpEdge::bind(&config.tcp)?,
-            name_servers: config.name_servers.clone(),
+            asker: ask::Asker::new(config)?,
+            udp: UdpEdge::bind(&config.sip.udp)?,
+            tcp: TcpEdge::bind(&config.sip.tcp)?,
+            name_servers: config.sip.name_servers.clone(),
         })
     }
 }

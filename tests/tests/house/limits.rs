@@ -17,8 +17,9 @@ This page is generated from doc comments that say what happens \"At the limit\":
 ";
 
 /// The page's sections, and the folder that each is made from.
-const SECTIONS: [(&str, &str); 8] = [
+const SECTIONS: [(&str, &str); 9] = [
     ("Queues and agents", "crates/routing/src"),
+    ("Call flows", "crates/flow/src"),
     ("Cluster and configuration", "crates/cluster/src"),
     ("Calls and phones", "crates/callcontrol/src"),
     ("SIP messages", "crates/sip/src"),

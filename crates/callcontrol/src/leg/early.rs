@@ -173,12 +173,10 @@ impl Core {
         leg.sip.timer = timer;
     }
 
-    /// Sends the 200 once an agent has answered, and the carrier has acknowledged our 183.
+    /// Sends the 200 once an agent has answered or a flow has the caller, and the carrier has acknowledged our 183.
     pub(crate) fn answer_if_connected(&mut self, now: Now, leg: &mut Leg) {
-        let talks = leg
-            .view
-            .as_ref()
-            .is_some_and(|view| matches!(view.goal, Goal::Talk(_) | Goal::Confer(_)));
+        let goal = leg.view.as_ref().map(|view| &view.goal);
+        let talks = matches!(goal, Some(Goal::Talk(_) | Goal::Confer(_))) || leg.needs_answer();
         if !talks || !matches!(&leg.stage, Stage::Early(early) if early.unacknowledged.is_none()) {
             return;
         }
@@ -252,10 +250,14 @@ impl Core {
 }
 
 impl Leg {
+    fn needs_answer(&self) -> bool {
+        self.visit_view().is_some_and(|view| view.needs_answer)
+    }
+
     /// True for the leg of a lost node's caller who cannot have had a 200. Once they talk, the 200 may have left
     /// without the log's knowledge, so the takeover asks them.
     pub(crate) fn was_never_answered(&self) -> bool {
-        let view = self.view.as_ref();
+        let view = self.view.as_ref().filter(|_| !self.needs_answer());
         view.is_some_and(|view| {
             matches!(view.goal, Goal::Treat | Goal::Return(_)) && view.leg.is_unanswered_caller()
         })

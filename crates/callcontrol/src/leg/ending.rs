@@ -123,9 +123,10 @@ impl Core {
         // Once a leg has ended, its other pending facts are obsolete.
         let matters = |fact: &Fact| {
             matches!(fact, Fact::Answered { .. } | Fact::Alive | Fact::Pressed(_) | Fact::Asks)
-                || matches!(fact, Fact::Passes(_) | Fact::Returns(_))
+                || matches!(fact, Fact::Passes(_) | Fact::Returns(_) | Fact::Visits)
         };
         leg.facts.retain(matters);
+        self.end_visit(leg);
         self.tell(leg, Fact::Ended(how));
     }
 
@@ -229,9 +230,10 @@ impl Core {
 /// Why a leg ends, for the peer (RFC 3326, Q.850 causes).
 pub(crate) fn reason(cause: EndCause) -> Reason {
     match cause {
-        EndCause::PeerHungUp | EndCause::CallbackPromised | EndCause::Transferred => {
-            Reason::q850(16)
-        }
+        EndCause::PeerHungUp
+        | EndCause::CallbackPromised
+        | EndCause::Transferred
+        | EndCause::FlowOver => Reason::q850(16),
         EndCause::OfferWithdrawn | EndCause::AnsweredElsewhere => {
             Reason::sip(StatusCode::OK, "Call completed elsewhere")
         }

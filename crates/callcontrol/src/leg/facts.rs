@@ -52,6 +52,8 @@ pub(crate) enum Fact {
     Passes(PassedIn),
     /// News of the caller's return to their carrier.
     Returns(ReturnReport),
+    /// The report that the leg's visit has ready.
+    Visits,
 }
 
 /// A fact whose proposal is in flight.
@@ -137,6 +139,9 @@ impl Core {
                 Command::LegAsks(LegFact { leg: id, epoch, fact })
             }
             Fact::Returns(fact) => Command::LegReturns(LegFact { leg: id, epoch, fact }),
+            Fact::Visits => {
+                Command::LegVisits(LegFact { leg: id, epoch, fact: leg.visit.telling.clone()? })
+            }
             Fact::GivenAway => Command::HandOverLeg(LegFact { leg: id, epoch, fact: () }),
             Fact::Ended(how) => Command::LegEnded(LegFact { leg: id, epoch, fact: how }),
             Fact::Dials => {
@@ -218,6 +223,10 @@ impl Core {
             // The log considers the leg answered, so report the failure as its end.
             Fact::Failed(_) => self.tell(leg, Fact::Ended(LegEnd::Failed)),
             Fact::Ended(_) => leg.ownership = Ownership::Over,
+            Fact::Visits => {
+                self.visit_told(leg, false);
+                self.tell_next(leg);
+            }
             _ => self.tell_next(leg),
         }
     }
@@ -247,6 +256,7 @@ impl Core {
                 self.ask_decided(now, leg, result);
             }
             Fact::Pressed(_) => self.settle_keys(leg),
+            Fact::Visits => self.visit_told(leg, true),
             Fact::Answered { .. } if *reply == Reply::AnsweredTooLate => {
                 let why = "answered too late: the call had gone to somebody else".into();
                 self.note(Note::ProposalRefused { leg: Some(leg.id), why });

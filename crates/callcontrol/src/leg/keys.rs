@@ -4,7 +4,10 @@
 //! a new owner gets an unfinished command again from its first key. The log remembers the number of the last key that it
 //! acted on. Keys that are no command never reach the log.
 
-use tandem_cluster::conversation::{Ask, AskId};
+use tandem_cluster::{
+    conversation::{Ask, AskId},
+    visit::News,
+};
 use tandem_sip::{
     message::{Request, StatusCode},
     transaction::ServerTx,
@@ -22,7 +25,7 @@ use crate::{
 pub(crate) struct Keys {
     /// The number of the last press that we have seen, and of the last that we are done with.
     seen: u64,
-    done: u64,
+    pub(crate) done: u64,
     /// An unfinished command.
     pub(crate) typed: String,
     /// Keys that came by INFO, until the relay has them.
@@ -82,6 +85,7 @@ impl Leg {
     /// What the relay must know about keys.
     pub(crate) fn key_spec(&self) -> KeySpec {
         let logged = self.view.as_ref().map_or(0, |view| view.done.key);
+        let logged = logged.max(self.visit_view().map_or(0, |view| view.heard.key));
         let Keys { seen, done, signalled, .. } = &self.keys;
         KeySpec {
             done: logged.max(*done),
@@ -114,6 +118,8 @@ impl Core {
             && leg.view.as_ref().is_some_and(|view| view.callback_key == Some(key))
         {
             self.tell(leg, Fact::Pressed(key));
+        } else {
+            self.hear(leg, News::Key(key), number);
         }
         self.settle_keys(leg);
     }
@@ -152,7 +158,9 @@ impl Core {
     /// Lets the relay forget the presses that no longer matter.
     pub(crate) fn settle_keys(&mut self, leg: &mut Leg) {
         let matters = |fact| matches!(fact, Fact::Pressed(_));
-        if leg.keys.typed.is_empty() && leg.asks.waiting.is_empty() && !leg.unheard().any(matters) {
+        let waits =
+            !leg.asks.waiting.is_empty() || leg.visit.has_keys() || leg.unheard().any(matters);
+        if leg.keys.typed.is_empty() && !waits {
             leg.keys.done = leg.keys.seen;
         }
         self.sync_media(leg);

@@ -11,6 +11,7 @@ use tandem_cluster::{
     leg::{Codec, EndCause, Endpoint, LegPhase, MediaDirection},
     node::RelayRecord,
     view::{Bridge, Goal},
+    visit::News,
 };
 use tandem_routing::name::Name;
 use tandem_sip::{
@@ -262,6 +263,7 @@ impl Core {
         leg.media.falls_silent(now);
         leg.media.told = None;
         leg.media.begin_stream(now, leg.epoch, &mut self.prng);
+        self.hear(leg, News::RelayLost, 0);
         from
     }
 
@@ -280,6 +282,7 @@ impl Core {
         leg.media.hand_stream_over(now, leg.epoch, logged, &mut self.prng);
         self.sync_media(leg);
         self.media_changed(leg);
+        self.hear(leg, News::RelayLost, 0);
     }
 
     pub(crate) fn media_event(&mut self, now: Now, leg: &mut Leg, event: &MediaEvent) {
@@ -317,7 +320,8 @@ impl Core {
                 self.media_changed(leg);
             }
             MediaEvent::Dtmf { key, number } => self.key_pressed(now, leg, key, number),
-            MediaEvent::Played { .. } | MediaEvent::Recorded { .. } => {}
+            MediaEvent::Played { serial, left_ms } => self.played(now, leg, serial, left_ms),
+            MediaEvent::Recorded { number, ref audio } => self.recorded(leg, number, audio),
         }
     }
 }
@@ -388,7 +392,7 @@ fn wanted(leg: &Leg) -> SessionSpec {
         origin: media.origin,
         source: source(leg, &media.relay.id),
         keys: leg.key_spec(),
-        recorded: crate::io::RecordedSpec::default(),
+        recorded: leg.recorded_spec(),
     }
 }
 
@@ -431,17 +435,21 @@ pub(crate) fn source(leg: &Leg, at: &Name) -> Source {
     if let Some(source) = leg.dialled.as_ref().and_then(|dialled| dialled.source()) {
         return source;
     }
+    let treatment =
+        || leg.visit_view().map_or(Source::Music, |it| Source::Play(it.play.clone().into()));
     match leg.view.as_ref().map(|view| &view.goal) {
         _ if leg.asks.tone_until.is_some() => Source::Tone(Tone::Refused),
-        Some(Goal::Treat | Goal::Return(_)) => Source::Music,
+        Some(Goal::Treat | Goal::Return(_)) => treatment(),
         // The phone answered, but the log has not accepted the answer yet.
         Some(Goal::Ring(_)) => Source::Beep,
         Some(Goal::RingBack) => Source::Tone(Tone::RingBack),
         // On hold, whatever the other phone sends meanwhile.
         Some(Goal::Talk(bridge)) if is_deaf(bridge.media.direction) && !leg.kind.is_a_phones() => {
-            Source::Music
+            treatment()
         }
-        Some(Goal::Talk(bridge)) => peers(std::slice::from_ref(bridge), at),
+        Some(Goal::Talk(bridge)) => {
+            leg.tail().unwrap_or_else(|| peers(std::slice::from_ref(bridge), at))
+        }
         Some(Goal::Confer(bridges)) => peers(bridges, at),
         Some(Goal::End { cause: EndCause::CallbackPromised, .. }) => Source::Beep,
         Some(Goal::End { .. } | Goal::Silence) | None => Source::Silence,

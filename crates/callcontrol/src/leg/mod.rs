@@ -25,6 +25,7 @@ pub(crate) mod session_timer;
 pub(crate) mod stream;
 pub(crate) mod successor;
 pub(crate) mod takeover;
+pub(crate) mod visit;
 
 use std::{
     collections::VecDeque,
@@ -67,6 +68,7 @@ use keys::Keys;
 use phone_calls::Dialled;
 use stream::StreamState;
 use successor::Successor;
+use visit::VisitSide;
 
 /// Whose leg it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -423,6 +425,7 @@ pub(crate) struct Leg {
     pub(crate) farewell: Option<Instant>,
     pub(crate) asks: Asks,
     pub(crate) keys: Keys,
+    pub(crate) visit: VisitSide,
     /// What the phone dialled, if it made this call.
     pub(crate) dialled: Option<Box<Dialled>>,
 }
@@ -470,6 +473,8 @@ pub(crate) enum TimerKind {
     Tone,
     /// Send a waiting caller's provisional response again.
     Progress,
+    /// The last of a prompt has been heard.
+    Tail,
 }
 
 impl MediaSide {
@@ -490,7 +495,7 @@ impl MediaSide {
 }
 
 impl TimerKind {
-    pub(crate) const ALL: [Self; 15] = [
+    pub(crate) const ALL: [Self; 16] = [
         Self::Ok,
         Self::Ring,
         Self::Unheard,
@@ -506,6 +511,7 @@ impl TimerKind {
         Self::Keys,
         Self::Tone,
         Self::Progress,
+        Self::Tail,
     ];
 }
 
@@ -587,6 +593,7 @@ impl Leg {
             farewell: None,
             asks: Asks::default(),
             keys: Keys::default(),
+            visit: VisitSide::default(),
             dialled: None,
         }
     }

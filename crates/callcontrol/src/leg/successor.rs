@@ -98,7 +98,10 @@ impl Core {
             local_port: None,
             direction: without_sending(wanted.direction),
             origin,
-            source: source(leg, &relay.id),
+            // A playing would run out there before the caller can hear it.
+            source: Some(source(leg, &relay.id))
+                .filter(|it| !matches!(it, Source::Play(_)))
+                .unwrap_or(Source::Silence),
             ..wanted
         };
         let asking = self.ticket(TicketUse::Successor(leg.id));
@@ -180,6 +183,7 @@ impl Core {
         media.asking.take().map(|ticket| self.tickets.remove(&ticket));
         let (from_id, to) = (from.id.clone(), media.relay.id.clone());
         self.note(Note::MediaHandedOver { leg: leg.id, from: from_id, to });
+        self.hear(leg, tandem_cluster::visit::News::RelayLost, 0);
         from
     }
 }

@@ -57,6 +57,7 @@ impl Core {
                 leg.adopt_referral();
                 self.start_session_timer(leg);
                 self.sync_media(leg);
+                self.follow_visit(leg);
                 self.prepare_successor(now, leg);
             }
         }

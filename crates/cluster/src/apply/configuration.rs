@@ -27,12 +27,15 @@ impl Machine {
         let leavers = self.leavers(&apply.changes);
         let before = events.len();
         let carried_out = self.queue.apply_all(self.group, &apply.changes, events);
-        if let Err((change, rejection)) = carried_out {
+        let carried_out = carried_out.map_err(|(change, rejection)| {
+            let change = u32::try_from(change).unwrap_or(u32::MAX);
+            Rejection::ConfigurationChangeRefused { change, rejection }
+        });
+        if let Err(rejection) = carried_out.and_then(|_| self.check_prompts_named(&apply.changes)) {
             // Undo the earlier changes. Only the queue has changed so far.
             self.queue.undo();
             events.truncate(before);
-            let change = u32::try_from(change).unwrap_or(u32::MAX);
-            return Err(Rejection::ConfigurationChangeRefused { change, rejection });
+            return Err(rejection);
         }
         for phone in removed_phones {
             self.forget_phone(phone, events);

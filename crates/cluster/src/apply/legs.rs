@@ -31,6 +31,41 @@ impl Machine {
         events: &mut Vec<Event>,
     ) -> Outcome {
         self.check_new_leg(call.leg, &call.dialog)?;
+        let visit = self.visit_before_queue(call)?;
+        let (tenant, contact) = match &visit {
+            Some(visit) => (visit.tenant, visit.contact),
+            None => self.enqueue_call(call, age, events)?,
+        };
+        self.insert_leg(Leg {
+            id: call.leg,
+            tenant,
+            contact,
+            role: LegRole::Caller,
+            owner: proposer,
+            epoch: LegEpoch(1),
+            control: Control::Held,
+            phase: LegPhase::Active,
+            invitation: None,
+            records: Records::new(Some(&call.dialog), Some(&call.media)),
+        });
+        if let Some(visit) = visit {
+            self.begin_visit(visit, events);
+        }
+        let contact = self.legs.get(&call.leg).map_or(contact, |leg| leg.contact);
+        if self.is_answered_by_agent(&call.called) {
+            let early = DialogRecord { stage: DialogStage::Early, ..call.dialog.clone() };
+            self.update_leg(call.leg, |leg| leg.records.set_dialog(&early));
+            return Ok(Reply::CallWaitsUnanswered { contact });
+        }
+        Ok(Reply::CallAdmitted { contact })
+    }
+
+    fn enqueue_call(
+        &mut self,
+        call: &AdmitCall,
+        age: Millis,
+        events: &mut Vec<Event>,
+    ) -> Result<(TenantId, ContactId), Rejection> {
         let enqueue = QueueCommand::Enqueue(Enqueue {
             called: call.called.clone(),
             caller: call.caller.clone(),
@@ -45,25 +80,8 @@ impl Machine {
         let tandem_routing::command::Reply::Enqueued { contact, .. } = reply else {
             return Err(Rejection::Malformed("the queue's reply".into()));
         };
-        let tenant = self.queue.contacts().get(&contact).map(|row| row.tenant).unwrap_or_default();
-        self.insert_leg(Leg {
-            id: call.leg,
-            tenant,
-            contact,
-            role: LegRole::Caller,
-            owner: proposer,
-            epoch: LegEpoch(1),
-            control: Control::Held,
-            phase: LegPhase::Active,
-            invitation: None,
-            records: Records::new(Some(&call.dialog), Some(&call.media)),
-        });
-        if self.is_answered_by_agent(&call.called) {
-            let early = DialogRecord { stage: DialogStage::Early, ..call.dialog.clone() };
-            self.update_leg(call.leg, |leg| leg.records.set_dialog(&early));
-            return Ok(Reply::CallWaitsUnanswered { contact });
-        }
-        Ok(Reply::CallAdmitted { contact })
+        let tenant = self.queue.contacts().get(&contact).map(|row| row.tenant);
+        Ok((tenant.unwrap_or_default(), contact))
     }
 
     /// Checks the leg of a call that came in.
@@ -404,11 +422,17 @@ impl Machine {
             EndReason::LegLost | EndReason::CallerGone => EndCause::PeerLost,
             EndReason::Failed | EndReason::TurnedAway => EndCause::Failed,
             EndReason::NotReached => EndCause::NotReached,
-            EndReason::Transferred | EndReason::Consultation => EndCause::OfferWithdrawn,
+            EndReason::Transferred | EndReason::Consultation | EndReason::ExitKey => {
+                EndCause::OfferWithdrawn
+            }
         };
         let stage = self.conversations.get(&contact.id).map(|row| &row.stage);
         if !matches!(stage, Some(Stage::Outside(_))) {
-            self.end_legs(contact.id, cause);
+            if self.caller_stays(contact, reason, events) {
+                self.end_agent_legs(contact.id, cause);
+            } else {
+                self.end_legs(contact.id, cause);
+            }
             self.conversation_ended(contact.id, events);
         }
         let ended = self.queue.now();

@@ -12,3 +12,4 @@ mod returns;
 mod seats;
 mod takeover;
 mod trunks;
+mod visits;

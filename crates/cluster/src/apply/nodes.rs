@@ -285,6 +285,11 @@ impl Machine {
             self.queue.count_refused(&enqueue.called, rejection);
         }
         let reply = taken.map_err(Rejection::Queue)?;
+        if let Err(missing) = self.check_prompts_named(std::slice::from_ref(command)) {
+            self.queue.undo();
+            events.truncate(before);
+            return Err(missing);
+        }
         if let Some(agent) = leaver {
             self.forget_agent(agent, events);
         }
@@ -313,6 +318,8 @@ impl Machine {
                 Expiry::Third(contact) => self.third_failed(*contact, events),
                 Expiry::Return(contact) => self.return_failed(*contact, events),
                 Expiry::Sound(id) => self.expire_sound(*id),
+                Expiry::Visit(contact) => self.visit_due(*contact, events),
+                Expiry::Announcement(tenant) => self.tell_waiting_callers(*tenant),
             }
             self.index.expiries.remove(&(at, expiry));
         }

@@ -41,6 +41,9 @@ impl Machine {
             row.records.set_media(&answered.media);
             row.phase = phase;
         });
+        if self.rings_for_flow(leg.contact, leg.id).is_some() {
+            return Ok(Reply::Done);
+        }
         let Some(third) = third else { return Ok(Reply::AnsweredTooLate) };
         self.queue.colleague_answered(leg.contact, events);
         match third.purpose {

@@ -193,6 +193,7 @@ pub fn subject(command: &QueueCommand) -> Option<String> {
         QueueCommand::ChangeSettings { spec, .. } => format!("{} {}", spec.kind.word(), spec.name),
         QueueCommand::RemoveTrunk { trunk } => format!("trunk {trunk} removed"),
         QueueCommand::RemovePhone { phone, .. } => format!("phone {phone} removed"),
+        QueueCommand::RemoveFlow { flow, .. } => format!("flow {flow} removed"),
         // Its steps are counted when they are taken.
         QueueCommand::ApplyPlan { .. } | QueueCommand::UndoPlan { .. } => return None,
         QueueCommand::SetSiteState { .. }
@@ -233,6 +234,7 @@ pub(crate) fn owner(command: &QueueCommand) -> TenantId {
         | QueueCommand::PutAgent { tenant, .. }
         | QueueCommand::RemoveAgent { tenant, .. }
         | QueueCommand::RemovePhone { tenant, .. }
+        | QueueCommand::RemoveFlow { tenant, .. }
         | QueueCommand::ConfigureQueue { tenant, .. }
         | QueueCommand::ConfigureAgent { tenant, .. }
         | QueueCommand::ConfigureNumber { tenant, .. } => *tenant,

@@ -606,6 +606,7 @@ impl<'a> Noting<'a> {
             QueueCommand::RemoveSkill { tenant, skill, .. } => (*tenant, Thing::Skill, skill),
             QueueCommand::RemoveTrunk { trunk } => (TenantId::CLUSTER, Thing::Trunk, trunk),
             QueueCommand::RemovePhone { tenant, phone } => (*tenant, Thing::Phone, phone),
+            QueueCommand::RemoveFlow { tenant, flow } => (*tenant, Thing::Flow, flow),
             QueueCommand::ChangeSettings { tenant, spec } => {
                 (spec.kind.owner(*tenant), spec.kind.into(), &spec.name)
             }

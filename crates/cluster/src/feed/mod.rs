@@ -217,6 +217,24 @@ pub enum What {
         with: Consulted,
         step: ConsultationStep,
     },
+    /// A caller came into a call flow. They have no contact yet, only its id.
+    FlowEntered { contact: ContactId, flow: String, caller: CallerNumber, called: Name },
+    /// They left it; `step` is empty if they went on to the number's queue.
+    FlowLeft { contact: ContactId, flow: String, step: String, how: FlowExit, lasted: Millis },
+    /// The caller of a contact that has ended rated it, from 1 to 5.
+    ContactRated { contact: ContactId, queue: Name, agent: Name, rating: u8 },
+    /// The announcement for everybody is this prompt now, or off.
+    AnnouncementSwitched { prompt: Option<Name> },
+}
+
+/// How a caller left a call flow. Appended to, never reordered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum FlowExit {
+    Queued,
+    Transferred,
+    Voicemail,
+    CallerHungUp,
+    HungUpOn,
 }
 
 /// Who gets a transferred caller. Appended to, never reordered.
@@ -270,6 +288,7 @@ pub enum Thing {
     Skill,
     Trunk,
     Phone,
+    Flow,
 }
 
 impl From<Kind> for Thing {
@@ -283,6 +302,7 @@ impl From<Kind> for Thing {
             Kind::Agent => Self::Agent,
             Kind::Trunk => Self::Trunk,
             Kind::Phone => Self::Phone,
+            Kind::Flow => Self::Flow,
         }
     }
 }

@@ -176,6 +176,9 @@ impl Machine {
             let orphans = self.prompts.iter().filter(|row| !self.has_tenant(row.tenant));
             let orphans: Vec<_> = orphans.map(Row::key).collect();
             orphans.iter().for_each(|key| self.drop_prompt(key));
+            let announcing = self.announcements.iter().map(|row| row.tenant);
+            let gone: Vec<TenantId> = announcing.filter(|it| !self.has_tenant(*it)).collect();
+            gone.into_iter().for_each(|tenant| self.set_announcement(tenant, None));
         }
     }
 

@@ -90,6 +90,7 @@ pub(crate) fn label(command: &Command) -> &'static str {
             QueueCommand::ChangeSettings { .. } => "queue.change_settings",
             QueueCommand::RemoveTrunk { .. } => "queue.remove_trunk",
             QueueCommand::RemovePhone { .. } => "queue.remove_phone",
+            QueueCommand::RemoveFlow { .. } => "queue.remove_flow",
         },
         Command::AdmitCall(_) => "admit_call",
         Command::LegRinging(_) => "leg_ringing",
@@ -120,6 +121,9 @@ pub(crate) fn label(command: &Command) -> &'static str {
         Command::LegReturns(_) => "leg_returns",
         // Their samples are in `prompts`.
         Command::Prompt(_) => "prompt",
+        // And these in `visits`.
+        Command::LegVisits(_) => "leg_visits",
+        Command::Announce { .. } => "announce",
     }
 }
 

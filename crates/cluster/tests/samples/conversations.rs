@@ -32,7 +32,7 @@ use crate::{
 const CONTACT: ContactId = ContactId { group: GROUP, ordinal: Ordinal(77) };
 const LEG: LegId = LegId { group: GROUP, ordinal: Ordinal(78) };
 
-fn keep<T: Serialize + DeserializeOwned + PartialEq + Debug>(
+pub(crate) fn keep<T: Serialize + DeserializeOwned + PartialEq + Debug>(
     samples: &mut Samples,
     label: &str,
     values: impl IntoIterator<Item = T>,

@@ -14,6 +14,7 @@ mod conversations;
 mod prompts;
 mod records;
 mod trunks;
+mod visits;
 
 use std::{collections::BTreeMap, fmt::Write, fs, path::PathBuf, sync::Arc};
 

@@ -1,5 +1,6 @@
 //! Contacts: admission, accepted and declined offers, and the end of a contact.
 
+use super::{CallerLeg, Comes};
 use crate::{
     command::{DeclineCause, Enqueue, Event, OfferEnd, Rejection, Reply, check},
     entity::{
@@ -17,6 +18,14 @@ use crate::{
     state::{BREAK_SINCE, State},
     time::{ClusterTime, Millis},
 };
+
+/// How a contact comes to its queue.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Way {
+    Direct(Channel),
+    /// Out of a call flow.
+    Later(Comes),
+}
 
 impl State {
     pub(super) fn enqueue(
@@ -37,32 +46,65 @@ impl State {
         if site.state == SiteState::Closed {
             return Err(Rejection::SiteMustBeOpen(site.name.clone()));
         }
+        let id = ContactId { group, ordinal: self.counters.ordinal };
         let ingress = site.id;
+        self.put_in_line(id, enqueue, (&number, ingress), Way::Direct(channel), events)
+    }
+
+    /// Puts a new contact into the queue that this number leads to.
+    pub(super) fn put_in_line(
+        &mut self,
+        id: ContactId,
+        enqueue: &Enqueue,
+        (number, ingress): (&Number, SiteId),
+        way: Way,
+        events: &mut Vec<Event>,
+    ) -> Result<Reply, Rejection> {
+        let channel = match way {
+            Way::Direct(channel) => channel,
+            Way::Later(Comes::OnTheLine(_)) => Channel::Voice,
+            Way::Later(Comes::AsMessage) => Channel::Task,
+        };
         let calls_again = (channel == Channel::Voice)
             .then(|| self.callback_of(&enqueue.called, &enqueue.caller).map(|row| row.id))
             .flatten();
         if let Some(waits) = calls_again {
-            self.priority_of(&number, &enqueue.caller)?;
+            self.priority_of(number, &enqueue.caller)?;
             return self.caller_returns(waits, &enqueue.caller, events);
         }
         check::room("contacts", self.contacts.len(), CONTACTS_MAX)?;
-        let tenant = number.tenant;
-        self.quota(tenant, "contacts", |usage| usage.contacts, |quotas| quotas.contacts)?;
-        let priority = self.priority_of(&number, &enqueue.caller)?;
+        let is_message = way == Way::Later(Comes::AsMessage);
+        if !is_message {
+            self.quota(
+                number.tenant,
+                "contacts",
+                |usage| usage.contacts,
+                |quotas| quotas.contacts,
+            )?;
+        }
+        let priority = self.priority_of(number, &enqueue.caller)?;
 
-        let id = ContactId { group, ordinal: self.counters.ordinal };
-        let mut contact = self.new_contact(id, enqueue, &number, ingress);
+        let mut contact = self.new_contact(id, enqueue, number, ingress);
         contact.channel = channel;
         contact.priority = priority;
         // Keyed by the number's queue, regardless of where overflow sends the caller now or sent them then.
         let place = (number.queue, contact.caller.clone());
-        if let Some(reserved) = self.reservations.get(&place) {
+        if let Some(reserved) = self.reservations.get(&place).filter(|_| !is_message) {
             contact.arrival = reserved.arrival;
         }
-        let queue = self.queue_for(&mut contact, &enqueue.called)?;
+        let queue = match self.queues.get(&number.queue).filter(|_| is_message).cloned() {
+            Some(queue) => {
+                contact.follow(&queue, self.counters.now);
+                self.follow_also(&mut contact, &queue);
+                queue
+            }
+            None => self.queue_for(&mut contact, &enqueue.called)?,
+        };
         self.check_class(&contact)?;
-        self.remove_reservation(&place);
-        contact.preferred = self.preferred(&contact, &number, &queue);
+        if !is_message {
+            self.remove_reservation(&place);
+        }
+        contact.preferred = self.preferred(&contact, number, &queue);
         contact.serving = self.assign_site(&contact, &queue);
         contact.widen_at = widen_at(&contact, &queue, self.counters.now);
         contact.came_as = self.queue_len(queue.id).saturating_add(1);
@@ -71,7 +113,12 @@ impl State {
         events.push(Event::ContactEnqueued(id));
         self.count(number.queue, |row, _| row.offered += 1);
         self.count_overflows(id, events);
-        self.match_contact(id, events);
+        match way {
+            Way::Later(Comes::OnTheLine(CallerLeg::InDoubt | CallerLeg::Silent)) => {
+                self.unconfirm(id, events);
+            }
+            _ => self.match_contact(id, events),
+        }
         Ok(Reply::Enqueued { contact: id, queue_len: self.queue_len(queue.id) })
     }
 

@@ -9,6 +9,7 @@ mod calendar;
 mod callback;
 mod config;
 mod contacts;
+mod flows;
 mod letter_case;
 mod losses;
 mod overflow;
@@ -22,6 +23,7 @@ mod transfer;
 mod work;
 mod written;
 
+pub use flows::{Arrival, Comes};
 pub use losses::{AgentPhone, CallerLeg, Hold};
 pub use settings::{NoOutcome, SettingsOutcome};
 pub use transfer::Destination;
@@ -157,6 +159,7 @@ impl State {
             }
             Command::RemoveTrunk { trunk } => self.remove_trunk(trunk),
             Command::RemovePhone { tenant, phone } => self.remove_phone(*tenant, phone),
+            Command::RemoveFlow { tenant, flow } => self.remove_flow(*tenant, flow),
         }
     }
 }

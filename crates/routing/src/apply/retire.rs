@@ -13,6 +13,7 @@ use crate::{
     ids::{AgentId, ContactId, QueueId, TenantId},
     name::Name,
     rules::Target,
+    settings::Kind,
     state::State,
 };
 
@@ -34,6 +35,7 @@ impl State {
         name: &Name,
     ) -> Result<Reply, Rejection> {
         let queue = self.queue_to_use(tenant, name)?.id;
+        self.check_no_flow_names(tenant, Kind::Queue, name)?;
         let contacts = self.contacts.iter().filter(|contact| contact.queue == queue).count();
         if contacts > 0 {
             let contacts = u32::try_from(contacts).unwrap_or(u32::MAX);
@@ -64,6 +66,7 @@ impl State {
         to: &Target<Name>,
     ) -> Result<Reply, Rejection> {
         let queue = self.queue_to_use(tenant, name)?.id;
+        self.check_no_flow_names(tenant, Kind::Queue, name)?;
         let to = match to {
             Target::Away => Target::Away,
             Target::Queue(other) => {

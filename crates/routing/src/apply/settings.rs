@@ -134,7 +134,9 @@ impl State {
                 let site = self.site_id(&site.ok_or_else(unfit)?)?;
                 self.put_phone(tenant, name, site)
             }
-            Kind::Tenant | Kind::Site | Kind::Calendar | Kind::Queue | Kind::Number => Ok(()),
+            Kind::Flow => self.admit_flow(tenant, name, after),
+            Kind::Queue | Kind::Number => self.admit_flows_named(tenant, after),
+            Kind::Tenant | Kind::Site | Kind::Calendar => Ok(()),
         }
     }
 
@@ -179,7 +181,7 @@ fn commands(
     let before = before.unwrap_or(&nothing);
     Some(match kind {
         Kind::Calendar => return None,
-        Kind::Trunk | Kind::Phone => Vec::new(),
+        Kind::Trunk | Kind::Phone | Kind::Flow => Vec::new(),
         Kind::Tenant => {
             let TenantEntry { name, quotas, .. } = Entry::of_values(after)?;
             vec![Command::PutTenant { name, quotas }]

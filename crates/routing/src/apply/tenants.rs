@@ -50,6 +50,7 @@ impl State {
             ("agents", usage.agents),
             ("contacts", usage.contacts),
             ("phones", u32::try_from(self.phones_of(id).count()).unwrap_or(u32::MAX)),
+            ("flows", u32::try_from(self.flows_of(id).count()).unwrap_or(u32::MAX)),
         ];
         if let Some((what, count)) = owns.into_iter().find(|(_, count)| *count > 0) {
             return Err(Rejection::TenantMustOwnNothing(name.clone(), count, what.to_owned()));

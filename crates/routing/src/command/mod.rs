@@ -243,6 +243,8 @@ pub enum Command {
     RemoveTrunk { trunk: Name },
     /// Removes a phone that is no agent's own. [`Command::ChangeSettings`] creates one.
     RemovePhone { tenant: TenantId, phone: Name },
+    /// Removes a call flow. [`Command::ChangeSettings`] creates one.
+    RemoveFlow { tenant: TenantId, flow: Name },
 }
 
 impl Command {
@@ -291,6 +293,7 @@ impl Command {
             | Self::CallBack { .. } => 2,
             Self::ChangeSettings { spec, .. } => spec.kind.since(),
             Self::RemoveTrunk { .. } | Self::RemovePhone { .. } => TELEPHONY_SINCE,
+            Self::RemoveFlow { .. } => crate::settings::FLOWS_SINCE,
         }
     }
 }

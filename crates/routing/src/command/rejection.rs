@@ -211,6 +211,10 @@ pub enum Rejection {
         "agent {agent} has the number {number} already: choose another, or change theirs first"
     )]
     AgentNumberMustBeFree { number: String, agent: Name },
+    #[error("there is no flow {0}; `tandem flow list` shows them")]
+    FlowMustExist(Name),
+    #[error("{} {} names {} {}: change that first", .user.0.word(), .user.1, .named.0.word(), .named.1)]
+    MustNotBeNamed { named: (Kind, Name), user: (Kind, Name) },
 }
 
 impl Rejection {

@@ -46,6 +46,8 @@ pub enum EndReason {
     Transferred,
     /// It held an agent's place in line while they consulted a queue, and that wait is over.
     Consultation,
+    /// The caller pressed an exit key, and went on in a call flow.
+    ExitKey,
 }
 
 impl EndReason {

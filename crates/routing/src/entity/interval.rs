@@ -198,7 +198,7 @@ impl QueueInterval {
                 self.wait_abandoned += waited;
             }
             EndReason::TurnedAway => self.turned_away += 1,
-            EndReason::Overflowed => self.overflowed_out += 1,
+            EndReason::Overflowed | EndReason::ExitKey => self.overflowed_out += 1,
             EndReason::WaitedTooLong
             | EndReason::Operator
             | EndReason::LegLost

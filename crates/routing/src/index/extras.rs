@@ -1,11 +1,14 @@
 //! The extras that rules search, or read too often to parse them each time.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
+
+use tandem_flow::graph::Flow;
 
 use crate::{
+    flows::Treatment,
     ids::TenantId,
     name::Name,
-    settings::{Extras, Kind, agent},
+    settings::{Extras, Kind, agent, flow::flow_of},
     trunk::Trunk,
 };
 
@@ -13,12 +16,31 @@ use crate::{
 pub(crate) struct ExtrasIndex {
     pub(crate) trunks: BTreeMap<Name, Trunk>,
     pub(crate) agent_by_number: BTreeMap<(TenantId, String), Name>,
+    pub(crate) flows: BTreeMap<(TenantId, Name), Arc<Flow>>,
+    /// Of the flows that give priorities.
+    pub(crate) flow_priorities: BTreeMap<(TenantId, Name), u8>,
+    /// By queue.
+    pub(crate) treatments: BTreeMap<(TenantId, Name), Arc<Treatment>>,
 }
 
 impl ExtrasIndex {
     pub(crate) fn add(&mut self, row: &Extras) {
-        if row.kind == Kind::Trunk {
-            self.trunks.insert(row.name.clone(), Trunk::of(row.name.clone(), &row.values));
+        let key = (row.owner, row.name.clone());
+        match row.kind {
+            Kind::Trunk => {
+                self.trunks.insert(row.name.clone(), Trunk::of(row.name.clone(), &row.values));
+            }
+            Kind::Flow => {
+                let flow = flow_of(&row.values);
+                if flow.priority_max() > 0 {
+                    self.flow_priorities.insert(key.clone(), flow.priority_max());
+                }
+                self.flows.insert(key, flow.into());
+            }
+            Kind::Queue => {
+                self.treatments.extend(Treatment::of(&row.values).map(|it| (key, it.into())));
+            }
+            _ => {}
         }
         if let Some(number) = agent_number(row) {
             self.agent_by_number.insert(number, row.name.clone());
@@ -26,8 +48,15 @@ impl ExtrasIndex {
     }
 
     pub(crate) fn remove(&mut self, row: &Extras) {
-        if row.kind == Kind::Trunk {
-            self.trunks.remove(&row.name);
+        let key = (row.owner, row.name.clone());
+        match row.kind {
+            Kind::Trunk => _ = self.trunks.remove(&row.name),
+            Kind::Flow => {
+                self.flows.remove(&key);
+                self.flow_priorities.remove(&key);
+            }
+            Kind::Queue => _ = self.treatments.remove(&key),
+            _ => {}
         }
         if let Some(number) = agent_number(row) {
             self.agent_by_number.remove(&number);

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{
-    AgentEntry, CalendarEntry, Entry, Kind, NumberEntry, PhoneEntry, QueueEntry, Setting,
-    SiteEntry, TenantEntry, TrunkEntry, Value, Values,
+    AgentEntry, CalendarEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry, QueueEntry,
+    Setting, SiteEntry, TenantEntry, TrunkEntry, Value, Values,
 };
 use crate::{
     command::{
@@ -67,6 +67,10 @@ impl State {
             Kind::Phone => {
                 let row = self.phone_named(tenant, name);
                 (row.map(|row| PhoneEntry::of(self, row).values()), Rejection::PhoneMustExist)
+            }
+            Kind::Flow => {
+                let row = self.flow_named(tenant, name.as_str());
+                (row.map(|_| FlowEntry::of(self, tenant, name).values()), Rejection::FlowMustExist)
             }
         };
         found.ok_or_else(|| missing(name.clone()))
@@ -232,6 +236,14 @@ impl PhoneEntry {
     #[must_use]
     pub fn of(state: &State, row: &Phone) -> Self {
         Self { name: row.name.clone(), extras: state.extras_of(Kind::Phone, row.tenant, &row.name) }
+    }
+}
+
+impl FlowEntry {
+    /// What the state has under this name.
+    #[must_use]
+    pub fn of(state: &State, tenant: TenantId, name: &Name) -> Self {
+        Self { name: name.clone(), extras: state.extras_of(Kind::Flow, tenant, name) }
     }
 }
 

@@ -6,7 +6,7 @@ use super::{
     Kind, Value, Values, agent, center,
     definition::check_record,
     field::{Field, record, unnamed},
-    number, phone, queue, trunk,
+    flow, number, phone, queue, trunk,
 };
 use crate::{
     command::{AgentRules, AgentSpec, NumberRules, NumberSpec, QueueSpec},
@@ -103,6 +103,12 @@ pub struct PhoneEntry {
     pub extras: Values,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FlowEntry {
+    pub name: Name,
+    pub extras: Values,
+}
+
 impl QueueEntry {
     /// With its requirements in one spelling, so that equal queues compare equal.
     #[must_use]
@@ -158,6 +164,11 @@ pub fn normal(kind: Kind, values: &Values) -> Result<Values, String> {
             values
         }
         Kind::Phone => PhoneEntry::checked(values)?.values(),
+        Kind::Flow => {
+            let values = FlowEntry::checked(values)?.values();
+            flow::check(&values)?;
+            values
+        }
     })
 }
 
@@ -211,6 +222,10 @@ entry!(TrunkEntry, Trunk, name, Self { name: unnamed(), extras: Values::new() },
 
 entry!(PhoneEntry, Phone, name, Self { name: unnamed(), extras: Values::new() }, {
     phone::NAME => name;
+});
+
+entry!(FlowEntry, Flow, name, Self { name: unnamed(), extras: Values::new() }, {
+    flow::NAME => name;
 });
 
 // The fields that the first release stored. These lists are closed: a later setting is an extra.

@@ -1,4 +1,4 @@
-//! Every setting of tenants, sites, calendars, queues, numbers, agents, trunks and phones, defined once.
+//! Every setting of tenants, sites, calendars, queues, numbers, agents, trunks, phones and flows, defined once.
 //!
 //! A definition is a constant in [`queue`], [`agent`], [`number`], [`trunk`], [`phone`] or [`center`]. The keys of files, the API, the
 //! options of the command line, the columns of spreadsheets, `docs/settings.md`, range checks and differences follow
@@ -19,6 +19,7 @@ macro_rules! settings {
 
 pub mod agent;
 pub mod center;
+pub mod flow;
 pub mod number;
 pub mod phone;
 pub mod queue;
@@ -44,8 +45,8 @@ pub use self::{
     current::Spelling,
     definition::{Need, Opt, Options, Order, Preset, Setting, Shape, unmet_choice},
     entry::{
-        AgentEntry, CalendarEntry, Entry, NumberEntry, PhoneEntry, QueueEntry, SiteEntry,
-        TenantEntry, TrunkEntry, normal,
+        AgentEntry, CalendarEntry, Entry, FlowEntry, NumberEntry, PhoneEntry, QueueEntry,
+        SiteEntry, TenantEntry, TrunkEntry, normal,
     },
     read::Answering,
     syntax::Syntax,
@@ -57,6 +58,8 @@ use crate::{ids::TenantId, name::Name};
 pub const EXTRAS_SINCE: u16 = 5;
 /// The machine version that brought trunks, phones, and the settings of transfers.
 pub const TELEPHONY_SINCE: u16 = 6;
+/// The machine version that brought call flows, and what waiting callers hear.
+pub const FLOWS_SINCE: u16 = 6;
 
 /// What has settings. Appended to, never reordered: the position is the encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -69,10 +72,11 @@ pub enum Kind {
     Agent,
     Trunk,
     Phone,
+    Flow,
 }
 
 impl Kind {
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Tenant,
         Self::Site,
         Self::Calendar,
@@ -81,6 +85,7 @@ impl Kind {
         Self::Agent,
         Self::Trunk,
         Self::Phone,
+        Self::Flow,
     ];
 
     /// The machine version that can change its settings one by one.
@@ -94,6 +99,7 @@ impl Kind {
             | Self::Number
             | Self::Agent => EXTRAS_SINCE,
             Self::Trunk | Self::Phone => TELEPHONY_SINCE,
+            Self::Flow => FLOWS_SINCE,
         }
     }
 
@@ -109,6 +115,7 @@ impl Kind {
             Self::Agent => "agent",
             Self::Trunk => "trunk",
             Self::Phone => "phone",
+            Self::Flow => "flow",
         }
     }
 
@@ -124,6 +131,7 @@ impl Kind {
             Self::Agent => agent::AGENT,
             Self::Trunk => trunk::TRUNK,
             Self::Phone => phone::PHONE,
+            Self::Flow => flow::FLOW,
         }
     }
 
@@ -138,7 +146,12 @@ impl Kind {
     pub const fn owner(self, tenant: TenantId) -> TenantId {
         match self {
             Self::Tenant | Self::Site | Self::Trunk => TenantId::CLUSTER,
-            Self::Calendar | Self::Queue | Self::Number | Self::Agent | Self::Phone => tenant,
+            Self::Calendar
+            | Self::Queue
+            | Self::Number
+            | Self::Agent
+            | Self::Phone
+            | Self::Flow => tenant,
         }
     }
 }

@@ -1,8 +1,9 @@
 //! The settings of a called number.
 
 use super::{
-    Kind, Opt, Options, Order, Setting,
-    Shape::{Flag, List, Millis, Name, OneOf, Record, Requirement, Whole},
+    FLOWS_SINCE, Kind, Opt, Options, Order, Setting,
+    Shape::{Flag, List, Millis, Name, OneOf, Record, Requirement, Whole, Written},
+    Syntax,
     queue::HOUR_MS,
 };
 use crate::limits::{LISTS_PER_NUMBER_MAX, PRIORITY_MAX};
@@ -31,6 +32,11 @@ settings! { NUMBER:
     /// When its calls are answered. With `by-agent`, callers wait in early media.
     ANSWER = Setting::new("answer", OneOf(&["at-once", BY_AGENT]))
         .default_word("at-once").option("answer").since(6);
+    /// The call flow that its callers go through first.
+    FLOW = Setting::new("flow", Name(Some(Kind::Flow))).option("flow").since(FLOWS_SINCE);
+    /// The language of its prompts.
+    LANGUAGE = Setting::new("language", Written(Syntax::Language))
+        .default_word("en").option("language").since(FLOWS_SINCE);
 }
 
 settings! { PREFER_FIELDS:

@@ -1,13 +1,15 @@
 //! The settings of a queue.
 
 use super::{
-    Kind, Options, Order, Setting,
-    Shape::{Flag, List, Millis, Name, OneOf, Record, Requirement, Text, Whole, Written},
+    FLOWS_SINCE, Kind, Options, Order, Setting,
+    Shape::{Flag, List, Map, Millis, Name, OneOf, Record, Requirement, Text, Whole, Written},
     Syntax,
     definition::words,
+    flow::PROMPTS,
 };
 use crate::{
     entity::SiteChoice,
+    flows::Announced,
     limits::{
         ALSO_MAX, CALLBACK_RING_MS_MAX, CALLBACK_TRIES_MAX, CALLBACK_WITHIN_MS_MAX,
         DISPLAY_NAME_LEN_MAX, HYSTERESIS_PERCENT_MAX, OUTSIDE_NUMBERS_MAX, OVERFLOWS_MAX,
@@ -31,7 +33,9 @@ pub(super) const LOADS: &[(Load, &str)] =
 const STRATEGY_WORDS: [&str; Strategy::ALL.len()] = words(Strategy::ALL);
 const SITE_CHOICE_WORDS: [&str; SITE_CHOICES.len()] = words(SITE_CHOICES);
 const LOAD_WORDS: [&str; LOADS.len()] = words(LOADS);
-const PHONE_KEYS: &[&str] = &["0", "1", "2", "3", "4", "5", "6", "7", "8", "9", "*", "#"];
+const ANNOUNCED: [&str; Announced::ALL.len()] = words(Announced::ALL);
+pub(super) const PHONE_KEYS: &[&str] =
+    &["0", "1", "2", "3", "4", "5", "6", "7", "8", "9", "*", "#"];
 
 settings! { QUEUE:
     /// The queue's name.
@@ -110,6 +114,23 @@ settings! { QUEUE:
     ).option("outside-number").since(6);
     /// The Alert-Info header, by which phones choose a ring tone.
     ALERT_INFO = Setting::new("alert_info", Text(200)).option("alert-info").since(6);
+    /// Prompts that callers hear first.
+    GREETING = Setting::new("greeting", PROMPTS).option("greeting").since(FLOWS_SINCE);
+    /// Prompts that play in place of the tune, also on hold.
+    MUSIC = Setting::new("music", PROMPTS).option("music").since(FLOWS_SINCE);
+    /// What waiting callers are told.
+    ANNOUNCE = Setting::new("announce", List(&OneOf(&ANNOUNCED), Order::Unique, ANNOUNCED.len()))
+        .option("announce").since(FLOWS_SINCE);
+    /// How often.
+    ANNOUNCE_EVERY_MS = Setting::new("announce_every_ms", Millis(5_000, HOUR_MS))
+        .default(60_000).option("announce-every").since(FLOWS_SINCE);
+    /// Prompts of which one follows each announcement.
+    MESSAGES = Setting::new("messages", PROMPTS).option("message").since(FLOWS_SINCE);
+    /// Keys by which callers leave for a flow.
+    EXIT_KEYS = Setting::new("exit_keys", Map(&OneOf(PHONE_KEYS), &Name(Some(Kind::Flow)), PHONE_KEYS.len()))
+        .option_as("exit-key", "KEY=FLOW").since(FLOWS_SINCE);
+    /// Callers rate the call after the agent has hung up.
+    RATING = Setting::new("rating", Flag).option("rating").since(FLOWS_SINCE);
 }
 
 settings! { AFTER_DECLINE_FIELDS:

@@ -1,7 +1,10 @@
 //! Texts that have a syntax of their own.
 
+use tandem_flow::speech::Language;
+
 use crate::{
-    limits::DIGITS_MAX,
+    limits::{DIGITS_MAX, URL_LEN_MAX},
+    name::Name,
     trunk::{Host, Network},
 };
 
@@ -16,6 +19,11 @@ pub enum Syntax {
     Host,
     /// See [`Network`].
     Network,
+    /// The name of a prompt that must exist.
+    Prompt,
+    Language,
+    /// Where a program is asked.
+    Url,
 }
 
 impl Syntax {
@@ -27,6 +35,9 @@ impl Syntax {
             Self::Prefix => "prefix",
             Self::Host => "host",
             Self::Network => "network",
+            Self::Prompt => "prompt",
+            Self::Language => "language",
+            Self::Url => "URL",
         }
     }
 
@@ -40,6 +51,11 @@ impl Syntax {
                 "an address or a DNS name with an optional port, as \"sip.example.net:5060\""
             }
             Self::Network => "an address or a network, as \"192.0.2.0/24\"",
+            Self::Prompt => "a prompt's name, as \"welcome\"",
+            Self::Language => Language::WANTED,
+            Self::Url => {
+                "an HTTPS address without a password, as \"https://crm.example.net/caller\""
+            }
         }
     }
 
@@ -54,6 +70,14 @@ impl Syntax {
             }
             Self::Host => Host::parse(text).is_some(),
             Self::Network => Network::parse(text).is_some(),
+            Self::Prompt => text.parse::<Name>().is_ok(),
+            Self::Language => text.parse::<Language>().is_ok(),
+            Self::Url => {
+                let host = text.strip_prefix("https://").and_then(|it| it.split(['/', '?']).next());
+                host.is_some_and(|host| Host::parse(host).is_some())
+                    && text.len() <= URL_LEN_MAX
+                    && text.bytes().all(|byte| byte.is_ascii_graphic())
+            }
         }
     }
 }

@@ -156,7 +156,12 @@ impl State {
 
     /// Counts a caller who was refused by the queue of a called number, if that was why.
     pub fn count_refused(&mut self, called: &Name, why: &Rejection) {
-        let Some(queue) = self.numbers.get(called).map(|number| number.queue) else { return };
+        if let Some(queue) = self.numbers.get(called).map(|number| number.queue) {
+            self.count_refused_by(queue, why);
+        }
+    }
+
+    pub(crate) fn count_refused_by(&mut self, queue: QueueId, why: &Rejection) {
         match why {
             Rejection::QueueMustHaveRoom(..) | Rejection::QuotaMustHaveRoom(..) => {
                 self.count(queue, |row, _| row.refused_full += 1)

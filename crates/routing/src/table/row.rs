@@ -120,6 +120,11 @@ pub enum TableTag {
     Prompt = 55,
     Sound = 56,
     SoundPart = 57,
+    /// Also rows of the history.
+    Visit = 59,
+    RecordedPart = 60,
+    Announcement = 61,
+    VisitInterval = 62,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

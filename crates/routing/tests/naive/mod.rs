@@ -294,7 +294,9 @@ impl Judge {
             Command::ChangeSettings { .. } => {
                 unreachable!("histories use the commands that it is turned into")
             }
-            Command::RemoveTrunk { .. } | Command::RemovePhone { .. } => {
+            Command::RemoveTrunk { .. }
+            | Command::RemovePhone { .. }
+            | Command::RemoveFlow { .. } => {
                 unreachable!("histories have neither: they decide nothing in the queue")
             }
             Command::ExpireDue => self.expire(),

@@ -21,7 +21,7 @@ pub(super) fn plan(
     sources: &[Source],
     prune: Prune,
 ) -> Result<Plan, NoPlan> {
-    super::plan(state, tenant, sources, prune, UtcMillis(20_780 * 86_400_000))
+    super::plan(state, &Default::default(), tenant, sources, prune, UtcMillis(20_780 * 86_400_000))
 }
 
 /// Documents `a.toml`, `b.toml`, …

@@ -364,7 +364,7 @@ prop_compose! {
         let trunks = trunks.filter(|(_, trunk)| settings::trunk::check(&trunk.extras).is_ok()).collect();
         let phones = phones.into_iter().filter(|(name, extras)| extras.contains_key("site") && !known.contains(name));
         let phones = phones.map(|(name, extras)| (name.clone(), PhoneEntry { name, extras })).collect();
-        Whole { tenants, sites, calendars, queues, numbers, agents, trunks, phones }
+        Whole { tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows: BTreeMap::new() }
     }
 }
 

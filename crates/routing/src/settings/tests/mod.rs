@@ -140,6 +140,7 @@ fn definitions_are_sound() {
         AgentEntry::blank().values(),
         TrunkEntry::blank().values(),
         PhoneEntry::blank().values(),
+        super::FlowEntry::blank().values(),
     ];
     assert_eq!(blanks[3].get("ring_ms"), Some(&Value::Whole(15_000)));
     for (kind, blank) in Kind::ALL.into_iter().zip(&blanks) {

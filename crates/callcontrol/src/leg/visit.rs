@@ -1,0 +1,248 @@
+//! A caller in a call flow, or with announcements: tells the log what the relay and the asked program report.
+//!
+//! Reports go one at a time, and the next one waits until our copy of the log shows the last. So each key is judged by
+//! the step that it will reach, and no secret digit can be taken for an open one. Secret digits live only here.
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    time::Duration,
+};
+
+use tandem_cluster::{
+    playing::{Listens, Question, VisitView},
+    visit::{HeardSoFar, News, VisitReport},
+};
+use tandem_flow::{
+    play::Audio,
+    walk::{Answer, HIDDEN},
+};
+
+use super::{Leg, Stage, TimerKind, facts::Fact};
+use crate::{
+    core::{Core, TicketUse},
+    io::{Note, Now, Output, RecordedSpec, Secrets, Source, Ticket},
+    limits::{RECORDED_PER_REPORT_MAX, VISIT_NEWS_MAX},
+};
+
+/// What the owner keeps of a visit.
+#[derive(Default)]
+pub(crate) struct VisitSide {
+    /// What the log has yet to hear, with the relay's number of each key and recorded part.
+    waiting: VecDeque<(News, u64)>,
+    /// The report that is on its way, until the log has taken it.
+    pub(crate) telling: Option<VisitReport>,
+    /// Of the last report.
+    told: HeardSoFar,
+    recorded_seen: u64,
+    secrets: BTreeMap<String, String>,
+    /// The last `ask` step that we have asked for.
+    asked: Option<(u16, Ticket)>,
+    /// True while a prompt that counts as played is still heard.
+    has_tail: bool,
+}
+
+impl std::fmt::Debug for VisitSide {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "VisitSide({} waiting, told {:?})", self.waiting.len(), self.told)
+    }
+}
+
+impl VisitSide {
+    /// True while the relay must keep key presses, because the log may yet want one.
+    pub(crate) fn has_keys(&self) -> bool {
+        let telling = self.telling.iter().map(|report| &report.news);
+        self.waiting
+            .iter()
+            .map(|(news, _)| news)
+            .chain(telling)
+            .any(|it| matches!(it, News::Key(_)))
+    }
+
+    /// The digits that the log has counted, if we have them all.
+    fn secrets(&self, view: &VisitView) -> Option<Secrets> {
+        let digits = |(step, count): &(String, u8)| {
+            Some((step.clone(), self.secrets.get(step)?.get(..usize::from(*count))?.to_owned()))
+        };
+        view.secrets.iter().map(digits).collect::<Option<_>>().map(Secrets)
+    }
+
+    /// The next news that the log wants, and the counts with it.
+    fn next(&mut self, view: &VisitView, so_far: &mut HeardSoFar) -> Option<News> {
+        if self.secrets(view).is_none() {
+            return Some(News::SecretsLost);
+        }
+        while let Some((news, number)) = self.waiting.pop_front() {
+            match news {
+                News::Key(key) => {
+                    so_far.key = so_far.key.max(number);
+                    if let Some(key) = self.key_for(&view.listens, key) {
+                        return Some(News::Key(key));
+                    }
+                }
+                News::Recorded(mut audio) => {
+                    so_far.recorded = number;
+                    while let Some((News::Recorded(more), number)) = self.waiting.front()
+                        && audio.0.len() + more.0.len() <= RECORDED_PER_REPORT_MAX
+                    {
+                        audio.0.extend(&more.0);
+                        so_far.recorded = *number;
+                        self.waiting.pop_front();
+                    }
+                    return Some(News::Recorded(audio));
+                }
+                News::Played { serial }
+                    if serial != view.play.serial || view.play.pieces.is_empty() => {}
+                News::RelayLost if !view.is_typing => {}
+                other => return Some(other),
+            }
+        }
+        None
+    }
+
+    /// A key as the log may know it; `None` if it means nothing now.
+    fn key_for(&mut self, listens: &Listens, key: char) -> Option<char> {
+        match listens {
+            Listens::To(keys) => keys.contains(&key).then_some(key),
+            Listens::ToSecret { step, typed } if key.is_ascii_digit() => {
+                let digits = self.secrets.entry(step.clone()).or_default();
+                digits.truncate(usize::from(*typed));
+                digits.push(key);
+                Some(HIDDEN)
+            }
+            Listens::ToAll | Listens::ToSecret { .. } => Some(key),
+        }
+    }
+}
+
+impl Leg {
+    pub(crate) fn visit_view(&self) -> Option<&VisitView> {
+        self.view.as_ref()?.visit.as_deref()
+    }
+
+    /// What the relay must know about the recording.
+    pub(crate) fn recorded_spec(&self) -> RecordedSpec {
+        let done = self.visit_view().map_or(0, |view| view.heard.recorded);
+        RecordedSpec { done, numbered: done.max(self.visit.recorded_seen) }
+    }
+
+    /// The playing that the relay has, while the caller must hear its end before their agent.
+    pub(crate) fn tail(&self) -> Option<Source> {
+        let told = self.media.told.as_ref().filter(|_| self.visit.has_tail)?;
+        matches!(told.source, Source::Play(_)).then(|| told.source.clone())
+    }
+}
+
+impl Core {
+    pub(crate) fn played(&mut self, now: Now, leg: &mut Leg, serial: u32, left_ms: u32) {
+        if left_ms > 0 {
+            leg.visit.has_tail = true;
+            self.set_timer(
+                leg.id,
+                TimerKind::Tail,
+                now.instant + Duration::from_millis(left_ms.into()),
+            );
+        }
+        self.hear(leg, News::Played { serial }, 0);
+    }
+
+    pub(crate) fn tail_is_over(&mut self, leg: &mut Leg) {
+        leg.visit.has_tail = false;
+        self.sync_media(leg);
+    }
+
+    pub(crate) fn recorded(&mut self, leg: &mut Leg, number: u64, audio: &Audio) {
+        if number > leg.recorded_spec().numbered {
+            leg.visit.recorded_seen = number;
+            self.hear(leg, News::Recorded(audio.clone()), number);
+        }
+    }
+
+    /// Queues news for the log.
+    pub(crate) fn hear(&mut self, leg: &mut Leg, news: News, number: u64) {
+        if leg.visit_view().is_none() {
+            return;
+        }
+        if leg.visit.waiting.len() >= VISIT_NEWS_MAX {
+            let what =
+                format!("{}: too many keys or parts of a recording wait for the log", leg.id);
+            return self.note(Note::Unexpected { what });
+        }
+        leg.visit.waiting.push_back((news, number));
+        self.follow_visit(leg);
+    }
+
+    /// Sends the next report, and asks a program if the caller's step wants that.
+    pub(crate) fn follow_visit(&mut self, leg: &mut Leg) {
+        let Some(view) = leg.view.as_ref().and_then(|view| view.visit.as_deref()) else {
+            leg.visit.waiting.clear();
+            return leg.visit.secrets.clear();
+        };
+        let side = &mut leg.visit;
+        // After the call only recordings are left, and no step depends on them.
+        let is_over = matches!(leg.stage, Stage::Over);
+        if side.telling.is_some() || view.heard.reports < side.told.reports && !is_over {
+            return;
+        }
+        side.secrets.retain(|step, _| view.secrets.iter().any(|(held, _)| held == step));
+        let mut so_far = HeardSoFar {
+            reports: view.heard.reports.max(side.told.reports).saturating_add(1),
+            key: view.heard.key.max(side.told.key).max(leg.keys.done),
+            recorded: view.heard.recorded.max(side.told.recorded),
+        };
+        let is_done = is_over && side.waiting.is_empty();
+        if let Some(news) = (!is_done).then(|| side.next(view, &mut so_far)).flatten() {
+            side.told = so_far;
+            side.telling = Some(VisitReport { so_far, news });
+            // Before the report of the call's end.
+            leg.facts.push_front(Fact::Visits);
+            return self.tell_next(leg);
+        }
+        let is_new = |it: &&Question| side.asked.is_none_or(|(ask, _)| ask != it.ask) && !is_over;
+        if let Some((question, secrets)) =
+            view.question.as_ref().filter(is_new).zip(side.secrets(view))
+        {
+            let ticket = self.ticket(TicketUse::Question(leg.id));
+            side.asked = Some((question.ask, ticket));
+            self.output(Output::Ask { ticket, question: Box::new(question.clone()), secrets });
+        }
+        self.settle_keys(leg);
+    }
+
+    /// The log has taken our report, or will never take it.
+    pub(crate) fn visit_told(&mut self, leg: &mut Leg, taken: bool) {
+        leg.visit.telling = None;
+        if !taken {
+            leg.visit.told.reports = leg.visit.told.reports.saturating_sub(1);
+        }
+        self.follow_visit(leg);
+    }
+
+    /// Passes a program's answer on, without anything that could bring secret digits into the log.
+    pub(crate) fn program_answered(
+        &mut self,
+        leg: &mut Leg,
+        ticket: Ticket,
+        mut answer: Option<Answer>,
+    ) {
+        let question = leg.visit_view().and_then(|view| view.question.as_ref());
+        let Some(question) = question.filter(|it| leg.visit.asked == Some((it.ask, ticket))) else {
+            return;
+        };
+        if let Some(Answer { answer, attributes }) = &mut answer {
+            answer.take_if(|answer| !question.answers.contains(answer));
+            let tells = |text: &str| {
+                let digits: String = text.chars().filter(char::is_ascii_digit).collect();
+                leg.visit.secrets.values().any(|secret| digits.contains(secret))
+            };
+            attributes.retain(|name, value| !tells(name) && !tells(&value.0));
+        }
+        let ask = question.ask;
+        self.hear(leg, News::Answer { ask, answer }, 0);
+    }
+
+    /// The call is over: what was recorded still goes to the log, before its end.
+    pub(crate) fn end_visit(&mut self, leg: &mut Leg) {
+        leg.visit.waiting.retain(|(news, _)| matches!(news, News::Recorded(_)));
+        self.follow_visit(leg);
+    }
+}

@@ -1,0 +1,269 @@
+//! Callers in call flows: carries out what their steps order.
+
+use tandem_flow::{
+    graph::Announce,
+    speech::own,
+    trail::Mark,
+    walk::{Input, Order, Phase, Speech, SpeechEnd, World, prompts},
+};
+use tandem_routing::{
+    Arrival, Comes,
+    command::{Enqueue, Event, Rejection as QueueRejection, Reply as QueueReply},
+    limits::{CALLBACK_DIGITS_MAX, CALLBACK_DIGITS_MIN, OFFER_BACKSTOP_MS},
+    name::CallerNumber,
+    state::State,
+    time::Millis,
+};
+
+use super::{Call, hush};
+use crate::{
+    apply::callbacks::OutgoingCall,
+    command::{AdmitCall, Rejection},
+    conversation::{Conversation, Done, Stage},
+    ids::{ContactId, LegId, TenantId},
+    leg::{EndCause, LegPhase, LegRole},
+    limits::VISIT_BACKSTOP_MS,
+    machine::Machine,
+    visit::{Doing, Visit},
+};
+
+/// What the queue's state knows of one caller.
+#[derive(Debug)]
+struct Caller<'a> {
+    state: &'a State,
+    tenant: TenantId,
+    number: &'a CallerNumber,
+}
+
+impl World for Caller<'_> {
+    fn is_open(&self, calendar: &str) -> bool {
+        self.state.is_calendar_open(self.tenant, calendar)
+    }
+
+    fn is_listed(&self, list: &str) -> bool {
+        list.parse().is_ok_and(|list| self.state.is_listed(self.tenant, &list, self.number))
+    }
+}
+
+impl Machine {
+    /// The visit of a new caller who hears something before any queue: a flow, or the announcement for everybody.
+    pub(crate) fn visit_before_queue(&self, call: &AdmitCall) -> Result<Option<Visit>, Rejection> {
+        let Some(number) = self.queue.numbers().get(&call.called) else { return Ok(None) };
+        let tenant = number.tenant;
+        if self.queue.flow_of_number(number).is_none() && self.announcement(tenant).is_none() {
+            return Ok(None);
+        }
+        self.queue.admits(number, &call.caller, &call.ingress).map_err(Rejection::Queue)?;
+        let AdmitCall { leg, caller, called, ingress, .. } = call.clone();
+        let id = ContactId { group: self.group, ordinal: self.queue.counters().ordinal };
+        Ok(Some(self.new_visit(id, leg, Call { tenant, caller, called, ingress })))
+    }
+
+    /// Begins such a visit, once its leg is there.
+    pub(crate) fn begin_visit(&mut self, mut visit: Visit, events: &mut Vec<Event>) {
+        match self.unheard_announcement(&mut visit) {
+            Some(phrase) => {
+                visit.doing = Doing::Announcement;
+                self.speak(&mut visit, Speech { phrases: vec![phrase], end: SpeechEnd::GoesOn });
+            }
+            None => self.follow_number(&mut visit, events),
+        }
+        self.put_visit(visit);
+    }
+
+    /// Sends a caller to the flow of their number, or else to its queue.
+    pub(super) fn follow_number(&mut self, visit: &mut Visit, events: &mut Vec<Event>) {
+        if self.enter_flow_of_number(visit) {
+            self.walk_on(visit, Input::GoOn, events);
+        } else {
+            visit.walk.step.clear();
+            self.enqueue(visit, None, events);
+        }
+    }
+
+    fn enter_flow_of_number(&mut self, visit: &mut Visit) -> bool {
+        let number = self.queue.numbers().get(&visit.called).filter(|it| it.tenant == visit.tenant);
+        let flow = number.and_then(|number| self.queue.flow_of_number(number)).map(str::to_owned);
+        flow.is_some_and(|flow| self.enter_flow(visit, &flow))
+    }
+
+    /// Puts a caller before a flow's first step; false when there is no such flow.
+    pub(super) fn enter_flow(&mut self, visit: &mut Visit, name: &str) -> bool {
+        let Some(flow) = self.queue.flow_named(visit.tenant, name) else { return false };
+        visit.walk.begin(name, flow);
+        self.note_flow_entered(visit);
+        true
+    }
+
+    /// Gives a caller's flow an input, and does what it orders.
+    pub(super) fn walk_on(&mut self, visit: &mut Visit, input: Input, events: &mut Vec<Event>) {
+        // A flow that was removed has no steps, and so sends its callers to their number's queue.
+        let flow =
+            self.queue.flow_named(visit.tenant, &visit.walk.flow).cloned().unwrap_or_default();
+        let world = Caller { state: &self.queue, tenant: visit.tenant, number: &visit.caller };
+        let (mut marks, from) = (Vec::new(), visit.walk.step.clone());
+        let order = visit.walk.take(&flow, &world, input, &mut marks);
+        visit.doing = Doing::Flow;
+        self.mark_steps(visit, from, marks);
+        match order {
+            None => {}
+            Some(Order::Speak(speech)) => self.speak(visit, speech),
+            Some(Order::Ask(ask)) => {
+                hush(visit);
+                visit.until =
+                    Some(self.now() + Millis(u64::from(ask.timeout_ms) + VISIT_BACKSTOP_MS));
+            }
+            Some(Order::Yield) => self.go_on_in_next_entry(visit),
+            Some(Order::Queue(queue)) => self.enqueue(visit, queue.as_deref(), events),
+            Some(Order::Transfer { to, ring_ms }) => {
+                self.transfer(visit, &to, Millis(ring_ms.into()), events);
+            }
+            Some(Order::Voicemail { queue, phrases }) => {
+                self.begin_recording(visit, Some(queue), phrases, events);
+            }
+            Some(Order::Announce(Announce::Record)) => {
+                self.begin_recording(visit, None, prompts(&[own::RECORD_ANNOUNCEMENT]), events);
+            }
+            Some(Order::Announce(Announce::Off)) => {
+                self.switch_announcement(visit.tenant, None);
+                self.farewell(visit, &[own::ANNOUNCEMENT_OFF]);
+            }
+            Some(Order::HangUp) => self.farewell(visit, &[]),
+        }
+    }
+
+    fn go_on_in_next_entry(&self, visit: &mut Visit) {
+        hush(visit);
+        visit.doing = Doing::Flow;
+        visit.until = Some(self.now() + Millis(1));
+    }
+
+    /// Queues a caller or their message; the contact's id.
+    pub(super) fn arrive(
+        &mut self,
+        visit: &Visit,
+        queue: Option<&str>,
+        comes: Comes,
+        events: &mut Vec<Event>,
+    ) -> Result<ContactId, QueueRejection> {
+        let Visit { contact: id, tenant, caller, called, ingress, walk, .. } = visit.clone();
+        let call = Enqueue { called, caller, ingress, waited: Millis(0) };
+        let arrival = Arrival { id, tenant, call, queue, known: &walk.known, comes };
+        Ok(match self.queue.arrive(&arrival, events)? {
+            QueueReply::Enqueued { contact, .. } => contact,
+            _ => id,
+        })
+    }
+
+    fn enqueue(&mut self, visit: &mut Visit, queue: Option<&str>, events: &mut Vec<Event>) {
+        let comes = Comes::OnTheLine(self.caller_leg(visit.contact));
+        match self.arrive(visit, queue, comes, events) {
+            Ok(contact) => {
+                if contact != visit.contact {
+                    // They had been promised a callback, and have that place.
+                    self.remove_visit(visit.contact);
+                    self.move_caller(visit, contact);
+                }
+                visit.doing = Doing::Gone;
+                self.follow_line(visit);
+            }
+            Err(_) if self.has_way_out_of_queue(visit) => {
+                self.walk_on(visit, Input::Refused, events)
+            }
+            Err(QueueRejection::QueueMustBeOpen(_)) => self.farewell(visit, &[own::CLOSED]),
+            Err(_) => self.farewell(visit, &[own::BUSY]),
+        }
+    }
+
+    /// True when the caller's `queue` step says where they go if the queue does not keep them.
+    fn has_way_out_of_queue(&self, visit: &Visit) -> bool {
+        let flow = self.queue.flow_named(visit.tenant, &visit.walk.flow);
+        let step = flow.and_then(|flow| flow.step(&visit.walk.step));
+        visit.walk.phase == Phase::Away && step.is_some_and(|step| step.otherwise.is_some())
+    }
+
+    /// A queue has ended a caller's wait. True when their flow takes them back.
+    pub(super) fn sent_away(&mut self, contact: ContactId, events: &mut Vec<Event>) -> bool {
+        let visit = self.line_of(contact).and_then(|leg| self.visit_of(leg));
+        let Some(mut visit) = visit.filter(|it| self.has_way_out_of_queue(it)).cloned() else {
+            return false;
+        };
+        self.go_on_without_contact(&mut visit, Doing::Gone);
+        self.note_flow_entered(&mut visit);
+        self.walk_on(&mut visit, Input::Refused, events);
+        self.put_visit(visit);
+        true
+    }
+
+    fn transfer(&mut self, visit: &mut Visit, to: &str, ring: Millis, events: &mut Vec<Event>) {
+        let own = to.parse().ok().and_then(|to| self.queue.numbers().get(&to));
+        if let Some(own) = own.filter(|it| it.tenant == visit.tenant) {
+            visit.called = own.number.clone();
+            self.mark(visit, Mark::Transferred);
+            return match self.enter_flow_of_number(visit) {
+                true => self.go_on_in_next_entry(visit),
+                false => self.follow_number(visit, events),
+            };
+        }
+        let Some(leg) = self.dial_for_flow(visit, to) else {
+            return self.walk_on(visit, Input::Refused, events);
+        };
+        hush(visit);
+        visit.doing = Doing::Calling { leg, ring };
+        visit.until = Some(self.now() + ring + Millis(OFFER_BACKSTOP_MS));
+    }
+
+    fn dial_for_flow(&mut self, visit: &Visit, to: &str) -> Option<LegId> {
+        let digits = to.strip_prefix('+').unwrap_or(to);
+        let is_number = (CALLBACK_DIGITS_MIN..=CALLBACK_DIGITS_MAX).contains(&digits.len())
+            && digits.bytes().all(|digit| digit.is_ascii_digit());
+        let site = self.queue.site_named(&visit.ingress).filter(|_| is_number)?.id;
+        self.dial_out(OutgoingCall {
+            tenant: visit.tenant,
+            contact: visit.contact,
+            role: LegRole::Outside,
+            number: CallerNumber::new(to),
+            shown: visit.called.clone(),
+            agent: visit.called.clone(),
+            site,
+            near: self.legs.get(&visit.leg).map(|leg| leg.owner),
+        })
+    }
+
+    /// How long this leg rings, if a flow's `transfer` made it.
+    pub(crate) fn rings_for_flow(&self, contact: ContactId, leg: LegId) -> Option<Millis> {
+        match self.visits.get(&contact)?.doing {
+            Doing::Calling { leg: rings, ring } if rings == leg => Some(ring),
+            _ => None,
+        }
+    }
+
+    pub(super) fn follow_transfer(
+        &mut self,
+        visit: &mut Visit,
+        id: LegId,
+        events: &mut Vec<Event>,
+    ) {
+        match self.legs.get(&id).map(|leg| (&leg.phase, leg.epoch.0)) {
+            // Only its first owner can make a phone ring.
+            Some((LegPhase::Inviting, 1)) => {}
+            Some((LegPhase::Active, _)) => {
+                let (contact, tenant, stage) = (visit.contact, visit.tenant, Stage::Outside(id));
+                self.conversations.insert(Conversation {
+                    contact,
+                    tenant,
+                    stage,
+                    done: Done::default(),
+                });
+                self.mark(visit, Mark::Transferred);
+                (visit.doing, visit.until) = (Doing::Talking, None);
+            }
+            _ => self.not_reached(visit, id, events),
+        }
+    }
+
+    pub(super) fn not_reached(&mut self, visit: &mut Visit, leg: LegId, events: &mut Vec<Event>) {
+        self.end_leg(leg, EndCause::NotAnswered);
+        self.walk_on(visit, Input::Refused, events);
+    }
+}

@@ -1,0 +1,320 @@
+//! Visits: begins and ends them, takes their owners' reports, and keeps them in step with legs and contacts.
+//!
+//! Each function works on a copy of the row, and whoever took the copy puts it back.
+
+mod flow;
+mod marks;
+mod rating;
+mod recording;
+mod waiting;
+
+use std::collections::BTreeSet;
+
+use tandem_flow::{
+    speech::Phrase,
+    trail::Mark,
+    walk::{Input, Phase, Speech, SpeechEnd, Walk, prompts},
+};
+use tandem_routing::{
+    command::Event,
+    entity::{Contact, EndReason},
+    name::{CallerNumber, Name},
+    table::{RowChange, Was},
+    time::Millis,
+};
+
+use crate::{
+    command::{LegFact, Outcome, Reply},
+    ids::{ContactId, LegId, TenantId},
+    leg::{EndCause, Leg, LegPhase, Owner},
+    limits::{PHRASE_MS_MAX, VISIT_BACKSTOP_MS},
+    machine::Machine,
+    passed::Passed,
+    visit::{Doing, EndedVisit, HeardSoFar, News, Visit, VisitReport},
+};
+
+/// Silence behind the last words, so that the phone has played them when the BYE comes.
+const FAREWELL_PAUSE_MS: u32 = 300;
+/// A visit can change contacts, which changes visits again: a voicemail enters its queue, and is offered.
+const ROUNDS_MAX: usize = 4;
+
+/// Who calls what.
+pub(crate) struct Call {
+    pub(crate) tenant: TenantId,
+    pub(crate) caller: CallerNumber,
+    pub(crate) called: Name,
+    pub(crate) ingress: Name,
+}
+
+impl Machine {
+    pub(super) fn new_visit(&self, contact: ContactId, leg: LegId, call: Call) -> Visit {
+        let Call { tenant, caller, called, ingress } = call;
+        let mut walk = Walk::default();
+        if let Some(number) = self.queue.numbers().get(&called) {
+            walk.known.language = self.queue.language_of_number(number);
+        }
+        Visit {
+            contact,
+            tenant,
+            leg,
+            caller,
+            called,
+            ingress,
+            began: self.now(),
+            doing: Doing::Gone,
+            walk,
+            in_flow_since: None,
+            serial: 0,
+            speech: None,
+            until: None,
+            heard: HeardSoFar::default(),
+            announcement: None,
+            trail: Vec::new(),
+            continued_as: None,
+        }
+    }
+
+    /// The visit of a contact whose caller is on the line, or a new one.
+    fn visit_for(&self, contact: &Contact) -> Option<Visit> {
+        let leg = self.line_of(contact.id)?.id;
+        if let Some(visit) = self.visits.get(&contact.id) {
+            return Some(visit.clone());
+        }
+        let ingress = self.queue.sites().get(&contact.ingress)?.name.clone();
+        let (caller, called) = (contact.caller.clone(), contact.called.clone());
+        Some(self.new_visit(
+            contact.id,
+            leg,
+            Call { tenant: contact.tenant, caller, called, ingress },
+        ))
+    }
+
+    /// The established leg of a caller.
+    fn line_of(&self, contact: ContactId) -> Option<&Leg> {
+        self.callers_leg(contact).filter(|leg| leg.phase == LegPhase::Active)
+    }
+
+    pub(crate) fn leg_visits(
+        &mut self,
+        proposer: Owner,
+        fact: &LegFact<VisitReport>,
+        events: &mut Vec<Event>,
+    ) -> Outcome {
+        let VisitReport { so_far, news } = &fact.fact;
+        let visit = self.visit_of(self.owned(proposer, fact)?);
+        let Some(mut visit) = visit.filter(|it| so_far.reports > it.heard.reports).cloned() else {
+            return Ok(Reply::Done);
+        };
+        visit.heard = *so_far;
+        let it = &mut visit;
+        match (news, &it.doing) {
+            (News::Played { serial }, _) if *serial == it.serial && it.speech.is_some() => {
+                self.played(it, events);
+            }
+            (News::Key(key), Doing::Flow) => self.walk_on(it, Input::Key(*key), events),
+            (News::Key(key), Doing::Waiting(_)) => self.leave_by_key(it, *key, events),
+            (News::Key(key), Doing::Rating { .. }) => self.rate(it, Some(*key)),
+            (News::Recorded(audio), Doing::Recording(_)) => self.record(it, audio, events),
+            (News::Answer { ask, answer }, Doing::Flow) if *ask == it.walk.asks => {
+                self.walk_on(it, Input::Answer(answer.clone()), events);
+            }
+            (News::RelayLost, Doing::Flow) => self.walk_on(it, Input::RelayLost, events),
+            (News::SecretsLost, Doing::Flow) => self.walk_on(it, Input::SecretsLost, events),
+            // The visit has moved on meanwhile.
+            _ => {}
+        }
+        self.put_visit(visit);
+        Ok(Reply::Done)
+    }
+
+    fn played(&mut self, visit: &mut Visit, events: &mut Vec<Event>) {
+        if let (Some(_), Doing::Waiting(waiting)) = (&visit.speech, &mut visit.doing) {
+            waiting.leave_time_for_music(self.now());
+        }
+        (visit.speech, visit.until) = (None, None);
+        match visit.doing {
+            Doing::Announcement => self.follow_number(visit, events),
+            Doing::Flow => self.walk_on(visit, Input::Played, events),
+            Doing::Waiting(_) => self.wait_on(visit),
+            Doing::Recording(_) => self.finish_recording(visit, events),
+            Doing::Rating { .. } => self.rate(visit, None),
+            Doing::Farewell => self.end_leg(visit.leg, EndCause::FlowOver),
+            Doing::Talking | Doing::Calling { .. } | Doing::Gone | Doing::Message { .. } => {}
+        }
+    }
+
+    /// A visit's time has come. Where a report was due, the log goes on without it (F1).
+    pub(crate) fn visit_due(&mut self, contact: ContactId, events: &mut Vec<Event>) {
+        let Some(mut visit) = self.visits.get(&contact).cloned() else { return };
+        let it = &mut visit;
+        it.until = None;
+        match (&it.doing, it.walk.phase) {
+            (Doing::Flow, Phase::Entering) => self.walk_on(it, Input::GoOn, events),
+            (Doing::Flow, Phase::Asking) => self.walk_on(it, Input::Answer(None), events),
+            // Further digits may wait at the relay: "1000" must not become "10".
+            (Doing::Flow, Phase::Typing | Phase::TypingSecret) if it.walk.typed_count() > 0 => {
+                self.walk_on(it, Input::RelayLost, events);
+            }
+            (&Doing::Calling { leg, .. }, _) => self.not_reached(it, leg, events),
+            _ => self.played(it, events),
+        }
+        self.put_visit(visit);
+    }
+
+    /// Brings the visits of all legs and contacts that the running command has changed into line with them.
+    pub(crate) fn follow_visits(&mut self, events: &mut Vec<Event>) {
+        if self.visits.is_empty() && !self.queue.has_treatments() {
+            return;
+        }
+        for _ in 0..ROUNDS_MAX {
+            let legs = self.legs.changed().filter_map(|(id, before)| self.legs.get(id).or(before));
+            let ids: BTreeSet<ContactId> = legs
+                .map(|leg| leg.contact)
+                .chain(self.queue.contacts().changed().map(|(id, _)| *id))
+                .chain(self.visits.changed().map(|(id, _)| *id))
+                .collect();
+            let composed = events.len();
+            ids.into_iter().for_each(|id| self.follow_visit(id, events));
+            if events.len() == composed {
+                return;
+            }
+            self.compose(composed, events);
+        }
+    }
+
+    fn follow_visit(&mut self, id: ContactId, events: &mut Vec<Event>) {
+        let treated = || {
+            let contact = self.queue.contacts().get(&id).filter(|row| row.is_waiting())?;
+            self.treatment_of(id).and_then(|_| self.visit_for(contact))
+        };
+        let Some(mut visit) = self.visits.get(&id).cloned().or_else(treated) else { return };
+        let Some(leg) = self.line_of(id).map(|leg| leg.id) else {
+            return self.caller_left(visit, events);
+        };
+        if visit.leg != leg {
+            // They were called back, or have called again.
+            (visit.leg, visit.heard) = (leg, HeardSoFar::default());
+        }
+        match visit.doing {
+            Doing::Calling { leg, .. } => self.follow_transfer(&mut visit, leg, events),
+            Doing::Waiting(_) | Doing::Talking | Doing::Gone => self.follow_line(&mut visit),
+            _ => {}
+        }
+        self.put_visit(visit);
+    }
+
+    fn caller_left(&mut self, mut visit: Visit, events: &mut Vec<Event>) {
+        let it = &mut visit;
+        match it.doing {
+            Doing::Recording(_) => self.keep_recording_of_leaver(it, events),
+            Doing::Calling { leg, .. } => {
+                self.end_leg(leg, EndCause::PeerHungUp);
+                self.mark(it, Mark::CallerHungUp);
+            }
+            Doing::Announcement | Doing::Flow | Doing::Rating { .. } => {
+                self.mark(it, Mark::CallerHungUp);
+            }
+            _ => {}
+        }
+        if !matches!(it.doing, Doing::Message { .. }) {
+            it.doing = Doing::Gone;
+        }
+        (it.speech, it.until) = (None, None);
+        if self.queue.contacts().contains(&it.contact) {
+            return self.put_visit(visit);
+        }
+        self.remove_visit(it.contact);
+        let message = Some(self.take_recording(it.contact)).filter(|audio| !audio.0.is_empty());
+        let key = EndedVisit::key(self.group, it.contact);
+        let value = Some(EndedVisit { ended: self.now(), visit, message }.stored());
+        self.ended_visits.push(RowChange { key, value, was: Was::Present });
+    }
+
+    /// A contact has ended. True when its caller stays on the line, to rate the call or to go on in their flow.
+    pub(super) fn caller_stays(
+        &mut self,
+        contact: &Contact,
+        reason: EndReason,
+        events: &mut Vec<Event>,
+    ) -> bool {
+        match reason {
+            EndReason::AgentHungUp => self.ask_for_rating(contact),
+            EndReason::WaitedTooLong | EndReason::Overflowed => self.sent_away(contact.id, events),
+            _ => false,
+        }
+    }
+
+    // --- speech -------------------------------------------------------------------------------------
+
+    fn speak(&mut self, visit: &mut Visit, speech: Speech) {
+        let length_ms = |phrase: &Phrase| match phrase {
+            Phrase::Prompt(name) => {
+                let stored = self.stored_length_ms(visit.tenant, &visit.walk.known.language, name);
+                stored.unwrap_or(0).max(PHRASE_MS_MAX)
+            }
+            Phrase::Keys(keys) => PHRASE_MS_MAX + 1_000 * keys.len() as u64,
+            _ => PHRASE_MS_MAX,
+        };
+        let end_ms = match speech.end {
+            SpeechEnd::GoesOn => 0,
+            SpeechEnd::Pause { ms } | SpeechEnd::Record { ms } => u64::from(ms),
+        };
+        let longest_ms = speech.phrases.iter().map(length_ms).sum::<u64>() + end_ms;
+        visit.until = Some(self.now() + Millis(longest_ms + VISIT_BACKSTOP_MS));
+        visit.serial = visit.serial.saturating_add(1);
+        if !speech.phrases.is_empty() {
+            self.mark(visit, Mark::Heard(speech.phrases.clone()));
+        }
+        visit.speech = Some(speech);
+    }
+
+    /// Says these prompts and hangs up.
+    fn farewell(&mut self, visit: &mut Visit, words: &[&str]) {
+        let end = SpeechEnd::Pause { ms: FAREWELL_PAUSE_MS };
+        self.speak(visit, Speech { phrases: prompts(words), end });
+        self.mark(visit, Mark::HungUpOn);
+        visit.doing = Doing::Farewell;
+    }
+
+    // --- rows ---------------------------------------------------------------------------------------
+
+    pub(super) fn put_visit(&mut self, visit: Visit) {
+        match self.visits.get(&visit.contact) {
+            Some(before) if *before == visit => return,
+            Some(before) => self.index.remove_visit(before),
+            None => {}
+        }
+        self.index.add_visit(&visit);
+        self.visits.insert(visit);
+    }
+
+    fn remove_visit(&mut self, contact: ContactId) {
+        if let Some(row) = self.visits.remove(&contact) {
+            self.index.remove_visit(row);
+        }
+    }
+
+    /// Lets a caller go on under a new id. Their contact keeps the old one, and a copy of the visit so far.
+    fn go_on_without_contact(&mut self, visit: &mut Visit, left_behind: Doing) {
+        let id = ContactId { group: self.group, ordinal: self.queue.reserve_ordinals(1) };
+        let (doing, continued_as) = (left_behind, Some(id));
+        self.put_visit(Visit { doing, continued_as, speech: None, until: None, ..visit.clone() });
+        self.move_caller(visit, id);
+    }
+
+    fn move_caller(&mut self, visit: &mut Visit, to: ContactId) {
+        if let Some(row) = self.passed.remove(&visit.contact).cloned() {
+            self.passed.insert(Passed { contact: to, ..row });
+        }
+        self.update_leg(visit.leg, |row| row.contact = to);
+        visit.contact = to;
+    }
+}
+
+/// Cuts short what is being said. A speech whose end was reported plays to its end.
+fn hush(visit: &mut Visit) {
+    if visit.speech.take().is_some() {
+        visit.serial = visit.serial.saturating_add(1);
+    }
+    visit.until = None;
+}

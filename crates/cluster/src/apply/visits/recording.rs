@@ -1,0 +1,121 @@
+//! Recordings: a voicemail, or the announcement for everybody. Each part is committed as it is spoken, so no loss of a
+//! node or relay takes back what was said.
+
+use tandem_flow::{
+    limits::RECORDING_MS_MAX,
+    play::Audio,
+    speech::{Phrase, own},
+    trail::Mark,
+    walk::{Input, Speech, SpeechEnd},
+};
+use tandem_routing::{Comes, command::Event, time::Millis};
+
+use crate::{
+    ids::ContactId,
+    limits::{RECORDED_BYTES_MAX, RECORDED_PARTS_MAX},
+    machine::Machine,
+    visit::{ANNOUNCEMENT_PROMPT, Doing, RecordedPart, Recording, Visit},
+};
+
+/// The μ-law magnitude of about -38 dB. A line on which nobody speaks stays below.
+const VOICE_MIN: u8 = 0x20;
+/// So many samples of a part must be louder: 20 ms, more than a click has.
+const VOICE_SAMPLES_MIN: usize = 160;
+
+impl Machine {
+    pub(super) fn begin_recording(
+        &mut self,
+        visit: &mut Visit,
+        queue: Option<String>,
+        phrases: Vec<Phrase>,
+        events: &mut Vec<Event>,
+    ) {
+        // The last tenth is for those who are speaking already.
+        if self.index.recorded_bytes >= RECORDED_BYTES_MAX / 10 * 9 {
+            return self.walk_on(visit, Input::Refused, events);
+        }
+        visit.doing =
+            Doing::Recording(Recording { queue, parts: 0, length: Millis(0), has_voice: false });
+        self.speak(visit, Speech { phrases, end: SpeechEnd::Record { ms: RECORDING_MS_MAX } });
+    }
+
+    pub(super) fn record(&mut self, visit: &mut Visit, audio: &Audio, events: &mut Vec<Event>) {
+        let Doing::Recording(recording) = &mut visit.doing else { return };
+        let (contact, tenant, part) = (visit.contact, visit.tenant, recording.parts);
+        recording.parts += 1;
+        recording.length += Millis(audio.length_ms());
+        let loud = audio.0.iter().filter(|sample| !**sample & 0x7f >= VOICE_MIN);
+        recording.has_voice |= loud.count() >= VOICE_SAMPLES_MIN;
+        self.index.recorded_bytes += audio.0.len();
+        self.recorded.insert(RecordedPart { contact, part, tenant, audio: audio.clone() });
+        // A new relay begins its own count of the length.
+        if recording.length.0 >= RECORDING_MS_MAX.into()
+            || recording.parts >= RECORDED_PARTS_MAX
+            || self.index.recorded_bytes >= RECORDED_BYTES_MAX
+        {
+            self.finish_recording(visit, events);
+        }
+    }
+
+    /// The recording has ended, and the caller is still there.
+    pub(super) fn finish_recording(&mut self, visit: &mut Visit, events: &mut Vec<Event>) {
+        let Doing::Recording(recording) = visit.doing.clone() else { return };
+        if !recording.has_voice {
+            self.take_recording(visit.contact);
+            self.mark(visit, Mark::NoInput);
+            return self.farewell(visit, &[own::NO_INPUT]);
+        }
+        let Some(queue) = &recording.queue else {
+            let (tenant, audio) = (visit.tenant, self.take_recording(visit.contact));
+            if self.store_prompt(tenant, ANNOUNCEMENT_PROMPT, None, audio).is_err() {
+                return self.farewell(visit, &[own::BUSY]);
+            }
+            self.switch_announcement(tenant, ANNOUNCEMENT_PROMPT.parse().ok());
+            return self.farewell(visit, &[own::ANNOUNCEMENT_ON, ANNOUNCEMENT_PROMPT]);
+        };
+        let is_queued = self.leave_message(visit, queue, recording.length, events);
+        self.go_on_without_contact(visit, Doing::Message { length: recording.length });
+        self.farewell(visit, &[if is_queued { own::MESSAGE_TAKEN } else { own::BUSY }]);
+    }
+
+    /// The caller has left during the recording. That ends a voicemail, and gives up an announcement.
+    pub(super) fn keep_recording_of_leaver(&mut self, visit: &mut Visit, events: &mut Vec<Event>) {
+        if let Doing::Recording(Recording { queue: Some(queue), length, has_voice: true, .. }) =
+            visit.doing.clone()
+        {
+            self.leave_message(visit, &queue, length, events);
+            visit.doing = Doing::Message { length };
+        } else {
+            self.take_recording(visit.contact);
+            self.mark(visit, Mark::CallerHungUp);
+        }
+    }
+
+    /// False when the cluster holds no further contact. The history has the message then.
+    fn leave_message(
+        &mut self,
+        visit: &mut Visit,
+        queue: &str,
+        length: Millis,
+        events: &mut Vec<Event>,
+    ) -> bool {
+        let is_queued = self.arrive(visit, Some(queue), Comes::AsMessage, events).is_ok();
+        let length_ms = u32::try_from(length.0).unwrap_or(u32::MAX);
+        self.mark(visit, Mark::LeftMessage { queue: queue.to_owned(), length_ms });
+        if !is_queued {
+            self.mark(visit, Mark::Failed);
+        }
+        is_queued
+    }
+
+    /// Removes a recording from the state.
+    pub(super) fn take_recording(&mut self, contact: ContactId) -> Audio {
+        let audio = self.recording_of(contact);
+        let mut part = 0;
+        while self.recorded.remove(&(contact, part)).is_some() {
+            part += 1;
+        }
+        self.index.recorded_bytes -= audio.0.len();
+        audio
+    }
+}

@@ -1,0 +1,195 @@
+//! What callers hear in a queue: the greeting, announcements from time to time, and the announcement for everybody.
+
+use tandem_flow::{
+    speech::Phrase,
+    trail::Mark,
+    walk::{Input, Speech, SpeechEnd, prompts},
+};
+use tandem_routing::{
+    command::Event,
+    entity::{Contact, ContactState, EndReason},
+    flows::{Announced, Treatment},
+    name::Name,
+    time::{ClusterTime, Millis},
+};
+
+use super::hush;
+use crate::{
+    command::{Outcome, Rejection, Reply},
+    feed::What,
+    ids::{ContactId, TenantId},
+    limits::ANNOUNCED_PER_ENTRY_MAX,
+    machine::Machine,
+    visit::{Announcement, Doing, Visit, Waiting},
+};
+
+/// An announcement that finds an agent's phone ringing, or the caller's leg in doubt, is tried again after this time.
+const AGAIN: Millis = Millis(3_000);
+/// Music between two announcements, however long they are.
+const MUSIC_MIN: Millis = Millis(2_000);
+
+impl Waiting {
+    /// Call this at the end of a speech. The first announcement follows the greeting at once.
+    pub(super) fn leave_time_for_music(&mut self, now: ClusterTime) {
+        if self.rounds > 0 {
+            self.announce_at = self.announce_at.max(now + MUSIC_MIN);
+        }
+    }
+}
+
+impl Machine {
+    /// Follows the contact of a caller on the line into a queue, to an agent, and back.
+    pub(super) fn follow_line(&mut self, visit: &mut Visit) {
+        let Some(contact) = self.queue.contacts().get(&visit.contact) else { return };
+        let queue = contact.queue;
+        let place_told = match visit.doing {
+            _ if !contact.is_waiting() => {
+                visit.doing = Doing::Talking;
+                return hush(visit);
+            }
+            Doing::Waiting(waiting) if waiting.queue == queue => return,
+            Doing::Waiting(waiting) => waiting.place_told,
+            _ => None,
+        };
+        let name = self.queue.queues().get(&queue).map(|row| row.name.to_string());
+        let mark = Mark::Queued { queue: name.unwrap_or_default() };
+        // A caller whose agent was cut off has been greeted.
+        let latest = visit.trail.iter().rfind(|(_, it)| matches!(it, Mark::Queued { .. }));
+        let is_back = visit.doing == Doing::Talking && latest.is_some_and(|(_, it)| *it == mark);
+        let treatment = self.treatment_of(visit.contact).filter(|_| !is_back);
+        let phrases = treatment.map(|it| prompts(&it.greeting)).unwrap_or_default();
+        self.mark(visit, mark);
+        visit.doing =
+            Doing::Waiting(Waiting { queue, announce_at: self.now(), place_told, rounds: 0 });
+        hush(visit);
+        if phrases.is_empty() {
+            self.wait_on(visit);
+        } else {
+            self.speak(visit, Speech { phrases, end: SpeechEnd::GoesOn });
+        }
+    }
+
+    /// Says what is due to a waiting caller who hears music, and sets the time for what comes next.
+    pub(super) fn wait_on(&mut self, visit: &mut Visit) {
+        let (Doing::Waiting(mut waiting), now) = (visit.doing.clone(), self.now()) else { return };
+        let mut phrases: Vec<Phrase> = self.unheard_announcement(visit).into_iter().collect();
+        let treatment = self.treatment_of(visit.contact).filter(|it| it.repeats());
+        if let Some((treatment, contact)) = treatment.zip(self.queue.contacts().get(&visit.contact))
+        {
+            let is_due = waiting.announce_at <= now && phrases.is_empty();
+            if is_due && contact.state == ContactState::Queued {
+                phrases = self.announcement_for(visit, contact, treatment, &mut waiting);
+                waiting.announce_at = now + treatment.every;
+            } else if is_due {
+                waiting.announce_at = now + AGAIN;
+            }
+            visit.until = Some(waiting.announce_at);
+        }
+        visit.doing = Doing::Waiting(waiting);
+        if !phrases.is_empty() {
+            self.speak(visit, Speech { phrases, end: SpeechEnd::GoesOn });
+        }
+    }
+
+    fn announcement_for(
+        &self,
+        visit: &Visit,
+        contact: &Contact,
+        treatment: &Treatment,
+        waiting: &mut Waiting,
+    ) -> Vec<Phrase> {
+        let outlook = self.queue.outlook(contact, waiting.place_told);
+        let callback_key =
+            || self.callback_key(self.legs.get(&visit.leg)?).filter(|_| self.can_call_out());
+        let mut phrases = Vec::new();
+        for part in &treatment.announced {
+            phrases.extend(match part {
+                Announced::Place => {
+                    waiting.place_told = outlook.place.or(waiting.place_told);
+                    outlook.place.map(Phrase::Place)
+                }
+                Announced::Wait => outlook.wait_minutes.map(|minutes| Phrase::Wait { minutes }),
+                Announced::Callback => callback_key().map(Phrase::CallbackOffer),
+            });
+        }
+        let turn = (waiting.rounds as usize).checked_rem(treatment.messages.len());
+        phrases.extend(
+            turn.and_then(|turn| treatment.messages.get(turn)).cloned().map(Phrase::Prompt),
+        );
+        waiting.rounds = waiting.rounds.wrapping_add(1);
+        phrases
+    }
+
+    pub(super) fn leave_by_key(&mut self, visit: &mut Visit, key: char, events: &mut Vec<Event>) {
+        let contact = visit.contact;
+        let flow = self.treatment_of(contact).and_then(|it| it.exit_keys.get(&key)).cloned();
+        let Some(flow) = flow.filter(|it| self.queue.flow_named(visit.tenant, it).is_some()) else {
+            return;
+        };
+        self.mark(visit, Mark::Pressed(key));
+        self.go_on_without_contact(visit, Doing::Gone);
+        self.end_contact(contact, EndReason::ExitKey, events);
+        self.enter_flow(visit, &flow);
+        self.walk_on(visit, Input::GoOn, events);
+    }
+
+    // --- the announcement for everybody ---------------------------------------------------------------
+
+    /// The announcement for everybody, if it is on and new to this caller, who is then to hear it.
+    pub(super) fn unheard_announcement(&self, visit: &mut Visit) -> Option<Phrase> {
+        let row =
+            self.announcement(visit.tenant).filter(|it| visit.announcement != Some(it.since))?;
+        visit.announcement = Some(row.since);
+        Some(Phrase::Prompt(row.prompt.to_string()))
+    }
+
+    pub(crate) fn announce(&mut self, tenant: TenantId, prompt: Option<&Name>) -> Outcome {
+        if let Some(prompt) = prompt.filter(|it| !self.has_prompt(tenant, it.as_str())) {
+            let (prompt, user) = (prompt.to_string(), "the announcement".to_owned());
+            return Err(Rejection::PromptMustExist { prompt, user });
+        }
+        self.switch_announcement(tenant, prompt.cloned());
+        Ok(Reply::Done)
+    }
+
+    pub(super) fn switch_announcement(&mut self, tenant: TenantId, prompt: Option<Name>) {
+        let since = self.now();
+        let telling = Some((since, ContactId::default()));
+        let row = prompt.clone().map(|prompt| Announcement { tenant, prompt, since, telling });
+        if row.is_some() || self.announcements.contains(&tenant) {
+            self.set_announcement(tenant, row);
+            self.tell_feed(tenant, What::AnnouncementSwitched { prompt });
+        }
+    }
+
+    pub(crate) fn set_announcement(&mut self, tenant: TenantId, row: Option<Announcement>) {
+        if let Some(before) = self.announcements.remove(&tenant) {
+            self.index.remove_announcement(before);
+        }
+        if let Some(row) = row {
+            self.index.add_announcement(&row);
+            self.announcements.insert(row);
+        }
+    }
+
+    /// Plays a new announcement to some of those who already wait. The next entry goes on.
+    pub(crate) fn tell_waiting_callers(&mut self, tenant: TenantId) {
+        let Some(row) = self.announcement(tenant).cloned() else { return };
+        let Some((_, from)) = row.telling else { return };
+        let mut contacts = self.queue.contacts().iter_from(&from);
+        let these = contacts.by_ref().take(ANNOUNCED_PER_ENTRY_MAX);
+        let waiting = these.filter(|it| it.tenant == tenant && it.is_waiting());
+        let visits: Vec<Visit> = waiting.filter_map(|contact| self.visit_for(contact)).collect();
+        let telling = contacts.next().map(|next| (self.now() + Millis(1), next.id));
+        drop(contacts);
+        for mut visit in visits {
+            self.follow_line(&mut visit);
+            // Whoever hears something else gets it behind that.
+            if visit.speech.is_none() {
+                self.wait_on(&mut visit);
+            }
+            self.put_visit(visit);
+        }
+        self.set_announcement(tenant, Some(Announcement { telling, ..row }));
+    }
+}

@@ -1,0 +1,162 @@
+//! A visit as the owner of its leg sees it: what to play, which keys to report, and whom to ask.
+
+use std::collections::BTreeMap;
+
+use tandem_flow::{
+    graph::Action,
+    limits::LEAD_MS,
+    play::{Piece, Play, Start, Then},
+    speech::Language,
+    trail::Personal,
+    walk::{Phase, Speech, SpeechEnd},
+};
+use tandem_routing::{
+    flows::Treatment,
+    name::{CallerNumber, Name},
+};
+
+use crate::{
+    ids::ContactId,
+    leg::{Leg, LegPhase},
+    machine::Machine,
+    visit::{Doing, HeardSoFar, Visit},
+};
+
+/// See the module.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct VisitView {
+    /// What the caller hears while their leg's goal is [`Goal::Treat`](crate::view::Goal::Treat).
+    pub play: Play,
+    pub heard: HeardSoFar,
+    pub listens: Listens,
+    /// True while digits are typed that a lost key would falsify.
+    pub is_typing: bool,
+    /// The secret digits that the owner must have: of which step, and how many.
+    pub secrets: Vec<(String, u8)>,
+    pub question: Option<Question>,
+    /// True when the caller must be answered, although their number lets them wait unanswered.
+    pub needs_answer: bool,
+}
+
+/// The keys that the log wants to know of.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Listens {
+    To(Vec<char>),
+    ToAll,
+    /// To all, but the digits of this step stay with the owner, behind the `typed` that the log has counted.
+    ToSecret {
+        step: String,
+        typed: u8,
+    },
+}
+
+/// What an `ask` step sends.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Question {
+    /// Counts the call's `ask` steps.
+    pub ask: u16,
+    /// The same for each repetition of this request, by whichever node.
+    pub key: String,
+    pub url: String,
+    pub timeout_ms: u32,
+    /// The answers that the step knows.
+    pub answers: Vec<String>,
+    pub contact: ContactId,
+    pub flow: String,
+    pub step: String,
+    pub caller: CallerNumber,
+    pub called: Name,
+    pub language: Language,
+    pub attributes: BTreeMap<String, Personal>,
+}
+
+impl Machine {
+    pub(crate) fn visit_of(&self, leg: &Leg) -> Option<&Visit> {
+        let visit = self.visits.get(&leg.contact)?;
+        (visit.leg == leg.id && leg.phase == LegPhase::Active).then_some(visit)
+    }
+
+    pub(crate) fn visit_view(&self, leg: &Leg) -> Option<Box<VisitView>> {
+        let visit = self.visit_of(leg)?;
+        let (walk, treatment) = (&visit.walk, self.treatment_of(visit.contact));
+        let listens = match (&visit.doing, walk.phase) {
+            (Doing::Flow, Phase::Choosing | Phase::Typing) | (Doing::Rating { .. }, _) => {
+                Listens::ToAll
+            }
+            (Doing::Flow, Phase::TypingSecret) => {
+                Listens::ToSecret { step: walk.step.clone(), typed: walk.typed_count() }
+            }
+            (Doing::Waiting(_), _) => {
+                Listens::To(treatment.iter().flat_map(|it| it.exit_keys.keys()).copied().collect())
+            }
+            _ => Listens::To(Vec::new()),
+        };
+        let is_in_line = matches!(visit.doing, Doing::Waiting(_) | Doing::Talking);
+        let then = if is_in_line { self.music(visit, treatment) } else { Then::Silence };
+        let (pieces, lead_ms) =
+            visit.speech.as_ref().map(|it| self.pieces(visit, it)).unwrap_or_default();
+        Some(Box::new(VisitView {
+            play: Play { serial: visit.serial, start: Start::AfterLast, pieces, lead_ms, then },
+            heard: visit.heard,
+            listens,
+            is_typing: !walk.typed.0.is_empty() && walk.phase != Phase::Interrupted,
+            secrets: walk.secrets_held(),
+            question: self.question(visit),
+            needs_answer: matches!(
+                visit.doing,
+                Doing::Flow | Doing::Recording(_) | Doing::Calling { .. }
+            ),
+        }))
+    }
+
+    /// What the queue of a live contact does for its callers.
+    pub(crate) fn treatment_of(&self, contact: ContactId) -> Option<&Treatment> {
+        let queue = self.queue.queues().get(&self.queue.contacts().get(&contact)?.queue)?;
+        self.queue.treatment(queue).map(|it| &**it)
+    }
+
+    fn music(&self, visit: &Visit, treatment: Option<&Treatment>) -> Then {
+        let sound = |name: &String| self.sound(visit.tenant, &visit.walk.known.language, name);
+        let music: Vec<_> = treatment.iter().flat_map(|it| &it.music).filter_map(sound).collect();
+        if music.is_empty() { Then::Tune } else { Then::Music(music) }
+    }
+
+    /// The pieces of a speech, and how early their end is to be reported.
+    fn pieces(&self, visit: &Visit, speech: &Speech) -> (Vec<Piece>, u32) {
+        let language = &visit.walk.known.language;
+        let names = speech.phrases.iter().flat_map(|phrase| phrase.prompts(language));
+        let sounds = names.filter_map(|name| self.sound(visit.tenant, language, &name));
+        let mut pieces: Vec<Piece> = sounds.map(Piece::Sound).collect();
+        match speech.end {
+            SpeechEnd::GoesOn => {
+                // A relay reports the end of pieces only.
+                pieces.extend(pieces.is_empty().then_some(Piece::Pause { ms: 20 }));
+                return (pieces, LEAD_MS);
+            }
+            SpeechEnd::Pause { ms } => pieces.push(Piece::Pause { ms }),
+            SpeechEnd::Record { ms } => pieces.extend([Piece::Beep, Piece::Record { ms }]),
+        }
+        (pieces, 0)
+    }
+
+    fn question(&self, visit: &Visit) -> Option<Question> {
+        let walk = Some(&visit.walk)
+            .filter(|it| visit.doing == Doing::Flow && it.phase == Phase::Asking)?;
+        let step = self.queue.flow_named(visit.tenant, &walk.flow)?.step(&walk.step)?;
+        let Action::Ask(ask) = &step.action else { return None };
+        Some(Question {
+            ask: walk.asks,
+            key: format!("{}-{}-{}", self.header().cluster, visit.contact, walk.asks + 1),
+            url: ask.url.clone(),
+            timeout_ms: ask.timeout_ms,
+            answers: ask.answers.keys().cloned().collect(),
+            contact: visit.contact,
+            flow: walk.flow.clone(),
+            step: walk.step.clone(),
+            caller: visit.caller.clone(),
+            called: visit.called.clone(),
+            language: walk.known.language.clone(),
+            attributes: walk.known.attributes.clone(),
+        })
+    }
+}

@@ -1,0 +1,317 @@
+//! Visits: what a caller hears and presses besides their agent (DESIGN section 5, `docs/operating/call-flows.md`).
+//!
+//! A caller gets a row here in a call flow, and in a queue that says more than the tune. In a flow they have a leg and a
+//! contact's id, but no contact yet. The row stays until both the leg and the contact are over, and then goes to the
+//! history. `apply/visits/` changes it, and [`playing`](crate::playing) tells the leg's owner what follows from it.
+
+use std::{collections::BTreeMap, fmt::Debug};
+
+use serde::{Deserialize, Serialize};
+use tandem_flow::{
+    play::Audio,
+    trail::Mark,
+    walk::{Answer, Speech, Walk},
+};
+use tandem_routing::{
+    entity::contact_bytes,
+    name::{CallerNumber, Name},
+    row_map::Ordered,
+    table::{Row, TableTag, row_key},
+    time::{ClusterTime, Millis},
+};
+
+use crate::{
+    ids::{ContactId, GroupId, LegId, QueueId, TenantId},
+    machine::Machine,
+};
+
+/// The prompt that an announcement by phone becomes.
+pub const ANNOUNCEMENT_PROMPT: &str = "announcement";
+
+/// See the module.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Visit {
+    pub contact: ContactId,
+    pub tenant: TenantId,
+    /// The caller's leg, to which `heard` belongs.
+    pub leg: LegId,
+    pub caller: CallerNumber,
+    pub called: Name,
+    pub ingress: Name,
+    pub began: ClusterTime,
+    pub doing: Doing,
+    pub walk: Walk,
+    /// Since when the caller is in their flow.
+    pub in_flow_since: Option<ClusterTime>,
+    /// Of the latest playing.
+    pub serial: u32,
+    /// That playing, until its end is reported.
+    pub speech: Option<Speech>,
+    /// When the log goes on by itself.
+    pub until: Option<ClusterTime>,
+    pub heard: HeardSoFar,
+    /// When the announcement for everybody that they have heard was switched on.
+    pub announcement: Option<ClusterTime>,
+    /// With the time since `began`.
+    pub trail: Vec<(Millis, Mark)>,
+    /// The id under which the caller went on after this contact.
+    pub continued_as: Option<ContactId>,
+}
+
+/// What a caller does. Appended to, never reordered.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Doing {
+    /// Hears the announcement for everybody, before anything else.
+    Announcement,
+    Flow,
+    Waiting(Waiting),
+    /// With an agent or an outside party.
+    Talking,
+    /// A flow calls an outside number for them.
+    Calling {
+        leg: LegId,
+        ring: Millis,
+    },
+    Recording(Recording),
+    Rating {
+        queue: Name,
+        agent: Name,
+        tries: u8,
+    },
+    /// Hears the last words before Tandem hangs up.
+    Farewell,
+    /// Is not on the line.
+    Gone,
+    /// Has left this voicemail, which is the contact now.
+    Message {
+        length: Millis,
+    },
+}
+
+/// See [`Doing::Waiting`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Waiting {
+    pub queue: QueueId,
+    pub announce_at: ClusterTime,
+    pub place_told: Option<u32>,
+    /// Announcements so far.
+    pub rounds: u32,
+}
+
+/// See [`Doing::Recording`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Recording {
+    /// Of a voicemail; `None`: it is the announcement for everybody.
+    pub queue: Option<String>,
+    pub parts: u32,
+    pub length: Millis,
+    /// Whether any of it is louder than a quiet line.
+    pub has_voice: bool,
+}
+
+/// How far the log has followed a leg. Each count rises within the leg.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct HeardSoFar {
+    pub reports: u32,
+    /// The relay's numbers of the last key and the last recorded part.
+    pub key: u64,
+    pub recorded: u64,
+}
+
+/// See [`Command::LegVisits`](crate::command::Command::LegVisits).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VisitReport {
+    /// The counts with this report. One that the log has had is a repetition.
+    pub so_far: HeardSoFar,
+    pub news: News,
+}
+
+/// Appended to, never reordered.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum News {
+    Played {
+        serial: u32,
+    },
+    /// A secret digit comes as [`HIDDEN`](tandem_flow::walk::HIDDEN).
+    Key(char),
+    Recorded(Audio),
+    /// Of the `ask` step with this count; `None`: the program gave none.
+    Answer {
+        ask: u16,
+        answer: Option<Answer>,
+    },
+    RelayLost,
+    SecretsLost,
+}
+
+impl Debug for News {
+    /// Without keys: they may be an account's number.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Played { serial } => write!(f, "Played({serial})"),
+            Self::Key(_) => f.write_str("Key"),
+            Self::Recorded(audio) => audio.fmt(f),
+            Self::Answer { ask, answer } => write!(f, "Answer({ask}, given: {})", answer.is_some()),
+            Self::RelayLost => f.write_str("RelayLost"),
+            Self::SecretsLost => f.write_str("SecretsLost"),
+        }
+    }
+}
+
+/// A piece of a recording that is being made, or whose voicemail is not dealt with yet.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordedPart {
+    pub contact: ContactId,
+    pub part: u32,
+    pub tenant: TenantId,
+    pub audio: Audio,
+}
+
+/// A tenant's announcement for everybody, while it is on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Announcement {
+    pub tenant: TenantId,
+    pub prompt: Name,
+    pub since: ClusterTime,
+    /// When and from which contact on those who already waited are told.
+    pub telling: Option<(ClusterTime, ContactId)>,
+}
+
+/// What callers did at one step, or how they rated one agent, in one interval of the statistics.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VisitInterval {
+    pub start: ClusterTime,
+    pub tenant: TenantId,
+    pub subject: Subject,
+    pub counts: Counts,
+}
+
+/// See [`VisitInterval`]. Appended to, never reordered.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Subject {
+    Step { flow: String, step: String },
+    Rating { queue: Name, agent: Name },
+}
+
+/// See [`VisitInterval`].
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Counts {
+    /// Callers who came to the step, or were asked for a rating.
+    pub entered: u32,
+    pub hung_up: u32,
+    pub no_input: u32,
+    pub wrong_input: u32,
+    /// Callers who took the way `otherwise`.
+    pub failed: u32,
+    /// A menu's keys, or the ratings.
+    pub keys: BTreeMap<char, u32>,
+}
+
+macro_rules! rows {
+    ($($row:ident: $key:ty = |$it:ident| $of:expr, |$id:pat_param, $to:ident| $write:expr;)+) => {$(
+        impl Row for $row {
+            type Key = $key;
+            type RowMap<V: Clone + Debug> = Ordered<$key, V>;
+            const TABLE: TableTag = TableTag::$row;
+            const VERSION: u8 = 1;
+
+            fn key(&self) -> $key {
+                let $it = self;
+                $of
+            }
+            fn tenant(&self) -> TenantId {
+                self.tenant
+            }
+            fn write_key($id: &$key, $to: &mut Vec<u8>) {
+                $write;
+            }
+        }
+    )+};
+}
+
+rows! {
+    Visit: ContactId = |it| it.contact, |id, to| to.extend(contact_bytes(*id));
+    RecordedPart: (ContactId, u32) = |it| (it.contact, it.part),
+        |(id, part), to| to.extend(contact_bytes(*id).into_iter().chain(part.to_be_bytes()));
+    Announcement: TenantId = |it| it.tenant, |_, to| to.extend_from_slice(&[]);
+    VisitInterval: (ClusterTime, TenantId, Subject) = |it| (it.start, it.tenant, it.subject.clone()),
+        |(start, _, subject), to| {
+            let (kind, one, other) = match subject {
+                Subject::Step { flow, step } => (0, flow.as_str(), step.as_str()),
+                Subject::Rating { queue, agent } => (1, queue.as_str(), agent.as_str()),
+            };
+            to.extend([&start.0.to_be_bytes()[..], &[kind], one.as_bytes(), &[0], other.as_bytes()].concat())
+        };
+}
+
+/// A visit that is over: a row of the history.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EndedVisit {
+    pub ended: ClusterTime,
+    pub visit: Visit,
+    /// Its voicemail.
+    pub message: Option<Audio>,
+}
+
+impl EndedVisit {
+    const FORMAT: u8 = 1;
+
+    /// The key of its row in the history.
+    #[must_use]
+    pub fn key(group: GroupId, contact: ContactId) -> Vec<u8> {
+        row_key(group, TableTag::Visit, TenantId::CLUSTER, &contact_bytes(contact))
+    }
+
+    pub(crate) fn stored(&self) -> Vec<u8> {
+        let mut value = vec![Self::FORMAT];
+        tandem_routing::encode::append(self, &mut value);
+        value
+    }
+
+    /// Reads a stored row; `None` if it is of a format that this program does not know, or damaged.
+    #[must_use]
+    pub fn read(value: &[u8]) -> Option<Self> {
+        match postcard::take_from_bytes(
+            value.split_first().filter(|(it, _)| **it == Self::FORMAT)?.1,
+        ) {
+            Ok((row, [])) => Some(row),
+            _ => None,
+        }
+    }
+}
+
+impl Visit {
+    /// The rating that the caller gave.
+    #[must_use]
+    pub fn rating(&self) -> Option<u8> {
+        self.trail
+            .iter()
+            .find_map(|(_, mark)| if let Mark::Rated(it) = mark { Some(*it) } else { None })
+    }
+}
+
+impl Machine {
+    /// Callers in flows, and contacts whose callers were in one or hear announcements.
+    #[must_use]
+    pub fn visits(&self) -> &tandem_routing::table::Table<Visit> {
+        &self.visits
+    }
+
+    /// The counts of steps and ratings, the oldest first.
+    pub fn visit_intervals(&self) -> impl Iterator<Item = &VisitInterval> {
+        self.visit_intervals.iter()
+    }
+
+    #[must_use]
+    pub fn announcement(&self, tenant: TenantId) -> Option<&Announcement> {
+        self.announcements.get(&tenant)
+    }
+
+    /// What is recorded of a live contact.
+    #[must_use]
+    pub fn recording_of(&self, contact: ContactId) -> Audio {
+        let first = (contact, 0);
+        let parts = self.recorded.iter_from(&first).take_while(|row| row.contact == contact);
+        Audio(parts.flat_map(|row| &row.audio.0).copied().collect())
+    }
+}

@@ -1,0 +1,217 @@
+//! The settings of a call flow, and the flow that they describe.
+
+use std::collections::BTreeMap;
+
+use tandem_flow::{
+    check::Flaw,
+    graph::{Action, Announce, Ask, Collect, Flow, Secrecy, Set, Step},
+    limits::{ANSWERS_MAX, ATTRIBUTE_LEN_MAX, ATTRIBUTES_MAX, DIGITS_MAX, PROMPTS_MAX, STEPS_MAX},
+};
+
+use super::{
+    FLOWS_SINCE, Kind, Order, Setting, Shape,
+    Shape::{Flag, List, Map, Millis, Name, OneOf, Record, Requirement, Text, Whole, Written},
+    Syntax, Value, Values,
+    queue::PHONE_KEYS,
+};
+use crate::limits::PRIORITY_MAX;
+
+pub(super) const PROMPTS: Shape = List(&Written(Syntax::Prompt), Order::AsGiven, PROMPTS_MAX);
+const DOES: &str = "what it does";
+const DIGITS: Shape = Whole(1, DIGITS_MAX as u64);
+const KEYS_WITHIN_MS: u32 = 5_000;
+const ANSWER_WITHIN_MS: u32 = 3_000;
+const RING_MS: u32 = 30_000;
+
+settings! { FLOW:
+    /// The flow's name.
+    NAME = Setting::new("name", Name(None)).required();
+    /// Callers begin at the first.
+    STEP = Setting::new("step", List(&Record(STEP_FIELDS), Order::Unique, STEPS_MAX))
+        .required().since(FLOWS_SINCE);
+}
+
+settings! { STEP_FIELDS:
+    /// Its name.
+    STEP_NAME = Setting::new("name", Name(None)).required();
+    /// Plays prompts.
+    SAY = Setting::new("say", PROMPTS).one_for(DOES);
+    /// Plays prompts, and takes a key.
+    MENU = Setting::new("menu", PROMPTS).one_for(DOES);
+    /// Plays prompts, and takes digits.
+    COLLECT = Setting::new("collect", PROMPTS).one_for(DOES);
+    /// Fails while this calendar is closed.
+    HOURS = Setting::new("hours", Name(Some(Kind::Calendar))).one_for(DOES);
+    /// Fails unless the caller is listed.
+    LIST = Setting::new("list", Name(None)).one_for(DOES);
+    /// Notes something.
+    SET = Setting::new("set", Record(SET_FIELDS)).one_for(DOES);
+    /// Asks a program.
+    ASK = Setting::new("ask", Written(Syntax::Url)).one_for(DOES);
+    /// The caller waits there.
+    QUEUE = Setting::new("queue", Name(Some(Kind::Queue))).one_for(DOES);
+    /// Another number takes the call.
+    TRANSFER = Setting::new("transfer", Name(None)).one_for(DOES);
+    /// A message waits in this queue.
+    VOICEMAIL = Setting::new("voicemail", Name(Some(Kind::Queue))).one_for(DOES);
+    /// Ends the call.
+    HANG_UP = Setting::new("hang_up", Flag).one_for(DOES);
+    /// Switches the announcement for everybody.
+    ANNOUNCE = Setting::new("announce", OneOf(&["record", "off"])).one_for(DOES);
+    /// The following step.
+    NEXT = Setting::new("next", Name(None)).unset_means("the step below");
+    /// The step after a failure.
+    OTHERWISE = Setting::new("otherwise", Name(None)).unset_means("the number's queue");
+    /// A menu's step for each key.
+    KEYS = Setting::new("keys", Map(&OneOf(PHONE_KEYS), &Name(None), PHONE_KEYS.len()));
+    /// The step for each answer.
+    ANSWERS = Setting::new("answers", Map(&Name(None), &Name(None), ANSWERS_MAX));
+    /// Fewer are wrong.
+    DIGITS_MIN = Setting::new("digits_min", DIGITS).default(1);
+    /// The last one ends the step.
+    DIGITS_MOST = Setting::new("digits_max", DIGITS).default(DIGITS_MAX as u64);
+    /// Only `ask` gets the digits.
+    SECRET = Setting::new("secret", Flag);
+    /// The wait for a key (5 s), answer (3 s) or transfer (30 s).
+    TIMEOUT_MS = Setting::new("timeout_ms", Millis(500, 60_000));
+    /// Before a voicemail's beep.
+    GREETING = Setting::new("greeting", PROMPTS);
+}
+
+settings! { SET_FIELDS:
+    /// Of prompts.
+    LANGUAGE = Setting::new("language", Written(Syntax::Language));
+    /// What the agent must meet too.
+    SKILL = Setting::new("skill", Requirement);
+    /// Replaces the number's.
+    PRIORITY = Setting::new("priority", Whole(0, PRIORITY_MAX as u64));
+    /// For agents and programs.
+    ATTRIBUTES = Setting::new("attributes", Map(&Name(None), &Text(ATTRIBUTE_LEN_MAX), ATTRIBUTES_MAX));
+}
+
+/// The settings that only some steps have, and those steps.
+const BELONGS_TO: &[(&Setting, &[&str])] = &[
+    (&NEXT, &["say", "collect", "hours", "list", "set", "ask"]),
+    (&OTHERWISE, &["menu", "collect", "hours", "list", "ask", "queue", "transfer", "voicemail"]),
+    (&KEYS, &["menu"]),
+    (&ANSWERS, &["ask"]),
+    (&DIGITS_MIN, &["collect"]),
+    (&DIGITS_MOST, &["collect"]),
+    (&SECRET, &["collect"]),
+    (&TIMEOUT_MS, &["menu", "collect", "ask", "transfer"]),
+    (&GREETING, &["voicemail"]),
+];
+
+/// The flow that checked values describe.
+#[must_use]
+pub fn flow_of(values: &Values) -> Flow {
+    Flow { steps: steps(values).iter().map(step_of).collect() }
+}
+
+/// What is wrong with a flow whose single values fit.
+#[must_use]
+pub fn flaws(values: &Values) -> Vec<Flaw> {
+    let flow = flow_of(values);
+    let mut flaws = flow.flaws();
+    for (at, (step, said)) in flow.steps.iter().zip(steps(values)).enumerate() {
+        let word = step.action.word();
+        for (setting, owners) in BELONGS_TO {
+            if said.get(setting.key).is_some() && !owners.contains(&word) {
+                let (name, key, owners) = (&step.name, setting.key, owners.join(", "));
+                let text = format!("step {name}: {word} has no {key}; that belongs to {owners}");
+                flaws.push(Flaw { step: at, key, entry: None, text });
+            }
+        }
+    }
+    flaws
+}
+
+/// # Errors
+/// The first flaw.
+pub(super) fn check(values: &Values) -> Result<(), String> {
+    if steps(values).is_empty() {
+        return Err("a flow needs at least one step".to_owned());
+    }
+    flaws(values).into_iter().next().map_or(Ok(()), |flaw| Err(flaw.text))
+}
+
+fn steps(values: &Values) -> &[Value] {
+    values.get(STEP.key).and_then(Value::as_list).unwrap_or_default()
+}
+
+/// The texts of a list.
+pub(crate) fn texts(list: Option<&Value>) -> Vec<String> {
+    let items = list.and_then(Value::as_list).into_iter().flatten();
+    items.filter_map(Value::as_text).map(str::to_owned).collect()
+}
+
+/// The texts of a table, by their keys.
+pub(crate) fn pairs<K: std::str::FromStr + Ord>(table: Option<&Value>) -> BTreeMap<K, String> {
+    let pairs = table.and_then(Value::as_table).into_iter().flatten();
+    pairs.filter_map(|(key, it)| Some((key.parse().ok()?, it.as_text()?.to_owned()))).collect()
+}
+
+fn text(record: &Value, setting: &Setting) -> Option<String> {
+    record.get(setting.key)?.as_text().map(str::to_owned)
+}
+
+fn whole<T: TryFrom<u64>>(record: &Value, setting: &Setting) -> Option<T> {
+    record.get(setting.key)?.as_whole()?.try_into().ok()
+}
+
+fn step_of(said: &Value) -> Step {
+    Step {
+        name: text(said, &STEP_NAME).unwrap_or_default(),
+        action: action_of(said).unwrap_or(Action::HangUp),
+        next: text(said, &NEXT),
+        otherwise: text(said, &OTHERWISE),
+    }
+}
+
+fn action_of(said: &Value) -> Option<Action> {
+    let prompts = |setting: &Setting| said.get(setting.key).map(|list| texts(Some(list)));
+    let timeout_ms = |usual| whole(said, &TIMEOUT_MS).unwrap_or(usual);
+    let menu = |prompts| Action::Menu {
+        prompts,
+        keys: pairs(said.get(KEYS.key)),
+        timeout_ms: timeout_ms(KEYS_WITHIN_MS),
+    };
+    let collect = |prompts| {
+        let is_secret = said.get(SECRET.key) == Some(&Value::Flag(true));
+        Action::Collect(Collect {
+            prompts,
+            digits_min: whole(said, &DIGITS_MIN).unwrap_or(1),
+            digits_max: whole(said, &DIGITS_MOST).unwrap_or(DIGITS_MAX),
+            timeout_ms: timeout_ms(KEYS_WITHIN_MS),
+            secrecy: if is_secret { Secrecy::Secret } else { Secrecy::Open },
+        })
+    };
+    let set = |set: &Value| {
+        Action::Set(Set {
+            language: text(set, &LANGUAGE).and_then(|tag| tag.parse().ok()),
+            requirement: text(set, &SKILL),
+            priority: whole(set, &PRIORITY),
+            attributes: pairs(set.get(ATTRIBUTES.key)),
+        })
+    };
+    let ask = |url| {
+        let answers = pairs(said.get(ANSWERS.key));
+        Action::Ask(Ask { url, timeout_ms: timeout_ms(ANSWER_WITHIN_MS), answers })
+    };
+    let transfer = |to| Action::Transfer { to, ring_ms: timeout_ms(RING_MS) };
+    let voicemail = |queue| Action::Voicemail { queue, prompts: texts(said.get(GREETING.key)) };
+    let announce =
+        |word| Action::Announce(if word == "off" { Announce::Off } else { Announce::Record });
+    prompts(&SAY)
+        .map(Action::Say)
+        .or_else(|| prompts(&MENU).map(menu))
+        .or_else(|| prompts(&COLLECT).map(collect))
+        .or_else(|| text(said, &HOURS).map(Action::Hours))
+        .or_else(|| text(said, &LIST).map(Action::List))
+        .or_else(|| said.get(SET.key).map(set))
+        .or_else(|| text(said, &ASK).map(ask))
+        .or_else(|| text(said, &QUEUE).map(Action::Queue))
+        .or_else(|| text(said, &TRANSFER).map(transfer))
+        .or_else(|| text(said, &VOICEMAIL).map(voicemail))
+        .or_else(|| text(said, &ANNOUNCE).map(announce))
+}
