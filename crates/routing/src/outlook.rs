@@ -29,8 +29,8 @@ impl State {
     /// What may be announced to a caller who was last told `place_told`. Nothing while a phone rings for them.
     ///
     /// There is no place above [`PLACE_TOLD_MAX`] or above `place_told`, and none while priorities or urgency may
-    /// put somebody ahead. There is no wait when nobody suitable is on duty, or when it is too short, too long or
-    /// too uncertain for any of [`WAIT_MINUTES`].
+    /// put somebody ahead. There is no wait when nobody suitable is on duty, or when it is too short or too long
+    /// for [`WAIT_MINUTES`].
     #[must_use]
     pub fn outlook(&self, contact: &Contact, place_told: Option<u32>) -> Outlook {
         let waits = matches!(contact.state, ContactState::Queued | ContactState::Unconfirmed);

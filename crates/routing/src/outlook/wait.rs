@@ -8,17 +8,21 @@
 
 use std::collections::BTreeSet;
 
-use super::WAIT_MINUTES;
+use super::{WAIT_MINUTES, first_at};
 use crate::{
     entity::{Contact, Queue, QueueInterval, WaitKey},
     ids::{AgentId, QueueId, SiteId},
-    index::queue_lines::{Class, Head, LineKind},
-    limits::{EXPECTED_HANDLE_MS, OUTLOOK_QUEUES_MAX},
+    index::queue_lines::{Class, Head, KeptFor, LineKind},
+    limits::{EXPECTED_HANDLE_MS, OUTLOOK_QUEUES_MAX, PRIORITY_STEP_MS},
     rules::Trigger,
     state::State,
     time::Millis,
 };
 
+/// A shorter wait is not announced: "one minute" would mostly be more than twice too long.
+const TOLD_MS_MIN: u64 = 40_000;
+/// A wait of this length is announced, however uncertain it is.
+const ALWAYS_TOLD_MS: u64 = 80_000;
 /// So many of a caller's agents stand for all of them.
 const AGENTS_SAMPLED: usize = 16;
 /// So many other lines stand for all of them.
@@ -61,12 +65,26 @@ impl State {
         let agents = Some(self.agents_for(class)).filter(|agents| *agents > 0)?;
         let counted = self.counted_lately(contact.queue);
         let handle_ms = handle_ms(&counted);
-        let ahead = self.work_ahead_ms(contact, class, agents) / handle_ms;
+        let ring_ms = counted.ring_time().map_or(0, |ring| ring.0);
+        let sample = self.sample_of_agents(class);
+        let ahead = self.work_ahead_ms(contact, class, agents, &sample) / handle_ms;
+        let (mut steps, mut certain_ms) = (ahead + 1, ring_ms);
+        if sample.len() as u64 == agents {
+            // Among few agents it matters who is in after-contact work: they are free first, and the others no
+            // sooner than after theirs.
+            let rows = sample.iter().filter_map(|agent| self.agents.get(agent));
+            let mut free_at: Vec<_> = rows.filter_map(|row| row.work.ends_at()).collect();
+            free_at.sort_unstable();
+            if let Some(at) = free_at.get(usize::try_from(ahead).ok()?) {
+                return Some(Estimate { mean_ms: at.since(self.now()).0 + ring_ms, spread_ms: 0 });
+            }
+            steps -= free_at.len() as u64;
+            certain_ms += counted.wrap_up.0 / u64::from(counted.handled.max(1));
+        }
         // Rates are in contacts per million seconds.
         let serving = (agents * 1_000_000_000 / handle_ms).max(1);
         let waited_ms = counted.wait_answered.0 + counted.wait_abandoned.0 + handle_ms;
         let leaving = u64::from(counted.abandoned) * 1_000_000_000 / waited_ms;
-        let steps = ahead + 1;
         let (mut mean_us, mut variance) = (0_u128, 0_u128);
         let size = steps.div_ceil(GROUPS_MAX);
         for first in (0..steps.div_ceil(size)).map(|group| group * size) {
@@ -79,11 +97,14 @@ impl State {
         // The handle time is itself a mean of few.
         let known = u128::from(counted.handled) + u128::from(USUAL_HANDLE_WEIGHT);
         variance += mean_us.saturating_mul(mean_us) / known;
-        let ring_ms = counted.ring_time().map_or(0, |ring| ring.0);
-        Some(Estimate {
-            mean_ms: u64::try_from(mean_us / 1_000).ok()? + ring_ms,
-            spread_ms: u64::try_from(variance.isqrt() / 1_000).ok()?,
-        })
+        let mean_ms = u64::try_from(mean_us / 1_000).ok()? + certain_ms;
+        let spread_ms = u64::try_from(variance.isqrt() / 1_000).ok()?;
+        if !self.newcomer_may_pass(contact, self.queues.get(&contact.queue)?) {
+            return Some(Estimate { mean_ms, spread_ms });
+        }
+        // Those who will pass cannot be counted yet, but they have held up the first of this priority as well.
+        let mean_ms = mean_ms.max(since_first_equal(contact, class).0 + ring_ms);
+        Some(Estimate { mean_ms, spread_ms: spread_ms + mean_ms / 2 })
     }
 
     fn sites_in_service(&self) -> impl Iterator<Item = (SiteId, Option<u32>)> {
@@ -112,9 +133,14 @@ impl State {
     }
 
     /// The handling that a contact's agents will spend on those who go before it, in whichever queue.
-    fn work_ahead_ms(&self, contact: &Contact, class: &Class, agents: u64) -> u64 {
+    fn work_ahead_ms(
+        &self,
+        contact: &Contact,
+        class: &Class,
+        agents: u64,
+        sample: &[AgentId],
+    ) -> u64 {
         let key = contact.wait_key();
-        let sample = self.sample_of_agents(class);
         let rows = sample.iter().filter_map(|agent| self.agents.get(agent));
         let queues: BTreeSet<QueueId> = rows.flat_map(|row| row.queues.iter().copied()).collect();
         let heads =
@@ -150,6 +176,15 @@ fn handle_ms(counted: &QueueInterval) -> u64 {
     (mean_ms + counted.ring_time().map_or(0, |ring| ring.0)).max(1)
 }
 
+/// How much later a contact came than the first of its priority in its line.
+fn since_first_equal(contact: &Contact, class: &Class) -> Millis {
+    let from = first_at(contact.effective_arrival_ms.saturating_sub_unsigned(PRIORITY_STEP_MS / 2));
+    let lines = [KeptFor::Anybody, KeptFor::Site(contact.serving)].into_iter();
+    let first =
+        lines.filter_map(|kept_for| class.waiting.set(kept_for)?.range(from..).next()).min();
+    first.map_or(Millis(0), |first| contact.arrival.since(first.arrival))
+}
+
 /// How many of a line stand before a key: exact up to [`COUNTED_MAX`], and beyond as if they had come evenly.
 fn count_before(line: &BTreeSet<WaitKey>, key: WaitKey) -> u64 {
     let mut before = line.range(..key);
@@ -161,10 +196,49 @@ fn count_before(line: &BTreeSet<WaitKey>, key: WaitKey) -> u64 {
 }
 
 impl Estimate {
-    /// The shortest of the waits that is likely to hold, unless it is likely to be twice too long.
+    /// The shortest of the waits that is likely to hold, unless a short one is likely to be twice too long.
+    ///
+    /// Rounding up gives most of the margin, so a sixth of the spread is enough. The factors come from simulated days
+    /// (`docs/performance.md`): with more margin small centers promise too much time, with less too little.
     fn minutes(self) -> Option<u32> {
-        let within_ms = self.mean_ms + self.spread_ms / 2;
-        let minutes = WAIT_MINUTES.into_iter().find(|it| u64::from(*it) * 60_000 >= within_ms)?;
-        (self.mean_ms >= 30_000).then_some(minutes)
+        let ms = |minutes: u32| u64::from(minutes) * 60_000;
+        let within_ms = self.mean_ms + self.spread_ms / 6;
+        let minutes = WAIT_MINUTES.into_iter().find(|minutes| ms(*minutes) >= within_ms)?;
+        let early_ms = self.mean_ms.saturating_sub(self.spread_ms * 2 / 5);
+        let is_telling = self.mean_ms >= TOLD_MS_MIN && early_ms >= ms(minutes) * 2 / 5;
+        (is_telling || self.mean_ms >= ALWAYS_TOLD_MS).then_some(minutes)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: a wait is rounded up with a margin, and none is told that is too short, too long or too uncertain.
+    #[test]
+    fn waits_are_rounded_or_not_told() {
+        for (mean_s, spread_s, minutes) in [
+            (39, 0, None),
+            (40, 0, Some(1)),
+            (60, 0, Some(1)),
+            (60, 12, Some(2)),
+            (60, 60, None),
+            (80, 120, Some(2)),
+            (400, 100, Some(10)),
+            (1_800, 0, Some(30)),
+            (1_801, 0, None),
+        ] {
+            let estimate = Estimate { mean_ms: mean_s * 1_000, spread_ms: spread_s * 1_000 };
+            assert_eq!(estimate.minutes(), minutes, "{estimate:?}");
+        }
+    }
+
+    // Goal: a line that is too long to count is measured by its times of arrival, also from behind its end.
+    #[test]
+    fn a_long_line_is_measured() {
+        let line: BTreeSet<WaitKey> = (0..10_000).map(|at| first_at(at * 100)).collect();
+        for (at, before) in [(0, 0), (256, 256), (257, 257), (5_000, 5_000), (20_000, 10_000)] {
+            assert!(count_before(&line, first_at(at * 100)).abs_diff(before) <= 1, "{at}");
+        }
     }
 }

@@ -180,6 +180,7 @@ impl Center {
                 Ok(Vec::new())
             }
             "show" => self.show(line),
+            "announce" => self.announce(line),
             "fail" => panic!("a line that fails"),
             other => Err(format!("{other:?} is nothing that can be done")),
         }
@@ -441,6 +442,20 @@ impl Center {
         Ok(shown)
     }
 
+    /// What each of these callers may be told; `told=3`: after they were told that place.
+    fn announce(&self, line: &mut Line) -> Result<Shown, String> {
+        let told = line.setting("told", parsed::<u32>)?;
+        let tell = |caller: String| {
+            let row = self.contacts.get(&caller).and_then(|id| self.state.contacts().get(id));
+            let outlook = self.state.outlook(row.ok_or(format!("{caller} is not there"))?, told);
+            let place = outlook.place.map_or("no place".into(), |it| format!("place {it}"));
+            let wait =
+                outlook.wait_minutes.map_or("no wait".into(), |it| format!("within {it} min"));
+            Ok(format!("{caller}: {place}, {wait}"))
+        };
+        std::iter::from_fn(|| line.word_if_any()).map(tell).collect()
+    }
+
     fn show(&mut self, line: &mut Line) -> Result<Shown, String> {
         let what = line.word("what to show")?;
         if what == "waiting" {
@@ -607,6 +622,20 @@ impl Center {
     fn checked(&self) {
         let violations = invariants::check(&self.state);
         assert!(violations.is_empty(), "{}", violations[0]);
+        self.places_are_true();
+    }
+
+    /// A place that may be announced is what a count of the rows gives.
+    fn places_are_true(&self) {
+        let all = || self.state.contacts().iter();
+        // A few of them: each count looks at all.
+        for row in all().step_by(self.state.contacts().len() / 4 + 1) {
+            let Some(place) = self.state.outlook(row, None).place else { continue };
+            let calls = all().filter(|other| other.channel == Channel::Voice);
+            let calls = calls.filter(|other| other.is_waiting() && other.waits_in(row.queue));
+            let ahead = calls.filter(|other| other.seen_in(row.queue).wait_key() < row.wait_key());
+            assert_eq!(place as usize, ahead.count() + 1, "{row:?}");
+        }
     }
 
     /// Nothing is held for longer than it may be: once that time is over and the work is done, whoever can be
@@ -635,6 +664,9 @@ impl Center {
         assert_eq!(digest, self.digest);
         let rows: BTreeMap<Vec<u8>, Vec<u8>> = loaded.stored_rows(GROUP).collect();
         assert!(rows == self.disk, "rows are not kept as written");
+        for row in loaded.contacts().iter() {
+            assert_eq!(loaded.outlook(row, None), self.state.outlook(row, None), "{row:?}");
+        }
         self.state = loaded;
     }
 }
