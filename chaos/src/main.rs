@@ -32,6 +32,7 @@ enum Command {
     Sim(sim::SimCommand),
     Mutants(sim::Mutants),
     Day(day::DayCommand),
+    Waits(day::WaitsCommand),
 }
 
 fn main() -> ExitCode {
@@ -43,5 +44,6 @@ fn main() -> ExitCode {
         Command::Sim(command) => command.run(),
         Command::Mutants(command) => command.run(),
         Command::Day(command) => command.run(),
+        Command::Waits(command) => command.run(),
     }
 }

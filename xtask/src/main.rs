@@ -32,6 +32,7 @@ cargo xtask COMMAND
   chaos sim ...           runs of the deterministic simulation; chaos sim --help
   chaos day ...           one simulated day of five cities: five queues, rebalanced or not, against one;
                           chaos day --help
+  chaos waits ...         announced against real waits on simulated days; chaos waits --help
   chaos mutants           plants bugs on purpose and says which judge of the simulation catches each
   bench routing ...       what the queue costs: limits, an SQL peer, growth; --only PART, --out FOLDER
   bench store ...         what the replicated log costs, beside etcd; --only PART, --out FOLDER

@@ -4,8 +4,14 @@
 mod pictures;
 mod study;
 mod tables;
+mod waits;
 
-use std::{fs, io::Write, path::PathBuf, process::ExitCode};
+use std::{
+    fs,
+    io::Write,
+    path::{Path, PathBuf},
+    process::ExitCode,
+};
 
 use anyhow::{Context, Result, ensure};
 use clap::{Args, ValueEnum};
@@ -13,6 +19,7 @@ use serde::Serialize;
 use tandem_sim::day::{CITIES, CityId, HalfHour, figures::Counts};
 
 use study::Study;
+pub use waits::WaitsCommand;
 
 /// One simulated day of a center in five cities: five queues, rebalanced or not, against one, with the same agents
 /// and callers.
@@ -61,21 +68,13 @@ impl DayCommand {
     /// Lives the days and writes what came out.
     #[must_use]
     pub fn run(self) -> ExitCode {
-        match self.carry_out() {
-            Ok(()) => ExitCode::SUCCESS,
-            Err(error) => {
-                eprintln!("error: {error:#}");
-                ExitCode::from(2)
-            }
-        }
+        exit_code(self.carry_out())
     }
 
     fn carry_out(self) -> Result<()> {
         if let Some(folder) = &self.out {
             // Before minutes are spent.
-            fs::create_dir_all(folder)
-                .with_context(|| format!("the folder {} cannot be made", folder.display()))?;
-            ensure!(folder.is_dir(), "{} is no folder", folder.display());
+            make_folder(folder)?;
         }
         let threads = match self.threads {
             0 => std::thread::available_parallelism().map_or(1, usize::from),
@@ -100,6 +99,23 @@ impl DayCommand {
         }
         Ok(())
     }
+}
+
+fn exit_code(result: Result<()>) -> ExitCode {
+    match result {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("error: {error:#}");
+            ExitCode::from(2)
+        }
+    }
+}
+
+fn make_folder(folder: &Path) -> Result<()> {
+    fs::create_dir_all(folder)
+        .with_context(|| format!("the folder {} cannot be made", folder.display()))?;
+    ensure!(folder.is_dir(), "{} is no folder", folder.display());
+    Ok(())
 }
 
 /// A study for programs: plain counts, from which every measure follows.

@@ -18,7 +18,7 @@ use crate::report::plot::{Plot, WIDTH, escape};
 
 const STYLE: &str = include_str!("style.css");
 /// Colours of the arrangements, in order.
-const CLASSES: [&str; Arrangement::ALL.len()] = ["a", "b", "c", "d"];
+pub(super) const CLASSES: [&str; Arrangement::ALL.len()] = ["a", "b", "c", "d"];
 /// A little wider than its charts: the last mark of an axis has half of its words beyond it.
 const PAPER: f64 = WIDTH + 12.0;
 /// Room above the first chart: title, what it is about, legend.
@@ -38,7 +38,7 @@ pub(super) fn all(study: &Study) -> Vec<(&'static str, String)> {
 }
 
 /// A picture: title, a line about it, its legend, and charts of these heights below each other.
-fn picture(
+pub(super) fn picture(
     title: &str,
     about: &str,
     legend: &[(&str, String)],

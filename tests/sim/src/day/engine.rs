@@ -12,7 +12,7 @@ use std::{
 use tandem_routing::{
     command::{AgentSpec, Command, Enqueue, Event, NumberSpec, QueueSpec, Readiness},
     digest::Digest,
-    entity::{DeviceState, EndReason, SiteState},
+    entity::{Contact, DeviceState, EndReason, SiteState},
     ids::{ContactId, GroupId, OfferNumber, TenantId},
     limits::QUEUE_LENGTH_MAX,
     name::{CallerNumber, Name},
@@ -24,7 +24,7 @@ use tandem_routing::{
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
-    City, DAY, Day, DayError,
+    City, DAY, Day, DayError, announced,
     arrangement::{Administrator, Arrangement},
     figures::{Fate, Figures, Outcome},
     ledger::Ledger,
@@ -51,17 +51,7 @@ pub(super) fn play<'a>(
     arrangement: &Arrangement,
 ) -> Result<(Vec<Outcome>, Engine<'a>), DayError> {
     let mut engine = Engine::open(day, arrangement)?;
-    engine.go_on()?;
-    engine.ledger.close();
-    let outcomes = day.calls.iter().zip(&engine.calls).map(|(call, call_state)| match call_state {
-        CallState::Over(outcome) => *outcome,
-        CallState::Ahead | CallState::Waiting { .. } => {
-            let wait = engine.now.since(ClusterTime(call.arrival.0));
-            Outcome { wait, fate: Fate::Waiting }
-        }
-        CallState::Talking { outcome, .. } => *outcome,
-    });
-    Ok((outcomes.collect(), engine))
+    Ok((engine.live()?, engine))
 }
 
 /// What callers met, and not how rows are written: those may get another version.
@@ -107,7 +97,12 @@ enum Task {
     HangUp(usize),
     Answer(usize, OfferNumber),
     GiveUp(usize),
+    /// A waiting caller hears an announcement.
+    Tell(usize),
 }
+
+/// Makes an announcement to a waiting contact, which is the call of this number.
+type Tell<'a> = &'a mut dyn FnMut(&State, &Contact, usize);
 
 /// The center at work.
 pub(super) struct Engine<'a> {
@@ -132,6 +127,7 @@ pub(super) struct Engine<'a> {
     plans: u64,
     moved: u64,
     names: Names,
+    pub(super) tell: Option<Tell<'a>>,
     /// What callers who found others waiting were told to expect, by the number of the call.
     #[cfg(test)]
     pub(super) expected: BTreeMap<usize, Millis>,
@@ -143,7 +139,7 @@ struct Names {
     agents: Vec<Name>,
 }
 
-fn name(text: &str) -> Result<Name, DayError> {
+pub(super) fn name(text: &str) -> Result<Name, DayError> {
     text.parse().map_err(|_| DayError::BadName(text.to_owned()))
 }
 
@@ -161,7 +157,7 @@ impl Names {
 // --- before the day ------------------------------------------------------------------------------
 
 impl<'a> Engine<'a> {
-    fn open(day: &'a Day, arrangement: &Arrangement) -> Result<Self, DayError> {
+    pub(super) fn open(day: &'a Day, arrangement: &Arrangement) -> Result<Self, DayError> {
         let mut engine = Self {
             day,
             state: State::default(),
@@ -180,6 +176,7 @@ impl<'a> Engine<'a> {
             plans: 0,
             moved: 0,
             names: Names::of(day)?,
+            tell: None,
             #[cfg(test)]
             expected: BTreeMap::new(),
         };
@@ -270,6 +267,20 @@ impl<'a> Engine<'a> {
 // --- the day -------------------------------------------------------------------------------------
 
 impl Engine<'_> {
+    /// Lives the day; what became of each call.
+    pub(super) fn live(&mut self) -> Result<Vec<Outcome>, DayError> {
+        self.go_on()?;
+        self.ledger.close();
+        let outcomes = self.day.calls.iter().zip(&self.calls).map(|(call, state)| match state {
+            CallState::Over(outcome) | CallState::Talking { outcome, .. } => *outcome,
+            CallState::Ahead | CallState::Waiting { .. } => {
+                let wait = self.now.since(ClusterTime(call.arrival.0));
+                Outcome { wait, fate: Fate::Waiting }
+            }
+        });
+        Ok(outcomes.collect())
+    }
+
     fn go_on(&mut self) -> Result<(), DayError> {
         while let Some(at) = self.next_moment() {
             self.now = ClusterTime(at.0);
@@ -340,6 +351,10 @@ impl Engine<'_> {
                 self.command(&Command::LogOut { tenant: TENANT, agent })
             }
             Task::Round => self.round(),
+            Task::Tell(index) => {
+                self.announce(index);
+                Ok(())
+            }
             Task::Answer(index, number) => match self.calls.get(index) {
                 Some(CallState::Waiting { contact, offer: Some(offer) }) if *offer == number => {
                     self.command(&Command::Accept { offer: number, contact: *contact })
@@ -384,6 +399,17 @@ impl Engine<'_> {
         Ok(())
     }
 
+    fn announce(&mut self, index: usize) {
+        let Some(CallState::Waiting { contact, .. }) = self.calls.get(index) else { return };
+        if let Some((tell, row)) = self.tell.as_mut().zip(self.state.contacts().get(contact)) {
+            tell(&self.state, row, index);
+        }
+        // Whoever is left when the last agent has gone would be told for ever.
+        if self.now.0 < DAY.0 {
+            self.plan(Millis(self.now.0 + announced::EVERY.0), Task::Tell(index));
+        }
+    }
+
     #[cfg(test)]
     fn note_expected(&mut self, index: usize, called: &Name) {
         let queue = self.state.numbers().get(called).map(|number| number.queue);
@@ -406,6 +432,9 @@ impl Engine<'_> {
         self.play += 1;
         #[cfg(test)]
         self.note_expected(index, &site);
+        if self.tell.is_some() {
+            self.plan(Millis(call.arrival.0 + announced::FIRST_AFTER.0), Task::Tell(index));
+        }
         if let Some(patience) = call.patience {
             self.plan(Millis(call.arrival.0 + patience.0), Task::GiveUp(index));
         }
@@ -422,7 +451,7 @@ impl Engine<'_> {
 
 impl Engine<'_> {
     /// A command that is an entry of its own.
-    fn entry(&mut self, command: &Command) -> Result<(), DayError> {
+    pub(super) fn entry(&mut self, command: &Command) -> Result<(), DayError> {
         self.state.begin_entry(self.now);
         self.command(command)?;
         self.end_entry();

@@ -27,6 +27,7 @@
 //! Not here: threads, files, tables and pictures (`chaos/src/day`); SIP, audio, and the time that a log takes to
 //! commit (one round trip to a quorum, below 0.2 s between such cities).
 
+pub mod announced;
 pub mod arrangement;
 pub mod calls;
 pub mod draw;

@@ -1,0 +1,173 @@
+//! `tandem-chaos waits`: announced against real waits, as a table and a picture. The days stand in
+//! `tandem_sim::day::announced`.
+
+use std::{fs, io::Write, path::PathBuf, process::ExitCode};
+
+use anyhow::{Context, Result};
+use clap::Args;
+use tandem_sim::day::announced::{Announcement, Kind, Score};
+
+use super::pictures::{CLASSES, picture};
+use crate::report::plot::Plot;
+
+/// So many of the kinds, from the first, have a curve.
+const DRAWN: usize = CLASSES.len();
+/// An announced wait has a bar when it can be judged so often.
+const JUDGED_MIN: usize = 200;
+const HEIGHT: f64 = 300.0;
+
+/// Simulated days in several kinds of center: the waits that callers are told, against the real ones.
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Examples:\n  tandem-chaos waits\n  tandem-chaos waits --out docs/pictures\n\nThe method, and what came out: docs/performance.md.\n\nExit codes: 0 done, 2 the command was wrong or a day could not be lived."
+)]
+pub struct WaitsCommand {
+    /// Days of each kind of center.
+    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=100))]
+    seeds: u32,
+    /// The seed of the first day.
+    #[arg(long, value_name = "N", default_value_t = 1_001)]
+    first_seed: u32,
+    /// Where the picture (SVG) is written; made when it does not exist.
+    #[arg(long, value_name = "FOLDER")]
+    out: Option<PathBuf>,
+}
+
+impl WaitsCommand {
+    /// Lives the days and writes what came out.
+    #[must_use]
+    pub fn run(self) -> ExitCode {
+        super::exit_code(self.carry_out())
+    }
+
+    fn carry_out(self) -> Result<()> {
+        if let Some(folder) = &self.out {
+            super::make_folder(folder)?;
+        }
+        let mut out = std::io::stdout().lock();
+        writeln!(
+            out,
+            "|center|waits judged|in time: first, all|of those after half: first, all|has a wait: all, with 2 to 10 min to go|\n\
+             |---|--:|--:|--:|--:|"
+        )?;
+        let mut studied = Vec::new();
+        for kind in Kind::ALL {
+            let mut told = Vec::new();
+            for day in 0..self.seeds {
+                told.extend(kind.live(u64::from(self.first_seed) + u64::from(day))?);
+            }
+            writeln!(out, "{}", row(kind.name, &told))?;
+            studied.push((kind.name, told));
+        }
+        if let Some(folder) = &self.out {
+            let path = folder.join("announced-waits.svg");
+            fs::write(&path, drawn(&studied))
+                .with_context(|| format!("{} cannot be written", path.display()))?;
+            eprintln!("{}", path.display());
+        }
+        Ok(())
+    }
+}
+
+fn row(name: &str, told: &[Announcement]) -> String {
+    let (first, all) = (Score::of(told.iter().filter(|it| it.is_first)), Score::of(told.iter()));
+    let percent = |share: f64| format!("{:.1} %", share * 100.0);
+    format!(
+        "|{name}|{}|{}, {}|{}, {}|{}, {}|",
+        all.judged,
+        percent(first.in_time),
+        percent(all.in_time),
+        percent(first.after_half),
+        percent(all.after_half),
+        percent(all.told),
+        all.told_of_real.map_or("none".to_owned(), percent),
+    )
+}
+
+/// Real waits as shares of the announced ones, the smallest first.
+fn shares<'a>(told: impl Iterator<Item = &'a Announcement>) -> Vec<f64> {
+    let mut shares: Vec<f64> = told.filter_map(Announcement::real_share).collect();
+    shares.sort_by(f64::total_cmp);
+    shares
+}
+
+fn drawn(studied: &[(&str, Vec<Announcement>)]) -> String {
+    let named = studied.iter().take(DRAWN).zip(CLASSES);
+    let legend: Vec<_> = named.map(|((name, _), class)| (class, (*name).to_owned())).collect();
+    picture(
+        "Announced waits against real ones",
+        "simulated days; callers are told after 10 s and then every 30 s; the wait runs from the announcement to the answer",
+        &legend,
+        vec![(HEIGHT, served(studied)), (HEIGHT, by_minutes(studied))],
+    )
+}
+
+/// How many are served after which part of the announced time.
+fn served(studied: &[(&str, Vec<Announcement>)]) -> Plot {
+    let plot = Plot::new("served", "Callers served", "Shares rise from left to right.", HEIGHT);
+    let mut plot = plot.scale((0.0, 150.0), (0.0, 100.0));
+    let marks = |step: u32, count: u32| -> Vec<(f64, String)> {
+        (0..=count).map(|n| (f64::from(n * step), format!("{} %", n * step))).collect()
+    };
+    plot.y_marks("callers who no longer wait", &marks(20, 5));
+    plot.x_marks("time since the announcement, as a share of the announced wait", &marks(25, 6));
+    plot.curve("target", &[(100.0, 0.0), (100.0, 80.0)]);
+    plot.label("bad", (101.0, 66.0), "target: at least 80 % by the announced time");
+    plot.curve("target", &[(50.0, 40.0), (50.0, 100.0)]);
+    plot.label("end bad", (49.0, 66.0), "target: at most half of these by half of it");
+    for ((_, told), class) in studied.iter().zip(CLASSES) {
+        let shares = shares(told.iter());
+        let point = |percent: u32| {
+            let served = shares.partition_point(|share| *share * 100.0 <= f64::from(percent));
+            (f64::from(percent), served as f64 * 100.0 / shares.len().max(1) as f64)
+        };
+        plot.curve(class, &(0..=150).map(point).collect::<Vec<_>>());
+    }
+    plot
+}
+
+/// The real waits after each announced one.
+fn by_minutes(studied: &[(&str, Vec<Announcement>)]) -> Plot {
+    let plot = Plot::new("minutes", "Real waits", "A bar for each announced wait.", HEIGHT);
+    let mut plot = plot.scale((0.0, 16.0), (0.0, 16.0));
+    let marks = |all: &[u32]| -> Vec<(f64, String)> {
+        all.iter().map(|minutes| (f64::from(*minutes), minutes.to_string())).collect()
+    };
+    let announced = [1, 2, 3, 5, 10, 15];
+    let name =
+        "real wait in all kinds of center, minutes: from 20 % to 80 % of callers, and the median";
+    plot.y_marks(name, &marks(&[0, 5, 10, 15]));
+    plot.x_marks("announced wait, minutes", &marks(&announced));
+    plot.curve("target", &[(0.0, 0.0), (16.0, 16.0)]);
+    plot.label("end bad", (12.4, 13.0), "as announced");
+    plot.curve("target", &[(0.0, 0.0), (16.0, 8.0)]);
+    plot.label("bad", (12.4, 5.3), "half of it");
+    for minutes in announced {
+        let all = studied.iter().flat_map(|(_, told)| told);
+        let shares = shares(all.filter(|it| it.minutes == Some(minutes)));
+        if shares.len() < JUDGED_MIN {
+            continue;
+        }
+        let x = f64::from(minutes);
+        let real =
+            |percent: usize| shares.get(shares.len() * percent / 100).map_or(0.0, |it| it * x);
+        let words = format!("{minutes} min: {:.1} to {:.1} min", real(20), real(80));
+        plot.block("area staff", (x - 0.3, x + 0.3), (real(20), real(80)), &words);
+        plot.curve("staff", &[(x - 0.3, real(50)), (x + 0.3, real(50))]);
+    }
+    plot
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: the picture is a whole SVG file that names its centers and has a bar for a common wait.
+    #[test]
+    fn the_picture_is_whole() {
+        let svg = drawn(&[(Kind::SMALL.name, Kind::SMALL.live(1).unwrap()), ("empty", Vec::new())]);
+        assert!(svg.starts_with("<svg xmlns=") && svg.ends_with("</svg>\n"));
+        assert!(svg.contains(Kind::SMALL.name) && svg.contains("<title>2 min: "));
+        assert!(!svg.contains("NaN") && !svg.contains("inf"));
+    }
+}
