@@ -21,7 +21,7 @@ use tokio::{
 use tonic::{service::interceptor::InterceptedService, transport::Server};
 
 use crate::{
-    api::{Api, DOCUMENTS_MESSAGE_BYTES_MAX},
+    api::{Api, DOCUMENTS_MESSAGE_BYTES_MAX, PROMPT_MESSAGE_BYTES_MAX},
     backups,
     cluster::{
         server::{Membership, PeerService, RaftService},
@@ -39,8 +39,9 @@ use crate::{
         cluster_server::ClusterServer, config_server::ConfigServer,
         contacts_server::ContactsServer, conversations_server::ConversationsServer,
         events_server::EventsServer, peer_server::PeerServer, phones_server::PhonesServer,
-        queues_server::QueuesServer, raft_server::RaftServer, rebalance_server::RebalanceServer,
-        settings_server::SettingsServer, sites_server::SitesServer, skills_server::SkillsServer,
+        prompts_server::PromptsServer, queues_server::QueuesServer, raft_server::RaftServer,
+        rebalance_server::RebalanceServer, settings_server::SettingsServer,
+        sites_server::SitesServer, skills_server::SkillsServer,
         statistics_server::StatisticsServer, tenants_server::TenantsServer,
         trunks_server::TrunksServer,
     },
@@ -244,6 +245,9 @@ fn serve_operators(
         .add_service(SkillsServer::new(api.clone()))
         .add_service(TrunksServer::new(api.clone()))
         .add_service(PhonesServer::new(api.clone()))
+        .add_service(
+            PromptsServer::new(api.clone()).max_decoding_message_size(PROMPT_MESSAGE_BYTES_MAX),
+        )
         .add_service(
             ConfigServer::new(api.clone()).max_decoding_message_size(DOCUMENTS_MESSAGE_BYTES_MAX),
         )

@@ -6,6 +6,7 @@ use tandem_cluster::{
     command::{Command, Outcome, Rejection, Reply},
     conversation::Refusal,
     limits::IDEMPOTENCY_KEY_LEN_MAX,
+    prompt::PromptRejection,
 };
 use tandem_routing::NoOutcome;
 use tandem_routing::command::{
@@ -106,6 +107,9 @@ pub(super) fn refusal(rejection: &Rejection) -> Status {
         | Rejection::Conversation(Refusal::UnknownTarget)
         | Rejection::PromptMustExist { .. }
         | Rejection::NodeMustBeMember(_)
+        | Rejection::Prompt(
+            PromptRejection::PromptMustExist(_) | PromptRejection::TenantMustExist,
+        )
         | Rejection::AgentMustExist => Status::not_found(text),
         Rejection::Queue(
             QueueRejection::OutOfRange { .. }
@@ -113,12 +117,14 @@ pub(super) fn refusal(rejection: &Rejection) -> Status {
             | QueueRejection::SettingsMustFit { .. }
             | QueueRejection::CallbackNumberMustBePlausible(_),
         )
+        | Rejection::Prompt(PromptRejection::LengthMustFit { .. })
         | Rejection::Malformed(_) => Status::invalid_argument(text),
         Rejection::Queue(
             QueueRejection::LimitReached { .. }
             | QueueRejection::QueueMustHaveRoom(..)
             | QueueRejection::QuotaMustHaveRoom(..),
         )
+        | Rejection::Prompt(PromptRejection::StoreMustHaveRoom { .. })
         | Rejection::LimitReached { .. } => Status::resource_exhausted(text),
         // The command was undone on every node: nothing was changed.
         Rejection::Bug { .. } => Status::internal(text),

@@ -20,6 +20,7 @@ mod foresight;
 #[cfg(test)]
 mod long_lists;
 mod phones;
+mod prompts;
 mod queues;
 pub(crate) mod quorum;
 pub(crate) mod read;
@@ -42,6 +43,7 @@ pub(crate) mod wire;
 
 pub(crate) use callers::entry;
 pub(crate) use configuration::{DOCUMENTS_BYTES_MAX, DOCUMENTS_MESSAGE_BYTES_MAX};
+pub(crate) use prompts::PROMPT_MESSAGE_BYTES_MAX;
 
 use std::{sync::Arc, time::Duration};
 

@@ -25,6 +25,7 @@ mod options;
 mod output;
 mod phone;
 mod probe;
+mod prompt;
 mod queue;
 mod queue_log;
 mod rebalance;
@@ -84,6 +85,8 @@ enum Command {
     Calendar(calendar::Arguments),
     /// Lists of callers: who is refused, let in, or goes first.
     Callers(callers::Arguments),
+    /// Prompts: the audio that callers hear (preview).
+    Prompt(prompt::Arguments),
     /// Skills: who has and who asks for them, and taking one out.
     Skill(skill::Arguments),
     /// Tenants, their quotas and what they have.
@@ -181,7 +184,7 @@ pub(crate) struct Connection {
         global = true
     )]
     certs: PathBuf,
-    /// Whose queues, numbers, agents, phones, contacts, calendars and lists; sites, nodes and trunks are everybody's.
+    /// Whose queues, numbers, agents, phones, contacts, calendars, prompts and lists; sites, nodes and trunks are everybody's.
     #[arg(
         long,
         value_name = "NAME",
@@ -240,6 +243,7 @@ pub fn run(arguments: Arguments) -> u8 {
         Command::Queue(arguments) => queue::run(arguments),
         Command::Calendar(arguments) => calendar::run(arguments),
         Command::Callers(arguments) => callers::run(arguments),
+        Command::Prompt(arguments) => prompt::run(arguments),
         Command::Skill(arguments) => skill::run(arguments),
         Command::Tenant(arguments) => tenant::run(arguments),
         Command::Agent(arguments) => agent::run(arguments),

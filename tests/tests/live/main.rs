@@ -18,6 +18,7 @@ mod members;
 mod monitoring;
 mod numbers;
 mod pages;
+mod prompts;
 mod quorum;
 mod readings;
 mod rebalance;

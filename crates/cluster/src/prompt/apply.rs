@@ -39,7 +39,6 @@ impl Machine {
     }
 
     /// Stores and names short audio within one command.
-    #[allow(dead_code, reason = "for announcements that are recorded by phone")]
     pub(crate) fn store_prompt(
         &mut self,
         tenant: TenantId,

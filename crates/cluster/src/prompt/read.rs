@@ -85,6 +85,12 @@ impl Machine {
         if sound_id(&samples) == id { Ok(Some(Audio(samples))) } else { Err(DamagedSound(id)) }
     }
 
+    /// How many parts of a sound are there: where an upload goes on.
+    #[must_use]
+    pub fn stored_parts(&self, id: SoundId) -> usize {
+        self.parts_of(id).count()
+    }
+
     pub(super) fn parts_of(&self, id: SoundId) -> impl Iterator<Item = &Part> {
         (0..).map_while(move |number| self.sound_parts.get(&(id, number)))
     }

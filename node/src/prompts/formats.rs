@@ -1,0 +1,134 @@
+//! Tells a file's format by its content, and decodes it piece by piece.
+
+use std::io::{BufRead, Read, Seek, SeekFrom};
+
+use lewton::{OggReadError, VorbisError, inside_ogg::OggStreamReader, samples::InterleavedSamples};
+
+use super::{DecodeError, narrow::Narrow, wave};
+
+/// Formats that people have and Tandem cannot read: where their mark stands, the mark, and their name.
+const FOREIGN: [(usize, &[u8], &str); 11] = [
+    (4, b"ftyp", "M4A or MP4 (AAC)"),
+    (0, b"\xff\xf1", "AAC"),
+    (0, b"\xff\xf9", "AAC"),
+    (0, b"\x30\x26\xb2\x75", "WMA"),
+    (28, b"OpusHead", "Ogg Opus"),
+    (0, b"\x1a\x45\xdf\xa3", "WebM or Matroska"),
+    (8, b"AIF", "AIFF"),
+    (0, b"caff", "CAF"),
+    (0, b"#!AMR", "AMR"),
+    (0, b".snd", "Sun audio"),
+    (0, b"RF64", "RF64"),
+];
+
+/// The file's audio in mono at 8 kHz.
+pub(super) fn read(mut file: impl BufRead + Seek) -> Result<Vec<f32>, DecodeError> {
+    let mut head = head_at(&mut file, 0)?;
+    if head.is_empty() {
+        return Err(DecodeError::Empty);
+    }
+    // Some programs put MP3's tags in front of other formats too.
+    let tags = nanomp3::id3v2_len(&head) as u64;
+    if tags > 0 {
+        head = head_at(&mut file, tags)?;
+    }
+    let has = |at: usize, mark: &[u8]| head.get(at..).is_some_and(|rest| rest.starts_with(mark));
+    if let Some((_, _, name)) = FOREIGN.iter().find(|(at, mark, _)| has(*at, mark)) {
+        Err(DecodeError::Unsupported((*name).to_owned()))
+    } else if has(0, b"RIFF") && has(8, b"WAVE") {
+        wave::read(file)
+    } else if has(0, b"fLaC") {
+        flac(file)
+    } else if has(0, b"OggS") {
+        vorbis(file)
+    } else if nanomp3::detect_reader(&mut file)? {
+        mp3(file)
+    } else {
+        Err(DecodeError::Unknown)
+    }?
+    .end()
+}
+
+/// Enough for any mark; the file is left at that place.
+fn head_at(file: &mut (impl Read + Seek), at: u64) -> Result<Vec<u8>, DecodeError> {
+    let mut head = Vec::new();
+    file.seek(SeekFrom::Start(at))?;
+    file.by_ref().take(64).read_to_end(&mut head)?;
+    file.seek(SeekFrom::Start(at))?;
+    Ok(head)
+}
+
+fn flac(file: impl Read) -> Result<Narrow, DecodeError> {
+    let error = |error| match error {
+        claxon::Error::IoError(error) => DecodeError::from(error),
+        claxon::Error::Unsupported(what) => DecodeError::Unsupported(format!("FLAC ({what})")),
+        claxon::Error::FormatError(cause) => DecodeError::damaged(cause),
+    };
+    let options = claxon::FlacReaderOptions { metadata_only: false, read_vorbis_comment: false };
+    let mut reader = claxon::FlacReader::new_ext(file, options).map_err(error)?;
+    let info = reader.streaminfo();
+    let full_scale = (info.bits_per_sample as f32 - 1.0).exp2();
+    let mut narrow = Narrow::new(info.sample_rate, info.channels as usize)?;
+    let mut samples = reader.samples();
+    // Tags may follow the last sample.
+    while info.samples.is_none_or(|frames| narrow.frames() < frames)
+        && let Some(sample) = samples.next()
+    {
+        narrow.push(sample.map_err(error)? as f32 / full_scale)?;
+    }
+    narrow.with_at_least(info.samples.unwrap_or(0))
+}
+
+fn vorbis(file: impl Read + Seek) -> Result<Narrow, DecodeError> {
+    let error = |error| match error {
+        VorbisError::OggError(OggReadError::ReadError(error)) => DecodeError::from(error),
+        VorbisError::BadHeader(lewton::header::HeaderReadError::NotVorbisHeader) => {
+            DecodeError::Unsupported("Ogg with another codec than Vorbis".to_owned())
+        }
+        other => DecodeError::damaged(other),
+    };
+    let mut reader = OggStreamReader::new(file).map_err(error)?;
+    let (rate, channels) = (reader.ident_hdr.audio_sample_rate, reader.ident_hdr.audio_channels);
+    let mut narrow = Narrow::new(rate, channels.into())?;
+    while let Some(packet) =
+        reader.read_dec_packet_generic::<InterleavedSamples<f32>>().map_err(error)?
+    {
+        if (reader.ident_hdr.audio_sample_rate, reader.ident_hdr.audio_channels) != (rate, channels)
+        {
+            return Err(mixed());
+        }
+        packet.samples.into_iter().try_for_each(|sample| narrow.push(sample))?;
+    }
+    Ok(narrow)
+}
+
+fn mp3(file: impl Read + Seek) -> Result<Narrow, DecodeError> {
+    let error = |error| match error {
+        nanomp3::Error::Io(error) => DecodeError::from(error),
+        other => DecodeError::damaged(other),
+    };
+    let mut reader = nanomp3::Reader::<_, f32>::new(file).map_err(error)?;
+    let channels = match reader.channels().ok_or(DecodeError::Unknown)? {
+        nanomp3::Channels::Mono => 1,
+        nanomp3::Channels::Stereo => 2,
+    };
+    // By the file's own word if it has one, or else by counting frames. Both may be off by a frame or two.
+    let expected = reader.total_samples().unwrap_or(0).saturating_sub(2 * 1_152);
+    let mut narrow = Narrow::new(reader.sample_rate(), channels)?;
+    loop {
+        match reader.read_frame() {
+            Ok(Some(frame)) => frame.iter().try_for_each(|sample| narrow.push(*sample))?,
+            // The decoder says the same of any bytes that are no frame, with which many files end.
+            Ok(None) | Err(nanomp3::Error::FormatChanged) => break,
+            Err(other) => return Err(error(other)),
+        }
+    }
+    if narrow.frames() < expected && !reader.has_vbr_tag() {
+        return Err(mixed());
+    }
+    narrow.with_at_least(expected)
+}
+
+fn mixed() -> DecodeError {
+    DecodeError::Unsupported("a chain of recordings with different rates or channels".to_owned())
+}

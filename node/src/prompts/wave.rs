@@ -1,0 +1,124 @@
+//! WAV files, in and out. The layout is that of Microsoft's WAVEFORMATEX and WAVEFORMATEXTENSIBLE.
+
+use std::io::{self, BufRead, Read, Seek};
+
+use tandem_rtp::g711::Codec;
+
+use super::{DecodeError, RATE, narrow::Narrow};
+
+const PCM: u16 = 1;
+const FLOAT: u16 = 3;
+const A_LAW: u16 = 6;
+const MU_LAW: u16 = 7;
+const EXTENSIBLE: u16 = 0xfffe;
+/// A program that writes to a pipe cannot know the size, and gives 0 or about 2^31 or 2^32.
+const SIZE_UNKNOWN_FROM: u32 = 0x7fff_0000;
+
+/// μ-law samples as a WAV file that every player takes: 16-bit PCM, mono, 8 kHz.
+#[must_use]
+pub fn wav(audio: &[u8]) -> Vec<u8> {
+    let size = u32::try_from(audio.len() * 2).unwrap_or(u32::MAX);
+    let head: [&[u8]; 12] = [
+        b"RIFF",
+        &size.saturating_add(36).to_le_bytes(),
+        b"WAVEfmt ",
+        &16_u32.to_le_bytes(),
+        &PCM.to_le_bytes(),
+        &1_u16.to_le_bytes(),
+        &RATE.to_le_bytes(),
+        &(RATE * 2).to_le_bytes(),
+        &2_u16.to_le_bytes(),
+        &16_u16.to_le_bytes(),
+        b"data",
+        &size.to_le_bytes(),
+    ];
+    let mut file = head.concat();
+    file.extend(audio.iter().flat_map(|byte| Codec::Pcmu.decode(*byte).to_le_bytes()));
+    file
+}
+
+struct Format {
+    rate: u32,
+    channels: usize,
+    sample_bytes: usize,
+    /// Gets a sample's bytes at the start of the eight.
+    sample: fn([u8; 8]) -> f32,
+}
+
+impl Format {
+    fn of(chunk: &[u8; 26]) -> Result<Self, DecodeError> {
+        let word = |at: usize| u16::from_le_bytes([chunk[at], chunk[at + 1]]);
+        let tag = if word(0) == EXTENSIBLE { word(24) } else { word(0) };
+        let (channels, rate) =
+            (usize::from(word(2)), u32::from(word(4)) | u32::from(word(6)) << 16);
+        let sample_bytes = usize::from(word(12)).checked_div(channels).unwrap_or(0);
+        let sample: fn([u8; 8]) -> f32 = match (tag, sample_bytes) {
+            (PCM, 1) => |[a, ..]| f32::from(a) / 128.0 - 1.0,
+            (PCM, 2) => |[a, b, ..]| of_32_bits([0, 0, a, b]),
+            (PCM, 3) => |[a, b, c, ..]| of_32_bits([0, a, b, c]),
+            (PCM, 4) => |[a, b, c, d, ..]| of_32_bits([a, b, c, d]),
+            (FLOAT, 4) => |[a, b, c, d, ..]| f32::from_le_bytes([a, b, c, d]),
+            (FLOAT, 8) => |bytes| f64::from_le_bytes(bytes) as f32,
+            (A_LAW, 1) => |[a, ..]| f32::from(Codec::Pcma.decode(a)) / 32_768.0,
+            (MU_LAW, 1) => |[a, ..]| f32::from(Codec::Pcmu.decode(a)) / 32_768.0,
+            (PCM | FLOAT | A_LAW | MU_LAW, _) => {
+                return Err(DecodeError::damaged("no sample has such a size"));
+            }
+            _ => {
+                let codec = match tag {
+                    0x02 | 0x11 => "ADPCM".to_owned(),
+                    0x31 => "GSM".to_owned(),
+                    0x55 => "MP3".to_owned(),
+                    _ => format!("codec {tag:#06x}"),
+                };
+                return Err(DecodeError::Unsupported(format!("WAV with {codec} inside")));
+            }
+        };
+        Ok(Self { rate, channels, sample_bytes, sample })
+    }
+}
+
+fn of_32_bits(bytes: [u8; 4]) -> f32 {
+    i32::from_le_bytes(bytes) as f32 / 2_147_483_648.0
+}
+
+pub(super) fn read(mut file: impl BufRead + Seek) -> Result<Narrow, DecodeError> {
+    file.seek_relative(12)?;
+    let mut format = None;
+    loop {
+        let (mut name, mut size) = ([0; 4], [0; 4]);
+        file.read_exact(&mut name)?;
+        file.read_exact(&mut size)?;
+        let size = u32::from_le_bytes(size);
+        let mut rest = i64::from(size) + i64::from(size % 2);
+        match &name {
+            b"fmt " => {
+                let (mut chunk, wanted) = ([0; 26], size.min(26));
+                file.read_exact(&mut chunk[..wanted as usize])?;
+                rest -= i64::from(wanted);
+                format = Some(Format::of(&chunk)?);
+            }
+            b"data" => {
+                let format = format.ok_or_else(|| DecodeError::damaged("it names no format"))?;
+                let size = (1..SIZE_UNKNOWN_FROM).contains(&size).then_some(size.into());
+                return samples(file.take(size.unwrap_or(u64::MAX)), &format, size.unwrap_or(0));
+            }
+            [0, ..] => return Err(DecodeError::damaged("a chunk has no name")),
+            _ => {}
+        }
+        file.seek_relative(rest)?;
+    }
+}
+
+fn samples(mut data: impl Read, format: &Format, size: u64) -> Result<Narrow, DecodeError> {
+    let mut narrow = Narrow::new(format.rate, format.channels)?;
+    let mut bytes = [0; 8];
+    loop {
+        match data.read_exact(&mut bytes[..format.sample_bytes]) {
+            Ok(()) => narrow.push((format.sample)(bytes))?,
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => break,
+            Err(error) => return Err(error.into()),
+        }
+    }
+    narrow.with_at_least(size / (format.sample_bytes * format.channels) as u64)
+}
