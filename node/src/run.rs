@@ -38,10 +38,10 @@ use crate::{
         calendars_server::CalendarsServer, callers_server::CallersServer,
         cluster_server::ClusterServer, config_server::ConfigServer,
         contacts_server::ContactsServer, conversations_server::ConversationsServer,
-        events_server::EventsServer, peer_server::PeerServer, phones_server::PhonesServer,
-        prompts_server::PromptsServer, queues_server::QueuesServer, raft_server::RaftServer,
-        rebalance_server::RebalanceServer, settings_server::SettingsServer,
-        sites_server::SitesServer, skills_server::SkillsServer,
+        events_server::EventsServer, flows_server::FlowsServer, peer_server::PeerServer,
+        phones_server::PhonesServer, prompts_server::PromptsServer, queues_server::QueuesServer,
+        raft_server::RaftServer, rebalance_server::RebalanceServer,
+        settings_server::SettingsServer, sites_server::SitesServer, skills_server::SkillsServer,
         statistics_server::StatisticsServer, tenants_server::TenantsServer,
         trunks_server::TrunksServer,
     },
@@ -243,6 +243,9 @@ fn serve_operators(
         .add_service(TenantsServer::new(api.clone()))
         .add_service(SettingsServer::new(api.clone()))
         .add_service(SkillsServer::new(api.clone()))
+        .add_service(
+            FlowsServer::new(api.clone()).max_decoding_message_size(DOCUMENTS_MESSAGE_BYTES_MAX),
+        )
         .add_service(TrunksServer::new(api.clone()))
         .add_service(PhonesServer::new(api.clone()))
         .add_service(

@@ -15,7 +15,7 @@ use crate::format::identity::Identity;
 use crate::format::mark::MarkValue;
 use crate::format::snapshot::SnapshotInfo;
 use crate::halt::Halt;
-use crate::limits::HISTORY_PAGE_ROWS;
+use crate::limits::{HISTORY_PAGE_BYTES, HISTORY_PAGE_ROWS};
 use crate::live::Live;
 use crate::log_view::LogView;
 use crate::machine::{Machine, Row};
@@ -156,6 +156,31 @@ impl<M: Machine> StoreHandle<M> {
         after: Option<&[u8]>,
         rows_max: usize,
     ) -> Result<Vec<Row>, StoreError> {
+        self.read_history(after, self.parts.keys.group_end(), rows_max, usize::MAX)
+    }
+
+    /// The same for rows that may be large: only those before the key `before`, and [`HISTORY_PAGE_BYTES`] of them.
+    /// Only an empty page is the end.
+    ///
+    /// # Errors
+    /// As for [`Self::history_page`].
+    pub fn history_between(
+        &self,
+        after: &[u8],
+        before: &[u8],
+        rows_max: usize,
+    ) -> Result<Vec<Row>, StoreError> {
+        let end = self.parts.keys.history(before);
+        self.read_history(Some(after), end, rows_max, HISTORY_PAGE_BYTES)
+    }
+
+    fn read_history(
+        &self,
+        after: Option<&[u8]>,
+        end: Vec<u8>,
+        rows_max: usize,
+        bytes_max: usize,
+    ) -> Result<Vec<Row>, StoreError> {
         self.parts.halt.check()?;
         let keys = self.parts.keys;
         // The smallest key behind `after` is `after` with a zero byte.
@@ -163,13 +188,17 @@ impl<M: Machine> StoreHandle<M> {
             Some(after) => [&keys.history(after)[..], &[0]].concat(),
             None => keys.history(&[]),
         };
+        if from >= end {
+            return Ok(Vec::new());
+        }
         self.parts.db.with(|db| {
-            let options = range_options(from, keys.group_end());
+            let options = range_options(from, end);
             let mut iterator = db.raw_iterator_cf_opt(family(db, HISTORY), options);
-            let mut rows = Vec::new();
+            let (mut rows, mut bytes) = (Vec::new(), 0);
             iterator.seek_to_first();
-            while rows.len() < rows_max.min(HISTORY_PAGE_ROWS) {
+            while rows.len() < rows_max.min(HISTORY_PAGE_ROWS) && bytes < bytes_max {
                 let Some((key, value)) = iterator.item() else { break };
+                bytes += value.len();
                 rows.push((keys.history_key(key).unwrap_or_default().to_vec(), value.to_vec()));
                 iterator.next();
             }

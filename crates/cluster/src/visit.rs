@@ -268,6 +268,13 @@ impl EndedVisit {
         value
     }
 
+    /// When a stored row's visit ended, without reading the rest.
+    #[must_use]
+    pub fn time_of(value: &[u8]) -> Option<ClusterTime> {
+        let (ended, _) = postcard::take_from_bytes(value.strip_prefix(&[Self::FORMAT])?).ok()?;
+        Some(ended)
+    }
+
     /// Reads a stored row; `None` if it is of a format that this program does not know, or damaged.
     #[must_use]
     pub fn read(value: &[u8]) -> Option<Self> {
@@ -298,8 +305,9 @@ impl Machine {
     }
 
     /// The counts of steps and ratings, the oldest first.
-    pub fn visit_intervals(&self) -> impl Iterator<Item = &VisitInterval> {
-        self.visit_intervals.iter()
+    #[must_use]
+    pub fn visit_intervals(&self) -> &tandem_routing::table::Table<VisitInterval> {
+        &self.visit_intervals
     }
 
     #[must_use]

@@ -141,7 +141,8 @@ impl Flow {
     }
 
     /// The places of the steps that can follow this one.
-    fn reached_from(&self, start: usize) -> BTreeSet<usize> {
+    #[must_use]
+    pub fn reached_from(&self, start: usize) -> BTreeSet<usize> {
         let (mut reached, mut open) = (BTreeSet::new(), vec![start]);
         while let Some(step) = open.pop().and_then(|at| self.steps.get(at)) {
             let places = self.ways(step).into_iter().filter_map(|way| self.place(way.to));

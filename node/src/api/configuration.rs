@@ -13,9 +13,9 @@ use tandem_proto::api::v1 as api;
 use tandem_routing::{command::Unfinished, digest::row_hash, state::Rows, time::ClusterTime};
 use tonic::{Request, Response, Status};
 
-use super::{Api, change::refusal};
+use super::{Api, change::refusal, flows};
 use crate::{
-    configuration::{self, Action, Change, NoPlan, Plan, Problem, Prune, Source},
+    configuration::{self, Action, Change, NoPlan, Plan, Problem, Prompts, Prune, Source},
     rpc::config_server::Config,
 };
 
@@ -34,8 +34,7 @@ const PROBLEMS_IN_REFUSAL: usize = 10;
 
 /// What the state says when a plan is made.
 struct Snapshot {
-    /// The names of the tenant's own.
-    prompts: std::collections::BTreeSet<String>,
+    prompts: Prompts,
     rows: Rows,
     version: u64,
     /// Whether what is in force is kept with a document.
@@ -69,7 +68,8 @@ impl Config for Api {
                 let vain = |command| configuration::warnings::vain_callbacks(command, can_call_out);
                 let vain = plan.commands.iter().filter_map(vain);
                 plan.warnings.extend(vain.map(|message| Problem { place: None, message }));
-                show_plan(&plan)
+                let (_, flows) = self.survey(&request.tenant, 0, flows::fates(&plan.flows)).await?;
+                api::ConfigPlan { flows, ..show_plan(&plan) }
             }
             Err(NoPlan::Documents(problems) | NoPlan::Refused(problems)) => {
                 let problems = problems.iter().map(show_problem).collect();
@@ -289,6 +289,15 @@ fn asked(
     prune: bool,
     version: Option<u64>,
 ) -> Result<Asked, Status> {
+    if documents.is_empty() == version.is_none() {
+        let text = "give either documents or a version";
+        return Err(Status::invalid_argument(text));
+    }
+    let prune = if prune { Prune::Yes } else { Prune::No };
+    Ok(Asked { tenant, sources: sources(documents)?, prune, version })
+}
+
+pub(super) fn sources(documents: Vec<api::ConfigDocument>) -> Result<Vec<Source>, Status> {
     let size: usize = documents.iter().map(|document| document.text.len()).sum();
     if documents.len() > DOCUMENTS_MAX || size > DOCUMENTS_BYTES_MAX {
         return Err(Status::invalid_argument(format!(
@@ -301,14 +310,9 @@ fn asked(
         let text = format!("a document's name has more than {DOCUMENT_NAME_LEN_MAX} bytes");
         return Err(Status::invalid_argument(text));
     }
-    if documents.is_empty() == version.is_none() {
-        let text = "give either documents or a version";
-        return Err(Status::invalid_argument(text));
-    }
     let source =
         |document: api::ConfigDocument| Source { name: document.name, text: document.text };
-    let prune = if prune { Prune::Yes } else { Prune::No };
-    Ok(Asked { tenant, sources: documents.into_iter().map(source).collect(), prune, version })
+    Ok(documents.into_iter().map(source).collect())
 }
 
 /// Tells what is asked for, so that a repeat is known.
@@ -324,7 +328,7 @@ fn fingerprint(asked: &Asked) -> u128 {
 fn snapshot(machine: &Machine, tenant: TenantId, back_to: Option<u64>) -> Snapshot {
     let latest = machine.configuration_of(tenant).next_back();
     Snapshot {
-        prompts: machine.prompts_of(tenant).map(|row| row.name.to_string()).collect(),
+        prompts: Prompts::of(machine, tenant),
         rows: machine.queue().rows(),
         version: machine.configuration_version(),
         kept: latest.is_some_and(|row| row.document.is_some()),
@@ -358,7 +362,7 @@ fn text_of(version: u64, document: Option<&Document>) -> Result<String, Status> 
     })
 }
 
-fn refused(no_plan: &NoPlan) -> Status {
+pub(super) fn refused(no_plan: &NoPlan) -> Status {
     let text = |problems: &[Problem]| {
         let lines = problems.iter().take(PROBLEMS_IN_REFUSAL).map(ToString::to_string);
         let mut lines: Vec<String> = lines.collect();

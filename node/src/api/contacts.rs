@@ -13,6 +13,7 @@ use tandem_proto::api::v1::{
     CallBackReply, CallBackRequest, Callback, Contact, ContactPlacedReply, EndContactReply,
     EndContactRequest, ExplainRequest, Explanation, ListContactsReply, ListContactsRequest,
     PlaceContactRequest, SetPriorityRequest, ShowContactRequest, TraceReply, TraceRequest,
+    Voicemail,
 };
 use tandem_routing::{
     command::{Answer, Command, Enqueue, Rejection as QueueRejection, Reply},
@@ -34,6 +35,7 @@ use super::{
     story,
     survey::{Cursor, Found, Look, PAGE_BYTES_MAX, PAGE_ROWS_MAX, Page, Seen},
     tenancy::{no_contact, refused},
+    visits::Visited,
 };
 use crate::{
     cluster::{consensus::Core, status::traces},
@@ -44,24 +46,26 @@ use crate::{
 const LIMIT: usize = 1_000;
 
 impl Api {
-    /// A contact, live or ended, with the time from its admission to its end or to now.
+    /// A contact, live or ended, with the time from its admission to its end or to now; `None` for an id without one.
     async fn subject(
         &self,
         tenant: &str,
         consistency: i32,
         id: ContactId,
-    ) -> Result<(AsOf, Subject, (ClusterTime, ClusterTime)), Status> {
+    ) -> Result<(AsOf, Option<(Subject, (ClusterTime, ClusterTime))>), Status> {
         let row = |view: View<'_>| Ok((live(view, id)?.cloned(), view.now));
         let (as_of, (row, now)) = self.look(tenant, consistency, row).await?;
         let (until, subject) = match row {
             Some(row) => (now, Subject::Live(Box::new(row))),
             None => {
-                let ended = find_ended(&*self.core()?, id).await?.ok_or_else(|| no_contact(id))?;
+                let Some(ended) = find_ended(&*self.core()?, id).await? else {
+                    return Ok((as_of, None));
+                };
                 (ended.ended, Subject::Ended(Box::new(ended)))
             }
         };
         let time = (subject.contact().admitted, until);
-        Ok((as_of, subject, time))
+        Ok((as_of, Some((subject, time))))
     }
 }
 
@@ -94,23 +98,25 @@ impl Contacts for Api {
     ) -> Result<Response<Contact>, Status> {
         let asked = Self::admit(request)?;
         let id = contact_id(&asked.id)?;
-        let (_, live) = self
-            .look(&asked.tenant, asked.consistency, |view| {
-                Ok(live(view, id)?.map(|row| view.contact(row)))
-            })
-            .await?;
-        if let Some(live) = live {
-            return Ok(Response::new(live));
-        }
-        let ended = find_ended(&*self.core()?, id).await?.ok_or_else(|| no_contact(id))?;
-        // The history does not change: how fresh the rest is does not matter.
-        let (_, contact) = self
-            .look(&asked.tenant, 0, |view| {
-                view.own_contact(&ended.contact)?;
-                Ok(view.ended(&ended))
-            })
-            .await?;
-        Ok(Response::new(contact))
+        let (_, subject) = self.subject(&asked.tenant, asked.consistency, id).await?;
+        let visit = self.visit(&asked.tenant, id).await?;
+        let shown = |view: View<'_>| match &subject {
+            Some((subject, _)) => {
+                view.own_contact(subject.contact())?;
+                Ok(Contact { visit: visit.as_ref().map(Visited::shown), ..subject.shown(view) })
+            }
+            None => visit.as_ref().map(Visited::as_contact).ok_or_else(|| no_contact(id)),
+        };
+        Ok(Response::new(self.look(&asked.tenant, 0, shown).await?.1))
+    }
+
+    async fn get_voicemail(
+        &self,
+        request: Request<ShowContactRequest>,
+    ) -> Result<Response<Voicemail>, Status> {
+        let asked = Self::admit(request)?;
+        let id = contact_id(&asked.id)?;
+        self.voicemail(&asked.tenant, asked.consistency, id).await.map(Response::new)
     }
 
     async fn explain(
@@ -124,9 +130,24 @@ impl Contacts for Api {
             0 => explain::LIMIT,
             limit => limit.min(explain::LIMIT_MAX),
         };
-        let (as_of, subject, time) = self.subject(&asked.tenant, asked.consistency, id).await?;
-        let explanation = explain::explanation(subject, only, limit);
-        let (_, explanation) = self.survey(&asked.tenant, 0, explanation).await?;
+        let (as_of, subject) = self.subject(&asked.tenant, asked.consistency, id).await?;
+        let visit = self.visit(&asked.tenant, id).await?;
+        let (mut explanation, mut time) = match subject {
+            Some((subject, time)) => {
+                let explanation = explain::explanation(subject, only, limit);
+                (self.survey(&asked.tenant, 0, explanation).await?.1, time)
+            }
+            None => {
+                let visit = visit.as_ref().ok_or_else(|| no_contact(id))?;
+                (Explanation { contact: Some(visit.as_contact()), ..<_>::default() }, visit.time())
+            }
+        };
+        if let Some(visit) = visit {
+            // A flow comes before the contact, and a rating after it.
+            time = (time.0.min(visit.time().0), time.1.max(visit.time().1));
+            explanation.contact.get_or_insert_default().visit = Some(visit.shown());
+            explanation.trail = self.trail(&asked.tenant, visit).await?;
+        }
         let story = story::of(&*self.core()?, id, time).await?;
         Ok(Response::new(Explanation {
             as_of: Some(as_of),
@@ -139,7 +160,8 @@ impl Contacts for Api {
     async fn trace(&self, request: Request<TraceRequest>) -> Result<Response<TraceReply>, Status> {
         let asked = Self::admit(request)?;
         let id = contact_id(&asked.id)?;
-        let (as_of, subject, time) = self.subject(&asked.tenant, asked.consistency, id).await?;
+        let (as_of, subject) = self.subject(&asked.tenant, asked.consistency, id).await?;
+        let (subject, time) = subject.ok_or_else(|| no_contact(id))?;
         let shown = |view: View<'_>| {
             view.own_contact(subject.contact())?;
             let contact = subject.shown(view);
@@ -413,21 +435,28 @@ pub(super) fn live(view: View<'_>, id: ContactId) -> Result<Option<&Row>, Status
 
 /// Looks a contact up in the history.
 pub(super) async fn find_ended(core: &Core, id: ContactId) -> Result<Option<EndedContact>, Status> {
+    Ok(history_row(core, history_key, id).await?.and_then(|value| EndedContact::read(&value)))
+}
+
+/// A row of the history that is keyed by a contact's id.
+pub(super) async fn history_row(
+    core: &Core,
+    key_of: fn(GroupId, ContactId) -> Vec<u8>,
+    id: ContactId,
+) -> Result<Option<Vec<u8>>, Status> {
     let broken =
         |error: tandem_raft_store::StoreError| Status::unavailable(format!("the history: {error}"));
     core.store.settle_history().await.map_err(broken)?;
-    let key = history_key(id.group, id);
+    let key = key_of(id.group, id);
     // Keys are in the order of ordinals: the row is the first behind its predecessor.
-    let before = id.ordinal.0.checked_sub(1);
-    let before =
-        before.map(|before| history_key(id.group, ContactId { ordinal: Ordinal(before), ..id }));
-    let store = core.store.clone();
-    let page = tokio::task::spawn_blocking(move || store.history_page(before.as_deref(), 1))
+    let Some(before) = id.ordinal.0.checked_sub(1) else { return Ok(None) };
+    let before = key_of(id.group, ContactId { ordinal: Ordinal(before), ..id });
+    let (store, behind) = (core.store.clone(), [&key[..], &[0]].concat());
+    let page = tokio::task::spawn_blocking(move || store.history_between(&before, &behind, 1))
         .await
         .map_err(|error| Status::internal(error.to_string()))?
         .map_err(broken)?;
-    let row = page.into_iter().find(|(found, _)| *found == key);
-    Ok(row.and_then(|(_, value)| EndedContact::read(&value)))
+    Ok(page.into_iter().find(|(found, _)| *found == key).map(|(_, value)| value))
 }
 
 /// Reads `contact_<group>_<ordinal>`.

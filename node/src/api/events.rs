@@ -29,6 +29,7 @@ use super::{
     Api,
     contacts::{contact_id, find_ended},
     name, records,
+    story::feed_end,
     tenancy::refused,
 };
 use crate::{cluster::consensus::Core, rpc::events_server::Events};
@@ -318,8 +319,9 @@ impl Watch {
         };
         self.core.store.settle_history().await.map_err(broken)?;
         let (store, after) = (self.core.store.clone(), self.reader.after());
+        let end = feed_end(GROUP);
         let reading =
-            tokio::task::spawn_blocking(move || store.history_page(Some(&after), PAGE_ROWS));
+            tokio::task::spawn_blocking(move || store.history_between(&after, &end, PAGE_ROWS));
         let rows = reading
             .await
             .map_err(|error| Ended::by(Status::internal(error.to_string())))?

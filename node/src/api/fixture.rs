@@ -1,14 +1,20 @@
 //! A machine for tests of what the API reads.
 
 use tandem_cluster::{
-    command::{AdmitNode, Batch, Command, Envelope, Outcome, RegisterNode, Reply, decode_outcome},
-    ids::{BootId, ClusterId, DiskId, Epoch, GroupId, NodeId, TenantId},
-    leg::Endpoint,
+    command::{
+        AdmitCall, AdmitNode, Batch, Command, Envelope, Outcome, RegisterNode, Reply,
+        decode_outcome,
+    },
+    ids::{BootId, ClusterId, DiskId, Epoch, GroupId, LegEpoch, LegId, NodeId, TenantId},
+    leg::{
+        Codec, DialogRecord, DialogStage, End, Endpoint, Hops, MediaDirection, MediaRecord,
+        SdpOrigin, StreamOrigin, Transport,
+    },
     machine::{MACHINE_VERSION, Machine},
 };
 use tandem_routing::{
     command::Command as QueueCommand,
-    name::Name,
+    name::{CallerNumber, Name},
     time::{ClusterTime, Millis},
 };
 
@@ -24,12 +30,14 @@ pub(super) struct Log {
     index: u64,
     pub(super) time: u64,
     sender: (Epoch, u64),
+    next_leg: LegId,
 }
 
 impl Log {
     pub(super) fn new() -> Self {
         let machine = Machine::new(GroupId(0));
-        let mut log = Self { machine, index: 0, time: 0, sender: (Epoch(0), 0) };
+        let (sender, next_leg) = ((Epoch(0), 0), LegId::default());
+        let mut log = Self { machine, index: 0, time: 0, sender, next_leg };
         let (cluster, machine_version) = (ClusterId(9), MACHINE_VERSION);
         log.apply(Command::Initialise { cluster, machine_version }).expect("a cluster");
         let endpoint = || Endpoint { address: "127.0.0.1".to_owned(), port: 7_100 };
@@ -54,10 +62,11 @@ impl Log {
             relay: None,
             leg_ids: 100,
         };
-        let Ok(Reply::Registered { epoch, .. }) = log.apply(Command::RegisterNode(register)) else {
+        let Ok(Reply::Registered { epoch, first_leg }) = log.apply(Command::RegisterNode(register))
+        else {
             unreachable!("the node registers")
         };
-        log.sender = (epoch, 1);
+        (log.sender, log.next_leg) = ((epoch, 1), first_leg);
         log
     }
 
@@ -89,6 +98,58 @@ impl Log {
         let shown = format!("{command:?}");
         let outcome = self.apply(Command::Queue(command));
         assert!(outcome.is_ok(), "{shown}: {outcome:?}");
+    }
+
+    /// A caller with a leg.
+    pub(super) fn call(&mut self, number: &str) -> LegId {
+        let leg = self.next_leg;
+        self.next_leg.ordinal = leg.ordinal.next();
+        let dialog = DialogRecord {
+            initiator: End::Peer,
+            stage: DialogStage::Confirmed,
+            hops: Hops::Plain,
+            call_id: leg.to_string(),
+            local_uri: format!("sip:{number}@tandem"),
+            local_tag: "ours".into(),
+            remote_uri: "sip:caller@carrier".into(),
+            remote_tag: "theirs".into(),
+            remote_target: "sip:caller@192.0.2.9".into(),
+            route_set: Vec::new(),
+            transport: Transport::Udp,
+            peer_address: "192.0.2.9:5060".into(),
+            local_cseq_reserved: 100,
+            remote_cseq: Some(1),
+            sdp_origin: SdpOrigin {
+                username: "-".into(),
+                session_id: 7,
+                address: "192.0.2.1".into(),
+            },
+            sdp_version_reserved: 100,
+            session_timer: None,
+        };
+        let media = MediaRecord {
+            relay: name("r1"),
+            local: Endpoint { address: "192.0.2.1".into(), port: 20_000 },
+            remote: None,
+            codec: Codec::Pcma,
+            payload_type: 8,
+            dtmf_payload_type: Some(101),
+            direction: MediaDirection::SendReceive,
+            origin: StreamOrigin {
+                ssrc: 5,
+                first_sequence: 1,
+                first_timestamp: 2,
+                takeovers: 0,
+                taken_over: ClusterTime(0),
+                told_by: LegEpoch(1),
+                began: ClusterTime(0),
+            },
+        };
+        let (called, caller, ingress) =
+            (name(number), CallerNumber::new("+442079460089"), name("lon"));
+        let call = AdmitCall { leg, called, caller, ingress, dialog, media };
+        self.apply(Command::AdmitCall(Box::new(call))).expect("admitted");
+        leg
     }
 
     pub(super) fn tenant(&self, tenant: &str) -> TenantId {

@@ -16,6 +16,10 @@ mod events;
 mod explain;
 #[cfg(test)]
 mod fixture;
+mod flow_statistics;
+#[cfg(test)]
+mod flow_tests;
+mod flows;
 mod foresight;
 #[cfg(test)]
 mod long_lists;
@@ -26,6 +30,7 @@ pub(crate) mod quorum;
 pub(crate) mod read;
 mod rebalance;
 mod records;
+mod rehearsal;
 mod retire;
 mod secrets;
 mod settings;
@@ -39,6 +44,7 @@ mod tenants;
 #[cfg(test)]
 mod tenants_apart;
 mod trunks;
+mod visits;
 pub(crate) mod wire;
 
 pub(crate) use callers::entry;

@@ -17,7 +17,7 @@ use super::{
 };
 
 /// The name of each kind.
-pub(super) const KINDS: [&str; 32] = [
+pub(super) const KINDS: [&str; 36] = [
     "contact-entered",
     "contact-overflowed",
     "contact-moved",
@@ -50,6 +50,10 @@ pub(super) const KINDS: [&str; 32] = [
     "consultation-answered",
     "consultation-joined",
     "consultation-ended",
+    "flow-entered",
+    "flow-left",
+    "contact-rated",
+    "announcement",
 ];
 
 /// The events of a stored row.

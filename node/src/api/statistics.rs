@@ -17,7 +17,7 @@ use tandem_routing::{
 use tonic::{Request, Response, Status};
 
 use super::{
-    Api, name,
+    Api, flow_statistics, name,
     read::View,
     survey::{Cursor, Look, Page},
     tenancy::refused,
@@ -39,6 +39,17 @@ pub(super) enum Span {
     Between { from_ms: u64, before_ms: u64 },
 }
 
+impl Span {
+    pub(super) fn asked(from_utc_ms: u64, to_utc_ms: u64, last: u32) -> Self {
+        match (from_utc_ms, to_utc_ms, last) {
+            (0, 0, 0) => Self::Last(LAST),
+            (0, 0, last) => Self::Last(last),
+            (from_ms, 0, _) => Self::Between { from_ms, before_ms: u64::MAX },
+            (from_ms, before_ms, _) => Self::Between { from_ms, before_ms },
+        }
+    }
+}
+
 #[tonic::async_trait]
 impl Statistics for Api {
     async fn intervals(
@@ -50,12 +61,7 @@ impl Statistics for Api {
             if text.is_empty() { Ok(None) } else { name(field, text).map(Some) }
         };
         let (queue, agent) = (only("queue", &asked.queue)?, only("agent", &asked.agent)?);
-        let span = match (asked.from_utc_ms, asked.to_utc_ms, asked.last) {
-            (0, 0, 0) => Span::Last(LAST),
-            (0, 0, last) => Span::Last(last),
-            (from_ms, 0, _) => Span::Between { from_ms, before_ms: u64::MAX },
-            (from_ms, before_ms, _) => Span::Between { from_ms, before_ms },
-        };
+        let span = Span::asked(asked.from_utc_ms, asked.to_utc_ms, asked.last);
         let page = Page::asked(asked.page_size, &asked.page_token, |at| at.parse().ok())?;
         let (as_of, found) = if asked.agents || agent.is_some() {
             self.survey(&asked.tenant, asked.consistency, of_agents(agent, span, page)).await?
@@ -65,12 +71,32 @@ impl Statistics for Api {
         let interval_ms = INTERVAL_MS;
         Ok(Response::new(api::IntervalsReply { as_of: Some(as_of), interval_ms, ..found }))
     }
+
+    async fn steps(
+        &self,
+        request: Request<api::SumsRequest>,
+    ) -> Result<Response<api::StepSumsReply>, Status> {
+        let asked = Self::admit(request)?;
+        let sums = flow_statistics::steps(&asked);
+        let (as_of, steps) = self.survey(&asked.tenant, asked.consistency, sums).await?;
+        Ok(Response::new(api::StepSumsReply { as_of: Some(as_of), steps }))
+    }
+
+    async fn ratings(
+        &self,
+        request: Request<api::SumsRequest>,
+    ) -> Result<Response<api::RatingSumsReply>, Status> {
+        let asked = Self::admit(request)?;
+        let sums = flow_statistics::ratings(&asked);
+        let (as_of, found) = self.survey(&asked.tenant, asked.consistency, sums).await?;
+        Ok(Response::new(api::RatingSumsReply { as_of: Some(as_of), ..found }))
+    }
 }
 
 impl View<'_> {
     /// The quarter of an hour in which an interval began; 0 while nobody has said what time it is. The cluster's time stands
     /// still while all nodes are down, so that intervals of before seem to have begun later: they keep their quarter.
-    fn began_utc(&self, start: ClusterTime) -> u64 {
+    pub(super) fn began_utc(&self, start: ClusterTime) -> u64 {
         let Some(wall) = self.machine.queue().counters().wall else { return 0 };
         let utc = (wall.utc.0 + start.0).saturating_sub(wall.at.0);
         // The cluster was founded in the middle of the first one.
@@ -95,7 +121,7 @@ impl View<'_> {
     }
 
     /// The first moment at which an interval that is asked for may have begun.
-    fn first(&self, span: Span) -> Result<ClusterTime, Status> {
+    pub(super) fn first(&self, span: Span) -> Result<ClusterTime, Status> {
         let state = self.machine.queue();
         let first = match span {
             Span::Last(last) => {

@@ -31,6 +31,11 @@ pub(super) struct Story {
     pub(super) is_cut: bool,
 }
 
+/// A key behind all events. Voicemails follow, which no reader of events should load.
+pub(super) fn feed_end(group: GroupId) -> Vec<u8> {
+    feed_key(group, u64::MAX, u32::MAX)
+}
+
 /// Tells what happened to a contact in its time.
 pub(super) async fn of(
     core: &Core,
@@ -44,7 +49,8 @@ pub(super) async fn of(
     let applied = core.store.read(|_, applied| applied.map_or(0, |applied| applied.index));
     let store = core.store.clone();
     let search = move || {
-        let page = |index, rows| store.history_page(Some(&feed_key(GROUP, index, 0)), rows);
+        let end = feed_end(GROUP);
+        let page = |index, rows| store.history_between(&feed_key(GROUP, index, 0), &end, rows);
         // Entries and times rise together: the first entry of its time is found by halves.
         let (mut before, mut from) = (0, applied + 1);
         while before + 1 < from {
@@ -61,7 +67,7 @@ pub(super) async fn of(
         let (began, id) = (Instant::now(), contact.to_string());
         let (mut story, mut after) = (Story::default(), feed_key(GROUP, before, 0));
         loop {
-            let rows = store.history_page(Some(&after), PAGE_ROWS)?;
+            let rows = store.history_between(&after, &end, PAGE_ROWS)?;
             let Some((last, _)) = rows.last() else { return Ok(story) };
             after.clone_from(last);
             for (key, value) in &rows {

@@ -1,5 +1,7 @@
 //! `tandem contact`.
 
+use std::path::PathBuf;
+
 use clap::{Args, Subcommand, ValueEnum};
 use tandem_proto::api::v1::{
     AddContactRequest, AnswerContactReply, AnswerContactRequest, CallBackRequest, Callback,
@@ -10,8 +12,9 @@ use tandem_proto::api::v1::{
 use super::{
     CliError, Connection, Reading,
     connect::{Session, block_on},
-    conversation,
+    conversation, flow,
     output::{self, duration, or_dash},
+    voicemail,
 };
 use crate::rpc::contacts_client::ContactsClient;
 
@@ -47,6 +50,17 @@ enum Command {
     Show {
         /// Its id.
         id: String,
+        #[command(flatten)]
+        reading: Reading,
+    },
+    /// Save the message that a caller left, also of an ended contact (preview).
+    #[command(after_help = "Example:\n  tandem contact voicemail contact_0_123 --to message.wav")]
+    Voicemail {
+        /// Its id.
+        id: String,
+        /// The WAV file, which only you can read. It replaces a file of this name.
+        #[arg(long, value_name = "FILE")]
+        to: PathBuf,
         #[command(flatten)]
         reading: Reading,
     },
@@ -207,6 +221,9 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     })
                     .await?;
                 output::print(form, &reply, show)
+            }
+            Command::Voicemail { id, to, reading } => {
+                voicemail::save(&session, form, id, &to, reading).await
             }
             Command::Priority { id, priority } => {
                 let request = SetPriorityRequest {
@@ -377,6 +394,7 @@ fn show(contact: &Contact) -> String {
     ];
     let rows = facts
         .into_iter()
+        .chain(contact.visit.iter().flat_map(flow::facts))
         .filter(|(_, value)| !value.is_empty())
         .map(|(fact, value)| [fact.to_owned(), value]);
     let mut text = output::table(["", ""], rows);

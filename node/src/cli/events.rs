@@ -340,7 +340,7 @@ pub(super) fn line(event: &Event) -> String {
         0 => format!("+{}", duration(event.cluster_time_ms)),
         utc => clock(utc),
     };
-    format!("{time:<20} {:>9}  {:<19} {}", event.index, event.kind, details(event))
+    format!("{time:<20} {:>9}  {:<21} {}", event.index, event.kind, details(event))
         .trim_end()
         .to_owned()
 }
@@ -352,6 +352,8 @@ pub(super) fn details(event: &Event) -> String {
         words.extend((!text.is_empty()).then(|| text.clone()));
     }
     for (what, to) in [
+        ("flow", &event.flow),
+        ("step", &event.step),
         ("to", &event.to_agent),
         (if event.to_agent.is_empty() { "to" } else { "for" }, &event.to_queue),
         ("to", &event.to_site),
@@ -360,7 +362,8 @@ pub(super) fn details(event: &Event) -> String {
         words.extend((!to.is_empty()).then(|| format!("{what} {to}")));
     }
     words.extend((!event.reason.is_empty()).then(|| format!("({})", event.reason)));
-    for (what, text) in [("from", &event.caller), (&event.thing[..], &event.name)] {
+    let thing = if event.kind == "announcement" { "with prompt" } else { &event.thing };
+    for (what, text) in [("from", &event.caller), (thing, &event.name)] {
         words.extend((!text.is_empty()).then(|| format!("{what} {text}")));
     }
     for (what, queues) in [("serves", &event.queues), ("leaves", &event.left_queues)] {
@@ -375,6 +378,7 @@ pub(super) fn details(event: &Event) -> String {
         words.extend((ms > 0).then(|| format!("{what} {}", duration(ms))));
     }
     words.extend((event.place > 0).then(|| format!("place {}", event.place)));
+    words.extend((event.rating > 0).then(|| format!("rating {}", event.rating)));
     words.extend((event.plan > 0).then(|| format!("plan {}", event.plan)));
     words.join(" ")
 }
@@ -388,6 +392,19 @@ fn clock(utc_ms: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    // Goal: the kinds of call flows say what they are about, and the longest kind keeps to its column.
+    #[test]
+    fn flows_and_ratings_are_told() {
+        let of = |kind: &str| Event { kind: kind.to_owned(), ..Event::default() };
+        let (flow, step, reason) = ("main".into(), "menu".into(), "queued".into());
+        let left = Event { flow, step, reason, lasted_ms: 7_000, ..of("flow-left") };
+        assert_eq!(details(&left), "flow main step menu (queued) after 7s");
+        let on = Event { to: "on".into(), name: "storm".into(), ..of("announcement") };
+        assert_eq!(details(&on), "now on with prompt storm");
+        let column = |kind| line(&Event { rating: 4, ..of(kind) }).find("rating 4").expect(kind);
+        assert_eq!(column("contact-rated"), column("consultation-answered"));
+    }
 
     // Goal: moments are written as people read them, over leap years and ends of months.
     #[test]

@@ -1,12 +1,12 @@
 //! `tandem explain`.
 
 use clap::Args;
-use tandem_proto::api::v1::{Contact, Decision, ExplainRequest, Explanation};
+use tandem_proto::api::v1::{Contact, Decision, ExplainRequest, Explanation, TrailMark};
 
 use super::{
     CliError, Connection, Reading,
     connect::{Session, block_on},
-    events,
+    events, flow,
     output::{self, duration, or_dash},
 };
 use crate::rpc::contacts_client::ContactsClient;
@@ -51,7 +51,10 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
 fn text(reply: &Explanation) -> String {
     let contact = reply.contact.clone().unwrap_or_default();
     let mut lines = vec![standing(&contact, Some(reply.ahead))];
-    lines.push(asks(&contact));
+    let has_queued = !is_before_queue(&contact);
+    lines.extend(has_queued.then(|| asks(&contact)));
+    let facts = contact.visit.iter().flat_map(flow::facts).filter(|(_, it)| !it.is_empty());
+    lines.extend(facts.map(|(fact, value)| format!("{fact}: {value}")));
     if let Some(decision) = &reply.decision {
         lines.extend(chosen(decision));
     }
@@ -64,6 +67,12 @@ fn text(reply: &Explanation) -> String {
             failed.how
         ));
     }
+    if !reply.trail.is_empty() {
+        lines.push("\nwhat the caller heard and pressed:".to_owned());
+        let seconds = |ms: u64| format!("{}.{}s", ms / 1_000, ms / 100 % 10);
+        let line = |mark: &TrailMark| format!("  {:>7}  {}", seconds(mark.at_ms), flow::line(mark));
+        lines.extend(reply.trail.iter().map(line));
+    }
     if !reply.story.is_empty() {
         lines.push("\nwhat happened:".to_owned());
         lines.extend(reply.story.iter().map(|event| format!("  {}", events::line(event))));
@@ -74,7 +83,7 @@ fn text(reply: &Explanation) -> String {
     let rows = reply.agents.iter().map(|agent| {
         [agent.name.clone(), agent.site.clone(), agent.why.clone(), or_dash(&agent.detail)]
     });
-    if reply.agents.is_empty() && contact.end_reason.is_empty() {
+    if reply.agents.is_empty() && contact.end_reason.is_empty() && has_queued {
         lines.push(format!("no agent serves {}", contact.queue));
     }
     let mut text = lines.join("\n");
@@ -87,10 +96,18 @@ fn text(reply: &Explanation) -> String {
     text
 }
 
+fn is_before_queue(contact: &Contact) -> bool {
+    contact.state == "in-flow" || contact.end_reason == "ended-in-flow"
+}
+
 /// Where a contact stands, in one sentence.
 pub(super) fn standing(contact: &Contact, ahead: Option<u64>) -> String {
     let waited = duration(contact.waited_ms);
     match contact.state.as_str() {
+        "in-flow" => format!("{} has called {}, and is in no queue", contact.id, contact.called),
+        _ if is_before_queue(contact) => {
+            format!("{} is over; it called {}, and entered no queue", contact.id, contact.called)
+        }
         "queued" | "unconfirmed" => format!(
             "{} is {} in {} and has waited for {waited}{}{}",
             contact.id,

@@ -6,6 +6,7 @@
 
 mod agent;
 mod agent_sheet;
+mod announcement;
 mod calendar;
 mod caller_files;
 mod callers;
@@ -18,6 +19,8 @@ mod conversation;
 mod draining;
 mod events;
 mod explain;
+mod flow;
+mod flow_stats;
 mod foresight;
 mod joining;
 mod members;
@@ -39,6 +42,7 @@ mod tenant;
 mod top;
 mod trace;
 mod trunk;
+mod voicemail;
 
 use std::path::PathBuf;
 
@@ -81,6 +85,10 @@ enum Command {
     Site(site::Arguments),
     /// Queues, and the numbers that lead to them.
     Queue(queue::Arguments),
+    /// Call flows: see who is in them, and play one as text (preview).
+    Flow(flow::Arguments),
+    /// The announcement that every caller hears (preview).
+    Announcement(announcement::Arguments),
     /// Opening hours that queues go by.
     Calendar(calendar::Arguments),
     /// Lists of callers: who is refused, let in, or goes first.
@@ -120,7 +128,7 @@ enum Command {
     Config(config::Arguments),
     /// What was counted of queues, sites and agents, by quarters of an hour: service level, waits, handling.
     #[command(
-        after_help = "Examples:\n  tandem stats\n  tandem stats --queue sales --last 96 --output json\n  tandem stats --agent amy --last 32\n  tandem stats --agents"
+        after_help = "Examples:\n  tandem stats\n  tandem stats --queue sales --last 96 --output json\n  tandem stats --agent amy --last 32\n  tandem stats --agents\n  tandem stats flows --from today\n  tandem stats ratings --queue sales"
     )]
     Stats(stats::Arguments),
     /// What happens in the queue, event by event: follow it, take it up again, or write Asterisk's queue_log.
@@ -241,6 +249,8 @@ pub fn run(arguments: Arguments) -> u8 {
         Command::Cluster(arguments) => cluster::run(arguments),
         Command::Site(arguments) => site::run(arguments),
         Command::Queue(arguments) => queue::run(arguments),
+        Command::Flow(arguments) => flow::run(arguments),
+        Command::Announcement(arguments) => announcement::run(arguments),
         Command::Calendar(arguments) => calendar::run(arguments),
         Command::Callers(arguments) => callers::run(arguments),
         Command::Prompt(arguments) => prompt::run(arguments),

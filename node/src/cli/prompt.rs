@@ -166,6 +166,11 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     }
 }
 
+/// Stores one file as a prompt for any language.
+pub(super) async fn put_as(session: &Session, file: PathBuf, name: &str) -> Result<(), CliError> {
+    put(session, read_all(&[file], name.parse().ok())?, "").await.map(drop)
+}
+
 /// A file that has become a prompt.
 struct Decoded {
     file: PathBuf,

@@ -24,9 +24,10 @@ pub(super) fn lines(event: &Event) -> Vec<Line> {
             let left = log.leaves(queue, &event.reason);
             vec![left, log.enters(&event.to_queue, event.came_as_to)]
         }
+        "contact-left" if event.reason == "exit-key" => vec![log.exits_with_key("flow")],
         "contact-left" => vec![log.leaves(queue, &event.reason)],
         // They left the line by a key, and come into it again for a moment when they are there.
-        "callback-promised" => vec![log.exits_with_key()],
+        "callback-promised" => vec![log.exits_with_key("callback")],
         "caller-reached" => vec![log.enters(queue, 1)],
         "caller-returned" => vec![log.enters(queue, event.place)],
         "contact-connected" => {
@@ -142,10 +143,11 @@ impl Log<'_> {
         self.of_call(queue, "NONE", name, &data)
     }
 
-    fn exits_with_key(&self) -> Line {
+    /// What the key is for stands for the key.
+    fn exits_with_key(&self, purpose: &str) -> Line {
         let event = self.event;
         let data = [
-            "callback".to_owned(),
+            purpose.to_owned(),
             event.place.to_string(),
             event.came_as.to_string(),
             seconds(event.in_queue_ms),
@@ -253,6 +255,7 @@ mod tests {
             (with("contact-left", "waited-too-long"), &["C|sales|NONE|EXITWITHTIMEOUT|2|5|12"]),
             (with("contact-left", "unstaffed"), &["C|sales|NONE|EXITEMPTY|2|5|12"]),
             (with("contact-left", "operator"), &["C|sales|NONE|WITHDRAW|2|5|12|operator"]),
+            (with("contact-left", "exit-key"), &["C|sales|NONE|EXITWITHKEY|flow|2|5|12"]),
             (event("callback-promised"), &["C|sales|NONE|EXITWITHKEY|callback|2|5|12"]),
             (event("caller-reached"), &["C|sales|NONE|ENTERQUEUE||+44201|1"]),
             (event("caller-returned"), &["C|sales|NONE|ENTERQUEUE||+44201|2"]),

@@ -3,13 +3,14 @@
 use clap::Args;
 use jiff::{Timestamp, ZonedDateTime, civil};
 use tandem_proto::api::v1::{
-    AgentInterval, IntervalsReply, IntervalsRequest, QueueInterval, SiteInterval,
+    AgentInterval, IntervalsReply, IntervalsRequest, QueueInterval, SiteInterval, SumsRequest,
 };
 use tandem_routing::limits::INTERVAL_MS;
 
 use super::{
     CliError, Connection, Reading,
     connect::{Session, block_on},
+    flow_stats::{self, Subject},
     output::{self, duration, or_dash},
 };
 use crate::rpc::statistics_client::StatisticsClient;
@@ -17,7 +18,7 @@ use crate::rpc::statistics_client::StatisticsClient;
 /// Quarters of an hour that are asked for at a time; of all agents one.
 const PAGE_INTERVALS: u32 = 8;
 /// A quarter of an hour of as many agents as there may be.
-const PAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
+pub(super) const PAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 #[derive(Debug, Args)]
 #[command(
@@ -25,6 +26,12 @@ const PAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
                         --csv > yesterday.csv\n  tandem stats --agents --from '2026-12-24 08:00'"
 )]
 pub(super) struct Arguments {
+    /// Sums over all of the time, in place of the quarters of queues, sites and agents (preview).
+    #[arg(value_enum, conflicts_with_all = ["agents", "sites"])]
+    subject: Option<Subject>,
+    /// Only this flow, with `flows`.
+    #[arg(long, requires = "subject", conflicts_with_all = ["queue", "agent"])]
+    flow: Option<String>,
     /// Only this queue, and no sites.
     #[arg(long, default_value = "")]
     queue: String,
@@ -85,7 +92,7 @@ fn moment(text: &str) -> Result<(Timestamp, Timestamp), String> {
     })
 }
 
-fn from(text: &str) -> Result<Timestamp, String> {
+pub(super) fn from(text: &str) -> Result<Timestamp, String> {
     moment(text).map(|(begin, _)| begin)
 }
 
@@ -109,6 +116,20 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         output::say(
             "note: figures are kept by quarters of an hour, and these begin with the first one after --from",
         );
+    }
+    if let Some(subject) = arguments.subject {
+        let request = SumsRequest {
+            consistency: arguments.reading.consistency.into(),
+            tenant: session.tenant(),
+            last: arguments.last,
+            from_utc_ms: utc_ms(arguments.from),
+            to_utc_ms: utc_ms(arguments.to),
+            flow: arguments.flow.unwrap_or_default(),
+            queue: arguments.queue,
+            agent: arguments.agent,
+        };
+        let form = (!arguments.csv).then_some(form);
+        return block_on(flow_stats::run(&session, subject, &request, form));
     }
     block_on(async {
         let mut request = IntervalsRequest {

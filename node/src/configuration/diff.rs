@@ -12,6 +12,7 @@ use tandem_routing::{
     rules::{Overflow, Target},
     settings::{
         AgentEntry, Entry, IfMissing, Kind, QueueEntry, SettingsSpec, Value, Values, agent,
+        flow::{STEP, STEP_NAME},
         queue::EXIT_KEYS,
     },
     time::UtcMillis,
@@ -127,9 +128,48 @@ fn fields_of<T: Entry>(before: &T, after: &T) -> Vec<FieldChange> {
     let (old, new) = (shown(before), shown(after));
     let mut changes = Vec::new();
     for key in T::KIND.settings().iter().map(exported_key) {
-        compare(key, old.get(key), new.get(key), &mut changes);
+        if T::KIND == Kind::Flow && key == STEP.key {
+            compare_steps(old.get(key), new.get(key), &mut changes);
+        } else {
+            compare(key, old.get(key), new.get(key), &mut changes);
+        }
     }
     changes
+}
+
+/// A flow's steps by their names, and their order if that changes: it says where a step without `next` leads.
+fn compare_steps(
+    before: Option<&toml::Value>,
+    after: Option<&toml::Value>,
+    changes: &mut Vec<FieldChange>,
+) {
+    let steps = |list: Option<&toml::Value>| -> Vec<(String, String)> {
+        let tables = list.and_then(toml::Value::as_array).into_iter().flatten();
+        let named = |step: &toml::Value| {
+            let mut step = step.as_table()?.clone();
+            let name = step.remove(STEP_NAME.key)?.as_str()?.to_owned();
+            Some((name, toml::Value::Table(step).to_string()))
+        };
+        tables.filter_map(named).collect()
+    };
+    let (old, new) = (steps(before), steps(after));
+    let find = |all: &[(String, String)], name: &str| {
+        all.iter().find(|(it, _)| it == name).map(|(_, step)| step.clone())
+    };
+    let gone = old.iter().filter(|(name, _)| find(&new, name).is_none());
+    for (name, _) in new.iter().chain(gone) {
+        let (key, before, after) = (format!("step.{name}"), find(&old, name), find(&new, name));
+        changes.extend((before != after).then_some(FieldChange { key, before, after }));
+    }
+    let order = |all: &[(String, String)]| {
+        Some(all.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(", "))
+    };
+    let (key, before, after) = ("order".to_owned(), order(&old), order(&new));
+    changes.extend((!old.is_empty() && before != after).then_some(FieldChange {
+        key,
+        before,
+        after,
+    }));
 }
 
 fn compare(

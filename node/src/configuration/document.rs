@@ -6,7 +6,7 @@ use tandem_routing::{
     name::Name,
     settings::{
         AgentEntry, CalendarEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry, QueueEntry,
-        SiteEntry, TenantEntry, TrunkEntry, normal,
+        SiteEntry, TenantEntry, TrunkEntry, flow::STEP, normal,
     },
 };
 use toml::de::{DeTable, DeValue};
@@ -61,6 +61,8 @@ pub(super) struct Placed<T> {
     pub(super) at: At,
     /// Of its keys.
     pub(super) keys: BTreeMap<String, At>,
+    /// Of its steps.
+    pub(super) steps: Vec<At>,
     /// What it speaks of.
     pub(super) references: Vec<Reference>,
 }
@@ -205,7 +207,9 @@ fn read_row<T: Entry>(
     if T::KIND == Kind::Flow && reader.problems.len() == problems {
         flows::check(name.as_str(), &entry.values(), value, reader);
     }
-    entries.insert(name, Placed { entry, at, keys, references });
+    let steps = value.get_ref().get(STEP.key).and_then(|steps| steps.get_ref().as_array());
+    let steps = steps.iter().flat_map(|steps| steps.iter()).map(|it| reader.start(it)).collect();
+    entries.insert(name, Placed { entry, at, keys, steps, references });
 }
 
 impl Said {

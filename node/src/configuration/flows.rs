@@ -1,8 +1,9 @@
 //! Call flows in documents: each flaw of a flow, and each missing prompt, at its line.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
-use tandem_flow::{check::Flaw, first_set};
+use tandem_cluster::{ids::TenantId, machine::Machine};
+use tandem_flow::{check::Flaw, first_set, speech::Language};
 use tandem_routing::settings::{
     Values,
     flow::{self, STEP},
@@ -12,6 +13,36 @@ use super::{
     document::Said,
     reader::{Reader, Toml},
 };
+
+/// The languages in which a tenant has stored each prompt; `None` stands for any.
+#[derive(Debug, Clone, Default)]
+pub struct Prompts(pub(crate) BTreeMap<String, Vec<Option<Language>>>);
+
+impl Prompts {
+    #[must_use]
+    pub fn of(machine: &Machine, tenant: TenantId) -> Self {
+        let mut all = Self::default();
+        for row in machine.prompts_of(tenant) {
+            all.0.entry(row.name.to_string()).or_default().push(row.language.clone());
+        }
+        all
+    }
+
+    fn has(&self, name: &str) -> bool {
+        self.0.contains_key(name) || first_set::named(name).next().is_some()
+    }
+
+    /// True when a caller of this language would hear the prompt in another.
+    pub(crate) fn lacks(&self, language: &Language, name: &str) -> bool {
+        let fits = |it: &Language| it == language || it.as_str() == language.primary();
+        let mut stored = self.0.get(name).into_iter().flatten();
+        // "For German, press 2" is in German for everybody.
+        let is_for_all = first_set::named(name).count() == 1;
+        !stored.any(|it| it.as_ref().is_none_or(fits))
+            && first_set::sound(language, name).is_none()
+            && !is_for_all
+    }
+}
 
 /// Notes what is wrong with a flow whose single values were read without a problem.
 pub(super) fn check(name: &str, values: &Values, toml: &Toml<'_>, reader: &mut Reader<'_>) {
@@ -34,10 +65,8 @@ fn place_of<'a>(flaw: &Flaw, flow: &'a Toml<'a>) -> &'a Toml<'a> {
 
 impl Said {
     /// Notes the prompts that documents name, and that neither the tenant nor the first set has.
-    pub(super) fn check_prompts(&mut self, stored: &BTreeSet<String>) {
-        let is_there =
-            |name: &str| stored.contains(name) || first_set::named(name).next().is_some();
-        for (name, at) in self.prompts.iter().filter(|(name, _)| !is_there(name)) {
+    pub(super) fn check_prompts(&mut self, prompts: &Prompts) {
+        for (name, at) in self.prompts.iter().filter(|(name, _)| !prompts.has(name)) {
             let text = format!(
                 "no site has the prompt {name}: add it first with `tandem prompt put {name}.wav`, or take one of \
                  `tandem prompt list`"

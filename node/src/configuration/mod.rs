@@ -13,6 +13,7 @@ mod current;
 mod diff;
 mod document;
 mod export;
+mod flow_warnings;
 mod flows;
 mod form;
 pub(crate) mod notation;
@@ -37,6 +38,7 @@ use tandem_cluster::{
     },
     ids::{GroupId, TenantId},
 };
+use tandem_flow::graph::Flow;
 use tandem_routing::{
     command::{Command, Rejection},
     limits::SITE_WEIGHT_MAX,
@@ -47,6 +49,7 @@ use tandem_routing::{
 };
 
 pub use diff::{Action, FieldChange};
+pub use flows::Prompts;
 pub(crate) use pack::UNPACKED_BYTES_MAX;
 pub use source::{Place, Problem, Source};
 
@@ -78,6 +81,8 @@ pub struct Plan {
     pub places: Vec<Option<Place>>,
     /// What that does to those who wait.
     pub impact: Impact,
+    /// The flows that change, as they will be. One that goes has no steps.
+    pub flows: BTreeMap<String, Flow>,
     /// Skills that are named for the first time: perhaps a spelling mistake.
     pub new_skills: BTreeSet<Name>,
     /// What people should know beforehand.
@@ -113,18 +118,30 @@ pub enum NoPlan {
 }
 
 /// Plans what documents ask for on a state; changes nothing. `now` is what time it is for people: opening
-/// hours are compiled from then on. `prompts` are the names of the tenant's own.
+/// hours are compiled from then on.
 ///
 /// # Errors
 /// Everything that must be corrected, each with its place.
 pub fn plan(
     state: &State,
-    prompts: &BTreeSet<String>,
+    prompts: &Prompts,
     tenant: TenantId,
     sources: &[Source],
     prune: Prune,
     now: UtcMillis,
 ) -> Result<Plan, NoPlan> {
+    plan_and_try(state, prompts, tenant, sources, prune, now).map(|(plan, _)| plan)
+}
+
+/// The same, with the state that the plan leads to.
+pub(crate) fn plan_and_try(
+    state: &State,
+    prompts: &Prompts,
+    tenant: TenantId,
+    sources: &[Source],
+    prune: Prune,
+    now: UtcMillis,
+) -> Result<(Plan, State), NoPlan> {
     let current = Whole::of(state, tenant);
     let texts = Texts::of(sources);
     let mut said = document::read(&texts);
@@ -151,7 +168,14 @@ pub fn plan(
     let after = Whole::of(&found.after, tenant);
     debug_assert_eq!(after, target, "the commands lead to what was asked for");
     let of_step = |step: &Step| said.at(step.kind, &step.name);
+    let flows =
+        differences.iter().filter(|one| one.kind == Kind::Flow && one.action != Action::Add);
+    let flow_after = |one: &Difference| {
+        let flow = found.after.flow_named(tenant, one.name.as_str());
+        (one.name.to_string(), flow.map(|flow| Flow::clone(flow)).unwrap_or_default())
+    };
     let mut plan = Plan {
+        flows: flows.map(flow_after).collect(),
         summary: summary(&differences),
         places: steps.iter().map(|step| texts.place(of_step(step)?)).collect(),
         commands,
@@ -166,6 +190,8 @@ pub fn plan(
     plan.warnings.extend(warnings::empty_lists(&said, &texts, &differences, &target, |list| {
         state.has_list(tenant, list)
     }));
+    let planned = flow_warnings::Planned { state: &found.after, tenant, target: &target, prompts };
+    plan.warnings.extend(planned.warnings(&said, &texts, &differences));
     plan.warnings.extend(abroad::warnings(&said, &texts, not_yet));
     let stranding = warnings::stranding(&found.after, tenant, &state.consequences(&found.after));
     plan.warnings.extend(stranding.into_iter().map(|message| Problem { place: None, message }));
@@ -177,7 +203,7 @@ pub fn plan(
         fields: difference.fields,
     };
     plan.changes = differences.into_iter().map(change).collect();
-    Ok(plan)
+    Ok((plan, found.after))
 }
 
 /// The whole configuration of a tenant as one document; sites, tenants and trunks with the one that every cluster has.

@@ -6,7 +6,7 @@ use tandem_routing::settings::{EXTRAS_SINCE, Kind, Need, Options, Preset, Settin
 
 const HEAD: &str = "# Settings
 
-Every setting of tenants, sites, calendars, queues, numbers, agents, trunks and phones. [Files](operating/configuration-as-files.md) and the API use the key, with times in milliseconds.
+Every setting of tenants, sites, calendars, queues, numbers, agents, trunks, phones and flows. [Files](operating/configuration-as-files.md) and the API use the key, with times in milliseconds.
 [`put`, `set` and spreadsheets](operating/queues-and-agents.md) use the option, with times in seconds. A key with a dot is a field of the table above it.
 \"Since\" names the machine version that a setting needs. Generated from `crates/routing/src/settings`: `UPDATE=1 cargo test -p tandem-node reference`.
 ";
@@ -28,6 +28,7 @@ fn values(shape: &Shape) -> String {
         Shape::Record(_) => "table".to_owned(),
         Shape::List(of @ Shape::OneOf(_), ..) => format!("[{}]", values(of)),
         Shape::List(of, _, max) => format!("[{}] ×{max}", values(of)),
+        Shape::Map(Shape::OneOf(["0", .., "#"]), of, _) => format!("{{key={}}}", values(of)),
         Shape::Map(Shape::OneOf(["0", ..]), of, _) => format!("{{digit={}}}", values(of)),
         Shape::Map(Shape::OneOf(_), of, _) => format!("{{channel={}}}", values(of)),
         Shape::Map(keys, of, max) => format!("{{{}={}}} ×{max}", values(keys), values(of)),

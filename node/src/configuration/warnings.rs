@@ -166,10 +166,6 @@ fn unmet(
     target: &Whole,
     warnings: &mut Vec<Problem>,
 ) {
-    let has = |skill: &Name, level: u8| {
-        let level_of = |agent: &AgentEntry| agent.spec.skills.get(skill).copied();
-        target.agents.values().filter_map(level_of).any(|known| known >= level)
-    };
     for one in differences {
         let mut asked = BTreeSet::new();
         match one.kind {
@@ -192,19 +188,31 @@ fn unmet(
             | Kind::Phone
             | Kind::Flow => {}
         }
-        for (skill, level) in asked.into_iter().filter(|(skill, level)| !has(skill, *level)) {
+        for lack in lacking(target, asked) {
             let at = said.at_key(one.kind, &one.name, "requirement");
             let at = at.or_else(|| said.at(one.kind, &one.name));
             let (kind, name) = (one.kind.word(), &one.name);
-            let level = if level > 1 { format!(" at level {level}") } else { String::new() };
-            let message = format!("{kind} {name} asks for {skill}{level}, which no agent has");
+            let message = format!("{kind} {name} {lack}");
             warnings.push(Problem { place: at.and_then(|at| texts.place(at)), message });
         }
     }
 }
 
+/// "asks for …" of each skill that no agent has at its level.
+pub(super) fn lacking(target: &Whole, asked: BTreeSet<(&Name, u8)>) -> Vec<String> {
+    let has = |skill: &Name, level: u8| {
+        let level_of = |agent: &AgentEntry| agent.spec.skills.get(skill).copied();
+        target.agents.values().filter_map(level_of).any(|known| known >= level)
+    };
+    let words = |(skill, level)| {
+        let level = if level > 1 { format!(" at level {level}") } else { String::new() };
+        format!("asks for {skill}{level}, which no agent has")
+    };
+    asked.into_iter().filter(|(skill, level)| !has(skill, *level)).map(words).collect()
+}
+
 /// Skills that somebody must have to meet a requirement, with their levels.
-fn skills<'a>(requirement: &'a NamedRequirement, asked: &mut BTreeSet<(&'a Name, u8)>) {
+pub(super) fn skills<'a>(requirement: &'a NamedRequirement, asked: &mut BTreeSet<(&'a Name, u8)>) {
     match requirement {
         Requirement::Skill { skill, level_min } => {
             asked.insert((skill, *level_min));

@@ -368,6 +368,12 @@ async fn history_moves_beside_snapshots() {
     receiver.handle.history_remove(vec![], cut).await.expect("a healthy disk");
     assert_eq!(receiver.handle.history_page(None, 1_000).expect("readable"), all[40..]);
     assert_eq!(receiver.handle.scrub(Pace::Full).expect("whole").history_rows, 60);
+    let between = |after, before| receiver.handle.history_between(after, before, 1_000);
+    assert_eq!(between(&all[50].0, &all[60].0).expect("readable"), all[51..60]);
+    assert_eq!(between(&all[60].0, &all[50].0).expect("readable"), []);
+    let large: Vec<_> = (1..=4).map(|key| (vec![0xff, key], vec![key; 600_000])).collect();
+    receiver.handle.history_import(large.clone()).await.expect("a healthy disk");
+    assert!(between(&[0xff], &[0xff, 9]).expect("readable") == large[..2], "a page of 1 MiB");
 }
 
 // Goal: a backup is a checked copy of the running store, and does not start as the node that it was

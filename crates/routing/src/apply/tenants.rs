@@ -167,11 +167,10 @@ impl State {
     }
 
     /// Applies a number's caller lists: returns the caller's priority, or refuses them.
-    pub(super) fn priority_of(
-        &self,
-        number: &Number,
-        caller: &CallerNumber,
-    ) -> Result<u8, Rejection> {
+    ///
+    /// # Errors
+    /// The number's lists refuse the caller.
+    pub fn priority_of(&self, number: &Number, caller: &CallerNumber) -> Result<u8, Rejection> {
         let mut priority = number.priority;
         for (list, rule) in number.lists.iter() {
             let listed = self.is_listed(number.tenant, list, caller);

@@ -12,7 +12,7 @@ use tandem_proto::api::v1::ConfigDocument;
 use crate::{api::DOCUMENTS_BYTES_MAX, cli::CliError};
 
 /// Reads what is named, in that order; folders give their files by names.
-pub(super) fn read(paths: &[PathBuf]) -> Result<Vec<ConfigDocument>, CliError> {
+pub(in crate::cli) fn read(paths: &[PathBuf]) -> Result<Vec<ConfigDocument>, CliError> {
     let mut documents = Vec::new();
     for path in paths {
         if path.as_os_str() == "-" {

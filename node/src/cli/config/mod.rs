@@ -1,6 +1,6 @@
 //! `tandem config`.
 
-mod files;
+pub(super) mod files;
 mod show;
 
 use std::path::PathBuf;

@@ -3,7 +3,8 @@
 use std::fmt::Write;
 
 use tandem_proto::api::v1::{
-    ConfigChange, ConfigHistory, ConfigImpact, ConfigPlan, ConfigProblem, ConfigVersion,
+    ConfigChange, ConfigFlowImpact, ConfigHistory, ConfigImpact, ConfigPlan, ConfigProblem,
+    ConfigVersion,
 };
 
 use crate::cli::output::{duration, or_dash, table};
@@ -20,6 +21,9 @@ pub(super) fn plan(plan: &ConfigPlan) -> String {
     text.push_str(&changes(&plan.changes));
     text.push_str("\n\n");
     text.push_str(&plan.impact.as_ref().map(impact).unwrap_or_default());
+    if !plan.flows.is_empty() {
+        write!(text, "\ncallers in flows:\n{}", callers_in_flows(&plan.flows)).ok();
+    }
     if !plan.new_skills.is_empty() {
         write!(text, "\nnew skills: {}", plan.new_skills.join(", ")).ok();
     }
@@ -103,6 +107,21 @@ fn impact(impact: &ConfigImpact) -> String {
     let head = ["queue", "waiting", "agents", "expected wait", "nobody for", "over its length"];
     write!(text, "\n{}", table(head, rows)).ok();
     text
+}
+
+fn callers_in_flows(flows: &[ConfigFlowImpact]) -> String {
+    let rows = flows.iter().map(|row| {
+        let fate = match row.fate.as_str() {
+            "goes-on" => "go on",
+            "repeats" => "begin the changed step again",
+            "leaves" => "go to their number's queue",
+            other => other,
+        };
+        let more = if row.callers as usize > row.contacts.len() { " ..." } else { "" };
+        let who = format!("{}{more}", row.contacts.join(" "));
+        [row.flow.clone(), row.step.clone(), row.callers.to_string(), fate.to_owned(), who]
+    });
+    table(["flow", "step", "callers", "they", "who"], rows)
 }
 
 /// The versions that are kept.

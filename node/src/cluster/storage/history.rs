@@ -9,7 +9,8 @@ use std::{sync::Arc, time::Duration};
 use tandem_cluster::{
     feed::{RowHead, read_feed_key},
     history::EndedContact,
-    ids::{DiskId, GroupId, NodeId},
+    ids::{ContactId, DiskId, GroupId, NodeId},
+    visit::EndedVisit,
 };
 use tandem_proto::cluster::v1 as wire;
 use tandem_raft_store::{Row, StoreError, StoreHandle};
@@ -23,6 +24,8 @@ use crate::{
 
 /// The key of the marker row; it sorts after all groups.
 const GAP: &[u8] = b"\xff\xffgap";
+/// A key behind all rows.
+const BEHIND_ALL: &[u8] = b"\xff\xff\xff";
 /// How often a node checks for a gap.
 const CHECK_EVERY: Duration = Duration::from_secs(2);
 /// The longest pause, after several failed tries.
@@ -73,7 +76,7 @@ async fn read(
     rows: usize,
 ) -> Result<Vec<Row>, StoreError> {
     let reading = store.clone();
-    let page = move || reading.history_page((!after.is_empty()).then_some(&after[..]), rows);
+    let page = move || reading.history_between(&after, BEHIND_ALL, rows);
     match tokio::task::spawn_blocking(page).await {
         Ok(page) => page,
         // The task was cancelled with the runtime, or panicked; the store reports that itself.
@@ -119,6 +122,7 @@ pub(crate) async fn page(
 fn happened(key: &[u8], value: &[u8]) -> Option<ClusterTime> {
     match read_feed_key(GROUP, key) {
         Some(_) => RowHead::read(value).map(|head| head.time),
+        None if *key >= *EndedVisit::key(GROUP, ContactId::default()) => EndedVisit::time_of(value),
         None => EndedContact::read(value).map(|contact| contact.ended),
     }
 }

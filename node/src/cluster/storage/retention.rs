@@ -10,6 +10,7 @@ use tandem_cluster::{
     history::EndedContact,
     ids::{ContactId, GroupId, Ordinal},
     machine::history_key,
+    visit::EndedVisit,
 };
 use tandem_raft_store::{Row, StoreError, StoreHandle};
 use tandem_routing::time::{ClusterTime, Millis};
@@ -27,16 +28,28 @@ const CHECK_EVERY: Duration = Duration::from_secs(30);
 /// The log's only group.
 const GROUP: GroupId = GroupId(0);
 
+/// Rows of the history that are keyed by a contact's id.
+struct Ended {
+    key: fn(GroupId, ContactId) -> Vec<u8>,
+    time_of: fn(&[u8]) -> Option<ClusterTime>,
+}
+
+const CONTACTS: Ended =
+    Ended { key: history_key, time_of: |value| EndedContact::read(value).map(|row| row.ended) };
+/// They hold typed digits and voicemails.
+const VISITS: Ended = Ended { key: EndedVisit::key, time_of: EndedVisit::time_of };
+
 /// Drops what is too old, for as long as the store works.
 pub(crate) async fn keep(store: StoreHandle<Replica>, kept_for: Duration) {
     let kept_for = Millis(u64::try_from(kept_for.as_millis()).unwrap_or(u64::MAX));
     let mut checks = tokio::time::interval(CHECK_EVERY);
-    let mut place = None;
+    let (mut contact, mut visit) = (None, None);
     loop {
         checks.tick().await;
         let done = async {
             drop_events(&store, kept_for).await?;
-            drop_contacts(&store, kept_for, &mut place).await
+            drop_ended(&store, &CONTACTS, kept_for, &mut contact).await?;
+            drop_ended(&store, &VISITS, kept_for, &mut visit).await
         };
         if let Err(error) = done.await {
             tracing::debug!(%error, "old history cannot be deleted now");
@@ -62,31 +75,32 @@ async fn drop_events(store: &StoreHandle<Replica>, kept_for: Millis) -> Result<(
     Ok(())
 }
 
-/// Deletes old ended contacts, and with them callers' numbers, which must not be kept for ever. Continues after `place`
+/// Deletes old rows, and with them callers' numbers, which must not be kept for ever. Continues after `place`
 /// and starts over at the end: a long contact has an early id, and must not delay the deletion of those that ended
 /// before it.
-async fn drop_contacts(
+async fn drop_ended(
     store: &StoreHandle<Replica>,
+    rows: &Ended,
     kept_for: Millis,
     place: &mut Option<Vec<u8>>,
 ) -> Result<(), StoreError> {
     let now = store.read(|replica, _| replica.0.now());
     let id = |ordinal| ContactId { group: GROUP, ordinal: Ordinal(ordinal) };
-    let (first, end) = (history_key(GROUP, id(0)), history_key(GROUP, id(u64::MAX)));
+    let (first, end) = ((rows.key)(GROUP, id(0)), (rows.key)(GROUP, id(u64::MAX)));
     for _ in 0..PAGES_PER_CHECK {
         let (reader, from) = (store.clone(), place.as_ref().unwrap_or(&first).clone());
-        let reading =
-            tokio::task::spawn_blocking(move || reader.history_page(Some(&from), ENDED_PER_PAGE));
+        let end = end.clone();
+        let reading = tokio::task::spawn_blocking(move || {
+            reader.history_between(&from, &end, ENDED_PER_PAGE)
+        });
         // The store reports its own panics.
         let Ok(page) = reading.await else { return Ok(()) };
-        let mut page = page?;
-        page.retain(|(key, _)| *key < end);
-        let ended = |value: &[u8]| EndedContact::read(value).map(|row| row.ended);
+        let page = page?;
         let Some((last, _)) = page.last() else {
             *place = None;
             return Ok(());
         };
-        for (from, to) in runs_of_old(&page, |at| now.since(at) >= kept_for, ended) {
+        for (from, to) in runs_of_old(&page, |at| now.since(at) >= kept_for, rows.time_of) {
             store.history_remove(from.to_vec(), [to, &[0]].concat()).await?;
         }
         *place = Some(last.clone());

@@ -34,6 +34,11 @@ const RANGES: &[(&str, &str, u64, u64)] = &[
     ("[[queue]]\nname='sales'\noverflow=[{away=true,length=", "}]", 1, 100_000),
     ("[[queue]]\nname='sales'\noverflow=[{away=true,waited_ms=", "}]", 1, 86_400_000),
     ("[[queue]]\nname='sales'\noverflow=[{away=true,expected_wait_ms=", "}]", 1, 86_400_000),
+    ("[[queue]]\nname='sales'\nannounce_every_ms=", "", 5_000, 3_600_000),
+    ("[[flow]]\nname='f'\nstep=[{name='s',transfer='8000',timeout_ms=", "}]", 500, 60_000),
+    ("[[flow]]\nname='f'\nstep=[{name='s',collect='welcome',digits_min=", "}]", 1, 32),
+    ("[[flow]]\nname='f'\nstep=[{name='s',collect='welcome',digits_max=", "}]", 1, 32),
+    ("[[flow]]\nname='f'\nstep=[{name='s',set.priority=", "}]", 0, 10),
     ("[[number]]\nnumber='8000'\nqueue='sales'\npriority=", "", 0, 10),
     (
         "[[number]]\nnumber='8000'\nqueue='sales'\nprefer={agent='amy',patience_ms=",

@@ -14,8 +14,8 @@ use tandem_routing::{
         NamedQueueRules, Overflow, OwnRequirement, Step, Target, Trigger, Urgency,
     },
     settings::{
-        self, AgentEntry, CalendarEntry, Change, Edit, Entry, Kind, NumberEntry, PhoneEntry,
-        QueueEntry, Setting, Shape, SiteEntry, Syntax, TenantEntry, TrunkEntry, Values,
+        self, AgentEntry, CalendarEntry, Change, Edit, Entry, FlowEntry, Kind, NumberEntry,
+        PhoneEntry, QueueEntry, Setting, Shape, SiteEntry, Syntax, TenantEntry, TrunkEntry, Values,
     },
     state::State,
     strategy::Strategy as Asked,
@@ -35,6 +35,7 @@ use crate::configuration::{
 const SITES: &[&str] = &["lon", "2.4"];
 const CALENDARS: &[&str] = &["office", "24.7"];
 const QUEUES: &[&str] = &["sales", "a.b", "+4", "-", "away"];
+const FLOWS: &[&str] = &["main", "1.5"];
 const AGENTS: &[&str] = &["amy", "true", "x_1.y", "7"];
 const SKILLS: &[&str] = &["french", "german.at", "5", "site"];
 
@@ -88,6 +89,9 @@ fn value(shape: &Shape) -> BoxedStrategy<settings::Value> {
         Shape::OneOf(words) => word(words),
         Shape::Flag => Just(settings::Value::Flag(true)).boxed(),
         Shape::Name(Some(Kind::Site)) => word(SITES),
+        Shape::Name(Some(Kind::Flow)) => word(FLOWS),
+        Shape::Written(Syntax::Prompt) => word(&["welcome", "number-1", "busy"]),
+        Shape::Written(Syntax::Language) => word(&["de", "pt-br"]),
         Shape::Name(None) => word(SKILLS),
         // So few that agents take each other's.
         Shape::Written(Syntax::Digits) => word(&["1", "01", "1001"]),
@@ -300,6 +304,50 @@ prop_compose! {
     }
 }
 
+/// A step without its name. Every way leads to the step `end`.
+fn step() -> impl Strategy<Value = Values> {
+    let steps = proptest::sample::select(vec![
+        "say = ['welcome', 'welcome'], next = 'end'",
+        "menu = ['welcome'], keys = { 1 = 'end', '#' = 'end' }, timeout_ms = 900, otherwise = 'end'",
+        "collect = ['enter-number'], digits_min = 2, digits_max = 4",
+        "hours = '24.7', otherwise = 'end'",
+        "list = 'a.b', otherwise = 'end'",
+        "set = { language = 'de', skill = 'french', priority = 3, attributes = { 'x.y' = 'ä \"b\"' } }",
+        "ask = 'https://crm.example.net/a?b=c', answers = { gold = 'end' }",
+        "queue = 'a.b'",
+        "transfer = '+4420'",
+        "voicemail = 'sales', greeting = ['closed']",
+        "announce = 'record'",
+    ]);
+    steps.prop_map(|step| {
+        let read = api_text::read(&settings::flow::STEP, &format!("[{{ {step} }}]")).expect(step);
+        read.as_list().and_then(|steps| steps[0].as_table()).expect("a step").clone()
+    })
+}
+
+/// A flow of those steps whose queues and calendars are there.
+fn flow(
+    called: &str,
+    mut steps: Vec<Values>,
+    queues: &BTreeSet<Name>,
+    calendars: &BTreeMap<Name, CalendarEntry>,
+) -> (Name, FlowEntry) {
+    steps.retain(|step| {
+        let named = |key: &str| step.get(key).and_then(settings::Value::as_text).map(name);
+        named("queue").or_else(|| named("voicemail")).is_none_or(|it| queues.contains(&it))
+            && named("hours").is_none_or(|it| calendars.contains_key(&it))
+    });
+    for (at, step) in steps.iter_mut().enumerate() {
+        step.insert("name".to_owned(), at.to_string().as_str().into());
+    }
+    let end =
+        settings::Value::table([("name", "end".into()), ("hang_up", settings::Value::Flag(true))]);
+    let steps = steps.into_iter().map(settings::Value::Table).chain([end]).collect();
+    let values = [("name", called.into()), ("step", settings::Value::List(steps))];
+    let values = values.map(|(key, value)| (key.to_owned(), value)).into();
+    (name(called), FlowEntry::checked(&values).expect("a flow"))
+}
+
 fn named<T: Clone + std::fmt::Debug>(
     names: &'static [&'static str],
     value: impl Strategy<Value = T>,
@@ -319,6 +367,7 @@ prop_compose! {
         mut numbers in named(&["8000", "+4420", "x"], number()),
         trunks in named(&["carrier", "1.2"], extras(Kind::Trunk)),
         phones in named(&["desk", "amy", "7"], extras(Kind::Phone)),
+        steps in proptest::collection::vec(proptest::collection::vec(step(), 0..4), FLOWS.len()),
     ) -> Whole {
         let site = |(site, ((weight, contacts_max), region)): (&&str, ((u16, Option<u32>), Name))| {
             let (region, weight) = (Some(region), Some(weight));
@@ -364,7 +413,9 @@ prop_compose! {
         let trunks = trunks.filter(|(_, trunk)| settings::trunk::check(&trunk.extras).is_ok()).collect();
         let phones = phones.into_iter().filter(|(name, extras)| extras.contains_key("site") && !known.contains(name));
         let phones = phones.map(|(name, extras)| (name.clone(), PhoneEntry { name, extras })).collect();
-        Whole { tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows: BTreeMap::new() }
+        let flow = |(name, steps): (&&str, Vec<Values>)| flow(name, steps, &there, &calendars);
+        let flows = FLOWS.iter().zip(steps).map(flow).collect();
+        Whole { tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows }
     }
 }
 
@@ -500,6 +551,7 @@ proptest! {
         expected.agents.extend(second.agents);
         expected.trunks.extend(second.trunks);
         expected.phones.extend(second.phones);
+        expected.flows.extend(second.flows);
         prop_assert_eq!(Whole::of(&state, TENANT), expected);
     }
 

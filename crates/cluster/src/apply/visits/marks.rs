@@ -1,11 +1,7 @@
 //! Notes what happens to a caller: in their trail, in the statistics and in the feed.
 
 use tandem_flow::trail::Mark;
-use tandem_routing::{
-    limits::{INTERVAL_MS, INTERVALS_KEPT_MS},
-    table::Row,
-    time::ClusterTime,
-};
+use tandem_routing::{limits::INTERVALS_KEPT_MS, table::Row};
 
 use crate::{
     feed::{FlowExit, Record, What},
@@ -70,7 +66,7 @@ impl Machine {
         count: impl Fn(&mut Counts),
     ) {
         let now = self.now().0;
-        let key = (ClusterTime(now - now % INTERVAL_MS), tenant, subject);
+        let key = (self.queue.interval(), tenant, subject);
         if self.visit_intervals.update(&key, |row| count(&mut row.counts)).is_some() {
             return;
         }

@@ -14,6 +14,7 @@ use crate::{
     table::MACHINE_VERSION,
 };
 
+mod flows;
 mod telephony;
 
 const TENANT: TenantId = TenantId::DEFAULT;

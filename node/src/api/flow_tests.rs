@@ -1,0 +1,193 @@
+//! What the API says of flows and their callers.
+
+use tandem_cluster::{
+    command::{Command, LegFact},
+    ids::{ContactId, LegEpoch, LegId},
+    visit::{HeardSoFar, News, VisitReport},
+};
+use tandem_proto::api::v1::{self as api, test_flow_request::When};
+use tandem_routing::{command::Command as QueueCommand, entity::Quotas, time::UtcMillis};
+use tandem_sip::numbering::NumberPlan;
+use tonic::{Code, Status};
+
+use super::{
+    fixture::{Log, name},
+    flow_statistics, flows,
+    rehearsal::Script,
+    survey::{at_once, looks},
+    visits::Visited,
+};
+use crate::configuration::{self, Plan, Prompts, Prune, Source};
+
+/// Monday, 2026-11-23, 00:00.
+const MONDAY: u64 = 20_780 * 86_400_000;
+const HOUR: u64 = 3_600_000;
+
+const CENTER: &str = r#"
+[[calendar]]
+name = "office"
+source = "zone UTC; mon-fri 09:00-17:00"
+
+[[queue]]
+name = "support"
+greeting = "please-hold"
+announce = ["place"]
+exit_keys = { 9 = "leave" }
+
+[[queue]]
+name = "day"
+hours = "office"
+
+[[number]]
+number = "100"
+queue = "support"
+flow = "main"
+
+[[number]]
+number = "200"
+queue = "day"
+
+[[flow]]
+name = "leave"
+step = [{ name = "message", voicemail = "support" }]
+
+[[flow]]
+name = "main"
+step = [
+    { name = "menu", menu = "welcome", keys = { 1 = "account", 2 = "french", 3 = "other", 4 = "day" } },
+    { name = "account", collect = "enter-number", digits_max = 4 },
+    { name = "thanks", say = "thank-you" },
+    { name = "pin", collect = "enter-pin", secret = true },
+    { name = "crm", ask = "https://crm.example.net/", answers = { gold = "gold" } },
+    { name = "gold", set = { priority = 7, skill = "vip" }, next = "wait" },
+    { name = "french", set = { language = "fr" } },
+    { name = "wait", queue = "support" },
+    { name = "other", transfer = "200" },
+    { name = "day", queue = "day", otherwise = "wait" },
+]
+"#;
+
+fn plan(log: &Log, tenant: &str, text: &str) -> Plan {
+    let sources = [Source { name: "a.toml".to_owned(), text: text.to_owned() }];
+    let (state, tenant) = (log.machine.queue(), log.tenant(tenant));
+    configuration::plan(state, &Prompts::default(), tenant, &sources, Prune::No, UtcMillis(MONDAY))
+        .expect("a plan")
+}
+
+/// The tenant acme has [`CENTER`], and bolt has nothing.
+fn center() -> Log {
+    let mut log = Log::new();
+    for tenant in ["acme", "bolt"] {
+        log.queue(QueueCommand::PutTenant { name: name(tenant), quotas: Quotas::default() });
+    }
+    plan(&log, "acme", CENTER).commands.into_iter().for_each(|command| log.queue(command));
+    log
+}
+
+fn play(log: &Log, tenant: &str, asked: &api::TestFlowRequest) -> Result<api::FlowTest, Status> {
+    let script = Script::asked(asked, &NumberPlan::default(), UtcMillis(MONDAY + 10 * HOUR))?;
+    script.play(log.machine.queue(), log.tenant(tenant), &Prompts::default(), None)
+}
+
+fn call(number: &str, keys: &str) -> api::TestFlowRequest {
+    api::TestFlowRequest { number: number.to_owned(), keys: keys.to_owned(), ..<_>::default() }
+}
+
+fn press(log: &mut Log, leg: LegId, keys: &str) -> ContactId {
+    let contact = log.machine.legs().get(&leg).expect("a leg").contact;
+    for key in keys.chars() {
+        let heard = log.machine.visits().get(&contact).expect("a visit").heard;
+        let so_far = HeardSoFar { reports: heard.reports + 1, key: heard.key + 1, ..heard };
+        let fact = VisitReport { so_far, news: News::Key(key) };
+        log.apply(Command::LegVisits(LegFact { leg, epoch: LegEpoch(1), fact })).expect("taken");
+    }
+    contact
+}
+
+// Goal: a test ends where the keys, the hours and the answers lead, and says what was heard on the way.
+#[test]
+fn calls_are_played_as_text() {
+    let log = center();
+    let at = |when, request| api::TestFlowRequest { when: Some(when), ..request };
+    let week_before = When::AtUtcMs(MONDAY - 7 * 24 * HOUR + 10 * HOUR);
+    for (asked, end, words) in [
+        (call("100", ""), "queued support", "presses nothing|hears no-input, welcome (en)"),
+        (call("100", ",2"), "queued support", "hears please-hold (fr); fr lacks please-hold"),
+        (call("100", "29"), "voicemail support", "presses 9|step message of flow leave"),
+        (call("100", "3"), "queued day", "is transferred to 200|number 200 has no flow"),
+        (at(When::Open(false), call("100", "4")), "queued support", "day is closed|takes the way"),
+        (at(When::AtUtcMs(MONDAY + 18 * HOUR), call("200", "")), "hung-up-on ", "hears closed"),
+        (at(week_before, call("200", "")), "queued day", "hears the tune"),
+        (call("100", "11000#42#"), "queued support", "gives no answer here|takes the way"),
+    ] {
+        let played = play(&log, "acme", &asked).expect("played");
+        let told: Vec<&str> = played.trail.iter().map(|mark| mark.text.as_str()).collect();
+        assert_eq!(format!("{} {}", played.end, played.to), end, "{told:#?}");
+        assert!(told.join("|").contains(words), "{words}: {told:#?}");
+    }
+    let asked =
+        api::TestFlowRequest { answers: vec!["gold".to_owned()], ..call("100", "11000#4711#5") };
+    let played = play(&log, "acme", &asked).expect("played");
+    assert_eq!((played.priority, &played.skill[..], &played.keys_left[..]), (7, "vip", "5"));
+    assert_eq!(played.attributes, [("account".to_owned(), "1000".to_owned())].into());
+    assert!(played.trail.iter().all(|it| it.kind != "wrong-input" && !it.text.contains("4711")));
+    let code = |tenant, asked| play(&log, tenant, &asked).expect_err("refused").code();
+    assert_eq!(code("acme", call("100", "1a")), Code::InvalidArgument);
+    assert_eq!(code("bolt", call("100", "")), Code::NotFound);
+}
+
+// Goal: lists, plans, records and statistics show where real callers are and what they did; another tenant sees none of it.
+#[test]
+fn callers_in_flows_are_shown_to_their_tenant() {
+    let mut log = center();
+    let [_, typing, _, _] = ["", "1", "1", "11000"].map(|keys| {
+        let leg = log.call("100");
+        press(&mut log, leg, keys)
+    });
+    let leg = log.call("100");
+    let french = press(&mut log, leg, "72");
+    let prompt = Some(name("disruption"));
+    log.apply(Command::Announce { tenant: log.tenant("acme"), prompt }).expect("on");
+    let (acme, bolt) = (log.view("acme"), log.view("bolt"));
+
+    let (_, listed) = looks(acme, flows::flows(None));
+    let [leave, main] = &listed[..] else { unreachable!("{listed:?}") };
+    assert_eq!(
+        (leave.exit_queues.concat(), main.numbers.concat()),
+        ("support".into(), "100".into())
+    );
+    let callers: Vec<u32> = main.steps.iter().map(|step| step.callers).collect();
+    assert_eq!(callers, [1, 2, 1, 0, 0, 0, 0, 0, 0, 0]);
+    let shown = at_once(acme, flows::flows(Some(name("leave")))).expect("a flow");
+    assert_eq!(shown[0].steps[0].settings, "{ voicemail = \"support\" }");
+
+    let changed = CENTER.replace("collect = \"enter-number\", digits_max = 4", "say = \"busy\"");
+    let made = plan(&log, "acme", &changed.replace("\"thanks\"", "\"merci\""));
+    let fates = at_once(acme, flows::fates(&made.flows)).expect("fates");
+    let told: Vec<_> = fates.iter().map(|it| (&it.step[..], &it.fate[..], it.callers)).collect();
+    assert_eq!(told, [("account", "repeats", 2), ("menu", "goes-on", 1), ("thanks", "leaves", 1)]);
+    assert_eq!(fates[0].contacts[0], typing.to_string());
+
+    let record = Visited::live(acme, typing).expect("a visit").as_contact();
+    assert_eq!(
+        (&record.state[..], &record.visit.expect("its flow").step[..]),
+        ("in-flow", "account")
+    );
+    let queued = Visited::live(acme, french).expect("a visit").shown();
+    assert_eq!((&queued.language[..], &queued.step[..]), ("fr", ""));
+
+    let all = api::SumsRequest::default();
+    let (_, sums) = looks(acme, flow_statistics::steps(&all));
+    let entered: Vec<_> = sums.iter().map(|it| (&it.step[..], it.entered)).collect();
+    assert_eq!(entered, [("menu", 5), ("account", 3), ("thanks", 1), ("french", 1), ("wait", 1)]);
+    assert_eq!((sums[0].wrong_input, sums[0].keys["1"], sums[0].keys["7"]), (1, 3, 1));
+    assert_eq!(flows::announcement(acme).prompt, "disruption");
+
+    assert_eq!(at_once(bolt, flows::flows(None)).expect("a list"), []);
+    let others = at_once(bolt, flows::flows(Some(name("main"))));
+    assert_eq!(others.expect_err("not theirs").code(), Code::NotFound);
+    assert_eq!(at_once(bolt, flows::fates(&made.flows)).expect("fates"), []);
+    assert_eq!(at_once(bolt, flow_statistics::steps(&all)).expect("sums"), []);
+    assert_eq!(flows::announcement(bolt).prompt, "");
+    assert!(Visited::live(bolt, typing).is_none());
+}

@@ -1,0 +1,153 @@
+//! What people should know about the flows and queues that documents bring or change.
+
+use std::collections::BTreeSet;
+
+use tandem_flow::{
+    graph::{Action, Flow, Set},
+    speech::{Language, own},
+};
+use tandem_routing::{
+    entity::{Channel, Queue},
+    ids::TenantId,
+    name::Name,
+    requirement::NamedRequirement,
+    settings::{Kind, queue::EXIT_KEYS},
+    state::State,
+};
+
+use super::{
+    Problem, Prompts,
+    current::Whole,
+    diff::Difference,
+    document::Said,
+    source::Texts,
+    warnings::{lacking, skills},
+};
+
+/// What a plan leads to.
+pub(super) struct Planned<'a> {
+    pub(super) state: &'a State,
+    pub(super) tenant: TenantId,
+    pub(super) target: &'a Whole,
+    pub(super) prompts: &'a Prompts,
+}
+
+impl Planned<'_> {
+    pub(super) fn warnings(
+        &self,
+        said: &Said,
+        texts: &Texts<'_>,
+        differences: &[Difference],
+    ) -> Vec<Problem> {
+        let changed =
+            |kind| differences.iter().filter(move |it| it.kind == kind).map(|it| &it.name);
+        let flows: BTreeSet<&Name> = changed(Kind::Flow).collect();
+        let queues: BTreeSet<&str> = changed(Kind::Queue).map(Name::as_str).collect();
+        let mut warnings = Vec::new();
+        for (name, flow) in self.state.flows_of(self.tenant) {
+            let unreachable = flows.contains(name).then(|| flow.unreachable());
+            for (at, step) in flow.steps.iter().enumerate() {
+                let mut found = Vec::new();
+                if unreachable.as_ref().is_some_and(|all| all.contains(&at)) {
+                    found.push("nothing leads to it".to_owned());
+                }
+                let is_touched = step.action.queue().is_some_and(|it| queues.contains(it));
+                if is_touched || flows.contains(name) {
+                    found.extend(self.of_action(flow, at, &step.action));
+                }
+                let place = said.flows.get(name).and_then(|row| texts.place(*row.steps.get(at)?));
+                warnings.extend(found.into_iter().map(|text| Problem {
+                    place: place.clone(),
+                    message: format!("flow {name}, step {}: {text}", step.name),
+                }));
+            }
+        }
+        for name in changed(Kind::Queue) {
+            let Some((key, flow)) = self.queue(name.as_str()).and_then(|it| self.shared_key(it))
+            else {
+                continue;
+            };
+            let at = said.at_key(Kind::Queue, name, EXIT_KEYS.key);
+            let message = format!(
+                "queue {name}: key {key} both leads to flow {flow} and asks for a callback; give each its own"
+            );
+            warnings.push(Problem { place: at.and_then(|at| texts.place(at)), message });
+        }
+        warnings
+    }
+
+    fn queue(&self, name: &str) -> Option<&Queue> {
+        self.state.queue_named(self.tenant, &name.parse().ok()?)
+    }
+
+    /// The exit key that is the callback key too, and its flow.
+    fn shared_key(&self, queue: &Queue) -> Option<(&char, &String)> {
+        self.state.treatment(queue)?.exit_keys.get_key_value(&queue.rules.callback.key?)
+    }
+
+    fn of_action(&self, flow: &Flow, at: usize, action: &Action) -> Vec<String> {
+        match action {
+            Action::List(list)
+                if !list.parse().is_ok_and(|list| self.state.has_list(self.tenant, &list)) =>
+            {
+                vec![format!(
+                    "nobody is in list {list}, so every caller takes the way otherwise (tandem callers import)"
+                )]
+            }
+            Action::Voicemail { queue, .. } => {
+                self.queue(queue).map(|queue| self.of_messages(queue)).unwrap_or_default()
+            }
+            Action::Set(Set { language, requirement, .. }) => {
+                let wanted =
+                    requirement.as_ref().and_then(|it| it.parse::<NamedRequirement>().ok());
+                let mut asked = BTreeSet::new();
+                wanted.iter().for_each(|it| skills(it, &mut asked));
+                let mut found = lacking(self.target, asked);
+                found.extend(language.as_ref().and_then(|it| self.untranslated(flow, at, it)));
+                found
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    fn of_messages(&self, queue: &Queue) -> Vec<String> {
+        let name = &queue.name;
+        let is_served = self.state.agents().iter().any(|agent| {
+            agent.queues.contains(&queue.id) && agent.capacity.most(Channel::Task) > 0
+        });
+        let unserved = (!is_served).then(|| {
+            format!("no agent of queue {name} takes messages; give one capacity = {{ task = 1 }}")
+        });
+        let limited = (queue.wait_max.0 > 0)
+            .then(|| format!("queue {name} ends messages that have waited for its wait_max_ms"));
+        unserved.into_iter().chain(limited).collect()
+    }
+
+    /// The prompts behind a step that its language lacks.
+    fn untranslated(&self, flow: &Flow, at: usize, language: &Language) -> Option<String> {
+        let mut names = BTreeSet::new();
+        for step in flow.reached_from(at).into_iter().filter_map(|at| flow.steps.get(at)) {
+            names.extend(step.action.prompts().iter().map(String::as_str));
+            match &step.action {
+                Action::Menu { .. } | Action::Collect(_) => {
+                    names.extend([own::NO_INPUT, own::WRONG_INPUT]);
+                }
+                Action::Queue(queue) => {
+                    let treatment = self.queue(queue).and_then(|it| self.state.treatment(it));
+                    let words =
+                        treatment.into_iter().flat_map(|it| it.greeting.iter().chain(&it.messages));
+                    names.extend(words.map(String::as_str));
+                }
+                _ => {}
+            }
+        }
+        let names: Vec<&str> =
+            names.into_iter().filter(|it| self.prompts.lacks(language, it)).collect();
+        (!names.is_empty()).then(|| {
+            format!(
+                "{language} lacks {}, so another language plays (tandem prompt put FILE --language {language})",
+                names.join(", ")
+            )
+        })
+    }
+}
