@@ -1,7 +1,7 @@
 //! Runs of the simulation: many seeds, kept plans, the same trace twice, and planted bugs, each of which
 //! some judge must catch.
 
-use tandem_sim::plan::{Plan, conversations, run, shrink};
+use tandem_sim::plan::{Plan, Report, conversations, flows, run, shrink};
 
 /// Seeds that every test run plays.
 const SEEDS: u64 = 200;
@@ -34,13 +34,22 @@ fn seeds() {
 // Goal: the same while agents hold, consult and transfer; and they do get callers transferred.
 #[test]
 fn seeds_with_conversations() {
-    let transfers = play(conversations::FIRST_SEED + first_seed(), SEEDS / 2);
+    let transfers = play(conversations::FIRST_SEED + first_seed(), SEEDS / 2).transfers;
     assert!(transfers > SEEDS / 4, "{transfers} transfers");
 }
 
-/// Returns how many callers were transferred.
-fn play(first: u64, count: u64) -> u64 {
-    let mut transfers = 0;
+// Goal: the same while callers go through a flow and hear announcements; and they come to every step.
+#[test]
+fn seeds_with_flows() {
+    let steps = play(flows::FIRST_SEED + first_seed(), SEEDS / 2).steps;
+    for step in flows::step_names() {
+        assert!(steps.contains_key(&step), "nobody came to {step}: {steps:?}");
+    }
+}
+
+/// Returns the sums of transfers and steps.
+fn play(first: u64, count: u64) -> Report {
+    let mut sums = Report::default();
     for seed in first..first + count {
         let report = run(&Plan::from_seed(seed));
         let violations = report.violations.join("\n");
@@ -49,9 +58,12 @@ fn play(first: u64, count: u64) -> u64 {
             "tandem-chaos sim replay {seed}\n{violations}\n{}",
             report.state
         );
-        transfers += report.transfers;
+        sums.transfers += report.transfers;
+        for (step, count) in report.steps {
+            *sums.steps.entry(step).or_default() += count;
+        }
     }
-    transfers
+    sums
 }
 
 // Goal: a run is the same run each time, and different seeds are different runs.
@@ -71,7 +83,7 @@ fn the_same_seed_is_the_same_run() {
 #[test]
 fn runs_are_not_idle() {
     let reports: Vec<_> = (0..50).map(|seed| run(&Plan::from_seed(seed))).collect();
-    let sum = |of: fn(&tandem_sim::plan::Report) -> u64| reports.iter().map(of).sum::<u64>();
+    let sum = |of: fn(&Report) -> u64| reports.iter().map(of).sum::<u64>();
     assert!(sum(|r| r.faults) > 500);
     assert!(sum(|r| r.leaders) > 100);
     assert!(sum(|r| r.contacts) > 150);

@@ -32,6 +32,8 @@ use tandem_routing::{
     time::ClusterTime,
 };
 
+use crate::world::visits::is_visit;
+
 /// The whole state is checked behind every so many entries: it costs more than all judges together.
 const WHOLE_EVERY: u64 = 4;
 
@@ -85,7 +87,7 @@ pub struct Entry {
     pub after: Picture,
     /// What happened in the queue.
     pub events: Vec<Event>,
-    /// Rows that it appended to the history.
+    /// Contacts that it appended to the history.
     pub history: usize,
 }
 
@@ -131,7 +133,8 @@ impl Judge {
     pub fn after_entry(&mut self, machine: &Machine, applied: &Applied, index: u64) -> Vec<String> {
         let after = Picture::of(machine.queue());
         let before = std::mem::take(&mut self.before);
-        let (events, history) = (applied.events.clone(), applied.history.len());
+        let history = applied.history.iter().filter(|row| !is_visit(row)).count();
+        let events = applied.events.clone();
         let entry = Entry { before, after, events, history };
         let mut found = Vec::new();
         order::check(&entry, &mut found);

@@ -2,7 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::conversations::{Means, Wish};
+use super::{
+    conversations::{Means, Wish},
+    flows::Happening,
+};
 
 /// One thing that happens.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,6 +19,8 @@ pub enum Action {
     Hold { who: String, held: bool },
     /// One of the agents who are in a conversation holds, consults or transfers.
     Wish { which: u64, wish: Wish, by: Means },
+    /// A caller types, or something changes that call flows depend on.
+    Flow { what: Happening },
     /// An agent's phone behaves so from now on.
     Phone { who: String, manner: Manner },
     /// How somebody answers re-INVITEs from now on: a status, 200, or 0 for silence.
@@ -110,6 +115,7 @@ impl Action {
                 | Self::HangUp { .. }
                 | Self::Hold { .. }
                 | Self::Wish { .. }
+                | Self::Flow { .. }
                 | Self::Phone { .. }
                 | Self::Ready { .. }
                 | Self::Login { .. }
@@ -153,6 +159,7 @@ impl Action {
             | Self::Hold { .. }
             | Self::Phone { .. }
             | Self::Wish { .. }
+            | Self::Flow { .. }
             | Self::Reinvited { .. }
             | Self::NoQuorum
             | Self::Heal

@@ -31,6 +31,9 @@ pub struct Features {
     /// Agents have numbers and passwords, and there is an outside party.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub conversations: bool,
+    /// The number leads through a call flow, and the queue makes announcements.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub flows: bool,
 }
 
 /// How datagrams fare.

@@ -105,6 +105,7 @@ fn features(chance: &mut Chance) -> Features {
         callers: index(chance.between(2, CALLERS.len() as u64)),
         upgraded_after: None,
         conversations: false,
+        flows: false,
     }
 }
 
@@ -138,7 +139,7 @@ fn use_of(chance: &mut Chance, features: &Features) -> Action {
     }
 }
 
-fn manner(chance: &mut Chance) -> Manner {
+pub(super) fn manner(chance: &mut Chance) -> Manner {
     match chance.below(9) {
         0 => Manner::Silent,
         1 => Manner::Rings { after: chance.below(500) },
@@ -235,7 +236,7 @@ fn caller(chance: &mut Chance, features: &Features) -> String {
     pick(chance, &CALLERS[..features.callers]).to_owned()
 }
 
-fn pick<T: Copy>(chance: &mut Chance, of: &[T]) -> T {
+pub(super) fn pick<T: Copy>(chance: &mut Chance, of: &[T]) -> T {
     of[index(chance.below(of.len() as u64))]
 }
 

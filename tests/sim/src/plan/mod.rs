@@ -4,6 +4,7 @@
 pub mod action;
 pub mod conversations;
 pub mod features;
+pub mod flows;
 mod generate;
 mod perform;
 pub mod run;
@@ -49,7 +50,11 @@ impl Plan {
     #[must_use]
     pub fn from_seed(seed: u64) -> Self {
         let plan = generate::plan(seed);
-        if seed < conversations::FIRST_SEED { plan } else { conversations::add_to(plan) }
+        match seed {
+            ..conversations::FIRST_SEED => plan,
+            conversations::FIRST_SEED..flows::FIRST_SEED => conversations::add_to(plan),
+            flows::FIRST_SEED.. => flows::add_to(plan),
+        }
     }
 
     /// Reads a plan from JSON.
@@ -127,7 +132,7 @@ mod tests {
     // Goal: a plan survives being written and read; one that names strangers is refused.
     #[test]
     fn plans_are_text() {
-        for seed in 0..50 {
+        for seed in (0..50).chain(flows::FIRST_SEED..flows::FIRST_SEED + 10) {
             let plan = Plan::from_seed(seed);
             assert_eq!(Plan::from_json(&plan.to_json()).unwrap(), plan, "seed {seed}");
         }

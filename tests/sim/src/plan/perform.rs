@@ -18,7 +18,7 @@ use crate::world::{
 };
 
 /// Applications wait so long for an answer, in ms.
-const PATIENCE: u64 = 3_000;
+pub(super) const PATIENCE: u64 = 3_000;
 
 /// Does it; true when it could be done (nobody crashes what is dead already).
 pub(super) fn perform(world: &mut World, action: &Action) -> bool {
@@ -30,6 +30,7 @@ pub(super) fn perform(world: &mut World, action: &Action) -> bool {
         }
         Action::Hold { who, held } => hold(world, who, *held),
         Action::Wish { which, wish, by } => super::conversations::perform(world, *which, wish, *by),
+        Action::Flow { what } => super::flows::perform(world, what),
         Action::Phone { who, manner } => {
             let sends = world.see(who).plan.sends;
             world.ua(who).plan = PhonePlan { sends, ..phone(*manner) };
@@ -156,7 +157,7 @@ fn ask(world: &mut World, node: u64, command: QueueCommand) -> bool {
     world.ask(node, Command::Queue(command), PATIENCE).is_some()
 }
 
-fn phone(manner: Manner) -> PhonePlan {
+pub(super) fn phone(manner: Manner) -> PhonePlan {
     let plan = PhonePlan::default();
     match manner {
         Manner::Silent => PhonePlan { invited: Reaction::Silent, ..plan },

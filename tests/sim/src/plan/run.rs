@@ -1,7 +1,10 @@
 //! Plays a plan: safety phase with its faults, then `settle`'s liveness phase, then the books
 //! are compared.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::{
+    collections::BTreeMap,
+    panic::{AssertUnwindSafe, catch_unwind},
+};
 
 use serde::Serialize;
 use tandem_callcontrol::io::NoOutcome;
@@ -11,7 +14,7 @@ use tandem_routing::{
     time::Millis,
 };
 
-use super::{AGENTS, CALLERS, Features, NODES, Plan, features::Network, perform, settle};
+use super::{AGENTS, CALLERS, Features, NODES, Plan, features::Network, flows, perform, settle};
 use crate::world::{
     OnViolation, World,
     log::{TENANT, name},
@@ -38,6 +41,9 @@ pub struct Report {
     pub conversations: u64,
     /// Callers whom an agent passed on.
     pub transfers: u64,
+    /// How often callers came to each step of a flow.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub steps: BTreeMap<String, u64>,
     /// Virtual time, in ms.
     pub virtual_ms: u64,
     /// Of everything that happened, in order.
@@ -125,6 +131,7 @@ fn report(seed: u64, world: &World) -> Report {
         conversations: counts.connected,
         transfers: counts.transferred
             + counts.ended.get(&EndReason::Transferred).copied().unwrap_or(0),
+        steps: flows::steps_entered(world),
         virtual_ms: at,
         digest: trace.digest(),
         state: if violations.is_empty() { String::new() } else { world.describe() },
@@ -169,7 +176,12 @@ fn build(seed: u64, features: &Features) -> World {
         for (at, agent) in AGENTS.iter().enumerate().take(features.agents) {
             world.equip(agent, &super::conversations::number_of(at));
         }
+    }
+    if features.conversations || features.flows {
         world.allow_outside();
+    }
+    if features.flows {
+        flows::build(&mut world);
     }
     world.run(200);
     world.net = features.network.net();
@@ -185,12 +197,14 @@ fn close_books(world: &mut World, plan: &Plan) {
         .sum();
     let enqueued = world.checks.judge.counts().enqueued;
     let ended: u64 = world.checks.judge.counts().ended.values().sum();
-    if answered > enqueued {
+    let visits = world.checks.visits.ended.len() as u64;
+    if answered > enqueued + visits {
         world.wrong(format!("T1: {answered} callers were answered, {enqueued} were enqueued"));
     }
     let undisturbed = plan.features.network == Network::Clean
         && plan.features.adversary == Default::default()
         && !plan.features.conversations
+        && !plan.features.flows
         && world.trace.faults == 0;
     // Who hung up while the log took them in abandoned the queue unanswered.
     let left = world.checks.judge.counts().ended.get(&EndReason::Abandoned).copied().unwrap_or(0);

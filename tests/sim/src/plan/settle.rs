@@ -3,12 +3,13 @@
 
 use tandem_cluster::{
     binding::PhoneTarget,
-    command::{Command, PutBinding, Rejection},
+    command::{Command, DutySpec, PutBinding, Rejection},
+    ids::NodeId,
     leg::{Control, Leg, LegPhase, LegRole, Owner, Transport},
 };
 use tandem_routing::{
     command::{Command as QueueCommand, Readiness},
-    entity::{ContactState, SiteState},
+    entity::{Channel, ContactState, EndReason, SiteState},
     time::Millis,
 };
 
@@ -20,6 +21,7 @@ use crate::world::{
     log::{TENANT, name},
     net::Net,
     ua::{Plan as PhonePlan, State},
+    visits::{self, is_in_step},
 };
 
 /// Between two looks, in ms.
@@ -68,7 +70,8 @@ fn stop_faults(world: &mut World, features: &Features) {
 
 fn people(features: &Features) -> impl Iterator<Item = &'static str> + use<> {
     let (agents, callers) = (&AGENTS[..features.agents], &CALLERS[..features.callers]);
-    agents.iter().chain(callers).copied().chain(features.conversations.then_some(OUTSIDE))
+    let outside = (features.conversations || features.flows).then_some(OUTSIDE);
+    agents.iter().chain(callers).copied().chain(outside)
 }
 
 /// Runs until nothing is in the way, or says what is.
@@ -124,7 +127,9 @@ fn reopen(world: &mut World, features: &Features) -> bool {
     world.run(COMMAND_WITHIN);
     let sites: Vec<_> = world.nodes.values().map(|node| node.settings.site.clone()).collect();
     let open = |site| QueueCommand::SetSiteState { site, state: SiteState::Open };
-    sites.into_iter().all(|site| insist(world, &Command::Queue(open(site))))
+    let serves = |node| Command::SetDuty { node: NodeId(node), duty: DutySpec::Serving };
+    (!features.flows || (1..=NODES).all(|node| insist(world, &serves(node))))
+        && sites.into_iter().all(|site| insist(world, &Command::Queue(open(site))))
         && AGENTS[..features.agents].iter().all(|agent| come_back(world, agent))
 }
 
@@ -144,7 +149,7 @@ fn register(world: &mut World, agent: &str) -> bool {
     let edge = world.nodes.values().find(|node| node.udp == phone.proxy);
     let edge = edge.and_then(|node| Some((node.id, node.process.as_ref()?.epoch?)));
     let Some((node, epoch)) = edge else { return false };
-    let edge = Owner { node: tandem_cluster::ids::NodeId(node), epoch };
+    let edge = Owner { node: NodeId(node), epoch };
     let target = PhoneTarget { contact_uri, transport: Transport::Udp, source, edge };
     let put = Command::PutBinding(PutBinding {
         tenant: TENANT,
@@ -207,9 +212,13 @@ fn serve(world: &mut World, features: &Features) -> bool {
         let waiting = |world: &World| {
             let contacts = world.log.machine.queue().contacts().iter();
             let waits = contacts.filter(|row| !matches!(row.state, ContactState::Connected { .. }));
-            waits.map(|row| format!("{} waits: {:?}", row.id, row.state)).collect::<Vec<_>>()
+            let in_steps = world.log.machine.visits().iter().filter(|it| is_in_step(it));
+            let waits = waits.map(|row| format!("{} waits: {:?}", row.id, row.state));
+            waits
+                .chain(in_steps.map(|it| format!("{} is {:?}", it.contact, it.doing)))
+                .collect::<Vec<_>>()
         };
-        if !world.checks.violations.is_empty() {
+        if !hear_messages(world) || !world.checks.violations.is_empty() {
             return false;
         }
         let left = waiting(world);
@@ -220,6 +229,9 @@ fn serve(world: &mut World, features: &Features) -> bool {
             let left = left.join("; ");
             world.wrong(format!("liveness: not served within {SERVED_WITHIN} ms: {left}"));
             return false;
+        }
+        if features.flows {
+            super::flows::offer_trunks(world);
         }
         world.run(10_000);
         for agent in agents {
@@ -232,6 +244,19 @@ fn serve(world: &mut World, features: &Features) -> bool {
             }
         }
     }
+}
+
+/// Somebody deals with the voicemails that wait.
+fn hear_messages(world: &mut World) -> bool {
+    let contacts = world.log.machine.queue().contacts().iter();
+    let messages: Vec<_> =
+        contacts.filter(|it| it.channel == Channel::Task).map(|it| it.id).collect();
+    let end = |contact| Command::Queue(QueueCommand::End { contact, reason: EndReason::Abandoned });
+    messages.into_iter().all(|contact| {
+        world.ask(world.leader().unwrap_or(1), end(contact), 2_000);
+        world.run(500);
+        world.checks.violations.is_empty()
+    })
 }
 
 fn is_old(now: u64) -> impl Fn(&tandem_routing::entity::Contact) -> bool {
@@ -250,6 +275,10 @@ fn end_all(world: &mut World, features: &Features) -> bool {
     let talking = phones_in_conversation(world, features);
     for caller in &CALLERS[..features.callers] {
         world.ua(caller).hang_up();
+    }
+    if features.flows {
+        // It stands for the callers who were called back, too.
+        world.ua(OUTSIDE).hang_up();
     }
     if !await_all(world, TOLD_WITHIN, "phones hear that their caller hung up", |world| {
         let open = talking.iter().filter(|(agent, call)| {
@@ -270,7 +299,9 @@ fn end_all(world: &mut World, features: &Features) -> bool {
     for who in people(features).filter(|who| !CALLERS.contains(who)) {
         world.ua(who).hang_up();
     }
-    await_all(world, REST_WITHIN, "nothing is left over", checks::at_rest)
+    let is_at_rest = await_all(world, REST_WITHIN, "nothing is left over", checks::at_rest);
+    world.checks.violations.extend(visits::rows(&mut world.log.machine));
+    is_at_rest
 }
 
 /// Calls at agents' phones that the log knows as conversations.

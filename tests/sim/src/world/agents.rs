@@ -3,6 +3,7 @@
 use tandem_callcontrol::{credential_context, credential_secret};
 use tandem_cluster::{
     command::Command,
+    ids::LegId,
     leg::Leg,
     seal::{ClusterKey, Sealed, seal},
 };
@@ -83,16 +84,21 @@ impl World {
 
     /// Presses keys in a user agent's newest call, as RTP events. False when no relay gets them.
     pub fn press_keys(&mut self, who: &str, keys: &str) -> bool {
+        self.press_at_relay(who, keys).is_some()
+    }
+
+    /// The same; returns the relay that gets them, and the leg.
+    pub(super) fn press_at_relay(&mut self, who: &str, keys: &str) -> Option<(usize, LegId)> {
         let targets = self
             .call_that_is_up(who, |_| true)
             .and_then(|call| self.see(who).calls[call].peer_sdp.as_ref());
-        let Some(to) = targets.map(super::text::Sdp::socket) else { return false };
+        let to = targets.map(super::text::Sdp::socket)?;
         let found = self
             .relays
             .iter_mut()
             .enumerate()
             .find_map(|(at, relay)| Some((at, relay.press(self.now, to, keys)?)));
-        found.map(|(relay, leg)| self.report_kept(relay, leg)).is_some()
+        found.inspect(|(relay, leg)| self.report_kept(*relay, *leg))
     }
 
     /// The same by INFO, one after the other.

@@ -17,7 +17,7 @@ use tandem_routing::{
 
 use super::{
     World,
-    log::{TENANT, binding, name},
+    log::{CLUSTER_EPOCH_MS, TENANT, binding, name},
     net::Net,
     relays::Session,
 };
@@ -221,6 +221,14 @@ impl World {
         }
         for contact in self.log.machine.queue().contacts().iter() {
             text.push_str(&format!("log: {} {:?}\n", contact.id, contact.state));
+        }
+        for visit in self.log.machine.visits().iter() {
+            let (id, leg, doing, until) = (visit.contact, visit.leg, &visit.doing, visit.until);
+            text.push_str(&format!("log: {id} {leg} {doing:?} until {until:?} {:?}\n", visit.walk));
+            for (after, mark) in &visit.trail {
+                let at = (visit.began + *after).0.saturating_sub(CLUSTER_EPOCH_MS);
+                text.push_str(&format!("  {at} {mark}\n"));
+            }
         }
         text.push_str(&format!("leader {:?}, entry {}\n", self.leader(), self.log.index));
         for row in self.log.machine.nodes().iter() {

@@ -13,6 +13,7 @@
 //! | tables of call control are bounded by what is open | [`at_rest`] |
 //! | the audio of who talks points at each other | [`talks`] |
 //! | nobody is alone or with the wrong person after a transfer (S3) | [`conversations`] |
+//! | call flows lose nobody and no key, and end in time (F1) | [`visits`] |
 //! | all is released when all is over | [`at_rest`] |
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,6 +36,7 @@ use super::{
     relays::Relay,
     relays::StreamUse,
     text::Msg,
+    visits::{self, Visits},
 };
 
 /// What is remembered to judge by.
@@ -42,6 +44,8 @@ use super::{
 pub struct Checks {
     /// The judges of the log.
     pub judge: Judge,
+    /// The judges of call flows.
+    pub visits: Visits,
     /// What broke, in the words of its check.
     pub violations: Vec<String>,
     /// Until when each life may originate.
@@ -241,7 +245,9 @@ pub fn after_offers(world: &mut World, events: &[Event]) {
             continue;
         }
         let mut callers = world.log.machine.legs_of(*contact);
-        let caller = callers.find(|leg| leg.role == LegRole::Caller);
+        // One that ends belongs to a caller who will be called back.
+        let stays = |leg: &Leg| !matches!(leg.phase, LegPhase::Ending { .. });
+        let caller = callers.find(|leg| leg.role == LegRole::Caller && stays(leg));
         if let Some(leg) = caller.filter(|leg| leg.control != Control::Held) {
             wrong.push(format!("ghost: {contact} is offered while {} is in doubt", leg.id));
         }
@@ -318,7 +324,8 @@ fn bridged(world: &World, leg: &Leg, other: &Leg) -> Result<(), String> {
     match &session.spec.source {
         Source::Peers(peers) if matches!(&peers[..], [peer] if peer.leg == other.id && peer.relay == theirs.relay) =>
             {}
-        Source::Music if leg.role == LegRole::Caller && !hears(theirs.direction) => {}
+        Source::Music | Source::Play(_)
+            if leg.role == LegRole::Caller && !hears(theirs.direction) => {}
         source => return Err(format!("{id}: the source is {source:?}, not {}", other.id)),
     }
     if session.spec.epoch != leg.epoch || session.at != media.local {
@@ -363,6 +370,7 @@ pub fn at_rest(world: &World) -> Vec<String> {
     let contacts = machine.queue().contacts().iter();
     left.extend(contacts.map(|contact| format!("{} is in the queue", contact.id)));
     left.extend(machine.conversations().iter().map(|row| format!("{row:?} is in the log")));
+    left.extend(visits::left_over(machine));
     for (id, node) in &world.nodes {
         let Some(process) = &node.process else { continue };
         let load = process.control.load();

@@ -145,7 +145,9 @@ fn alone(machine: &Machine, id: ContactId, call: &Parties<'_>) -> Option<&'stati
     let rings = call.thirds.iter().any(|leg| leg.phase == LegPhase::Inviting)
         || matches!(stage, Some(Stage::Returning(_)));
     let row = machine.conversations().get(&id).and_then(|row| row.third());
+    let is_in_step = machine.visits().get(&id).is_some_and(super::visits::is_in_step);
     match call.caller {
+        Some(_) if is_in_step && call.thirds.is_empty() => None,
         None if !call.thirds.is_empty() || call.second_call.is_some() => Some("a third party"),
         Some(_) if is_transferred && call.thirds.is_empty() => Some("the caller"),
         Some(caller) if talks && call.agent.is_none() && !rings => {

@@ -9,12 +9,14 @@ use std::{
 use tandem_cluster::{
     binding::PhoneTarget,
     command::{
-        AdmitNode, Batch, Command, Envelope, Outcome, PutBinding, RegisterNode, decode_outcome,
+        AdmitNode, Batch, Command, Envelope, LegFact, Outcome, PutBinding, RegisterNode,
+        decode_outcome,
     },
     ids::{BootId, ClusterId, DiskId, Epoch, GroupId, NodeId, TenantId},
     leg::{Endpoint, Owner, Transport},
     machine::{Applied, MACHINE_VERSION, Machine},
     node::{RelayRecord, SipEndpoint},
+    visit::VisitReport,
 };
 use tandem_routing::{
     digest::Digest,
@@ -41,6 +43,8 @@ pub struct Log {
     pub machine: Machine,
     /// Index of the last committed entry.
     pub index: u64,
+    /// What that entry reported of visits.
+    pub reports: Vec<LegFact<VisitReport>>,
     /// Entries from the first one, and the digest of the machine behind each (R7).
     entries: Vec<(Option<Rc<[u8]>>, Digest)>,
     /// Next sequence of each life.
@@ -56,6 +60,7 @@ impl Log {
         Self {
             machine: Machine::new(GROUP),
             index: 0,
+            reports: Vec::new(),
             entries: Vec::new(),
             sequences: BTreeMap::new(),
             pending: BTreeMap::new(),
@@ -81,6 +86,11 @@ impl Log {
     /// Commits an entry of these commands.
     pub fn commit(&mut self, time: ClusterTime, envelopes: Vec<Envelope>) -> Applied {
         self.index += 1;
+        let report = |it: &Envelope| match &it.command {
+            Command::LegVisits(fact) => Some(fact.clone()),
+            _ => None,
+        };
+        self.reports = envelopes.iter().filter_map(report).collect();
         let machine_version = MACHINE_VERSION;
         let batch = Batch { machine_version, group: GROUP, time, envelopes };
         let bytes: Rc<[u8]> = batch.encode().expect("a batch encodes").into();

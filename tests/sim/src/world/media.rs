@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use tandem_callcontrol::io::{Input, MediaEvent, MediaOperation, MediaReply, MediaRequest, Source};
 use tandem_cluster::ids::{LegId, NodeId};
 
-use super::{Ev, NodeInput, World, node::Node, playing::Began, relay_of};
+use super::{Ev, NodeInput, World, node::Node, playing::Began, relay_of, visits};
 
 /// How long nodes try to reach a relay before they have its sessions made again, in ms.
 const RELAY_AWAY: u64 = 3_000;
@@ -55,16 +55,25 @@ impl World {
         let (now, relay) = (self.now, &mut self.relays[index]);
         let Some(session) = relay.sessions.get_mut(&leg) else { return };
         session.player.run(now);
-        for began in session.player.began.drain(..) {
-            relay.began.entry(leg).or_default().push(began);
-        }
+        let of = (index, session.made_at);
+        let began = std::mem::take(&mut session.player.began).into_iter();
+        let began = began.map(|(at, play)| Began { at, play, session: of });
+        let hears_silence = relay.hears_silence;
         let (epoch, (node, process)) = (session.spec.epoch, session.owner);
         let events = if relay.cut_from.contains(&node) { vec![] } else { session.kept_events(now) };
         let before = std::mem::replace(&mut session.due_at, session.player.due_at());
         if let Some(due_at) = session.due_at.filter(|due_at| Some(*due_at) != before) {
             self.at(due_at - now, Ev::Playing { relay: index, leg });
         }
-        for event in events {
+        for began in began {
+            let wrong = visits::begins(self, leg, &began);
+            self.checks.violations.extend(wrong);
+            self.relays[index].began.entry(leg).or_default().push(began);
+        }
+        for mut event in events {
+            if let (MediaEvent::Recorded { audio, .. }, true) = (&mut event, hears_silence) {
+                audio.0.fill(0xff);
+            }
             let input = NodeInput::Plain(Input::MediaEvent { leg, epoch, event });
             self.at(10, Ev::Node { node, process, input });
         }

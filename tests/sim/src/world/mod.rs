@@ -9,6 +9,7 @@ pub mod center;
 pub mod checks;
 pub mod clock;
 pub mod conversations;
+pub mod flows;
 mod follow;
 pub mod group;
 mod leader;
@@ -23,6 +24,7 @@ mod shell;
 pub mod text;
 pub mod trace;
 pub mod ua;
+pub mod visits;
 mod wire;
 
 use std::{
@@ -126,6 +128,12 @@ enum Ev {
         process: u64,
         epoch: Epoch,
         sent: Beat,
+    },
+    /// A caller presses a key, if they have made no further call.
+    Key {
+        ua: usize,
+        call: usize,
+        key: char,
     },
     /// Something is due in a session's playing.
     Playing {
@@ -273,6 +281,8 @@ pub struct World {
     pub by_hand: Option<Vec<(SocketAddr, Vec<u8>)>>,
     /// What DNS answers.
     pub names: BTreeMap<String, Resolved>,
+    /// What flows ask.
+    pub program: flows::Program,
     /// Relays, in the order of their nodes.
     pub relays: Vec<Relay>,
     /// What is judged after every step.
@@ -355,6 +365,7 @@ impl World {
             uas: Vec::new(),
             by_hand: None,
             names: BTreeMap::new(),
+            program: flows::Program::default(),
             relays: Vec::new(),
             checks: Checks::default(),
             quorum: true,
@@ -564,7 +575,11 @@ impl World {
             }
             Ev::Thaw { node, process } => self.thaw(node, process),
             Ev::Lost { node, epoch } => self.declare_lost(node, epoch, Evidence::Witness),
-            Ev::Media => self.media_tick(),
+            Ev::Media => {
+                self.media_tick();
+                visits::in_time(self);
+            }
+            Ev::Key { ua, call, key } => self.key_is_pressed(ua, call, key),
             Ev::Playing { relay, leg } => self.play_on(relay, leg),
             Ev::Judge => self.judge(),
         }

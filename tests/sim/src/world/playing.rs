@@ -9,7 +9,7 @@ use tandem_flow::play::{Audio, Piece, Play, Start};
 /// Length of every sound, in ms.
 pub const SOUND_MS: u64 = 1_000;
 const BEEP_MS: u64 = 240;
-const PART_MS: u64 = 500;
+pub(super) const PART_MS: u64 = 500;
 const KEPT_MS_MAX: u64 = 60_000;
 
 /// A playing that a relay began.
@@ -17,6 +17,8 @@ const KEPT_MS_MAX: u64 = 60_000;
 pub struct Began {
     pub at: u64,
     pub play: Play,
+    /// Tells the sessions of a leg apart: the relay, and when it made this one.
+    pub session: (usize, u64),
 }
 
 /// One session's way through its playings.
@@ -36,8 +38,10 @@ pub(super) struct Player {
     numbered: u64,
     /// Every sample of a part is the low byte of its number.
     parts: Vec<(u64, Audio)>,
+    /// A recording ends after so long, as when the caller has fallen silent.
+    pub(super) speech_ms: Option<u32>,
     /// Playings that began, until the relay takes them.
-    pub(super) began: Vec<Began>,
+    pub(super) began: Vec<(u64, Play)>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -65,7 +69,11 @@ impl Player {
             self.cut(now);
         }
         self.since = self.ends_at().max(now);
-        self.pieces = play.pieces.iter().copied().collect();
+        let spoken = |piece: &Piece| match *piece {
+            Piece::Record { ms } => Piece::Record { ms: ms.min(self.speech_ms.unwrap_or(ms)) },
+            other => other,
+        };
+        self.pieces = play.pieces.iter().map(spoken).collect();
         self.lead_ms = play.lead_ms.into();
         self.end = if play.pieces.is_empty() { End::Never } else { End::Ahead };
         self.waiting = Some(Play::clone(play));
@@ -85,7 +93,7 @@ impl Player {
         if now < self.since {
             return;
         }
-        self.began.extend(self.waiting.take().map(|play| Began { at: self.since, play }));
+        self.began.extend(self.waiting.take().map(|play| (self.since, play)));
         while let Some(&piece) = self.pieces.front() {
             let mut ends = self.since + length_ms(piece);
             if self.records(now) {
@@ -115,6 +123,11 @@ impl Player {
             _ => self.since + length_ms(*piece),
         };
         self.reports_at().or(self.pieces.front().filter(|_| self.end == End::Ahead).map(next_step))
+    }
+
+    /// The serial of the playing, until its end is due to be reported.
+    pub(super) fn playing(&self, now: u64) -> Option<u32> {
+        self.serial.filter(|_| self.reports_at().is_some_and(|at| now < at))
     }
 
     pub(super) fn kept_parts(&self) -> impl Iterator<Item = MediaEvent> {
@@ -209,7 +222,7 @@ mod tests {
         player.follow(2_200, &Source::Beep, RecordedSpec::default());
         play(&mut player, 2_300, 3, &[WORD]);
         assert_eq!((player.due_at(), player.kept_end(9_000)), (None, None));
-        let began: Vec<_> = player.began.iter().map(|it| (it.at, it.play.serial)).collect();
+        let began: Vec<_> = player.began.iter().map(|(at, play)| (*at, play.serial)).collect();
         assert_eq!(began, [(0, 1), (2_000, 2), (2_100, 3)]);
     }
 

@@ -36,6 +36,10 @@ pub struct Relay {
     pub slow: u64,
     /// Refuses every session.
     pub refuses: bool,
+    /// Records silence, as from callers who say nothing.
+    pub hears_silence: bool,
+    /// For how long callers speak when they are recorded; `None`: without an end.
+    pub speech_ms: Option<u32>,
     /// Is about to end, and takes no new session.
     pub leaving: bool,
     /// The playings that it began, in all its processes.
@@ -61,6 +65,7 @@ pub struct Session {
     pub(super) player: Player,
     /// When the world is to look at the player next.
     pub(super) due_at: Option<u64>,
+    pub(super) made_at: u64,
     flow: Flow,
     /// When its peer or its owner was heard last.
     heard: u64,
@@ -113,6 +118,8 @@ impl Relay {
             cut_from: BTreeSet::new(),
             slow: 0,
             refuses: false,
+            hears_silence: false,
+            speech_ms: None,
             leaving: false,
             began: BTreeMap::new(),
             fences: BTreeMap::new(),
@@ -223,9 +230,11 @@ impl Relay {
             signalled: 0,
             player: Player::default(),
             due_at: None,
+            made_at: now,
             flow,
             heard: now,
         };
+        session.player.speech_ms = self.speech_ms;
         session.follow(now);
         self.sessions.insert(spec.leg, session);
         (MediaReply::Ready(at), Some((spec.origin.ssrc, spec.origin.takeovers)))

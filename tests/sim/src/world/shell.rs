@@ -235,7 +235,10 @@ impl World {
                 let answer = self.names.get(&query.name).cloned();
                 Some(Input::Resolved { query, answer: answer.ok_or_else(|| "no such name".into()) })
             }
-            Output::Ask { ticket, .. } => Some(Input::Answered { ticket, answer: None }),
+            Output::Ask { ticket, question, secrets } => {
+                self.ask_program((node, process), ticket, *question, secrets);
+                None
+            }
             Output::Note(note) => {
                 let now = self.now;
                 self.node_mut(node).notes.push((now, note));

@@ -103,6 +103,7 @@ impl Trace {
             | Ev::Lease { .. }
             | Ev::Register { .. }
             | Ev::Media
+            | Ev::Key { .. }
             | Ev::Playing { .. }
             | Ev::Judge => {}
         }
