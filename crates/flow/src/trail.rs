@@ -51,6 +51,17 @@ pub enum Mark {
     HungUpOn,
 }
 
+impl Mark {
+    /// The place in line that the caller heard.
+    #[must_use]
+    pub fn place(&self) -> Option<u32> {
+        let Self::Heard(phrases) = self else { return None };
+        phrases
+            .iter()
+            .find_map(|it| if let Phrase::Place(place) = it { Some(*place) } else { None })
+    }
+}
+
 impl fmt::Display for Mark {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

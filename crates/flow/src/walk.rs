@@ -247,6 +247,9 @@ impl Run<'_> {
         let here = self.walk.step.clone();
         let step = flow.step(&here).filter(|_| self.walk.fate(flow) == Fate::GoesOn);
         let Some(step) = step.filter(|_| self.walk.phase != Phase::Entering) else {
+            // A question whose step has changed is over, and the next one needs a key of its own.
+            self.walk.asks =
+                self.walk.asks.saturating_add((self.walk.phase == Phase::Asking).into());
             return Some(self.enter(Some(&here)));
         };
         if matches!(input, Input::Key(_) | Input::Played)

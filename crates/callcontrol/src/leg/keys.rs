@@ -87,8 +87,9 @@ impl Leg {
         let logged = self.view.as_ref().map_or(0, |view| view.done.key);
         let logged = logged.max(self.visit_view().map_or(0, |view| view.heard.key));
         let Keys { seen, done, signalled, .. } = &self.keys;
+        let done = logged.max(*done);
         KeySpec {
-            done: logged.max(*done),
+            done: done - u64::from(self.witness() == Some(done)),
             numbered: logged.max(*seen),
             signalled: signalled.clone(),
         }
@@ -107,14 +108,16 @@ impl Core {
     /// Handles a press that the relay reports. `number` is 0 if that relay does not number presses.
     pub(crate) fn key_pressed(&mut self, now: Now, leg: &mut Leg, key: char, number: u64) {
         if number != 0 && number <= leg.key_spec().numbered {
-            return;
+            return leg.key_repeated(number);
         }
         leg.keys.seen = leg.keys.seen.max(number);
+        let is_secret = leg.note_if_secret(now, key, number);
         if leg.kind == Kind::FeatureCode {
             self.code_key(now, leg, key);
         } else if leg.may_ask() {
             self.agents_key(now, leg, key, number);
         } else if leg.is_established()
+            && !is_secret
             && leg.view.as_ref().is_some_and(|view| view.callback_key == Some(key))
         {
             self.tell(leg, Fact::Pressed(key));

@@ -55,6 +55,7 @@ impl Core {
                 leg.takeover = Some(Takeover::begin(now, Cause::Adopted));
                 (leg.doubted, leg.asked) = (leg.doubted_since(), leg.doubted_since());
                 leg.adopt_referral();
+                leg.await_witness();
                 self.start_session_timer(leg);
                 self.sync_media(leg);
                 self.follow_visit(leg);

@@ -2,10 +2,13 @@
 //!
 //! Reports go one at a time, and the next one waits until our copy of the log shows the last. So each key is judged by
 //! the step that it will reach, and no secret digit can be taken for an open one. Secret digits live only here.
+//!
+//! A relay that has started anew does not say that it had a session before, and a new owner cannot know. So amid digits
+//! the relay keeps the last counted key as a witness. A new owner who does not hear it again knows that keys may be lost.
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use tandem_cluster::{
@@ -21,7 +24,7 @@ use super::{Leg, Stage, TimerKind, facts::Fact};
 use crate::{
     core::{Core, TicketUse},
     io::{Note, Now, Output, RecordedSpec, Secrets, Source, Ticket},
-    limits::{RECORDED_PER_REPORT_MAX, VISIT_NEWS_MAX},
+    limits::{RECORDED_PER_REPORT_MAX, SECRET_DIGITS_APART_MAX, VISIT_NEWS_MAX},
 };
 
 /// What the owner keeps of a visit.
@@ -35,6 +38,10 @@ pub(crate) struct VisitSide {
     told: HeardSoFar,
     recorded_seen: u64,
     secrets: BTreeMap<String, String>,
+    /// The number of the last digit that was meant for a secret step, and until when a further one would be too.
+    last_secret: Option<(u64, Instant)>,
+    /// The key that the relay of an adopted leg has yet to report again.
+    awaited_witness: Option<u64>,
     /// The last `ask` step that we have asked for.
     asked: Option<(u16, Ticket)>,
     /// True while a prompt that counts as played is still heard.
@@ -75,7 +82,10 @@ impl VisitSide {
             match news {
                 News::Key(key) => {
                     so_far.key = so_far.key.max(number);
-                    if let Some(key) = self.key_for(&view.listens, key) {
+                    let is_stray = key.is_ascii_digit()
+                        && self.last_secret.is_some_and(|(last, _)| number <= last)
+                        && !matches!(view.listens, Listens::ToSecret { .. });
+                    if !is_stray && let Some(key) = self.key_for(&view.listens, key) {
                         return Some(News::Key(key));
                     }
                 }
@@ -117,6 +127,35 @@ impl VisitSide {
 impl Leg {
     pub(crate) fn visit_view(&self) -> Option<&VisitView> {
         self.view.as_ref()?.visit.as_deref()
+    }
+
+    /// The key that the relay is to keep although the log has it; see the module.
+    pub(crate) fn witness(&self) -> Option<u64> {
+        let view = self.visit_view().filter(|it| it.is_typing && it.listens == Listens::ToAll)?;
+        Some(view.heard.key).filter(|number| *number > 0)
+    }
+
+    pub(crate) fn await_witness(&mut self) {
+        self.visit.awaited_witness = self.witness();
+    }
+
+    /// Takes a press that the log has had.
+    pub(crate) fn key_repeated(&mut self, number: u64) {
+        self.visit.awaited_witness.take_if(|awaited| *awaited == number);
+    }
+
+    /// True for a digit that is typed during a secret step, or that goes on with such digits when the step has ended.
+    pub(crate) fn note_if_secret(&mut self, now: Now, key: char, number: u64) -> bool {
+        let is_asked_for =
+            self.visit_view().is_some_and(|it| matches!(it.listens, Listens::ToSecret { .. }));
+        let last = &mut self.visit.last_secret;
+        let goes_on = last.is_some_and(|(_, until)| now.instant < until);
+        let is_secret = key.is_ascii_digit() && (is_asked_for || goes_on);
+        *last = match is_secret {
+            true => Some((number, now.instant + SECRET_DIGITS_APART_MAX)),
+            false => last.map(|(number, _)| (number, now.instant)),
+        };
+        is_secret
     }
 
     /// What the relay must know about the recording.
@@ -166,6 +205,11 @@ impl Core {
             let what =
                 format!("{}: too many keys or parts of a recording wait for the log", leg.id);
             return self.note(Note::Unexpected { what });
+        }
+        // A relay reports the keys that it keeps before all else.
+        let is_of_the_relay = matches!(news, News::Key(_) | News::Played { .. } | News::RelayLost);
+        if leg.visit.awaited_witness.take_if(|_| is_of_the_relay).is_some() {
+            leg.visit.waiting.push_back((News::RelayLost, 0));
         }
         leg.visit.waiting.push_back((news, number));
         self.follow_visit(leg);

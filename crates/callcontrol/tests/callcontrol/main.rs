@@ -12,6 +12,7 @@ mod conversations;
 mod door;
 mod facts;
 mod feature_codes;
+mod flows;
 mod phones;
 mod planned;
 mod registrar;

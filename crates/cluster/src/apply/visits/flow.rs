@@ -7,7 +7,7 @@ use tandem_flow::{
     walk::{Input, Order, Phase, Speech, SpeechEnd, World, prompts},
 };
 use tandem_routing::{
-    Arrival, Comes,
+    Arrival, CallerLeg, Comes,
     command::{Enqueue, Event, Rejection as QueueRejection, Reply as QueueReply},
     limits::{CALLBACK_DIGITS_MAX, CALLBACK_DIGITS_MIN, OFFER_BACKSTOP_MS},
     name::CallerNumber,
@@ -163,6 +163,9 @@ impl Machine {
                     // They had been promised a callback, and have that place.
                     self.remove_visit(visit.contact);
                     self.move_caller(visit, contact);
+                    if comes != Comes::OnTheLine(CallerLeg::Held) {
+                        self.queue.unconfirm(contact, events);
+                    }
                 }
                 visit.doing = Doing::Gone;
                 self.follow_line(visit);

@@ -1,7 +1,7 @@
 //! Notes what happens to a caller: in their trail, in the statistics and in the feed.
 
 use tandem_flow::trail::Mark;
-use tandem_routing::{limits::INTERVALS_KEPT_MS, table::Row};
+use tandem_routing::{limits::INTERVALS_KEPT_MS, table::Row, time::Millis};
 
 use crate::{
     feed::{FlowExit, Record, What},
@@ -10,6 +10,16 @@ use crate::{
     machine::Machine,
     visit::{Counts, Doing, Subject, Visit, VisitInterval},
 };
+
+/// The way in and the latest marks tell most. The last queue and place are needed if the caller's agent is cut off.
+fn forget_a_mark(trail: &mut Vec<(Millis, Mark)>) {
+    let queued = trail.iter().rposition(|(_, it)| matches!(it, Mark::Queued { .. }));
+    let place = trail.iter().rposition(|(_, it)| it.place().is_some());
+    if let Some(at) = (TRAIL_MAX / 2..trail.len()).find(|at| ![queued, place].contains(&Some(*at)))
+    {
+        trail.remove(at);
+    }
+}
 
 impl Machine {
     pub(super) fn mark(&mut self, visit: &mut Visit, mark: Mark) {
@@ -25,8 +35,7 @@ impl Machine {
             self.count_mark(visit, &step, &mark);
             self.note_flow_left(visit, &step, &mark);
             if visit.trail.len() >= TRAIL_MAX {
-                // The way in and the latest marks tell most.
-                visit.trail.remove(TRAIL_MAX / 2);
+                forget_a_mark(&mut visit.trail);
             }
             visit.trail.push((self.now().since(visit.began), mark));
         }

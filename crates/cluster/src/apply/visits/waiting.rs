@@ -37,6 +37,12 @@ impl Waiting {
     }
 }
 
+/// The place that a caller was told last, since they came to this queue.
+fn last_place(visit: &Visit, queued: &Mark) -> Option<u32> {
+    let marks = visit.trail.iter().rev().map(|(_, mark)| mark);
+    marks.take_while(|it| !matches!(it, Mark::Queued { .. }) || *it == queued).find_map(Mark::place)
+}
+
 impl Machine {
     /// Follows the contact of a caller on the line into a queue, to an agent, and back.
     pub(super) fn follow_line(&mut self, visit: &mut Visit) {
@@ -56,6 +62,7 @@ impl Machine {
         // A caller whose agent was cut off has been greeted.
         let latest = visit.trail.iter().rfind(|(_, it)| matches!(it, Mark::Queued { .. }));
         let is_back = visit.doing == Doing::Talking && latest.is_some_and(|(_, it)| *it == mark);
+        let place_told = place_told.or_else(|| last_place(visit, &mark).filter(|_| is_back));
         let treatment = self.treatment_of(visit.contact).filter(|_| !is_back);
         let phrases = treatment.map(|it| prompts(&it.greeting)).unwrap_or_default();
         self.mark(visit, mark);

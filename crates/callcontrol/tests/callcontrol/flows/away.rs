@@ -1,0 +1,186 @@
+//! Steps that take the caller out of the flow: transfers and voicemail.
+
+use tandem_callcontrol::io::{Source, Tone};
+use tandem_cluster::visit::Doing;
+use tandem_flow::trail::Mark;
+use tandem_routing::{
+    command::{Answer, Command},
+    entity::{Channel, ContactState, EndReason},
+    settings::Kind,
+};
+
+use super::{CAROL, Calls, center};
+use crate::world::{
+    World,
+    agents::OUTSIDE,
+    checks::assert_talks,
+    log::{TENANT, name},
+    ua::Reaction,
+};
+
+/// Carol hears the outside party's phone ring.
+fn ringing(reaction: Reaction) -> World {
+    let mut world = center(
+        r#"{"name": "out", "transfer": "+4930123456", "timeout_ms": 8000, "otherwise": "sorry"},
+           {"name": "sorry", "say": ["please-hold"]}, LINE"#,
+    );
+    world.allow_outside();
+    world.ua(OUTSIDE).plan.invited = reaction;
+    world.call(CAROL);
+    world.run(500);
+    let session = world.session_of(&world.see(CAROL).call().call_id).unwrap();
+    assert_eq!(session.spec.source, Source::Tone(Tone::RingBack));
+    world
+}
+
+/// Carol has spoken for a while.
+fn speaking() -> World {
+    let mut world = center(r#"{"name": "message", "voicemail": "messages"}"#);
+    world.call(CAROL);
+    world.run(4_000);
+    world
+}
+
+/// An agent takes the message and closes it. Returns the numbers of its parts; the judges know that none is there twice.
+fn message_reaches_an_agent(world: &mut World) -> Vec<u8> {
+    world.add_agent("amy", 2);
+    world.configure(Kind::Agent, "amy", r#"{"queues": ["messages"], "capacity": {"task": 1}}"#);
+    world.run(1_000);
+    let contacts: Vec<_> = world.log.machine.queue().contacts().iter().collect();
+    let [message] = contacts[..] else { panic!("one message, not {contacts:?}") };
+    assert!(
+        message.channel == Channel::Task && matches!(message.state, ContactState::Offered { .. })
+    );
+    let (contact, audio) = (message.id, world.log.machine.recording_of(message.id));
+    let (agent, answer) = (name("amy"), Answer::Accept);
+    world.queue(Command::AnswerWritten { tenant: TENANT, agent, contact, answer }).unwrap();
+    world.queue(Command::End { contact, reason: EndReason::AgentHungUp }).unwrap();
+    assert_eq!(world.checks.visits.ended.last().unwrap().message.as_ref(), Some(&audio));
+    audio.0.chunk_by(|one, next| one == next).map(|part| part[0]).collect()
+}
+
+// Goal: a transfer to an own number leads to that number's flow or queue.
+#[test]
+fn a_transfer_to_an_own_number() {
+    for (flow, heard) in [("null", ""), (r#""other""#, "thank-you")] {
+        let mut world = center(r#"{"name": "on", "transfer": "200"}"#);
+        world.put_flow("other", r#"{"name": "hello", "say": ["thank-you"]}"#);
+        let number = format!(r#"{{"queue": "sales", "priority": 2, "flow": {flow}}}"#);
+        world.configure(Kind::Number, "200", &number);
+        world.call(CAROL);
+        world.comes_to_wait();
+        assert_eq!((world.heard().as_str(), world.contact().priority), (heard, 2));
+        world.is_served();
+        world.end();
+    }
+}
+
+// Goal: the caller talks with an outside party who answers, also under a new owner, until either hangs up.
+#[test]
+fn an_outside_party_answers() {
+    for side in [CAROL, OUTSIDE] {
+        let mut world = ringing(Reaction::Answers(100, 2_000));
+        world.expect(3_000, "they talk", |w| w.visit().doing == Doing::Talking);
+        world.run(500);
+        assert_talks(&world);
+        world.crash_node(1, true);
+        world.run(60_000);
+        assert_talks(&world);
+        assert_eq!((world.legs(), world.did(&Mark::Transferred)), (2, 1));
+        world.ua(side).hang_up();
+        world.expect(2_000, "it is over", |w| w.legs() == 0);
+        world.end();
+    }
+}
+
+// Goal: a transfer that is refused, not answered or loses its node leads to `otherwise`, and the phone stops ringing.
+#[test]
+fn an_outside_party_is_not_reached() {
+    for (reaction, is_lost) in [
+        (Reaction::Rings(100), false),
+        (Reaction::Rejects(1_000, 486), false),
+        (Reaction::Rings(100), true),
+    ] {
+        let mut world = ringing(reaction);
+        if is_lost {
+            world.crash_node(1, true);
+        }
+        world.expect(9_000, "she is back", |w| w.visit().walk.step == "sorry");
+        world.comes_to_wait();
+        assert_eq!((world.heard().as_str(), world.see(OUTSIDE).open()), ("please-hold", 0));
+        world.is_served();
+        world.end();
+    }
+}
+
+// Goal: the outside phone stops ringing when the caller hangs up.
+#[test]
+fn the_caller_hangs_up_during_a_transfer() {
+    let mut world = ringing(Reaction::Rings(100));
+    world.ua(CAROL).hang_up();
+    world.expect(1_000, "it is over", |w| w.legs() == 0 && w.see(OUTSIDE).open() == 0);
+    assert_eq!(world.did(&Mark::CallerHungUp), 1);
+    world.end();
+}
+
+// Goal: a message ends with a key or the call, and reaches an agent whole, also when the owner or the quorum is lost meanwhile.
+#[test]
+fn a_message_is_left() {
+    for fault in ["none", "owner", "quorum"] {
+        for hangs_up in [false, true] {
+            let mut world = speaking();
+            match fault {
+                "owner" => world.crash_node(1, false),
+                "quorum" => world.quorum = false,
+                _ => {}
+            }
+            world.run(500);
+            if hangs_up {
+                world.ua(CAROL).hang_up();
+            } else {
+                world.keys("#");
+            }
+            world.run(200);
+            world.heal();
+            world.expect(40_000, "the call is over", |w| w.legs() == 0);
+            let parts = message_reaches_an_agent(&mut world);
+            assert!(parts.starts_with(&[1, 2, 3, 4, 5, 6]), "{fault}, {hangs_up}: {parts:?}");
+            let thanks = if hangs_up { "" } else { " message-taken" };
+            assert_eq!(world.heard(), format!("leave-a-message beep{thanks}"));
+            world.end();
+        }
+    }
+}
+
+// Goal: when the relay dies, what was said is kept, and the caller is asked to speak again.
+#[test]
+fn a_message_outlives_the_relay() {
+    let mut world = speaking();
+    world.crash_relay(1, 200);
+    world.run(4_000);
+    world.keys("#");
+    world.is_hung_up_on();
+    assert_eq!(world.heard(), "leave-a-message beep leave-a-message beep message-taken");
+    assert!(message_reaches_an_agent(&mut world).starts_with(&[1, 2, 3, 4, 5, 6, 7, 8, 9]));
+    world.end();
+}
+
+// Goal: silence is no message, and one without an end is cut after two minutes.
+#[test]
+fn silent_and_endless_messages() {
+    let mut world = center(r#"{"name": "message", "voicemail": "messages"}"#);
+    world.relay(1).hears_silence = true;
+    world.call(CAROL);
+    world.run(4_000);
+    world.keys("#");
+    world.is_hung_up_on();
+    assert_eq!(world.heard(), "leave-a-message beep no-input");
+    assert_eq!(world.checks.judge.counts().enqueued, 0);
+    world.end();
+
+    let mut world = speaking();
+    world.run(110_000);
+    world.is_hung_up_on();
+    assert_eq!(message_reaches_an_agent(&mut world).len(), 240);
+    world.end();
+}

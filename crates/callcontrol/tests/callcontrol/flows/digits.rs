@@ -1,0 +1,180 @@
+//! Collected digits, open and secret, while nodes and relays fail.
+
+use tandem_cluster::{
+    command::{Command, DutySpec},
+    ids::NodeId,
+};
+use tandem_flow::{trail::Mark, walk::Phase};
+
+use super::{CAROL, Calls, center};
+use crate::world::World;
+
+const ACCOUNT: &str = r#"
+    {"name": "account", "collect": ["enter-number"], "digits_min": 2, "digits_max": 6},
+    {"name": "crm", "ask": "URL"}, LINE"#;
+const PIN: &str = "789798";
+const SECRET: &str = r##"
+    {"name": "pin", "collect": ["enter-pin"], "secret": true, "digits_min": 6, "otherwise": "menu"},
+    {"name": "moment", "say": ["please-hold"]},
+    {"name": "bank", "ask": "URL", "next": "line"},
+    {"name": "menu", "menu": ["go-on"], "keys": {"1": "line"}}, LINE"##;
+
+/// What the program was told.
+fn account(world: &mut World) -> String {
+    world.comes_to_wait();
+    world.program.asked.last().unwrap().0.attributes["account"].0.clone()
+}
+
+fn typing(steps: &str, keys: &str) -> World {
+    let mut world = center(steps);
+    world.checks.visits.secret_digits = PIN;
+    world.call(CAROL);
+    world.keys(keys);
+    world
+}
+
+fn is_asked_to_go_on(world: &mut World) {
+    world.expect(10_000, "she is interrupted", |w| w.visit().walk.phase == Phase::Interrupted);
+    world.expect(5_000, "she may type", |w| w.visit().walk.phase != Phase::Interrupted);
+    world.run(1_000);
+}
+
+// Goal: digits end with `#`, the last one or a pause, and equal ones all count; too few and `*` are wrong.
+#[test]
+fn digits_are_collected() {
+    for (keys, digits, wrong) in [
+        ("1000#", "1000", 0),
+        ("1000", "1000", 0),
+        ("100000#", "100000", 0),
+        ("1#1000#", "1000", 1),
+        ("55*1000#", "1000", 1),
+    ] {
+        let mut world = typing(ACCOUNT, keys);
+        assert_eq!((account(&mut world).as_str(), world.did(&Mark::WrongInput)), (digits, wrong));
+        world.end();
+    }
+}
+
+// Goal: "1000" stays "1000" whenever the owner dies or the log stalls, and the caller hears nothing of it.
+#[test]
+fn digits_outlive_the_owner_and_the_quorum() {
+    for (after, fault) in (0..12).flat_map(|n| [(n * 55, 0), (n * 55, 1), (n * 55, 2)]) {
+        let mut world = typing(ACCOUNT, "");
+        world.type_keys(CAROL, "1000#", 150);
+        world.run(after);
+        if fault == 2 {
+            world.quorum = false;
+            world.run(8_000);
+            world.heal();
+        } else {
+            world.crash_node(1, fault == 0);
+        }
+        assert_eq!(account(&mut world), "1000", "fault {fault} after {after}");
+        assert_eq!(world.heard(), "enter-number");
+        world.end();
+    }
+}
+
+// Goal: when her session is lost, the caller hears which digits are kept, and goes on from there. Also when only a new
+// owner could notice it, because the relay is back before that one asks.
+#[test]
+fn digits_outlive_the_relay() {
+    for how in ["dies", "stops", "dies with its node", "restarts as its node dies"] {
+        let mut world = typing(ACCOUNT, "10");
+        match how {
+            "dies" => world.crash_relay(1, 500),
+            "stops" => world.stop_relay(1, 500),
+            "dies with its node" => world.crash_relay(1, 60_000),
+            _ => world.crash_relay(1, 100),
+        }
+        if how.contains("node") {
+            world.crash_node(1, false);
+        }
+        if how != "stops" {
+            world.keys("0");
+        }
+        is_asked_to_go_on(&mut world);
+        world.keys("00#");
+        assert_eq!(account(&mut world), "1000", "it {how}");
+        let again = "interrupted enter-number typed-so-far number-1 number-0 go-on";
+        assert_eq!(world.heard(), format!("enter-number {again}"), "it {how}");
+        world.end();
+    }
+}
+
+/// The program got the digits each time, and nothing else shows them. The judges have searched commands, rows, history
+/// and feed.
+fn only_the_program_knows(mut world: World) {
+    world.comes_to_wait();
+    assert!(!world.program.asked.is_empty());
+    for (_, secrets) in &world.program.asked {
+        assert_eq!(secrets.0["pin"], PIN);
+    }
+    let processes = world.nodes.values().filter_map(|node| node.process.as_ref());
+    let controls: Vec<_> = processes.map(|it| &it.control).collect();
+    let notes: Vec<_> = world.nodes.values().map(|node| &node.notes).collect();
+    let shown = format!("{controls:?} {notes:?} {:?} {}", world.program.asked, world.describe());
+    assert!(!shown.contains(PIN));
+    world.end();
+}
+
+// Goal: secret digits go to the program and nowhere else, not even when it sends them back.
+#[test]
+fn secret_digits_go_to_the_program() {
+    let mut world = typing(SECRET, "");
+    world.program.echoes = true;
+    world.program.attributes.insert("card".into(), "789 798".into());
+    world.program.attributes.insert("name".into(), "Ada".into());
+    world.keys("789798#");
+    let held = format!("{:?}", world.nodes[&1].process.as_ref().unwrap().control);
+    assert!(!held.contains(PIN));
+    world.comes_to_wait();
+    assert_eq!(world.visit().walk.known.attributes.keys().collect::<Vec<_>>(), ["name"]);
+    only_the_program_knows(world);
+}
+
+// Goal: secret digits are typed again when their node or relay goes: amid them, behind them, or during the question.
+#[test]
+fn secret_digits_are_typed_again() {
+    for (keys, after, how) in [
+        ("789", 0, "node"),
+        ("789", 0, "relay"),
+        ("789", 0, "drain"),
+        ("789798#", 0, "node"),
+        ("789798#", 1_000, "node"),
+    ] {
+        let mut world = typing(SECRET, keys);
+        world.program.takes_ms = 2_000;
+        world.run(after);
+        match how {
+            "node" => world.crash_node(1, true),
+            "relay" => world.crash_relay(1, 100),
+            _ => {
+                world
+                    .command(Command::SetDuty { node: NodeId(1), duty: DutySpec::Draining })
+                    .unwrap();
+            }
+        }
+        is_asked_to_go_on(&mut world);
+        assert!(world.heard().ends_with("interrupted enter-pin type-again"), "{}", world.heard());
+        world.keys("789798#");
+        only_the_program_knows(world);
+    }
+}
+
+// Goal: digits that are meant for a secret step that has just ended are no keys of the next one. After a pause, keys count.
+#[test]
+fn secret_digits_reach_no_other_step() {
+    let mut world = typing(SECRET, "*");
+    world.log_slow = 600;
+    world.run(5_500);
+    // The pause is over at the relay, and the log has yet to say what follows.
+    world.expect(5_000, "the log has given up", |w| w.visit().walk.step == "menu");
+    world.log_slow = 0;
+    world.type_keys(CAROL, PIN, 400);
+    world.run(5_000);
+    world.keys("1");
+    world.comes_to_wait();
+    assert_eq!([world.did(&Mark::Pressed('7')), world.did(&Mark::Pressed('1'))], [0, 1]);
+    world.end();
+}
