@@ -147,7 +147,11 @@ impl World {
         let playings: Vec<_> = self.relays.iter().map(listening).collect();
         let reached = self.press_at_relay(&who, &key.to_string());
         let reached = reached.filter(|(_, it)| *it == leg).and_then(|(at, _)| {
-            let (relay, playing) = (&self.relays[at], playings[at]);
+            // The end of its first playing may be on its way to the log.
+            let is_new = |serial: &u32| {
+                self.playings_of(leg).iter().filter(|it| it.play.serial == *serial).count() <= 1
+            };
+            let (relay, playing) = (&self.relays[at], playings[at].filter(is_new));
             let number = relay.sessions.get(&leg)?.keys.last()?.0;
             Some(super::visits::Reached { relay: (at, relay.incarnation), number, playing })
         });

@@ -9,7 +9,7 @@ pub(in crate::world) struct Reached {
     /// Which relay, and which start of it.
     pub relay: (usize, u64),
     pub number: u64,
-    /// The playing whose end the relay had not reported yet.
+    /// The playing whose end the relay had not reported yet, unless it is a repetition.
     pub playing: Option<u32>,
 }
 
