@@ -15,6 +15,7 @@ use tandem_cluster::{
 use tandem_routing::{
     command::Command as QueueCommand,
     name::{CallerNumber, Name},
+    table::RowChange,
     time::{ClusterTime, Millis},
 };
 
@@ -31,13 +32,14 @@ pub(super) struct Log {
     pub(super) time: u64,
     sender: (Epoch, u64),
     next_leg: LegId,
+    pub(super) history: Vec<RowChange>,
 }
 
 impl Log {
     pub(super) fn new() -> Self {
         let machine = Machine::new(GroupId(0));
         let (sender, next_leg) = ((Epoch(0), 0), LegId::default());
-        let mut log = Self { machine, index: 0, time: 0, sender, next_leg };
+        let mut log = Self { machine, index: 0, time: 0, sender, next_leg, history: Vec::new() };
         let (cluster, machine_version) = (ClusterId(9), MACHINE_VERSION);
         log.apply(Command::Initialise { cluster, machine_version }).expect("a cluster");
         let endpoint = || Endpoint { address: "127.0.0.1".to_owned(), port: 7_100 };
@@ -91,6 +93,7 @@ impl Log {
         self.index += 1;
         let entry = batch.encode().expect("an entry");
         let applied = self.machine.apply(self.index, &entry).expect("applied");
+        self.history.extend(applied.history.iter().cloned());
         decode_outcome(applied.outcomes.get(0).expect("an outcome")).expect("readable")
     }
 

@@ -1,9 +1,9 @@
 //! What the API says of flows and their callers.
 
 use tandem_cluster::{
-    command::{Command, LegFact},
+    command::{Command, LegEnd, LegFact},
     ids::{ContactId, LegEpoch, LegId},
-    visit::{HeardSoFar, News, VisitReport},
+    visit::{EndedVisit, HeardSoFar, News, VisitReport},
 };
 use tandem_proto::api::v1::{self as api, test_flow_request::When};
 use tandem_routing::{command::Command as QueueCommand, entity::Quotas, time::UtcMillis};
@@ -14,6 +14,7 @@ use super::{
     fixture::{Log, name},
     flow_statistics, flows,
     rehearsal::Script,
+    story::feed_end,
     survey::{at_once, looks},
     visits::Visited,
 };
@@ -36,7 +37,7 @@ exit_keys = { 9 = "leave" }
 
 [[queue]]
 name = "day"
-hours = "office"
+hours.calendar = "office"
 
 [[number]]
 number = "100"
@@ -190,4 +191,23 @@ fn callers_in_flows_are_shown_to_their_tenant() {
     assert_eq!(at_once(bolt, flow_statistics::steps(&all)).expect("sums"), []);
     assert_eq!(flows::announcement(bolt).prompt, "");
     assert!(Visited::live(bolt, typing).is_none());
+}
+
+// Goal: a caller who hangs up in a flow leaves a row that retention can date, that readers of events do not reach, and
+// that gives their record.
+#[test]
+fn an_ended_visit_is_in_the_history() {
+    let mut log = center();
+    let leg = log.call("100");
+    let id = press(&mut log, leg, "11000");
+    log.time += 4_000;
+    let fact = LegEnd::PeerHungUp;
+    log.apply(Command::LegEnded(LegFact { leg, epoch: LegEpoch(1), fact })).expect("ended");
+    let [row] = &log.history[..] else { unreachable!("{} rows", log.history.len()) };
+    assert!(row.key == EndedVisit::key(id.group, id) && row.key > feed_end(id.group));
+    let value = row.value.as_ref().expect("a row");
+    assert_eq!(EndedVisit::time_of(value).map(|at| at.0), Some(log.time));
+    let record = Visited::Ended(EndedVisit::read(value).expect("readable")).as_contact();
+    assert_eq!(record.end_reason, "ended-in-flow");
+    assert_eq!(record.visit.expect("its flow").attributes["account"], "1000");
 }

@@ -464,7 +464,7 @@ mod tests {
         assert_eq!(json(&event).to_string(), format!("{{{}}}", fields.join(",")));
         assert_eq!(
             line(&event),
-            "2027-01-15T08:00:00Z         7  contact-left        contact_0_7 sales (abandoned) waited \
+            "2027-01-15T08:00:00Z         7  contact-left          contact_0_7 sales (abandoned) waited \
              1m01s place 2"
         );
     }

@@ -127,7 +127,8 @@ pub(super) fn unknown(
     if let Some((_, advice)) = elsewhere.iter().find(|(other, _)| *other == word) {
         return format!("there is no {what} {word} here: {advice}");
     }
-    match nearest(word, known) {
+    let with_unit = known.iter().copied().find(|key| key.strip_suffix("_ms") == Some(word));
+    match with_unit.or_else(|| nearest(word, known)) {
         Some(near) => format!("there is no {what} {word}, the nearest is {near}"),
         None => format!("there is no {what} {word}; there are {}", known.join(", ")),
     }
