@@ -109,13 +109,15 @@ impl Action {
     /// True when something fails by it, and nobody wanted it.
     #[must_use]
     pub fn is_fault(&self) -> bool {
+        if let Self::Flow { what } = self {
+            return matches!(what, Happening::Strikes(_));
+        }
         !matches!(
             self,
             Self::Call { .. }
                 | Self::HangUp { .. }
                 | Self::Hold { .. }
                 | Self::Wish { .. }
-                | Self::Flow { .. }
                 | Self::Phone { .. }
                 | Self::Ready { .. }
                 | Self::Login { .. }

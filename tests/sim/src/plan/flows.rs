@@ -1,6 +1,6 @@
 //! Plans in which callers go through a call flow and hear announcements while things fail.
 
-use std::collections::BTreeMap;
+use std::{cmp::Reverse, collections::BTreeMap};
 
 use serde::{Deserialize, Serialize};
 use tandem_cluster::{
@@ -25,6 +25,7 @@ use crate::world::{
     flows::flow,
     log::{TENANT, name},
     net::Chance,
+    visits::is_in_step,
 };
 
 /// Seeds from here on give plans with call flows.
@@ -80,8 +81,10 @@ const EXIT: &str = r#"{"name": "leave", "voicemail": "messages"}"#;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Happening {
-    /// One of the callers who are asked for keys types, with so many ms between two keys.
+    /// One of the callers who are asked for keys types, counted from the newest, with so many ms between two keys.
     Types { which: u64, input: Typed, apart: u64 },
+    /// Something fails under the caller who has typed most, among those who are in a step.
+    Strikes(Blow),
     /// The program answers so from now on.
     Program { answer: Option<String>, takes_ms: u64 },
     /// The outside party's phone behaves so from now on.
@@ -90,6 +93,15 @@ pub enum Happening {
     Announcement { on: bool },
     /// An administrator changes the flow, or changes it back.
     Edit { back: bool },
+}
+
+/// What fails.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Blow {
+    Owner { witness: bool },
+    Relay { back_after: u64 },
+    Both { back_after: u64 },
 }
 
 /// What a caller types.
@@ -148,8 +160,10 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
         action: Action::Call { who: (*who).to_owned(), number: NUMBER.to_owned(), node },
     });
     for step in std::mem::replace(&mut plan.steps, first.collect()) {
-        // A fault should find somebody typing.
-        for _ in 0..chance.below(4) {
+        if chance.per_mille(120) {
+            plan.steps.extend(call_that_is_struck(&mut chance, callers));
+        }
+        for _ in 0..chance.below(3) {
             let (node, after) = (1 + chance.below(NODES), chance.below(1_500));
             let who = pick(&mut chance, callers).to_owned();
             let action = match chance.below(40) {
@@ -172,6 +186,45 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
         plan.steps.push(step);
     }
     plan
+}
+
+/// Faults at random times seldom find somebody amid their digits.
+fn call_that_is_struck(chance: &mut Chance, callers: &[&str]) -> Vec<Step> {
+    let (who, node) = (pick(chance, callers).to_owned(), 1 + chance.below(NODES));
+    let (witness, back_after) = (chance.per_mille(500), chance.between(10, 2_000));
+    let owner = Blow::Owner { witness };
+    let blow = pick(chance, &[owner, owner, Blow::Relay { back_after }, Blow::Both { back_after }]);
+    let mut types = || {
+        let (input, apart) = (Typed::Right(chance.below(60) as usize), chance.between(200, 600));
+        Action::Flow { what: Happening::Types { which: 0, input, apart } }
+    };
+    let (choice, digits) = (types(), types());
+    let steps = [
+        (0, Action::HangUp { who: who.clone() }),
+        (200, Action::Call { who, number: NUMBER.to_owned(), node }),
+        (2_000, choice),
+        (700, digits),
+        (chance.below(1_500), Action::Flow { what: Happening::Strikes(blow) }),
+    ];
+    let starts = (1..=NODES).map(|node| (600, Action::Start { node }));
+    steps.into_iter().chain(starts).map(|(after, action)| Step { after, action }).collect()
+}
+
+fn strike(world: &mut World, blow: Blow) -> Option<()> {
+    let in_steps = world.log.machine.visits().iter().filter(|it| is_in_step(it));
+    let leg =
+        world.log.machine.legs().get(&in_steps.max_by_key(|it| it.walk.typed_count())?.leg)?;
+    let (node, relay) = (leg.owner.node.0, leg.media()?.relay);
+    let (relay, _) = (1..).zip(&world.relays).find(|(_, it)| it.up && it.record.id == relay)?;
+    match blow {
+        Blow::Owner { witness } => world.crash_node(node, witness),
+        Blow::Relay { back_after } => world.crash_relay(relay, back_after),
+        Blow::Both { back_after } => {
+            world.crash_relay(relay, back_after);
+            world.crash_node(node, false);
+        }
+    }
+    Some(())
 }
 
 fn happening(chance: &mut Chance) -> Happening {
@@ -209,11 +262,13 @@ pub(super) fn perform(world: &mut World, what: &Happening) -> bool {
         Happening::Types { which, input, apart } => {
             let callers = world.uas.iter().filter(|ua| CALLERS.contains(&ua.name.as_str()));
             let keys = |who: &str| keys_for(world.visit_of(who)?, *input);
-            let asked: Vec<_> =
+            let mut asked: Vec<_> =
                 callers.filter_map(|ua| Some((ua.name.clone(), keys(&ua.name)?))).collect();
+            asked.sort_by_key(|(who, _)| Reverse(world.visit_of(who).map(|visit| visit.began)));
             let one = asked.get(*which as usize % asked.len().max(1));
             one.is_some_and(|(who, keys)| world.type_keys(who, keys, *apart))
         }
+        Happening::Strikes(blow) => strike(world, *blow).is_some(),
         Happening::Program { answer, takes_ms } => {
             (world.program.answer, world.program.takes_ms) = (answer.clone(), *takes_ms);
             true
