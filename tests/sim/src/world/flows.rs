@@ -152,8 +152,9 @@ impl World {
                 self.playings_of(leg).iter().filter(|it| it.play.serial == *serial).count() <= 1
             };
             let (relay, playing) = (&self.relays[at], playings[at].filter(is_new));
-            let number = relay.sessions.get(&leg)?.keys.last()?.0;
-            Some(super::visits::Reached { relay: (at, relay.incarnation), number, playing })
+            let session = relay.sessions.get(&leg)?;
+            let number = session.keys.last()?.0;
+            Some(super::visits::Reached { session: (at, session.made_at), number, playing })
         });
         self.checks.visits.pressed(leg, key, reached);
     }

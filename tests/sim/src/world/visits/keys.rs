@@ -6,8 +6,8 @@ use tandem_flow::walk::{HIDDEN, Phase};
 /// Where a press arrived.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::world) struct Reached {
-    /// Which relay, and which start of it.
-    pub relay: (usize, u64),
+    /// Which relay, and when it made the session.
+    pub session: (usize, u64),
     pub number: u64,
     /// The playing whose end the relay had not reported yet, unless it is a repetition.
     pub playing: Option<u32>,
@@ -35,15 +35,15 @@ impl Keys {
         self.open.push(press);
     }
 
-    /// Judges the report that an entry took. `relay` has the caller's session now.
+    /// Judges the report that an entry took. `session` is the caller's now.
     pub(super) fn judge(
         &mut self,
         before: &Visit,
         after: &Visit,
         report: Option<&VisitReport>,
-        relay: Option<(usize, u64)>,
+        session: Option<(usize, u64)>,
     ) -> Option<String> {
-        let wrong = report.and_then(|report| self.take(before, report, relay));
+        let wrong = report.and_then(|report| self.take(before, report, session));
         self.was_warned = after.walk.phase == Phase::Interrupted
             || self.was_warned && before.walk.step == after.walk.step;
         wrong
@@ -53,7 +53,7 @@ impl Keys {
         &mut self,
         before: &Visit,
         report: &VisitReport,
-        relay: Option<(usize, u64)>,
+        session: Option<(usize, u64)>,
     ) -> Option<String> {
         let listens = before.doing == Doing::Flow
             && matches!(before.walk.phase, Phase::Choosing | Phase::Typing | Phase::TypingSecret);
@@ -68,11 +68,11 @@ impl Keys {
                     return Some(format!("{key} counts twice, late, or without being pressed"));
                 };
                 let skipped: Vec<_> = self.open.drain(..=at).take(at).collect();
-                let is_missed = |it| is_amid_digits || listens && is_due(it, before, relay);
+                let is_missed = |it| is_amid_digits || listens && is_due(it, before, session);
                 skipped.iter().any(is_missed).then(|| format!("{key} counts, and not {skipped:?}"))
             }
             News::Played { serial } if listens && serial == before.serial => {
-                let missed = self.open.iter().find(|it| is_due(it, before, relay))?;
+                let missed = self.open.iter().find(|it| is_due(it, before, session))?;
                 Some(format!("the wait for keys is over, and {missed:?} does not count"))
             }
             _ => None,
@@ -80,10 +80,10 @@ impl Keys {
     }
 }
 
-/// True for a press that is meant for the visit's step, during its playing, at a relay that still has the call.
-fn is_due(press: &Press, visit: &Visit, relay: Option<(usize, u64)>) -> bool {
+/// True for a press that is meant for the visit's step, during its playing, in the session that the call still has.
+fn is_due(press: &Press, visit: &Visit, session: Option<(usize, u64)>) -> bool {
     (!press.is_secret || visit.walk.phase == Phase::TypingSecret)
         && press
             .reached
-            .is_some_and(|it| Some(it.relay) == relay && it.playing == Some(visit.serial))
+            .is_some_and(|it| Some(it.session) == session && it.playing == Some(visit.serial))
 }

@@ -116,8 +116,9 @@ pub(super) fn after_entry(world: &mut World, applied: &Applied) {
         if let Some(keys) = seen.keys.get_mut(&leg.id) {
             let relay = leg.media().map(|media| media.relay);
             let at = world.relays.iter().position(|it| Some(&it.record.id) == relay.as_ref());
-            let relay = at.map(|at| (at, world.relays[at].incarnation));
-            let found = keys.judge(&line.visit, visit, taken.next(), relay);
+            let session =
+                at.and_then(|at| Some((at, world.relays[at].sessions.get(&leg.id)?.made_at)));
+            let found = keys.judge(&line.visit, visit, taken.next(), session);
             wrong.extend(found.map(|what| format!("keys: {}: {what}", leg.id)));
         }
         wrong.extend(deadline(machine, visit).into_iter().chain(anew(visit)));
