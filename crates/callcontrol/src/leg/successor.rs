@@ -165,7 +165,9 @@ impl Core {
             self.drop_successor(leg);
             return false;
         }
-        self.succeed(leg);
+        // The request whose answer told us of the loss may have made the session again.
+        let from = self.succeed(leg);
+        self.remove_session(from, leg.id, leg.epoch);
         self.sync_media(leg);
         self.next_exchange(now, leg);
         true

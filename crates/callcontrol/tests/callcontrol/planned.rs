@@ -103,6 +103,25 @@ fn a_peer_refuses_the_next_relay() {
     all_over(&mut world);
 }
 
+// Goal: when a stopping relay is back before its successor has taken over, the session that a request made there is ended.
+#[test]
+fn a_relay_is_back_before_its_successor_has_the_call() {
+    let mut world = talking(42);
+    world.ua("carol").plan.reinvited = Respond::Silent;
+    world.stop_relay(1, 100);
+    world.run(300);
+    // Only the answer to its next request tells the node of the new start.
+    world.relay(1).cut_from.insert(1);
+    world.crash_relay(1, 100);
+    world.run(300);
+    world.relay(1).cut_from.clear();
+    world.ua("amy").reinvite(0, "sendonly");
+    world.run(1_000);
+    assert!(world.relays[0].sessions.is_empty(), "{}", world.describe());
+    world.ua("carol").hang_up();
+    all_over(&mut world);
+}
+
 // Goal: a node that an operator empties has no call after a moment, and its relay no session: nobody was unheard, whoever calls
 // there is taken and goes to others as well, and afterwards the node serves as before.
 #[test]
