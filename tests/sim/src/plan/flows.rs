@@ -122,7 +122,7 @@ pub fn step_names() -> Vec<String> {
 
 pub(super) fn steps_entered(world: &World) -> BTreeMap<String, u64> {
     let mut steps = BTreeMap::new();
-    for row in world.log.machine.visit_intervals().filter(|row| row.counts.entered > 0) {
+    for row in world.log.machine.visit_intervals().iter().filter(|row| row.counts.entered > 0) {
         if let Subject::Step { step, .. } = &row.subject {
             *steps.entry(step.clone()).or_default() += u64::from(row.counts.entered);
         }
