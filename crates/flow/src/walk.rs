@@ -297,7 +297,8 @@ impl Run<'_> {
     fn typing(&mut self, step: &Step, collect: &Collect, input: &Input) -> Option<Order> {
         let count = self.walk.typed.0.len();
         Some(match *input {
-            Input::RelayLost if count > 0 => {
+            // Also before the first digit, which may be among the lost ones.
+            Input::RelayLost => {
                 if collect.secrecy == Secrecy::Secret {
                     self.walk.typed = Personal::default();
                 }

@@ -184,6 +184,18 @@ fn an_interruption_keeps_digits() {
     assert_eq!(caller.attribute("account"), Some("1000"));
 }
 
+// Goal: who begins to type while the relay is down is asked again: "1000" does not become "000".
+#[test]
+fn an_interruption_before_the_first_digit() {
+    let mut caller = Caller::of(vec![collect("account", Secrecy::Open), queue("sales")]);
+    caller.take(Input::RelayLost);
+    caller.press("000");
+    caller.take(Input::Played);
+    assert_eq!(caller.hears(), "account type-again");
+    caller.press("1000");
+    assert_eq!(caller.attribute("account"), Some("1000"));
+}
+
 // Goal: a secret step takes no open digit, and when its digits are lost the caller types all secrets again, while the
 // request keeps its count.
 #[test]

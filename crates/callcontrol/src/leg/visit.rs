@@ -102,7 +102,7 @@ impl VisitSide {
                 }
                 News::Played { serial }
                     if serial != view.play.serial || view.play.pieces.is_empty() => {}
-                News::RelayLost if !view.is_typing => {}
+                News::RelayLost if matches!(view.listens, Listens::To(_)) => {}
                 other => return Some(other),
             }
         }
