@@ -55,11 +55,12 @@ mod world;
 pub use error::PhoneError;
 pub use event::{Event, EventKind};
 pub use io::Transport;
-pub use media::{Background, KnownSound, Mix, SenderTag, SentAudio, SourceCheck};
+pub use media::{Background, KnownPrompt, KnownSound, Mix, SenderTag, SentAudio, SourceCheck};
 pub use report::{
     Anomaly, AnomalySeen, Attempt, CallKey, CallReport, CallState, CounterJump, EndCause, Gap,
-    GapKind, Heard, HeardSpan, MediaReport, Modification, Role, RtcpReport, SenderReport,
-    SourceReport, SourceStanding, SsrcReport, StreamBreak, Subscription, TransferNotice,
+    GapKind, Heard, HeardPrompt, HeardSpan, MediaReport, Modification, Role, RtcpReport,
+    SenderReport, SourceReport, SourceStanding, SsrcReport, StreamBreak, Subscription,
+    TransferNotice,
 };
 pub use time::RunTime;
 pub use transaction::SipTimers;

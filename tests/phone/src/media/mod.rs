@@ -6,6 +6,7 @@ mod g711;
 mod hearing;
 mod mix;
 mod packet;
+mod prompts;
 mod receiver;
 mod rtcp;
 mod sender;
@@ -26,12 +27,14 @@ pub use g711::{decode as g711_decode, encode as g711_encode, silence as g711_sil
 pub(crate) use hearing::HearingChange;
 pub use mix::{Background, Mix, VOICE_STEP_HZ};
 pub use packet::{RTP_HEADER_BYTES, RtpHeader, TelephoneEvent, digit_code};
+pub use prompts::{KnownPrompt, correlation};
 pub(crate) use receiver::ReceiveChange;
 pub use sender::SentAudio;
 pub(crate) use sender::{SendFormat, Talking};
 pub(crate) use stream::{Listening, Negotiated, Stream, StreamOptions};
 pub use tag::{SenderTag, TAG_BLOCK_BYTES, read_tag, write_tag};
-pub use tone::{KnownSound, SAMPLE_RATE_HZ, goertzel_share};
+pub use tone::{KnownSound, SAMPLE_RATE_HZ, goertzel_share, noise};
+pub use wav::wav_samples;
 
 use crate::io::Io;
 use crate::limits::CATCH_UP_PACKETS_MAX;
@@ -83,10 +86,15 @@ pub(crate) struct MediaPlane {
     events: Vec<MediaEvent>,
     known_sounds: Rc<[KnownSound]>,
     voices_hz: Rc<[u16]>,
+    prompts: Rc<prompts::Repertoire>,
 }
 
 impl MediaPlane {
-    pub(crate) fn new(known_sounds: Vec<KnownSound>, voices_hz: Vec<u16>) -> Self {
+    pub(crate) fn new(
+        known_sounds: Vec<KnownSound>,
+        voices_hz: Vec<u16>,
+        prompts: Vec<KnownPrompt>,
+    ) -> Self {
         Self {
             streams: BTreeMap::new(),
             slots: vec![Vec::new(); SLOTS as usize],
@@ -97,6 +105,7 @@ impl MediaPlane {
             events: Vec::new(),
             known_sounds: known_sounds.into(),
             voices_hz: voices_hz.into(),
+            prompts: Rc::new(prompts::Repertoire::of(prompts)),
         }
     }
 
@@ -114,6 +123,7 @@ impl MediaPlane {
         let mut stream =
             Stream::new(options, Rc::clone(&self.known_sounds), self.stalls.total_us());
         *stream.mixes() = mix::Mixes::of(Rc::clone(&self.voices_hz));
+        *stream.prompts() = prompts::Listener::of(Rc::clone(&self.prompts));
         self.streams.insert(id, stream);
         if let Some(slot) = self.slots.iter_mut().min_by_key(|slot| slot.len()) {
             slot.push(id);

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use super::hearing::{Hearing, HearingChange};
 use super::mix::Mixes;
 use super::packet::{RtpHeader, TelephoneEvent};
+use super::prompts::Listener;
 use super::sequence::{Place, SsrcTracker, fingerprint};
 use super::stalls::Stalls;
 use super::tag::read_tag;
@@ -45,6 +46,7 @@ pub(crate) struct RtpReceiver {
     ssrc_changes: u64,
     hearing: Hearing,
     pub(super) mixes: Mixes,
+    pub(super) prompts: Listener,
     /// Timestamp of the last telephone event told.
     last_event: Option<u32>,
     digits: String,
@@ -72,6 +74,7 @@ impl RtpReceiver {
             ssrc_changes: 0,
             hearing: Hearing::new(gap_ms_min),
             mixes: Mixes::default(),
+            prompts: Listener::default(),
             last_event: None,
             digits: String::new(),
             wav: None,
@@ -254,6 +257,7 @@ impl RtpReceiver {
                     Some((tag, counter)) => (Heard::Sender { tag }, Some(counter)),
                     None => {
                         self.mixes.hear(now, &linear[..length]);
+                        self.prompts.hear(now, &linear[..length]);
                         (self.name(timbre(&linear[..length], &self.known_sounds)), None)
                     }
                 }
@@ -290,6 +294,7 @@ impl RtpReceiver {
         (report.gaps, report.gaps_count) = self.hearing.gaps(now, stalls);
         report.senders = self.hearing.senders();
         (report.heard, report.heard_count) = self.hearing.spans();
+        report.prompts.clone_from(&self.prompts.heard);
         report.digits.clone_from(&self.digits);
     }
 }

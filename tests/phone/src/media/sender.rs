@@ -35,6 +35,8 @@ pub enum SentAudio {
     Tone { hz: u16 },
     /// Silence.
     Silence,
+    /// [`super::noise`] from its beginning. It never repeats, so a recording shows what is missing.
+    Noise { seed: u16 },
 }
 
 /// Whether audio is sent.
@@ -66,6 +68,7 @@ pub(crate) struct RtpSender {
     marker: bool,
     tone: Option<(RtpCodec, u16, Rc<[u8]>)>,
     tone_at: usize,
+    noise_at: u32,
     digits: VecDeque<u8>,
     digit: Option<Digit>,
     pause_packets: u8,
@@ -96,6 +99,7 @@ impl RtpSender {
             marker: true,
             tone: None,
             tone_at: 0,
+            noise_at: 0,
             digits: VecDeque::new(),
             digit: None,
             pause_packets: 0,
@@ -132,6 +136,7 @@ impl RtpSender {
     /// Sends other audio from the next packet on.
     pub(crate) fn set_audio(&mut self, audio: SentAudio) {
         self.audio = audio;
+        self.noise_at = 0;
     }
 
     /// Queues digits. False when the other side takes no telephone events, a character is no digit,
@@ -226,6 +231,12 @@ impl RtpSender {
             }
             SentAudio::Silence => payload.fill(g711::silence(self.format.codec)),
             SentAudio::Tone { hz } => self.fill_tone(payload, hz),
+            SentAudio::Noise { seed } => {
+                for (code, sample) in payload.iter_mut().zip(tone::noise(seed, self.noise_at)) {
+                    *code = g711::encode(self.format.codec, sample);
+                }
+                self.noise_at = self.noise_at.wrapping_add(PACKET_SAMPLES);
+            }
         }
     }
 

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 
 use super::mix::Mixes;
+use super::prompts::Listener;
 use super::receiver::{ReceiveChange, RtpReceiver};
 use super::rtcp::{
     Ending, ReportBlock, RtcpPacket, SenderInfo, is_rtcp, parse_compound, write_compound,
@@ -120,6 +121,10 @@ impl Stream {
 
     pub(crate) const fn mixes(&mut self) -> &mut Mixes {
         &mut self.receiver.mixes
+    }
+
+    pub(crate) const fn prompts(&mut self) -> &mut Listener {
+        &mut self.receiver.prompts
     }
 
     pub(crate) fn take_wav(&mut self) -> Option<Vec<u8>> {

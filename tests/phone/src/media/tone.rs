@@ -108,6 +108,14 @@ pub(crate) fn tone_second(codec: RtpCodec, hz: u16) -> Vec<u8> {
         .collect()
 }
 
+/// White noise from this sample on; each seed gives another one.
+pub fn noise(seed: u16, from: u32) -> impl Iterator<Item = i16> {
+    (u64::from(from)..).map(move |at| {
+        let stir = |bits: u64| (bits ^ bits >> 29).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        (stir(stir(stir(u64::from(seed) << 40 | at))) >> 48) as i16 / 4
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -74,6 +74,14 @@ impl WavRecorder {
     }
 }
 
+/// The samples of a file in the form that is written here; `None` for any other.
+#[must_use]
+pub fn wav_samples(file: &[u8]) -> Option<Vec<i16>> {
+    let (header, samples) = file.split_at_checked(44)?;
+    let is_alike = header.get(8..40) == WavRecorder::new(RunTime::START).to_bytes().get(8..40);
+    is_alike.then(|| samples.as_chunks().0.iter().map(|it| i16::from_le_bytes(*it)).collect())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -40,6 +40,27 @@ pub struct HeardSpan {
     pub packets: u64,
 }
 
+/// One of the world's prompts, or a part of it, heard packet after packet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HeardPrompt {
+    pub name: String,
+    /// Arrival of its first packet that is not quiet.
+    pub from_us: RunTime,
+    /// Arrival of its last packet.
+    pub to_us: RunTime,
+    pub has_beginning: bool,
+    pub has_end: bool,
+    /// Other audio since the prompt before. A time without packets is a [`Gap`] instead.
+    pub pause_before_ms: u64,
+}
+
+impl HeardPrompt {
+    #[must_use]
+    pub const fn is_whole(&self) -> bool {
+        self.has_beginning && self.has_end
+    }
+}
+
 /// Where a gap lies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -248,6 +269,9 @@ pub struct MediaReport {
     pub heard: Vec<HeardSpan>,
     /// How many spans there were.
     pub heard_count: u64,
+    /// The first ones.
+    #[serde(default)]
+    pub prompts: Vec<HeardPrompt>,
     /// DTMF digits received (RFC 4733).
     pub digits: String,
     /// RTCP.

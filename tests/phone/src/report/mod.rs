@@ -11,6 +11,6 @@ pub use call::{
     Subscription, TransferNotice,
 };
 pub use media::{
-    CounterJump, Gap, GapKind, Heard, HeardSpan, MediaReport, RtcpReport, SenderReport,
-    SourceReport, SourceStanding, SsrcReport, StreamBreak,
+    CounterJump, Gap, GapKind, Heard, HeardPrompt, HeardSpan, MediaReport, RtcpReport,
+    SenderReport, SourceReport, SourceStanding, SsrcReport, StreamBreak,
 };

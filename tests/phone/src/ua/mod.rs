@@ -39,7 +39,8 @@ use crate::event::{Event, EventKind};
 use crate::io::{EndpointId, Flow, Io, Transport};
 use crate::limits::{DEAF_DIALOGS_MAX, ENDPOINTS_MAX, TAG_LABELS_MAX};
 use crate::media::{
-    HearingChange, KnownSound, MediaPlane, ReceiveChange, SenderTag, StreamId, StreamOptions,
+    HearingChange, KnownPrompt, KnownSound, MediaPlane, ReceiveChange, SenderTag, StreamId,
+    StreamOptions,
 };
 use crate::report::{Anomaly, CallKey, CallReport, Heard};
 use crate::sip::{Message, Method, ParseError, Received, Uri};
@@ -117,6 +118,7 @@ pub(crate) struct CoreOptions {
     pub(crate) gap_ms_min: u64,
     pub(crate) rtcp_interval_ms: u64,
     pub(crate) known_sounds: Vec<KnownSound>,
+    pub(crate) prompts: Vec<KnownPrompt>,
     pub(crate) voices_hz: Vec<u16>,
     pub(crate) hosts: BTreeMap<String, IpAddr>,
     pub(crate) seed: u64,
@@ -169,7 +171,7 @@ impl Core {
             dice: Dice::from_seed(options.seed),
             timers: TimerQueue::new(),
             transactions: Transactions::new(options.timing),
-            media: MediaPlane::new(options.known_sounds, options.voices_hz),
+            media: MediaPlane::new(options.known_sounds, options.voices_hz, options.prompts),
             endpoints: BTreeMap::new(),
             phones: BTreeMap::new(),
             callers: BTreeMap::new(),

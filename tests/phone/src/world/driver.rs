@@ -144,6 +144,7 @@ async fn run(
         gap_ms_min: options.gap_ms_min,
         rtcp_interval_ms: options.rtcp_interval_ms,
         known_sounds: options.known_sounds,
+        prompts: options.prompts,
         voices_hz: options.voices_hz,
         hosts: options.hosts,
         seed,

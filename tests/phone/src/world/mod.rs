@@ -23,7 +23,7 @@ use crate::io::Transport;
 use crate::limits::{
     EVENT_QUEUE_MAX, KNOWN_SOUND_TONES_MAX, KNOWN_SOUNDS_MAX, SIP_COPIES_MAX, VOICES_MAX,
 };
-use crate::media::{KnownSound, VOICE_STEP_HZ};
+use crate::media::{KnownPrompt, KnownSound, VOICE_STEP_HZ};
 use crate::report::{CallReport, EndCause};
 use crate::time::RunTime;
 use crate::transaction::SipTimers;
@@ -43,6 +43,8 @@ pub struct WorldOptions {
     pub rtcp_interval_ms: u64,
     /// Untagged sounds to be recognised: the queue's music.
     pub known_sounds: Vec<KnownSound>,
+    /// What [`crate::MediaReport::prompts`] looks for.
+    pub prompts: Vec<KnownPrompt>,
     /// Tones that [`Call::mixes_since`] looks for: multiples of [`VOICE_STEP_HZ`].
     pub voices_hz: Vec<u16>,
     /// Addresses of host names in Contact and Record-Route; the phone asks no DNS.
@@ -62,6 +64,7 @@ impl Default for WorldOptions {
             gap_ms_min: 60,
             rtcp_interval_ms: 5_000,
             known_sounds: Vec::new(),
+            prompts: Vec::new(),
             voices_hz: Vec::new(),
             hosts: BTreeMap::new(),
             seed: None,

@@ -109,6 +109,7 @@ impl Bench {
             gap_ms_min: 60,
             rtcp_interval_ms: 5_000,
             known_sounds: Vec::new(),
+            prompts: Vec::new(),
             voices_hz: Vec::new(),
             hosts: BTreeMap::from([("node.example".to_owned(), address(NODE_B).ip())]),
             seed: 7,
