@@ -11,6 +11,7 @@ mod documents;
 mod doors;
 mod events;
 mod figures;
+mod flows;
 mod laboratory;
 mod losses;
 mod maintenance;

@@ -178,6 +178,18 @@ impl Lab {
         self.cluster.until("the node counts as lost", lost).await.unwrap();
     }
 
+    /// Makes the node of this site the leader.
+    pub(crate) async fn lead_at(&self, site: usize) {
+        let cluster = &self.cluster;
+        if cluster.leader().await.unwrap() != site {
+            cluster.api(site).unwrap().transfer_leader(cluster.places()[site].id).await.unwrap();
+        }
+        cluster
+            .until("that site leads", async || Ok(cluster.leader().await? == site))
+            .await
+            .unwrap();
+    }
+
     /// Ends all processes in order.
     pub(crate) fn end(mut self) {
         let killed = self.cluster.end();

@@ -263,7 +263,7 @@ pub(super) async fn talk(step: &str, one: &Person, other: &Person, gone: &[&Pers
 }
 
 /// Waits until something is found.
-pub(super) async fn until<T>(what: &str, mut find: impl AsyncFnMut() -> Option<T>) -> T {
+pub(crate) async fn until<T>(what: &str, mut find: impl AsyncFnMut() -> Option<T>) -> T {
     let deadline = tokio::time::Instant::now() + Duration::from_millis(PATIENCE_MS);
     loop {
         if let Some(found) = find().await {

@@ -291,7 +291,7 @@ fn carrier(lab: &Lab) -> SocketAddr {
 }
 
 /// Runs cases side by side, each to its end, and fails with the names of those that failed.
-pub(super) async fn side_by_side<T>(cases: Vec<(String, LocalBoxFuture<'_, T>)>) -> Vec<T> {
+pub(crate) async fn side_by_side<T>(cases: Vec<(String, LocalBoxFuture<'_, T>)>) -> Vec<T> {
     let run = async |(name, case): (String, LocalBoxFuture<'_, T>)| {
         let result = AssertUnwindSafe(case).catch_unwind().await;
         result.map_err(|_| {
@@ -311,4 +311,4 @@ macro_rules! cases {
         vec![$((stringify!($case).to_owned(), futures_util::FutureExt::boxed_local($case))),+]
     };
 }
-pub(super) use cases;
+pub(crate) use cases;

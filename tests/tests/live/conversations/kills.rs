@@ -147,7 +147,7 @@ async fn play(moments: &[(Moment, &[Party])]) {
 
 async fn round(floor: &mut Floor, cases: &[Case], victim: Victim) {
     let calls = each(cases, victim, |_, case| case.prepare(floor).boxed_local()).await;
-    lead_at(floor, if victim == Victim::Leader { SITE } else { 0 }).await;
+    floor.lab.lead_at(if victim == Victim::Leader { SITE } else { 0 }).await;
     let killed = floor.world.now();
     let cluster = &mut floor.lab.cluster;
     match victim {
@@ -181,14 +181,6 @@ async fn each<'a, T>(
         (format!("{:?}, {victim:?} of the {:?}", case.moment, case.party), act(index, case))
     };
     side_by_side(cases.iter().enumerate().map(named).collect()).await
-}
-
-async fn lead_at(floor: &Floor, site: usize) {
-    let cluster = &floor.lab.cluster;
-    if cluster.leader().await.unwrap() != site {
-        cluster.api(site).unwrap().transfer_leader(cluster.places()[site].id).await.unwrap();
-    }
-    cluster.until("that site leads", async || Ok(cluster.leader().await? == site)).await.unwrap();
 }
 
 /// Whether a call of this person is signalled by that node.

@@ -10,3 +10,6 @@ mod operations;
 mod peers;
 mod shifts;
 mod transfer_key;
+
+pub(crate) use ears::until;
+pub(crate) use floor::{cases, side_by_side};

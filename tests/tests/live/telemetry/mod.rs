@@ -6,6 +6,8 @@ mod traces;
 
 use std::net::SocketAddr;
 
+pub(crate) use traces::Collector;
+
 use crate::support::{Lab, get};
 
 fn page(address: SocketAddr) -> String {

@@ -27,7 +27,7 @@ use crate::{
 };
 
 #[derive(Clone, Default)]
-struct Collector(Arc<Mutex<Vec<ExportTraceServiceRequest>>>);
+pub(crate) struct Collector(Arc<Mutex<Vec<ExportTraceServiceRequest>>>);
 
 #[tonic::async_trait]
 impl TraceService for Collector {
@@ -41,16 +41,27 @@ impl TraceService for Collector {
 }
 
 impl Collector {
-    /// Starts one, and a cluster that sends to it.
-    async fn with(mut lab: Lab) -> (Self, Lab) {
+    /// Starts one, to which a cluster will send that is not started yet.
+    pub(crate) fn start(lab: &Lab) -> Self {
         let incoming = TcpIncoming::bind(SocketAddr::new(lab.cluster.sip(0).ip(), 0)).unwrap();
         let url = format!("otlp_endpoint = \"http://{}\"", incoming.local_addr().unwrap());
         let collector = Self::default();
         let service = TraceServiceServer::new(collector.clone());
         tokio::spawn(Server::builder().serve_with_incoming(service, incoming));
         lab.put("telemetry", &url);
+        collector
+    }
+
+    /// Starts one, and a cluster that sends to it.
+    async fn with(mut lab: Lab) -> (Self, Lab) {
+        let collector = Self::start(&lab);
         lab.cluster.found().await.unwrap();
         (collector, lab)
+    }
+
+    /// All that it has got.
+    pub(crate) fn text(&self) -> String {
+        format!("{:?}", self.0.lock().unwrap())
     }
 
     fn spans(&self) -> Vec<Span> {
@@ -223,7 +234,7 @@ async fn nothing_planted_is_told() {
     ] {
         told.push(said(lab, &[0], words));
     }
-    told.push(format!("{:?}", collector.0.lock().unwrap()));
+    told.push(collector.text());
     told.extend((0..3).map(|node| lab.log(node)));
     assert!(lab.log(0).contains("TRACE"), "everything is logged");
     // The number is there for whoever asks for it, so the search can find one.
