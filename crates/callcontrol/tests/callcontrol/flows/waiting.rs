@@ -292,7 +292,7 @@ fn a_call_is_rated() {
         world.keys(keys);
         world.is_hung_up_on();
         assert_eq!((world.visit().rating(), world.heard().as_str()), (rating, heard));
-        let counts = &world.log.machine.visit_intervals().next().unwrap().counts;
+        let counts = &world.log.machine.visit_intervals().iter().next().unwrap().counts;
         assert_eq!((counts.entered, counts.keys.len()), (1, usize::from(rating.is_some())));
         world.end();
     }
