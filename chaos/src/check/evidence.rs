@@ -73,6 +73,9 @@ pub struct Evidence {
     pub agents: Vec<AgentFacts>,
     /// Faults in the order in which they were made.
     pub faults: Vec<Fault>,
+    /// The queues greet callers and tell them their place, and the phones know these prompts.
+    #[serde(default)]
+    pub is_announcing: bool,
     /// The end of the watch.
     pub ended_us: RunTime,
 }

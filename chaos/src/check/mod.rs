@@ -13,6 +13,7 @@
 //! | what did people hear? | [`audio::gaps`], [`audio::sequence_faults`], [`conversation::one_way`], [`conversation::strangers`] |
 //! | did a phone ring for somebody who is gone? | [`ghosts::ghosts`] |
 //! | was every leg of a lost node taken over? | [`losses::not_reinvited`] |
+//! | did waiting callers hear the greeting and their place? | [`announcements`] |
 //! | could every stream be played on? | [`continuity`] |
 //!
 //! Others believe what the cluster said of itself, and compare:
@@ -24,6 +25,7 @@
 //! | are its figures what phones experienced? | [`statistics`] |
 //! | is anything left on the machine? | [`leftovers`] |
 
+pub mod announcements;
 pub mod audio;
 pub mod continuity;
 pub mod conversation;
@@ -143,6 +145,9 @@ pub struct Judgement {
     pub gap_ms_max: u64,
     /// Longest pause where no relay was lost, milliseconds.
     pub gap_ms_max_relay_alive: u64,
+    /// What waiting callers heard, if the queues announce anything.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub told: Option<announcements::Told>,
     /// What each fault cost.
     pub losses: Vec<Loss>,
     /// Conversations, by their beginning.
@@ -178,6 +183,7 @@ pub fn judge(evidence: &Evidence, allowances: &Allowances) -> Judgement {
         .map(|caller| outcome(evidence, &conversations, caller))
         .collect();
     let count = |wanted: &[Outcome]| outcomes.iter().filter(|it| wanted.contains(it)).count();
+    let (told, mistold) = announcements::told(evidence).unzip();
     let groups = [
         kept::lost(evidence, &conversations),
         kept::cut(evidence, &conversations),
@@ -195,6 +201,7 @@ pub fn judge(evidence: &Evidence, allowances: &Allowances) -> Judgement {
         conversation::late(evidence, &conversations),
         conversation::strangers(evidence),
         losses::not_reinvited(evidence, &conversations, allowances),
+        mistold.unwrap_or_default(),
     ];
     let problems: Vec<Problem> = groups.into_iter().flatten().collect();
     let of_kind = |is: fn(&Problem) -> bool| problems.iter().filter(|it| is(it)).count();
@@ -219,6 +226,7 @@ pub fn judge(evidence: &Evidence, allowances: &Allowances) -> Judgement {
         ghosts: of_kind(|it| matches!(it, Problem::GhostRing { .. })),
         gap_ms_max: gaps.iter().map(|gap| gap.gap_ms).max().unwrap_or(0),
         gap_ms_max_relay_alive: short.map(|gap| gap.gap_ms).max().unwrap_or(0),
+        told,
         losses,
         conversations,
         inversions,

@@ -151,6 +151,8 @@ pub enum Problem {
     },
     /// A contact that ended in two ways.
     ContactEndedTwice { contact: String },
+    /// A waiting caller missed an announcement, or heard a wrong one.
+    Mistold { caller: String, what: String },
     /// A leg of a lost node was not taken over in time.
     NotReinvited {
         /// Whose leg.
@@ -238,6 +240,7 @@ impl fmt::Display for Problem {
             Self::ContactEndedTwice { contact } => {
                 write!(f, "contact {contact} ended in two ways")
             }
+            Self::Mistold { caller, what } => write!(f, "{caller} heard {what}"),
             Self::NotReinvited { who, fault, after_ms: None } => {
                 write!(f, "no other node took {who} over after '{fault}'")
             }

@@ -1,7 +1,7 @@
 //! The demo: three sites, one queue, real calls; a leader and a whole site die, callers do not
 //! notice, and their phones say so.
 //!
-//! `options` is the command line, `pace` the time table, `story` the phases, `frame` and `view` how it is shown, `verdict` how
+//! `options` is the command line, `pace` the time table, `story` the phases, `voice` what queues say, `frame` and `view` how it is shown, `verdict` how
 //! it ends. What is on stage (callers, agents, the board) is in [`crate::scene`].
 
 mod frame;
@@ -10,6 +10,7 @@ mod pace;
 mod story;
 mod verdict;
 mod view;
+mod voice;
 
 use std::{
     env, fs,
@@ -138,10 +139,9 @@ async fn run(options: &Options) -> Result<Ending> {
         board.note(format!("an earlier demo had left {process}: ended"));
     }
     let mut cluster = LocalCluster::prepare(plan)?;
-    let world = World::start(WorldOptions::default()).await?;
-    let watched = watched(options, &mut cluster, &world, &pace, &board).await;
+    let watched = watched(options, &mut cluster, &pace, &board).await;
     let shown = view.end().await;
-    let evidence = watched?;
+    let (world, evidence) = watched?;
     let ending = conclude(options, &folder, &cluster, &board, &evidence, shown)?;
     if options.stay {
         stay(&cluster, &folder).await?;
@@ -178,16 +178,18 @@ fn beside() -> Result<PathBuf> {
 async fn watched(
     options: &Options,
     cluster: &mut LocalCluster,
-    world: &World,
     pace: &Pace,
     board: &Arc<Board>,
-) -> Result<Evidence> {
+) -> Result<(World, Evidence)> {
     let (title, watch) = Step::Start.words("");
     board.phase(&title, watch);
     cluster.found().await?;
     board.note("three nodes are one cluster");
     let agents = scene::agents(options.agents as usize, cluster);
     center::configure(cluster, &scene::queues(), &agents).await?;
+    voice::announce(cluster)?;
+    let prompts = voice::prompts(cluster, options.callers)?;
+    let world = &World::start(WorldOptions { prompts, ..WorldOptions::default() }).await?;
     let policy = AnswerPolicy::answer_after(millis(pace.ring));
     let phones = center::phones(cluster, world, &agents, &policy).await?;
     scene::answer_as(&phones, pace.ring, pace.agent_talk).await?;
@@ -205,7 +207,7 @@ async fn watched(
     let mut crowd = Crowd::start(&pace.callers, trunks, sites, &recorder, board);
     let crowd = &mut crowd;
     Story { cluster, world, recorder: &recorder, board, pace, crowd, began }.tell().await?;
-    recorder.evidence().await
+    Ok((world.clone(), Evidence { is_announcing: true, ..recorder.evidence().await? }))
 }
 
 /// Judges, writes evidence and report, and says the result.

@@ -149,7 +149,17 @@ pub fn figures(judgement: &Judgement) -> Vec<(&'static str, String)> {
     let deliveries: Vec<u64> =
         talking_hit(judgement).filter_map(|loss| loss.next_delivery_ms).collect();
     let slowest = deliveries.iter().max().map_or("-".to_owned(), |ms| seconds(*ms));
-    vec![
+    let told = judgement.told.into_iter().flat_map(|told| {
+        [
+            ("waited 10 s and heard the greeting", share(told.greeted)),
+            ("waited 10 s and heard their place", share(told.place)),
+            (
+                "places heard that had risen",
+                format!("{} of {}", told.places_risen, told.places_heard),
+            ),
+        ]
+    });
+    let figures = [
         ("calls offered", judgement.offered.to_string()),
         ("answered by an agent", judgement.answered.to_string()),
         ("hung up while waiting, by themselves", judgement.left.to_string()),
@@ -165,7 +175,8 @@ pub fn figures(judgement: &Judgement) -> Vec<(&'static str, String)> {
         ("longest gap, relay alive", format!("{} ms", judgement.gap_ms_max_relay_alive)),
         ("longest gap, relay killed too", relay_gap(judgement)),
         ("next delivery after a loss, at most", format!("{slowest} s")),
-    ]
+    ];
+    figures.into_iter().chain(told).collect()
 }
 
 fn order(judgement: &Judgement) -> String {
