@@ -1,12 +1,20 @@
 //! Call flows and what waiting callers hear, as the configuration has them. The cluster takes callers through both.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
-use tandem_flow::{graph::Flow, speech::Language};
+use tandem_flow::{
+    graph::{Action, Flow},
+    speech::Language,
+};
 
 use crate::{
     entity::{Number, Queue},
-    ids::TenantId,
+    ids::{QueueId, TenantId},
+    index::inflow,
+    limits::OUTLOOK_FLOWS_MAX,
     name::Name,
     settings::{
         Kind, Setting, Value, Values,
@@ -133,15 +141,45 @@ impl State {
         in_flows.chain(in_queues)
     }
 
-    /// The highest priority that a tenant's flows give.
-    pub(crate) fn flow_priority_max(&self, tenant: TenantId) -> u8 {
-        of_tenant(&self.index.extras.flow_priorities, tenant).map(|(_, it)| *it).max().unwrap_or(0)
+    /// The highest priority with which callers come out of a tenant's flows into one of these queues. `None` when there
+    /// are too many flows and numbers to tell.
+    pub(crate) fn flow_priority_max(
+        &self,
+        tenant: TenantId,
+        queues: &BTreeSet<QueueId>,
+    ) -> Option<u8> {
+        let (mut highest, mut left) = (0, OUTLOOK_FLOWS_MAX);
+        for (name, flow) in self.flows_of(tenant) {
+            left = left.checked_sub(1)?;
+            let is_one = |name: &str| {
+                let queue = name.parse().ok().and_then(|name| self.queue_named(tenant, &name));
+                queue.is_some_and(|queue| queues.contains(&queue.id))
+            };
+            let names_one =
+                flow.steps.iter().any(|it| matches!(&it.action, Action::Queue(it) if is_one(it)));
+            let own = flow.priority_max();
+            highest = highest.max(if names_one { own } else { 0 });
+            for number in self.numbers_of_flow(tenant, name) {
+                left = left.checked_sub(1)?;
+                if names_one || queues.contains(&number.queue) {
+                    highest = highest.max(own).max(inflow::priority_max(number));
+                }
+            }
+        }
+        Some(highest)
+    }
+
+    /// The numbers whose callers go through this flow.
+    pub fn numbers_of_flow(&self, tenant: TenantId, flow: &Name) -> impl Iterator<Item = &Number> {
+        let all =
+            self.index.extras.numbers_by_flow.range((tenant, flow.clone(), Name::before_all())..);
+        let own = all.take_while(move |(owner, name, _)| *owner == tenant && name == flow);
+        own.filter_map(|(.., number)| self.numbers.get(number))
     }
 
     /// A number or queue that leads to this flow.
     pub(crate) fn user_of_flow(&self, tenant: TenantId, flow: &Name) -> Option<(Kind, Name)> {
-        let mut numbers = self.numbers.iter().filter(|row| row.tenant == tenant);
-        let number = numbers.find(|row| self.flow_of_number(row) == Some(flow.as_str()));
+        let number = self.numbers_of_flow(tenant, flow).next();
         number.map(|row| (Kind::Number, row.number.clone())).or_else(|| {
             let stays =
                 |name| self.queue_named(tenant, name).is_some_and(|it| it.retiring.is_none());

@@ -138,6 +138,8 @@ pub const EXPECTED_HANDLE_MS: u64 = 180_000;
 pub const PLACE_TOLD_MAX: u32 = 999;
 /// Rules that lead to a queue, and lines that share its agents, that one announcement looks at.
 pub const OUTLOOK_QUEUES_MAX: usize = 256;
+/// Flows of a tenant and their numbers that one announcement looks at. At the limit: no place is announced while priorities exist.
+pub const OUTLOOK_FLOWS_MAX: usize = 1_024;
 /// Rebalance plans kept.
 /// At the limit: the oldest is dropped.
 pub const PLANS_KEPT: usize = 100;

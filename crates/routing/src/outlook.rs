@@ -53,13 +53,24 @@ impl State {
 
     /// True when the most important caller who could come now would stand ahead, at once or when urgent.
     fn newcomer_may_pass(&self, contact: &Contact, queue: &Queue) -> bool {
-        let of_numbers = self.index.inflow.priority_max(queue.id).unwrap_or(PRIORITY_MAX);
-        let priority = of_numbers.max(self.flow_priority_max(queue.tenant));
+        let priority = self.newcomers_priority_max(queue).unwrap_or(PRIORITY_MAX);
         let shift = u64::from(priority) * PRIORITY_STEP_MS
             + u64::from(queue.weight) * QUEUE_WEIGHT_STEP_MS
             + queue.rules.urgency.map_or(0, |rule| rule.advance.0);
         let now = i64::try_from(self.now().0).unwrap_or(i64::MAX);
         now.saturating_sub_unsigned(shift) < once_urgent(contact, queue.rules.urgency)
+    }
+
+    /// The highest priority that numbers, lists and flows give to callers who may come to a queue. `None` when there
+    /// are too many ways to tell.
+    fn newcomers_priority_max(&self, queue: &Queue) -> Option<u8> {
+        let (inflow, extras) = (&self.index.inflow, &self.index.extras);
+        if !inflow.has_priorities() && extras.flow_priorities.is_empty() {
+            return Some(0);
+        }
+        let sources = inflow.with_sources(queue.id)?;
+        let of_numbers = sources.iter().map(|it| inflow.priority_of_numbers(*it));
+        Some(of_numbers.fold(self.flow_priority_max(queue.tenant, &sources)?, u8::max))
     }
 
     /// True when somebody behind will stand ahead once they are urgent. Equals never do: who came first is

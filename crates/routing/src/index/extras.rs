@@ -1,6 +1,9 @@
 //! The extras that rules search, or read too often to parse them each time.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use tandem_flow::graph::Flow;
 
@@ -8,7 +11,7 @@ use crate::{
     flows::Treatment,
     ids::TenantId,
     name::Name,
-    settings::{Extras, Kind, agent, flow::flow_of},
+    settings::{Extras, Kind, agent, flow::flow_of, number},
     trunk::Trunk,
 };
 
@@ -17,8 +20,9 @@ pub(crate) struct ExtrasIndex {
     pub(crate) trunks: BTreeMap<Name, Trunk>,
     pub(crate) agent_by_number: BTreeMap<(TenantId, String), Name>,
     pub(crate) flows: BTreeMap<(TenantId, Name), Arc<Flow>>,
-    /// Of the flows that give priorities.
-    pub(crate) flow_priorities: BTreeMap<(TenantId, Name), u8>,
+    /// The flows that give priorities.
+    pub(crate) flow_priorities: BTreeSet<(TenantId, Name)>,
+    pub(crate) numbers_by_flow: BTreeSet<(TenantId, Name, Name)>,
     /// By queue.
     pub(crate) treatments: BTreeMap<(TenantId, Name), Arc<Treatment>>,
 }
@@ -33,10 +37,11 @@ impl ExtrasIndex {
             Kind::Flow => {
                 let flow = flow_of(&row.values);
                 if flow.priority_max() > 0 {
-                    self.flow_priorities.insert(key.clone(), flow.priority_max());
+                    self.flow_priorities.insert(key.clone());
                 }
                 self.flows.insert(key, flow.into());
             }
+            Kind::Number => self.numbers_by_flow.extend(flow_and_number(row)),
             Kind::Queue => {
                 self.treatments.extend(Treatment::of(&row.values).map(|it| (key, it.into())));
             }
@@ -55,6 +60,7 @@ impl ExtrasIndex {
                 self.flows.remove(&key);
                 self.flow_priorities.remove(&key);
             }
+            Kind::Number => _ = flow_and_number(row).map(|it| self.numbers_by_flow.remove(&it)),
             Kind::Queue => _ = self.treatments.remove(&key),
             _ => {}
         }
@@ -62,6 +68,11 @@ impl ExtrasIndex {
             self.agent_by_number.remove(&number);
         }
     }
+}
+
+fn flow_and_number(row: &Extras) -> Option<(TenantId, Name, Name)> {
+    let flow = row.values.get(number::FLOW.key)?.as_text()?.parse().ok()?;
+    Some((row.owner, flow, row.name.clone()))
 }
 
 fn agent_number(row: &Extras) -> Option<(TenantId, String)> {

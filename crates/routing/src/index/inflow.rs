@@ -20,11 +20,7 @@ pub(crate) struct Inflow {
 impl Inflow {
     /// Counts a number when its row is added or removed.
     pub(crate) fn count_number(&mut self, number: &Number, change: i32) {
-        let of_lists = number.lists.iter().filter_map(|(_, usage)| match usage {
-            ListUse::Priority(priority) => Some(*priority),
-            ListUse::Refuse | ListUse::Only => None,
-        });
-        let highest = of_lists.fold(number.priority, u8::max);
+        let highest = priority_max(number);
         if highest == 0 {
             return;
         }
@@ -47,17 +43,21 @@ impl Inflow {
         self.sources.remove(&(to, from));
     }
 
-    /// The highest priority that a number or a list gives to callers who may come to a queue, also by way of
-    /// other queues. `None` when too many queues lead there to tell.
-    pub(crate) fn priority_max(&self, queue: QueueId) -> Option<u8> {
-        if self.numbers.is_empty() {
-            return Some(0);
-        }
-        let (mut seen, mut open, mut highest) = (BTreeSet::from([queue]), vec![queue], 0);
-        let mut ways = 0;
+    /// True while some number or list gives a priority.
+    pub(crate) fn has_priorities(&self) -> bool {
+        !self.numbers.is_empty()
+    }
+
+    /// The highest priority among the numbers of a queue.
+    pub(crate) fn priority_of_numbers(&self, queue: QueueId) -> u8 {
+        let highest = self.numbers.range((queue, 0)..=(queue, u8::MAX)).next_back();
+        highest.map_or(0, |((_, priority), _)| *priority)
+    }
+
+    /// A queue and all whose callers may come to it. `None` when too many ways lead there to tell.
+    pub(crate) fn with_sources(&self, queue: QueueId) -> Option<BTreeSet<QueueId>> {
+        let (mut seen, mut open, mut ways) = (BTreeSet::from([queue]), vec![queue], 0);
         while let Some(to) = open.pop() {
-            let own = self.numbers.range((to, 0)..=(to, u8::MAX)).next_back();
-            highest = own.map_or(highest, |((_, priority), _)| highest.max(*priority));
             for (_, from) in self.sources.range((to, QueueId(0))..).take_while(|way| way.0 == to) {
                 ways += 1;
                 if ways > OUTLOOK_QUEUES_MAX {
@@ -66,8 +66,17 @@ impl Inflow {
                 open.extend(seen.insert(*from).then_some(*from));
             }
         }
-        Some(highest)
+        Some(seen)
     }
+}
+
+/// The highest priority that a number or one of its lists gives.
+pub(crate) fn priority_max(number: &Number) -> u8 {
+    let of_lists = number.lists.iter().filter_map(|(_, usage)| match usage {
+        ListUse::Priority(priority) => Some(*priority),
+        ListUse::Refuse | ListUse::Only => None,
+    });
+    of_lists.fold(number.priority, u8::max)
 }
 
 fn targets(queue: &Queue) -> impl Iterator<Item = QueueId> {

@@ -17,7 +17,7 @@ mod dense;
 mod extras;
 pub(crate) mod filter;
 pub(crate) mod indexed;
-mod inflow;
+pub(crate) mod inflow;
 mod planes;
 pub(crate) mod queue_lines;
 pub(crate) mod site_seats;

@@ -15,6 +15,7 @@ use crate::{
 };
 
 mod flows;
+mod flow_users;
 mod telephony;
 
 const TENANT: TenantId = TenantId::DEFAULT;
