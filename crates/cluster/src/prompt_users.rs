@@ -5,8 +5,11 @@ use tandem_routing::{command::Command as QueueCommand, settings::Kind};
 use crate::{command::Rejection, ids::TenantId, machine::Machine};
 
 impl Machine {
-    /// Something that names this prompt, as "flow main".
+    /// Something that names this prompt, as "flow main". Nothing needs the replacement of a prompt of the first set.
     pub(crate) fn prompt_user(&self, tenant: TenantId, name: &str) -> Option<String> {
+        if tandem_flow::first_set::named(name).next().is_some() {
+            return None;
+        }
         if self.announcement(tenant).is_some_and(|row| row.prompt.as_str() == name) {
             return Some("the announcement for everybody".to_owned());
         }
