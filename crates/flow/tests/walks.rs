@@ -92,10 +92,10 @@ impl Caller {
     }
 
     fn hears(&self) -> String {
-        let Order::Speak(speech) = &self.order else { panic!("{:?}", self.order) };
+        let Order::Speak(speech) = &self.order else { return format!("{:?}", self.order) };
         let word = |phrase: &Phrase| match phrase {
             Phrase::Prompt(word) | Phrase::Keys(word) => word.clone(),
-            other => panic!("{other:?}"),
+            other => format!("{other:?}"),
         };
         speech.phrases.iter().map(word).collect::<Vec<_>>().join(" ")
     }

@@ -45,6 +45,11 @@ pub(crate) fn record_label(what: &What) -> &'static str {
         What::HoldBegun { .. } => "hold_begun",
         What::HoldEnded { .. } => "hold_ended",
         What::Consultation { .. } => "consultation",
+        // And these in `visits`.
+        What::FlowEntered { .. } => "flow_entered",
+        What::FlowLeft { .. } => "flow_left",
+        What::ContactRated { .. } => "contact_rated",
+        What::AnnouncementSwitched { .. } => "announcement_switched",
     }
 }
 

@@ -14,8 +14,8 @@ use crate::{
     table::MACHINE_VERSION,
 };
 
-mod flows;
 mod flow_users;
+mod flows;
 mod telephony;
 
 const TENANT: TenantId = TenantId::DEFAULT;
