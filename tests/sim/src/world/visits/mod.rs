@@ -5,7 +5,7 @@
 //! | lost | a caller without a contact is in a step; Tandem hangs up only after a farewell that the flow intends |
 //! | F1 | every step has a deadline, and none waits for it while its node, relay and log are well |
 //! | anew | nobody is at a step called `start` twice |
-//! | [`keys`] | a key counts once, in order, and none is skipped |
+//! | `keys` | a key counts once, in order, and none is skipped |
 //! | playing | a relay that keeps a session begins no playing twice |
 //! | place | an announced place never rises |
 //! | message | a voicemail has each recorded part once, in order |
