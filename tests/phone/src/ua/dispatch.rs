@@ -76,7 +76,7 @@ impl Core {
             ResponseFate::For(TxUser::Register(phone)) => {
                 self.on_register_response(phone, &response)
             }
-            ResponseFate::For(TxUser::KeepAlive(_) | TxUser::Nobody) => {}
+            ResponseFate::For(TxUser::KeepAlive(..) | TxUser::Nobody) => {}
             ResponseFate::For(TxUser::Invite(leg)) => self.on_invite_response(leg, flow, &response),
             ResponseFate::For(TxUser::Reinvite(leg)) => self.on_modify_response(leg, &response),
             ResponseFate::For(TxUser::Bye(leg)) => self.on_bye_response(leg, &response),
@@ -137,9 +137,9 @@ impl Core {
             TxEvent::TransportFailed(TxUser::Register(phone)) => {
                 self.on_registrar_lost(phone, "transport");
             }
-            TxEvent::Timeout(TxUser::KeepAlive(phone))
-            | TxEvent::TransportFailed(TxUser::KeepAlive(phone)) => {
-                self.on_registrar_lost(phone, "keep-alive");
+            TxEvent::Timeout(TxUser::KeepAlive(phone, sent))
+            | TxEvent::TransportFailed(TxUser::KeepAlive(phone, sent)) => {
+                self.on_keep_alive_lost(phone, sent);
             }
             TxEvent::Timeout(TxUser::Invite(leg)) => {
                 self.try_next_node(leg, "timeout", EndCause::NoResponse);

@@ -64,7 +64,8 @@ pub(crate) struct CallerId(pub(crate) u32);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum TxUser {
     Register(PhoneId),
-    KeepAlive(PhoneId),
+    /// With the time at which it was sent.
+    KeepAlive(PhoneId, RunTime),
     Invite(LegId),
     Reinvite(LegId),
     Bye(LegId),

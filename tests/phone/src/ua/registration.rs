@@ -13,7 +13,7 @@ use crate::event::EventKind;
 use crate::io::{Flow, Transport};
 use crate::limits::CHALLENGES_MAX;
 use crate::sip::{Challenge, DigestUse, Host, Message, Method, NameAddr, Received, SipUri};
-use crate::time::TimerId;
+use crate::time::{RunTime, TimerId};
 use crate::transaction::Outgoing;
 
 /// Where a registration stands.
@@ -34,6 +34,8 @@ pub(crate) struct Registration {
     pub(crate) phase: RegistrationPhase,
     /// Index of the registrar that is used or tried.
     at: usize,
+    /// Since when.
+    since: RunTime,
     /// How many failed in a row.
     failed: usize,
     call_id: String,
@@ -57,6 +59,7 @@ impl Registration {
         Self {
             phase: RegistrationPhase::Idle,
             at: 0,
+            since: RunTime::default(),
             failed: 0,
             call_id: format!("{}{}", dice.token(), dice.token()),
             tag: dice.token(),
@@ -128,6 +131,9 @@ impl Core {
         let Some(phone) = self.phones.get_mut(&id) else { return };
         let message = register_of(phone, server, via, address, &cnonce);
         let give_up_ms = phone.config.failover_after_ms;
+        if phone.registration.phase == RegistrationPhase::Idle {
+            phone.registration.since = self.now;
+        }
         if phone.registration.phase != RegistrationPhase::Leaving {
             phone.registration.phase = RegistrationPhase::Asking;
         }
@@ -239,6 +245,13 @@ impl Core {
         }
     }
 
+    /// An OPTIONS from before the phone turned to its registrar says nothing about that one.
+    pub(crate) fn on_keep_alive_lost(&mut self, id: PhoneId, sent: RunTime) {
+        if self.phones.get(&id).is_some_and(|phone| sent > phone.registration.since) {
+            self.on_registrar_lost(id, "keep-alive");
+        }
+    }
+
     /// A registrar failed: the next one, and after the whole list a pause.
     pub(crate) fn on_registrar_lost(&mut self, id: PhoneId, reason: &str) {
         let Some(phone) = self.phones.get_mut(&id) else { return };
@@ -321,7 +334,7 @@ impl Core {
                     .with("Call-ID", call_id)
                     .with("CSeq", "1 OPTIONS");
                 let give_up_ms = self.phones.get(&id).and_then(|p| p.config.failover_after_ms);
-                self.start(Outgoing { message, flow }, TxUser::KeepAlive(id), give_up_ms);
+                self.start(Outgoing { message, flow }, TxUser::KeepAlive(id, self.now), give_up_ms);
             }
         }
         self.set_keep_alive(id);

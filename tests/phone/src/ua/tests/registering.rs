@@ -133,6 +133,21 @@ fn failover_of_a_refresh() {
     assert_eq!(bench.sent().pop().expect("a REGISTER").flow.remote, address(NODE_A));
 }
 
+// Goal: the second unanswered OPTIONS to a dead registrar does not drive the phone from the next one.
+#[test]
+fn a_dead_registrar_fails_once() {
+    let mut bench = Bench::new();
+    let keep_alive = KeepAlive::Options { every_ms: 1_500 };
+    let id = bench.phone(PhoneConfig { keep_alive, ..config() });
+    let first = bench.sent_one();
+    bench.receive(NODE_A, &ok(&first, 100));
+    bench.run_ms(3_500);
+    let at_b = bench.sent().pop().expect("a REGISTER");
+    bench.receive(NODE_B, &ok(&at_b, 100));
+    bench.run_ms(1_900);
+    assert_eq!(registered_at(&bench, id).as_deref(), Some(NODE_B));
+}
+
 // Goal: 423 is followed by the lifetime that it asks for; one that asks for no more is a failure.
 #[test]
 fn interval_too_brief() {
