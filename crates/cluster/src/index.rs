@@ -70,6 +70,8 @@ pub(crate) struct Index {
     pub(crate) seats: BTreeSet<(AgentId, PhoneId)>,
     /// No zeros are kept.
     pub(crate) calls_by_trunk: BTreeMap<Name, usize>,
+    /// No zeros are kept.
+    pub(crate) callers_in_flows: BTreeMap<TenantId, u32>,
     pub(crate) recorded_bytes: usize,
 }
 
@@ -149,11 +151,19 @@ impl Index {
 
     pub(crate) fn add_visit(&mut self, row: &Visit) {
         self.expiries.extend(row.until.map(|at| (at, Expiry::Visit(row.contact))));
+        if row.in_flow_since.is_some() {
+            *self.callers_in_flows.entry(row.tenant).or_default() += 1;
+        }
     }
 
     pub(crate) fn remove_visit(&mut self, row: &Visit) {
         if let Some(at) = row.until {
             self.expiries.remove(&(at, Expiry::Visit(row.contact)));
+        }
+        if row.in_flow_since.is_some()
+            && let Some(callers @ 2..) = self.callers_in_flows.remove(&row.tenant)
+        {
+            self.callers_in_flows.insert(row.tenant, callers - 1);
         }
     }
 

@@ -31,6 +31,8 @@ pub struct VisitView {
     pub listens: Listens,
     /// True while digits are typed that a lost key would falsify.
     pub is_typing: bool,
+    /// See [`Visit::may_type_secret`].
+    pub may_type_secret: bool,
     /// The secret digits that the owner must have: of which step, and how many.
     pub secrets: Vec<(String, u8)>,
     pub question: Option<Question>,
@@ -100,6 +102,7 @@ impl Machine {
             heard: visit.heard,
             listens,
             is_typing: !walk.typed.0.is_empty() && walk.phase != Phase::Interrupted,
+            may_type_secret: visit.may_type_secret,
             secrets: walk.secrets_held(),
             question: self.question(visit),
             needs_answer: matches!(

@@ -50,6 +50,8 @@ pub struct Visit {
     /// When the log goes on by itself.
     pub until: Option<ClusterTime>,
     pub heard: HeardSoFar,
+    /// From a secret step until the owner says that no more of its digits come.
+    pub may_type_secret: bool,
     /// When the announcement for everybody that they have heard was switched on.
     pub announcement: Option<ClusterTime>,
     /// With the time since `began`.
@@ -116,6 +118,8 @@ pub struct HeardSoFar {
     /// The relay's numbers of the last key and the last recorded part.
     pub key: u64,
     pub recorded: u64,
+    /// True once a key has come by SIP INFO. Such keys die with the node that they are sent to.
+    pub signals_keys: bool,
 }
 
 /// See [`Command::LegVisits`](crate::command::Command::LegVisits).
@@ -140,8 +144,11 @@ pub enum News {
         ask: u16,
         answer: Option<Answer>,
     },
-    RelayLost,
+    /// Keys may be lost, with a relay or otherwise.
+    KeysLost,
     SecretsLost,
+    /// The caller has stopped typing secret digits.
+    SecretIsOver,
 }
 
 impl Debug for News {
@@ -152,8 +159,9 @@ impl Debug for News {
             Self::Key(_) => f.write_str("Key"),
             Self::Recorded(audio) => audio.fmt(f),
             Self::Answer { ask, answer } => write!(f, "Answer({ask}, given: {})", answer.is_some()),
-            Self::RelayLost => f.write_str("RelayLost"),
+            Self::KeysLost => f.write_str("KeysLost"),
             Self::SecretsLost => f.write_str("SecretsLost"),
+            Self::SecretIsOver => f.write_str("SecretIsOver"),
         }
     }
 }

@@ -80,8 +80,8 @@ pub enum Input {
     Key(char),
     /// `None`: none came in time.
     Answer(Option<Answer>),
-    /// The relay was replaced, so keys may be lost.
-    RelayLost,
+    /// Keys may be lost: the relay was replaced, for example.
+    KeysLost,
     /// The node that held the secret digits is gone.
     SecretsLost,
     /// The queue, transfer or recording did not take the caller.
@@ -298,7 +298,7 @@ impl Run<'_> {
         let count = self.walk.typed.0.len();
         Some(match *input {
             // Also before the first digit, which may be among the lost ones.
-            Input::RelayLost => {
+            Input::KeysLost => {
                 if collect.secrecy == Secrecy::Secret {
                     self.walk.typed = Personal::default();
                 }

@@ -175,7 +175,7 @@ fn digits() {
 fn an_interruption_keeps_digits() {
     let mut caller = Caller::of(vec![collect("account", Secrecy::Open), queue("sales")]);
     caller.press("10");
-    caller.take(Input::RelayLost);
+    caller.take(Input::KeysLost);
     caller.press("9");
     assert_eq!(caller.hears(), "interrupted");
     caller.take(Input::Played);
@@ -188,7 +188,7 @@ fn an_interruption_keeps_digits() {
 #[test]
 fn an_interruption_before_the_first_digit() {
     let mut caller = Caller::of(vec![collect("account", Secrecy::Open), queue("sales")]);
-    caller.take(Input::RelayLost);
+    caller.take(Input::KeysLost);
     caller.press("000");
     caller.take(Input::Played);
     assert_eq!(caller.hears(), "account type-again");

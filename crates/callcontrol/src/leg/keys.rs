@@ -111,7 +111,7 @@ impl Core {
             return leg.key_repeated(number);
         }
         leg.keys.seen = leg.keys.seen.max(number);
-        let is_secret = leg.note_if_secret(now, key, number);
+        let is_secret = self.note_if_secret(now, leg, key, number);
         if leg.kind == Kind::FeatureCode {
             self.code_key(now, leg, key);
         } else if leg.may_ask() {
@@ -185,6 +185,7 @@ impl Core {
                     key,
                     duration_ms,
                 });
+                self.key_signalled(leg);
                 self.sync_media(leg);
                 StatusCode::OK
             }

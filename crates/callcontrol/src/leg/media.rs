@@ -263,7 +263,7 @@ impl Core {
         leg.media.falls_silent(now);
         leg.media.told = None;
         leg.media.begin_stream(now, leg.epoch, &mut self.prng);
-        self.hear(leg, News::RelayLost, 0);
+        self.hear(leg, News::KeysLost, 0);
         from
     }
 
@@ -282,7 +282,7 @@ impl Core {
         leg.media.hand_stream_over(now, leg.epoch, logged, &mut self.prng);
         self.sync_media(leg);
         self.media_changed(leg);
-        self.hear(leg, News::RelayLost, 0);
+        self.hear(leg, News::KeysLost, 0);
     }
 
     pub(crate) fn media_event(&mut self, now: Now, leg: &mut Leg, event: &MediaEvent) {

@@ -475,6 +475,8 @@ pub(crate) enum TimerKind {
     Progress,
     /// The last of a prompt has been heard.
     Tail,
+    /// A digit no longer goes on with secret ones.
+    Secret,
 }
 
 impl MediaSide {
@@ -495,7 +497,7 @@ impl MediaSide {
 }
 
 impl TimerKind {
-    pub(crate) const ALL: [Self; 16] = [
+    pub(crate) const ALL: [Self; 17] = [
         Self::Ok,
         Self::Ring,
         Self::Unheard,
@@ -512,6 +514,7 @@ impl TimerKind {
         Self::Tone,
         Self::Progress,
         Self::Tail,
+        Self::Secret,
     ];
 }
 

@@ -55,8 +55,8 @@ impl Core {
                 leg.takeover = Some(Takeover::begin(now, Cause::Adopted));
                 (leg.doubted, leg.asked) = (leg.doubted_since(), leg.doubted_since());
                 leg.adopt_referral();
-                leg.await_witness();
                 self.start_session_timer(leg);
+                self.adopt_visit(now, leg);
                 self.sync_media(leg);
                 self.follow_visit(leg);
                 self.prepare_successor(now, leg);
@@ -243,6 +243,7 @@ impl Core {
                 let after_ms = u64::try_from(waited.as_millis()).unwrap_or(u64::MAX);
                 if takeover.cause == Cause::Adopted {
                     self.note(Note::TakeoverKept { leg: leg.id, after_ms });
+                    self.doubt_signalled_keys(leg);
                 }
                 self.sync_media(leg);
                 self.tell(leg, Fact::Confirmed);

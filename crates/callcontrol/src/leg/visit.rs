@@ -5,10 +5,11 @@
 //!
 //! A relay that has started anew does not say that it had a session before, and a new owner cannot know. So amid digits
 //! the relay keeps the last counted key as a witness. A new owner who does not hear it again knows that keys may be lost.
+//! Keys by SIP INFO have no such keeper: until the takeover's re-INVITE, the phone sends them to the lost node.
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use tandem_cluster::{
@@ -38,8 +39,14 @@ pub(crate) struct VisitSide {
     told: HeardSoFar,
     recorded_seen: u64,
     secrets: BTreeMap<String, String>,
-    /// The number of the last digit that was meant for a secret step, and until when a further one would be too.
-    last_secret: Option<(u64, Instant)>,
+    /// The number of the last digit that was meant for a secret step.
+    last_secret: Option<u64>,
+    /// True while a further digit would be too.
+    is_amid_secret: bool,
+    /// True once a key has come by INFO.
+    signals_keys: bool,
+    /// The playing during which the leg was taken over, if no key had come by INFO until then.
+    taken_over_in: Option<u32>,
     /// The key that the relay of an adopted leg has yet to report again.
     awaited_witness: Option<u64>,
     /// The last `ask` step that we have asked for.
@@ -83,8 +90,11 @@ impl VisitSide {
                 News::Key(key) => {
                     so_far.key = so_far.key.max(number);
                     let is_stray = key.is_ascii_digit()
-                        && self.last_secret.is_some_and(|(last, _)| number <= last)
+                        && self.last_secret.is_some_and(|last| number <= last)
                         && !matches!(view.listens, Listens::ToSecret { .. });
+                    if is_stray && view.listens == Listens::ToAll {
+                        return Some(News::KeysLost);
+                    }
                     if !is_stray && let Some(key) = self.key_for(&view.listens, key) {
                         return Some(News::Key(key));
                     }
@@ -102,11 +112,12 @@ impl VisitSide {
                 }
                 News::Played { serial }
                     if serial != view.play.serial || view.play.pieces.is_empty() => {}
-                News::RelayLost if matches!(view.listens, Listens::To(_)) => {}
+                News::KeysLost if matches!(view.listens, Listens::To(_)) => {}
                 other => return Some(other),
             }
         }
-        None
+        let is_over = !self.is_amid_secret && !matches!(view.listens, Listens::ToSecret { .. });
+        (view.may_type_secret && is_over).then_some(News::SecretIsOver)
     }
 
     /// A key as the log may know it; `None` if it means nothing now.
@@ -135,27 +146,9 @@ impl Leg {
         Some(view.heard.key).filter(|number| *number > 0)
     }
 
-    pub(crate) fn await_witness(&mut self) {
-        self.visit.awaited_witness = self.witness();
-    }
-
     /// Takes a press that the log has had.
     pub(crate) fn key_repeated(&mut self, number: u64) {
         self.visit.awaited_witness.take_if(|awaited| *awaited == number);
-    }
-
-    /// True for a digit that is typed during a secret step, or that goes on with such digits when the step has ended.
-    pub(crate) fn note_if_secret(&mut self, now: Now, key: char, number: u64) -> bool {
-        let is_asked_for =
-            self.visit_view().is_some_and(|it| matches!(it.listens, Listens::ToSecret { .. }));
-        let last = &mut self.visit.last_secret;
-        let goes_on = last.is_some_and(|(_, until)| now.instant < until);
-        let is_secret = key.is_ascii_digit() && (is_asked_for || goes_on);
-        *last = match is_secret {
-            true => Some((number, now.instant + SECRET_DIGITS_APART_MAX)),
-            false => last.map(|(number, _)| (number, now.instant)),
-        };
-        is_secret
     }
 
     /// What the relay must know about the recording.
@@ -172,6 +165,63 @@ impl Leg {
 }
 
 impl Core {
+    /// Goes on with the visit of an adopted leg.
+    pub(crate) fn adopt_visit(&mut self, now: Now, leg: &mut Leg) {
+        leg.visit.awaited_witness = leg.witness();
+        if leg.visit_view().is_some_and(|view| view.may_type_secret) {
+            self.await_secret_digit(now, leg);
+        }
+        self.doubt_signalled_keys(leg);
+    }
+
+    /// Until now, the phone has sent its INFO requests to another node.
+    pub(crate) fn doubt_signalled_keys(&mut self, leg: &mut Leg) {
+        let Some(view) = leg.visit_view() else { return };
+        if view.heard.signals_keys || leg.visit.signals_keys {
+            self.hear(leg, News::KeysLost, 0);
+        } else {
+            leg.visit.taken_over_in = Some(view.play.serial);
+        }
+    }
+
+    /// A key has come by INFO. If it is the first that we know of, the step's real first may have gone to the lost node.
+    pub(crate) fn key_signalled(&mut self, leg: &mut Leg) {
+        leg.visit.signals_keys = true;
+        let playing = leg.visit.taken_over_in.take();
+        if leg.visit_view().is_some_and(|view| playing == Some(view.play.serial)) {
+            self.hear(leg, News::KeysLost, 0);
+        }
+    }
+
+    /// True for a digit that is typed during a secret step, or that goes on with such digits when the step has ended.
+    pub(crate) fn note_if_secret(
+        &mut self,
+        now: Now,
+        leg: &mut Leg,
+        key: char,
+        number: u64,
+    ) -> bool {
+        let is_asked_for =
+            leg.visit_view().is_some_and(|it| matches!(it.listens, Listens::ToSecret { .. }));
+        let goes_on = std::mem::take(&mut leg.visit.is_amid_secret);
+        let is_secret = key.is_ascii_digit() && (is_asked_for || goes_on);
+        if is_secret {
+            leg.visit.last_secret = Some(number);
+            self.await_secret_digit(now, leg);
+        }
+        is_secret
+    }
+
+    fn await_secret_digit(&mut self, now: Now, leg: &mut Leg) {
+        leg.visit.is_amid_secret = true;
+        self.set_timer(leg.id, TimerKind::Secret, now.instant + SECRET_DIGITS_APART_MAX);
+    }
+
+    pub(crate) fn secret_is_over(&mut self, leg: &mut Leg) {
+        leg.visit.is_amid_secret = false;
+        self.follow_visit(leg);
+    }
+
     pub(crate) fn played(&mut self, now: Now, leg: &mut Leg, serial: u32, left_ms: u32) {
         if left_ms > 0 {
             leg.visit.has_tail = true;
@@ -207,9 +257,9 @@ impl Core {
             return self.note(Note::Unexpected { what });
         }
         // A relay reports the keys that it keeps before all else.
-        let is_of_the_relay = matches!(news, News::Key(_) | News::Played { .. } | News::RelayLost);
+        let is_of_the_relay = matches!(news, News::Key(_) | News::Played { .. } | News::KeysLost);
         if leg.visit.awaited_witness.take_if(|_| is_of_the_relay).is_some() {
-            leg.visit.waiting.push_back((News::RelayLost, 0));
+            leg.visit.waiting.push_back((News::KeysLost, 0));
         }
         leg.visit.waiting.push_back((news, number));
         self.follow_visit(leg);
@@ -232,6 +282,7 @@ impl Core {
             reports: view.heard.reports.max(side.told.reports).saturating_add(1),
             key: view.heard.key.max(side.told.key).max(leg.keys.done),
             recorded: view.heard.recorded.max(side.told.recorded),
+            signals_keys: view.heard.signals_keys || side.signals_keys,
         };
         let is_done = is_over && side.waiting.is_empty();
         if let Some(news) = (!is_done).then(|| side.next(view, &mut so_far)).flatten() {

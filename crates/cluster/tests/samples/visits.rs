@@ -32,7 +32,7 @@ use crate::{
 
 const CONTACT: ContactId = ContactId { group: GROUP, ordinal: Ordinal(77) };
 const LEG: LegId = LegId { group: GROUP, ordinal: Ordinal(78) };
-const HEARD: HeardSoFar = HeardSoFar { reports: 1, key: 2, recorded: 3 };
+const HEARD: HeardSoFar = HeardSoFar { reports: 1, key: 2, recorded: 3, signals_keys: true };
 
 fn commands() -> Vec<Command> {
     let attributes = [("name".to_owned(), Personal("Ada".into()))].into();
@@ -41,8 +41,9 @@ fn commands() -> Vec<Command> {
         News::Key('#'),
         News::Recorded(Audio(vec![1, 2])),
         News::Answer { ask: 1, answer: Some(Answer { answer: Some("gold".into()), attributes }) },
-        News::RelayLost,
+        News::KeysLost,
         News::SecretsLost,
+        News::SecretIsOver,
     ];
     let report = |news| {
         Command::LegVisits(LegFact {
@@ -108,6 +109,7 @@ fn visit() -> Visit {
         speech: Some(Speech { phrases: vec![Phrase::Place(1)], end: SpeechEnd::Pause { ms: 8 } }),
         until: Some(ClusterTime(9)),
         heard: HEARD,
+        may_type_secret: true,
         announcement: Some(ClusterTime(4)),
         trail: marks().into_iter().map(|mark| (Millis(1), mark)).collect(),
         continued_as: Some(CONTACT),

@@ -43,7 +43,8 @@ pub enum Comes {
 }
 
 impl State {
-    /// Whether a call to this number is let in, before it is known where it will wait.
+    /// Whether a call to this number is let in, before it is known where it will wait. `in_flows` counts the tenant's
+    /// callers who are on their way to a queue.
     ///
     /// # Errors
     /// As for [`Command::Enqueue`](crate::command::Command::Enqueue), except what depends on a queue.
@@ -52,13 +53,19 @@ impl State {
         row: &Number,
         caller: &CallerNumber,
         site: &Name,
+        in_flows: u32,
     ) -> Result<(), Rejection> {
         let ingress =
             self.site_named(site).ok_or_else(|| Rejection::SiteMustExist(site.clone()))?;
         if ingress.state == SiteState::Closed {
             return Err(Rejection::SiteMustBeOpen(site.clone()));
         }
-        self.quota(row.tenant, "contacts", |usage| usage.contacts, |quotas| quotas.contacts)?;
+        self.quota(
+            row.tenant,
+            "contacts",
+            |usage| usage.contacts + in_flows,
+            |quotas| quotas.contacts,
+        )?;
         self.priority_of(row, caller).map(drop)
     }
 

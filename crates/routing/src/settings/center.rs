@@ -18,7 +18,7 @@ settings! { TENANT:
     QUOTA_NUMBERS = Setting::new("numbers", COUNT).unset_means("no quota").option("numbers");
     /// How many agents of its own.
     QUOTA_AGENTS = Setting::new("agents", COUNT).unset_means("no quota").option("agents");
-    /// How many contacts, waiting or talking. Further callers hear busy (486).
+    /// How many contacts, waiting or talking. Further callers hear busy (486). Before a call flow, those in flows count too.
     QUOTA_CONTACTS = Setting::new("contacts", COUNT).unset_means("no quota").option("contacts");
     /// The not-ready reason for each digit after `*51`.
     BREAK_REASONS = Setting::new("break_reasons", Map(&DIGIT, &Name(None), 10))

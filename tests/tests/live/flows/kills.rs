@@ -45,7 +45,7 @@ enum Step {
     MenuKey,
     /// They have typed "10", and type "00" during the outage.
     Collect,
-    /// The same by INFO, which a dead node cannot take: then they type after the takeover.
+    /// The same by INFO, which a dead node cannot take: then they hear which digits count.
     CollectByInfo,
     /// They type their first digits during the outage.
     CollectLate,
@@ -375,13 +375,14 @@ impl Case {
     async fn collect(&self, stage: &Stage, killed: RunTime) -> String {
         let visitor = &self.visitor;
         let is_late = self.step == Step::CollectLate;
-        if self.step == Step::CollectByInfo && self.victim.takes_node() {
+        let is_doubted = self.step == Step::CollectByInfo && self.victim.takes_node();
+        if is_doubted {
             self.is_back(killed).await;
         }
         let rest = if is_late { "1000" } else { "00" };
         visitor.types(rest).await;
         let mut wanted = "question".to_owned();
-        if self.victim.takes_relay() {
+        if self.victim.takes_relay() || is_doubted {
             let (last, words) = match is_late {
                 true => ("type-again", ""),
                 false => ("go-on", "typed-so-far number-1 number-0 "),

@@ -3,6 +3,7 @@
 use tandem_cluster::{
     command::{Command, DutySpec},
     ids::NodeId,
+    leg::Control,
 };
 use tandem_flow::{trail::Mark, walk::Phase};
 
@@ -102,6 +103,27 @@ fn digits_outlive_the_relay() {
     }
 }
 
+// Goal: keys by INFO that went to a dead node falsify no number: the caller hears which digits count, and goes on from
+// there. Also when the lost key was her first, so that nobody knew how her phone sends keys.
+#[test]
+fn signalled_digits_outlive_the_owner() {
+    for (before, lost, unaware, told) in [("10", "0", "", "00#"), ("", "1", "0", "1000#")] {
+        let mut world = typing(ACCOUNT, "");
+        world.signal_keys(CAROL, before);
+        world.crash_node(1, false);
+        world.signal_keys(CAROL, lost);
+        world.expect(10_000, "another node has her", |w| {
+            w.caller_leg(CAROL).is_some_and(|leg| leg.epoch.0 > 1 && leg.control == Control::Held)
+        });
+        world.signal_keys(CAROL, unaware);
+        is_asked_to_go_on(&mut world);
+        world.signal_keys(CAROL, told);
+        assert_eq!(account(&mut world), "1000", "after {before:?}");
+        assert_eq!(world.did(&Mark::Interrupted), 1);
+        world.end();
+    }
+}
+
 /// The program got the digits each time, and nothing else shows them. The judges have searched commands, rows, history
 /// and feed.
 fn only_the_program_knows(mut world: World) {
@@ -177,4 +199,28 @@ fn secret_digits_reach_no_other_step() {
     world.comes_to_wait();
     assert_eq!([world.did(&Mark::Pressed('7')), world.did(&Mark::Pressed('1'))], [0, 1]);
     world.end();
+}
+
+// Goal: a caller who types on behind a secret step gives no digit to the log, whenever the owner dies meanwhile. The open
+// step that follows starts anew, and takes her next number whole.
+#[test]
+fn secret_digits_reach_no_step_of_a_new_owner() {
+    let steps = format!(
+        r#"{{"name": "pin", "collect": ["enter-pin"], "secret": true, "digits_max": 2}},
+        {{"name": "bank", "ask": "URL"}}, {ACCOUNT}"#
+    );
+    for (after, is_seen) in (0..6).flat_map(|n| [(n * 150, true), (n * 150, false)]) {
+        let mut world = typing(&steps, "");
+        world.type_keys(CAROL, &PIN.repeat(2), 400);
+        world.comes_to("account");
+        world.run(after);
+        world.crash_node(1, is_seen);
+        world.run(5_000);
+        world.expect(10_000, "she has stopped", |w| {
+            !w.visit().may_type_secret && w.visit().walk.phase == Phase::Typing
+        });
+        world.keys("1000#");
+        assert_eq!(account(&mut world), "1000", "after {after}");
+        world.end();
+    }
 }

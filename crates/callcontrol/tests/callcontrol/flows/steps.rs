@@ -58,6 +58,22 @@ fn a_language_menu() {
     }
 }
 
+// Goal: callers in a menu count for their tenant's quota, and free it when they hang up.
+#[test]
+fn a_quota_counts_callers_in_flows() {
+    let mut world = center(LANGUAGES);
+    world.configure(Kind::Tenant, "default", r#"{"contacts": 1}"#);
+    world.call(CAROL);
+    world.add_caller("dave", 1);
+    world.ua("dave").invite(NUMBER);
+    world.run(1_000);
+    assert_eq!(world.see("dave").call().status, Some(486));
+    world.ua(CAROL).hang_up();
+    world.run(1_000);
+    world.call("dave");
+    world.end();
+}
+
 // Goal: after a wrong key and a missing one, the caller goes on to the number's queue.
 #[test]
 fn a_menu_gives_up() {

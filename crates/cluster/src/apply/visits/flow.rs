@@ -53,7 +53,10 @@ impl Machine {
         if self.queue.flow_of_number(number).is_none() && self.announcement(tenant).is_none() {
             return Ok(None);
         }
-        self.queue.admits(number, &call.caller, &call.ingress).map_err(Rejection::Queue)?;
+        let in_flows = self.index.callers_in_flows.get(&tenant).copied().unwrap_or(0);
+        self.queue
+            .admits(number, &call.caller, &call.ingress, in_flows)
+            .map_err(Rejection::Queue)?;
         let AdmitCall { leg, caller, called, ingress, .. } = call.clone();
         let id = ContactId { group: self.group, ordinal: self.queue.counters().ordinal };
         Ok(Some(self.new_visit(id, leg, Call { tenant, caller, called, ingress })))
@@ -104,6 +107,7 @@ impl Machine {
         let (mut marks, from) = (Vec::new(), visit.walk.step.clone());
         let order = visit.walk.take(&flow, &world, input, &mut marks);
         visit.doing = Doing::Flow;
+        visit.may_type_secret |= visit.walk.phase == Phase::TypingSecret;
         self.mark_steps(visit, from, marks);
         match order {
             None => {}

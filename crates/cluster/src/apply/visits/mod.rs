@@ -68,6 +68,7 @@ impl Machine {
             speech: None,
             until: None,
             heard: HeardSoFar::default(),
+            may_type_secret: false,
             announcement: None,
             trail: Vec::new(),
             continued_as: None,
@@ -118,8 +119,11 @@ impl Machine {
             (News::Answer { ask, answer }, Doing::Flow) if *ask == it.walk.asks => {
                 self.walk_on(it, Input::Answer(answer.clone()), events);
             }
-            (News::RelayLost, Doing::Flow) => self.walk_on(it, Input::RelayLost, events),
+            (News::KeysLost, Doing::Flow) => self.walk_on(it, Input::KeysLost, events),
             (News::SecretsLost, Doing::Flow) => self.walk_on(it, Input::SecretsLost, events),
+            (News::SecretIsOver, doing) => {
+                it.may_type_secret = *doing == Doing::Flow && it.walk.phase == Phase::TypingSecret;
+            }
             // The visit has moved on meanwhile.
             _ => {}
         }
@@ -153,7 +157,7 @@ impl Machine {
             (Doing::Flow, Phase::Asking) => self.walk_on(it, Input::Answer(None), events),
             // Further digits may wait at the relay: "1000" must not become "10".
             (Doing::Flow, Phase::Typing | Phase::TypingSecret) if it.walk.typed_count() > 0 => {
-                self.walk_on(it, Input::RelayLost, events);
+                self.walk_on(it, Input::KeysLost, events);
             }
             (&Doing::Calling { leg, .. }, _) => self.not_reached(it, leg, events),
             _ => self.played(it, events),

@@ -85,7 +85,9 @@ pub fn is_in_step(visit: &Visit) -> bool {
 
 impl Visits {
     pub(super) fn pressed(&mut self, leg: LegId, key: char, reached: Option<Reached>) {
-        let is_secret = self.secret_digits.contains(key);
+        // Right behind a secret step, any digit may be taken for one of its own.
+        let is_behind_secret = self.lines.get(&leg).is_some_and(|it| it.visit.may_type_secret);
+        let is_secret = self.secret_digits.contains(key) || is_behind_secret;
         self.keys.entry(leg).or_default().pressed(Press { key, is_secret, reached });
     }
 }
