@@ -9,7 +9,7 @@ use std::{
 use tandem_callcontrol::io::{MediaEvent, MediaOperation, MediaReply, SessionSpec};
 use tandem_cluster::{
     ids::{LegEpoch, LegId},
-    leg::Endpoint,
+    leg::{Endpoint, MediaDirection},
     node::RelayRecord,
 };
 
@@ -104,6 +104,12 @@ enum Flow {
     Stopped,
 }
 
+/// A session that only listens, as a successor's does, uses no numbers of its stream.
+fn stream_of(spec: &SessionSpec) -> Option<StreamUse> {
+    let sends = matches!(spec.direction, MediaDirection::SendReceive | MediaDirection::SendOnly);
+    sends.then_some((spec.origin.ssrc, spec.origin.takeovers))
+}
+
 /// Who sends a stream under which count: for the judge of invariant M1.
 pub type StreamUse = (u32, u32);
 
@@ -194,11 +200,11 @@ impl Relay {
             if asked || taken_over {
                 session.flow = Flow::Waiting { since: now };
             }
-            let raised = session.spec.origin != spec.origin;
+            let before = stream_of(&session.spec);
             session.spec = spec.clone();
             session.owner = node;
             session.follow(now);
-            let used = raised.then_some((spec.origin.ssrc, spec.origin.takeovers));
+            let used = stream_of(spec).filter(|it| Some(*it) != before);
             return (MediaReply::Ready(session.at.clone()), used);
         }
         if self.leaving {
@@ -237,7 +243,7 @@ impl Relay {
         session.player.speech_ms = self.speech_ms;
         session.follow(now);
         self.sessions.insert(spec.leg, session);
-        (MediaReply::Ready(at), Some((spec.origin.ssrc, spec.origin.takeovers)))
+        (MediaReply::Ready(at), stream_of(spec))
     }
 
     fn note(&mut self, leg: LegId, epoch: LegEpoch) {
