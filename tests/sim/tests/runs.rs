@@ -11,6 +11,8 @@ const COMMIT: Option<&str> = option_env!("TANDEM_SIM_COMMIT");
 /// Plans that broke something once, or reach a corner that seeds reach seldom.
 const KEPT: &[(&str, &str)] = &[
     ("answered-while-cancelled", include_str!("../plans/answered-while-cancelled.json")),
+    ("false-witness", include_str!("../plans/false-witness.json")),
+    ("successor-restarts", include_str!("../plans/successor-restarts.json")),
     ("adopted-twice", include_str!("../plans/adopted-twice.json")),
     ("leg-outlives-its-call", include_str!("../plans/leg-outlives-its-call.json")),
     ("lease-under-a-new-leader", include_str!("../plans/lease-under-a-new-leader.json")),

@@ -70,6 +70,16 @@ impl MediaSide {
         }
     }
 
+    /// Numbers a description, and the presses that follow it. No two descriptions share key numbers, so a session that a
+    /// former owner makes again has no press that could be taken for the [witness](super::visit).
+    pub(crate) fn next_revision(&mut self, mut spec: SessionSpec) -> SessionSpec {
+        self.revision += 1;
+        spec.revision = self.revision;
+        let first = (spec.epoch.0 << 40).saturating_add(self.revision << 10);
+        spec.keys.numbered = spec.keys.numbered.max(first);
+        spec
+    }
+
     /// Applies the result of offer and answer.
     pub(crate) fn agree(
         &mut self,
@@ -102,8 +112,7 @@ impl Core {
         if leg.media.told.as_ref() == Some(&wanted) {
             return;
         }
-        leg.media.revision += 1;
-        let spec = SessionSpec { revision: leg.media.revision, ..wanted.clone() };
+        let spec = leg.media.next_revision(wanted.clone());
         leg.media.told = Some(wanted);
         let ticket = self.ticket(TicketUse::Media(leg.id));
         leg.media.asking = Some(ticket);

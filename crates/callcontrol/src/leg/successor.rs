@@ -91,10 +91,8 @@ impl Core {
         let Some(relay) = self.relay_after(id, leg.media.successors_refused) else { return };
         self.removals.spare(leg.id, &relay.id);
         let origin = fresh_origin(now, leg.epoch, &mut self.prng);
-        leg.media.revision += 1;
         let wanted = self.wanted_session(leg);
         let spec = SessionSpec {
-            revision: leg.media.revision,
             local_port: None,
             direction: without_sending(wanted.direction),
             origin,
@@ -104,6 +102,7 @@ impl Core {
                 .unwrap_or(Source::Silence),
             ..wanted
         };
+        let spec = leg.media.next_revision(spec);
         let asking = self.ticket(TicketUse::Successor(leg.id));
         leg.media.successor = Some(Successor { relay: relay.clone(), origin, local: None, asking });
         let what = MediaOperation::Put(Box::new(spec));
