@@ -474,7 +474,7 @@ impl Core {
             TimerKind::Keys => self.keys_due(now, leg),
             TimerKind::Tone => self.tone_due(now, leg),
             TimerKind::Tail => self.tail_is_over(leg),
-            TimerKind::Secret => self.secret_is_over(leg),
+            TimerKind::Digit => self.typing_is_over(leg),
         }
     }
 

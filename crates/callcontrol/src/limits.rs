@@ -227,7 +227,7 @@ const _: () = {
 
 /// Keys and parts of a recording that wait for the log: more than a relay keeps. Further ones are dropped, and logged.
 pub const VISIT_NEWS_MAX: usize = 512;
-/// A digit that follows a secret one within this time is secret too, although its step has ended.
-pub const SECRET_DIGITS_APART_MAX: Duration = Duration::from_secs(2);
+/// A digit that follows a collected one within this time belongs to it, although its step has ended.
+pub const DIGITS_APART_MAX: Duration = Duration::from_secs(2);
 /// Bytes of a recording in one command.
 pub const RECORDED_PER_REPORT_MAX: usize = tandem_cluster::limits::COMMAND_BYTES_MAX / 2;

@@ -45,6 +45,8 @@ pub struct VisitView {
 pub enum Listens {
     To(Vec<char>),
     ToAll,
+    /// To all, in a step that collects open digits.
+    ToDigits,
     /// To all, but the digits of this step stay with the owner, behind the `typed` that the log has counted.
     ToSecret {
         step: String,
@@ -82,9 +84,8 @@ impl Machine {
         let visit = self.visit_of(leg)?;
         let (walk, treatment) = (&visit.walk, self.treatment_of(visit.contact));
         let listens = match (&visit.doing, walk.phase) {
-            (Doing::Flow, Phase::Choosing | Phase::Typing) | (Doing::Rating { .. }, _) => {
-                Listens::ToAll
-            }
+            (Doing::Flow, Phase::Choosing) | (Doing::Rating { .. }, _) => Listens::ToAll,
+            (Doing::Flow, Phase::Typing) => Listens::ToDigits,
             (Doing::Flow, Phase::TypingSecret) => {
                 Listens::ToSecret { step: walk.step.clone(), typed: walk.typed_count() }
             }

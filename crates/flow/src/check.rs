@@ -143,9 +143,24 @@ impl Flow {
     /// The places of the steps that can follow this one.
     #[must_use]
     pub fn reached_from(&self, start: usize) -> BTreeSet<usize> {
+        self.reached_by(start, |_| true)
+    }
+
+    /// The transfers that a caller can come to without a key: their places, and the numbers that they call.
+    pub fn silent_transfers(&self) -> impl Iterator<Item = (usize, &str)> {
+        let mut reached = self.reached_by(0, |way| way.taken == Taken::Anyway);
+        reached.insert(0);
+        reached.into_iter().filter_map(|at| match &self.steps.get(at)?.action {
+            Action::Transfer { to, .. } => Some((at, to.as_str())),
+            _ => None,
+        })
+    }
+
+    fn reached_by(&self, start: usize, is_taken: impl Fn(&Way<'_>) -> bool) -> BTreeSet<usize> {
         let (mut reached, mut open) = (BTreeSet::new(), vec![start]);
         while let Some(step) = open.pop().and_then(|at| self.steps.get(at)) {
-            let places = self.ways(step).into_iter().filter_map(|way| self.place(way.to));
+            let ways = self.ways(step).into_iter().filter(&is_taken);
+            let places = ways.filter_map(|way| self.place(way.to));
             open.extend(places.filter(|at| reached.insert(*at)));
         }
         reached

@@ -178,6 +178,16 @@ impl Known {
     }
 }
 
+impl Flow {
+    /// True when its first silent steps lead this caller to an `announce` step.
+    #[must_use]
+    pub fn leads_to_announce(&self, world: &dyn World) -> bool {
+        let mut walk = Walk::default();
+        walk.begin("", self);
+        matches!(walk.take(self, world, Input::GoOn, &mut Vec::new()), Some(Order::Announce(_)))
+    }
+}
+
 impl Walk {
     /// Puts the caller before the first step of a flow. What is known of them stays. [`Input::GoOn`] starts them.
     pub fn begin(&mut self, name: &str, flow: &Flow) {

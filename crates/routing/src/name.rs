@@ -34,6 +34,11 @@ impl Name {
     pub(crate) fn before_all() -> Self {
         Self("".into())
     }
+
+    /// Comes behind this name and before every later one, and is none.
+    pub(crate) fn just_behind(&self) -> Self {
+        Self(format!("{self}\0").into())
+    }
 }
 
 impl FromStr for Name {

@@ -10,7 +10,9 @@ use tandem_cluster::{
     machine::Machine,
 };
 use tandem_proto::api::v1 as api;
-use tandem_routing::{command::Unfinished, digest::row_hash, state::Rows, time::ClusterTime};
+use tandem_routing::{
+    command::Unfinished, digest::row_hash, name::CallerNumber, state::Rows, time::ClusterTime,
+};
 use tonic::{Request, Response, Status};
 
 use super::{Api, change::refusal, flows};
@@ -329,7 +331,7 @@ fn snapshot(machine: &Machine, tenant: TenantId, back_to: Option<u64>) -> Snapsh
     let latest = machine.configuration_of(tenant).next_back();
     Snapshot {
         prompts: Prompts::of(machine, tenant),
-        rows: machine.queue().rows(),
+        rows: machine.queue().rows_with_lists(tenant, &CallerNumber::default()),
         version: machine.configuration_version(),
         kept: latest.is_some_and(|row| row.document.is_some()),
         document: back_to.and_then(|version| document_of(machine, tenant, version)),

@@ -6,7 +6,12 @@ use tandem_cluster::{
     visit::{EndedVisit, HeardSoFar, News, VisitReport},
 };
 use tandem_proto::api::v1::{self as api, test_flow_request::When};
-use tandem_routing::{command::Command as QueueCommand, entity::Quotas, time::UtcMillis};
+use tandem_routing::{
+    command::{Command as QueueCommand, ListSpec},
+    entity::{Matches, Quotas},
+    name::CallerNumber,
+    time::UtcMillis,
+};
 use tandem_sip::numbering::NumberPlan;
 use tonic::{Code, Status};
 
@@ -34,6 +39,7 @@ name = "support"
 greeting = "please-hold"
 announce = ["place"]
 exit_keys = { 9 = "leave" }
+callback.key = "6"
 
 [[queue]]
 name = "day"
@@ -87,7 +93,8 @@ fn center() -> Log {
 
 fn play(log: &Log, tenant: &str, asked: &api::TestFlowRequest) -> Result<api::FlowTest, Status> {
     let script = Script::asked(asked, &NumberPlan::default(), UtcMillis(MONDAY + 10 * HOUR))?;
-    script.play(log.machine.queue(), log.tenant(tenant), &Prompts::default(), None)
+    let rows = log.machine.queue().rows_with_lists(log.tenant(tenant), &script.caller);
+    script.play(&rows.into_state(), log.tenant(tenant), &Prompts::default(), None)
 }
 
 fn call(number: &str, keys: &str) -> api::TestFlowRequest {
@@ -115,6 +122,7 @@ fn calls_are_played_as_text() {
         (call("100", ""), "queued support", "presses nothing|hears no-input, welcome (en)"),
         (call("100", ",2"), "queued support", "hears please-hold (fr); fr lacks please-hold"),
         (call("100", "29"), "voicemail support", "presses 9|step message of flow leave"),
+        (call("100", "26"), "queued support", "presses 6|keeps the place"),
         (call("100", "3"), "queued day", "is transferred to 200|number 200 has no flow"),
         (at(When::Open(false), call("100", "4")), "queued support", "day is closed|takes the way"),
         (at(When::AtUtcMs(MONDAY + 18 * HOUR), call("200", "")), "hung-up-on ", "hears closed"),
@@ -135,6 +143,29 @@ fn calls_are_played_as_text() {
     let code = |tenant, asked| play(&log, tenant, &asked).expect_err("refused").code();
     assert_eq!(code("acme", call("100", "1a")), Code::InvalidArgument);
     assert_eq!(code("bolt", call("100", "")), Code::NotFound);
+}
+
+// Goal: a test goes by the lists that real calls go by, and says why a silent step fails.
+#[test]
+fn a_test_knows_the_lists() {
+    let mut log = center();
+    let text =
+        "[[number]]\nnumber = '300'\nqueue = 'day'\nflow = 'vip'\n[[flow]]\nname = 'vip'\nstep = [
+        { name = 'known', list = 'gold', otherwise = 'end' },
+        { name = 'wait', queue = 'support' },
+        { name = 'end', hang_up = true }]";
+    plan(&log, "acme", text).commands.into_iter().for_each(|command| log.queue(command));
+    let add = ["+441632960000", "+441632960001"]
+        .map(|it| (CallerNumber::new(it), Matches::Exactly))
+        .into();
+    let change = ListSpec { list: name("gold"), add, remove: [].into() };
+    log.queue(QueueCommand::ChangeList { tenant: log.tenant("acme"), change });
+    let from = |caller: &str| {
+        let asked = api::TestFlowRequest { caller: caller.to_owned(), ..call("300", "") };
+        play(&log, "acme", &asked).expect("played")
+    };
+    assert_eq!(from("+441632960001").to, "support");
+    assert!(from("+441632960002").trail[1].text.starts_with("is not in list gold"));
 }
 
 // Goal: lists, plans, records and statistics show where real callers are and what they did; another tenant sees none of it.

@@ -68,7 +68,8 @@ impl Flows for Api {
         let sources = sources(asked.documents)?;
         let copy = |View { machine, tenant, .. }: View<'_>| {
             let announcement = machine.announcement(tenant).map(|row| row.prompt.clone());
-            Ok((tenant, machine.queue().rows(), Prompts::of(machine, tenant), announcement))
+            let rows = machine.queue().rows_with_lists(tenant, &script.caller);
+            Ok((tenant, rows, Prompts::of(machine, tenant), announcement))
         };
         let (as_of, (tenant, rows, prompts, announcement)) =
             self.look(&asked.tenant, api::Consistency::Linearizable.into(), copy).await?;

@@ -13,6 +13,7 @@ use tandem_flow::{
     speech::Language,
 };
 use tandem_proto::api::v1 as api;
+use tandem_routing::name::Name;
 use tonic::{Request, Response, Status};
 
 use super::{ANSWER_IN_PERCENT, Api, CHANGE_WITHIN, change::refusal, name, patience, read::View};
@@ -58,7 +59,8 @@ impl Prompts for Api {
         if audio.0.is_empty() || audio.0.len() > PROMPT_BYTES_MAX {
             return Err(refusal(&PromptRejection::LengthMustFit { bytes }.into()));
         }
-        let tenant = self.tenant(&asked.tenant).await?;
+        let spelled = |view: View<'_>| check_letter_case(view, &name).map(|()| view.tenant);
+        let (_, tenant) = self.look(&asked.tenant, 0, spelled).await?;
         let prompt = Prompt { tenant, name, language, sound: sound_id(&audio.0) };
         // A try whose time ran out has left parts. The last of them goes again, which keeps them from expiring.
         let stored = self.core()?.store.read(|replica, _| replica.0.stored_parts(prompt.sound));
@@ -119,6 +121,18 @@ fn unfinished() -> Status {
     Status::unavailable(
         "the audio was not stored in time, and no prompt has changed: repeat it, and it goes on where it stopped",
     )
+}
+
+/// Refuses a name such as `Welcome`, which would stand beside `welcome` and never be heard.
+fn check_letter_case(view: View<'_>, name: &Name) -> Result<(), Status> {
+    let own = view.machine.prompts_of(view.tenant).map(|row| row.name.as_str());
+    let mut known = own.chain(first_set::ALL.iter().map(|prompt| prompt.name));
+    match known.find(|known| known.eq_ignore_ascii_case(name.as_str())) {
+        Some(twin) if twin != name.as_str() => Err(Status::invalid_argument(format!(
+            "{name} differs from prompt {twin} only by letter case: write {twin} to replace that, or take another name"
+        ))),
+        _ => Ok(()),
+    }
 }
 
 /// An empty tag names none.

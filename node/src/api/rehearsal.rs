@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use tandem_flow::{
-    graph::{Announce, Flow},
+    graph::{Action, Announce, Flow},
     speech::{Phrase, own},
     trail::Mark,
     walk::{self, Answer, HIDDEN, Input, Order, Phase, SpeechEnd, Walk, World},
@@ -62,7 +62,7 @@ impl Hours {
 #[derive(Debug)]
 pub(super) struct Script {
     called: Name,
-    caller: CallerNumber,
+    pub(super) caller: CallerNumber,
     hours: Hours,
     keys: VecDeque<char>,
     answers: VecDeque<String>,
@@ -117,6 +117,9 @@ impl Script {
                 Next::End("refused", String::new())
             }
             Ok(_) => {
+                let flow = state.flow_of_number(number).and_then(|it| call.center.flow(it));
+                let switches = flow.is_some_and(|flow| flow.leads_to_announce(&call.center));
+                let announcement = announcement.filter(|_| !switches);
                 call.hear(walk::prompts(announcement.map(Name::as_str).as_slice()));
                 call.follow_number()
             }
@@ -205,7 +208,7 @@ impl<'a> Call<'a> {
         if is_digit && matches!(marks.first(), Some(Mark::Typed(_) | Mark::TypedSecret)) {
             self.keys.pop_front_if(|key| *key == '#');
         }
-        self.trail.extend(marks.iter().map(visits::mark));
+        self.note_marks(flow, &marks);
         match order {
             None => self.listen(),
             Some(Order::Speak(speech)) => {
@@ -244,6 +247,24 @@ impl<'a> Call<'a> {
                 Next::End("announcement", String::new())
             }
             Some(Order::HangUp) => self.farewell(&[]),
+        }
+    }
+
+    /// Says why a silent step fails.
+    fn note_marks(&mut self, flow: &Flow, marks: &[Mark]) {
+        let mut action: Option<&Action> = None;
+        for mark in marks {
+            match (mark, action) {
+                (Mark::Entered { step, .. }, _) => action = flow.step(step).map(|it| &it.action),
+                (Mark::Failed, Some(Action::Hours(calendar))) => {
+                    self.note(format!("calendar {calendar} is closed (try --open)"));
+                }
+                (Mark::Failed, Some(Action::List(list))) => {
+                    self.note(format!("is not in list {list} (try --caller)"));
+                }
+                _ => {}
+            }
+            self.trail.push(visits::mark(mark));
         }
     }
 
@@ -302,33 +323,39 @@ impl<'a> Call<'a> {
     fn wait_in(&mut self, queue: &Queue) -> Next {
         self.trail.push(visits::mark(&Mark::Queued { queue: queue.name.to_string() }));
         let end = Next::End("queued", queue.name.to_string());
-        let Some(treatment) = self.center.state.treatment(queue) else {
-            self.note("hears the tune".to_owned());
+        let treatment = self.center.state.treatment(queue);
+        let callback_key = queue.rules.callback.key;
+        match treatment {
+            Some(treatment) => self.tell(treatment, callback_key),
+            None => self.note("hears the tune".to_owned()),
+        }
+        if let Some(key) = self.keys.pop_front_if(|key| Some(*key) == callback_key) {
+            self.trail.push(visits::mark(&Mark::Pressed(key)));
+            self.note("keeps the place, and is called back if their number allows it".to_owned());
             return end;
-        };
-        self.hear(walk::prompts(&treatment.greeting));
-        self.tell(treatment);
-        let exit = self.keys.front().and_then(|key| treatment.exit_keys.get_key_value(key));
+        }
+        let exit = self.keys.front().and_then(|key| treatment?.exit_keys.get_key_value(key));
         let Some((key, flow)) = exit else { return end };
         self.keys.pop_front();
         self.trail.push(visits::mark(&Mark::Pressed(*key)));
         self.enter(flow).unwrap_or(end)
     }
 
-    fn tell(&mut self, treatment: &Treatment) {
+    fn tell(&mut self, treatment: &Treatment, callback_key: Option<char>) {
+        self.hear(walk::prompts(&treatment.greeting));
         let Treatment { music, messages, .. } = treatment;
         self.note(match music.join(", ") {
             names if names.is_empty() => "hears the tune".to_owned(),
             names => format!("hears {names} as music{}", self.lacks(music)),
         });
-        let parts = treatment.announced.iter().map(|part| match part {
-            Announced::Place => "their place",
-            Announced::Wait => "the expected wait",
-            Announced::Callback => "the offer of a callback",
+        let parts = treatment.announced.iter().filter_map(|part| match part {
+            Announced::Place => Some("their place"),
+            Announced::Wait => Some("the expected wait"),
+            Announced::Callback => callback_key.map(|_| "the offer of a callback"),
         });
         let in_turn = (!messages.is_empty()).then(|| messages.join(" or "));
         let parts: Vec<&str> = parts.chain(in_turn.as_deref()).collect();
-        if treatment.repeats() {
+        if !parts.is_empty() {
             let (every, parts) = (seconds(treatment.every.0), parts.join(", "));
             self.note(format!("hears every {every} s: {parts}{}", self.lacks(messages)));
         }

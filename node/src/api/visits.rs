@@ -6,7 +6,7 @@ use tandem_cluster::{
 };
 use tandem_flow::{play::Audio, trail::Mark, walk::Known};
 use tandem_proto::api::v1 as api;
-use tandem_routing::{entity::Channel, time::ClusterTime};
+use tandem_routing::{entity::Channel, name::CallerNumber, time::ClusterTime};
 use tonic::Status;
 
 use super::{Api, contacts::history_row, read::View};
@@ -42,6 +42,9 @@ impl Visited {
     pub(super) fn shown(&self) -> api::Visit {
         let visit = self.visit();
         let walk = &visit.walk;
+        // Behind a voicemail the caller only hears the farewell.
+        let continued_as =
+            visit.continued_as.filter(|_| !matches!(visit.doing, Doing::Message { .. }));
         api::Visit {
             flow: walk.flow.clone(),
             step: visit.in_flow_since.map(|_| walk.step.clone()).unwrap_or_default(),
@@ -52,7 +55,7 @@ impl Visited {
                 Doing::Message { length } => Some(length.0),
                 _ => None,
             },
-            continued_as: visit.continued_as.map(|id| id.to_string()).unwrap_or_default(),
+            continued_as: continued_as.map(|id| id.to_string()).unwrap_or_default(),
         }
     }
 
@@ -116,27 +119,29 @@ impl Api {
         id: ContactId,
     ) -> Result<api::Voicemail, Status> {
         let (_, live) = self.look(tenant, consistency, |view| Ok(live_message(view, id))).await?;
-        let audio = match live {
-            Some(audio) => Some(audio),
+        let message = match live {
+            Some(message) => Some(message),
             None => match self.visit(tenant, id).await? {
-                Some(Visited::Ended(ended)) => ended.message,
+                Some(Visited::Ended(ended)) => ended.message.map(|it| (it, ended.visit.caller)),
                 _ => None,
             },
         };
-        let audio = audio.ok_or_else(|| {
+        let (audio, caller) = message.ok_or_else(|| {
             Status::not_found(format!(
                 "there is no voicemail of {id}: `tandem contact show {id}` says whether it has one"
             ))
         })?;
         let (contact, length_ms) = (id.to_string(), audio.length_ms());
-        Ok(api::Voicemail { contact, length_ms, audio: audio.0.into() })
+        let caller = if caller.is_withheld() { "" } else { caller.expose() }.to_owned();
+        Ok(api::Voicemail { contact, length_ms, audio: audio.0.into(), caller })
     }
 }
 
 /// A finished voicemail of this tenant that is not dealt with yet.
-fn live_message(view: View<'_>, id: ContactId) -> Option<Audio> {
+fn live_message(view: View<'_>, id: ContactId) -> Option<(Audio, CallerNumber)> {
     let visit = view.machine.visits().get(&id).filter(|it| it.tenant == view.tenant)?;
-    matches!(visit.doing, Doing::Message { .. }).then(|| view.machine.recording_of(id))
+    matches!(visit.doing, Doing::Message { .. })
+        .then(|| (view.machine.recording_of(id), visit.caller.clone()))
 }
 
 pub(super) fn attributes(known: &Known) -> std::collections::BTreeMap<String, String> {

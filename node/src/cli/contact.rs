@@ -53,7 +53,7 @@ enum Command {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Save the message that a caller left, also of an ended contact (preview).
+    /// Save the message that a caller left, and show their number; also of an ended contact (preview).
     #[command(after_help = "Example:\n  tandem contact voicemail contact_0_123 --to message.wav")]
     Voicemail {
         /// Its id.

@@ -35,7 +35,8 @@ pub(super) async fn save(
         .map_err(|error| CliError::Local(format!("{} cannot be written: {error}", to.display())))?;
     output::print(form, &reply, |reply| {
         let length = duration(reply.length_ms.next_multiple_of(1_000));
-        format!("{} holds the message of {length}", to.display())
+        let caller = if reply.caller.is_empty() { "a withheld number" } else { &reply.caller };
+        format!("{} holds the message of {length} from {}", to.display(), caller.escape_debug())
     })
 }
 

@@ -123,6 +123,11 @@ pub(super) fn read(texts: &Texts<'_>) -> Said {
             continue;
         }
         said.syntax = Syntax::Broken;
+        if let Some((byte, key)) = bare_phone_key(&source.text) {
+            let text = format!("this is no TOML: write the key in quotes, as \"{key}\"");
+            said.problems.push((At { file, byte }, text));
+            continue;
+        }
         let place = |error: &toml::de::Error| error.span().map_or(0, |span| span.start);
         let mut errors: Vec<_> = errors.iter().map(|e| (place(e), e.message())).collect();
         errors.sort_unstable();
@@ -132,6 +137,18 @@ pub(super) fn read(texts: &Texts<'_>) -> Said {
         }
     }
     said
+}
+
+/// A `#` or `*` that stands as a key without quotes. The parser takes `#` for a comment, and blames the lines below.
+fn bare_phone_key(text: &str) -> Option<(usize, &str)> {
+    text.match_indices(['#', '*']).find(|(at, _)| {
+        let (before, after) = (&text[..*at], &text[at + 1..]);
+        before.trim_end_matches(' ').ends_with(['{', ',', '.'])
+            && after
+                .trim_start_matches(' ')
+                .strip_prefix('=')
+                .is_some_and(|it| it.trim_start_matches(' ').starts_with(['"', '\'']))
+    })
 }
 
 fn read_one(texts: &Texts<'_>, file: usize, document: &DeTable<'_>, said: &mut Said) {

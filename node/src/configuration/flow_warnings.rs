@@ -1,6 +1,6 @@
-//! What people should know about the flows and queues that documents bring or change.
+//! What shows only in the planned state about the flows and queues that documents bring or change.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tandem_flow::{
     graph::{Action, Flow, Set},
@@ -8,10 +8,14 @@ use tandem_flow::{
 };
 use tandem_routing::{
     entity::{Channel, Queue},
+    flows::Announced,
     ids::TenantId,
     name::Name,
     requirement::NamedRequirement,
-    settings::{Kind, queue::EXIT_KEYS},
+    settings::{
+        Kind,
+        queue::{ANNOUNCE, EXIT_KEYS},
+    },
     state::State,
 };
 
@@ -33,6 +37,52 @@ pub(super) struct Planned<'a> {
 }
 
 impl Planned<'_> {
+    /// Transfers that lead a silent caller back to their flow, if the documents change that flow or the number.
+    pub(super) fn loops(
+        &self,
+        said: &Said,
+        texts: &Texts<'_>,
+        differences: &[Difference],
+    ) -> Vec<Problem> {
+        let flow_of = |number: &str| {
+            let row = self.state.numbers().get(&number.parse().ok()?)?;
+            self.state.flow_of_number(row).filter(|_| row.tenant == self.tenant)
+        };
+        let mut leads: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for (name, flow) in self.state.flows_of(self.tenant) {
+            leads.insert(
+                name.as_str(),
+                flow.silent_transfers().filter_map(|(_, to)| flow_of(to)).collect(),
+            );
+        }
+        let comes_to = |from: &str, to: &str| {
+            let (mut reached, mut open) = (BTreeSet::from([from]), vec![from]);
+            while let Some(next) = open.pop().and_then(|flow| leads.get(flow)) {
+                open.extend(next.iter().filter(|flow| reached.insert(flow)));
+            }
+            reached.contains(to)
+        };
+        let changed: BTreeSet<_> =
+            differences.iter().map(|it| (it.kind, it.name.as_str())).collect();
+        let mut loops = Vec::new();
+        for (name, flow) in self.state.flows_of(self.tenant) {
+            let found = flow.silent_transfers().find(|(_, to)| {
+                (changed.contains(&(Kind::Flow, name.as_str()))
+                    || changed.contains(&(Kind::Number, to)))
+                    && flow_of(to).is_some_and(|next| comes_to(next, name.as_str()))
+            });
+            let Some((at, to)) = found else { continue };
+            let step = said.flows.get(name).and_then(|row| row.steps.get(at).copied());
+            let at = step.or_else(|| said.at(Kind::Number, &to.parse().ok()?));
+            let message = format!(
+                "flow {name}: the transfer to {to} leads back here, and this loop has no exit for a caller who presses \
+                 nothing; lead it to a queue, voicemail or hang_up"
+            );
+            loops.push(Problem { place: at.and_then(|at| texts.place(at)), message });
+        }
+        loops
+    }
+
     pub(super) fn warnings(
         &self,
         said: &Said,
@@ -62,15 +112,10 @@ impl Planned<'_> {
                 }));
             }
         }
-        for name in changed(Kind::Queue) {
-            let Some((key, flow)) = self.queue(name.as_str()).and_then(|it| self.shared_key(it))
-            else {
-                continue;
-            };
-            let at = said.at_key(Kind::Queue, name, EXIT_KEYS.key);
-            let message = format!(
-                "queue {name}: key {key} both leads to flow {flow} and asks for a callback; give each its own"
-            );
+        for queue in queues.iter().filter_map(|name| self.queue(name)) {
+            let Some((key, text)) = self.of_callbacks(queue) else { continue };
+            let at = said.at_key(Kind::Queue, &queue.name, key);
+            let message = format!("queue {}: {text}", queue.name);
             warnings.push(Problem { place: at.and_then(|at| texts.place(at)), message });
         }
         warnings
@@ -80,9 +125,23 @@ impl Planned<'_> {
         self.state.queue_named(self.tenant, &name.parse().ok()?)
     }
 
-    /// The exit key that is the callback key too, and its flow.
-    fn shared_key(&self, queue: &Queue) -> Option<(&char, &String)> {
-        self.state.treatment(queue)?.exit_keys.get_key_value(&queue.rules.callback.key?)
+    /// What does not fit a queue's callback key, and the setting that says it.
+    fn of_callbacks(&self, queue: &Queue) -> Option<(&'static str, String)> {
+        let treatment = self.state.treatment(queue)?;
+        let Some(key) = queue.rules.callback.key else {
+            let text = "no callback is offered until it has a callback.key";
+            return treatment
+                .announced
+                .contains(&Announced::Callback)
+                .then(|| (ANNOUNCE.key, text.to_owned()));
+        };
+        let flow = treatment.exit_keys.get(&key)?;
+        Some((
+            EXIT_KEYS.key,
+            format!(
+                "key {key} both leads to flow {flow} and asks for a callback; give each its own"
+            ),
+        ))
     }
 
     fn of_action(&self, flow: &Flow, at: usize, action: &Action) -> Vec<String> {
@@ -93,6 +152,12 @@ impl Planned<'_> {
                 vec![format!(
                     "nobody is in list {list}, so every caller takes the way otherwise (tandem callers import)"
                 )]
+            }
+            Action::Say(_) if flow.steps.get(at).is_some_and(|step| flow.after(step).is_none()) => {
+                vec![
+                    "callers then wait in the number's queue; add a step queue or hang_up"
+                        .to_owned(),
+                ]
             }
             Action::Voicemail { queue, .. } => {
                 self.queue(queue).map(|queue| self.of_messages(queue)).unwrap_or_default()

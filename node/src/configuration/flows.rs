@@ -67,9 +67,17 @@ impl Said {
     /// Notes the prompts that documents name, and that neither the tenant nor the first set has.
     pub(super) fn check_prompts(&mut self, prompts: &Prompts) {
         for (name, at) in self.prompts.iter().filter(|(name, _)| !prompts.has(name)) {
+            let is_audio = |ending: &str| {
+                ["wav", "flac", "mp3", "ogg"].iter().any(|it| it.eq_ignore_ascii_case(ending))
+            };
+            let advice = match name.rsplit_once('.').filter(|(_, ending)| is_audio(ending)) {
+                Some((stem, _)) => {
+                    format!("write {stem}, and add it with `tandem prompt put {name}`")
+                }
+                None => format!("add it first with `tandem prompt put {name}.wav`"),
+            };
             let text = format!(
-                "no site has the prompt {name}: add it first with `tandem prompt put {name}.wav`, or take one of \
-                 `tandem prompt list`"
+                "no site has the prompt {name}: {advice}, or take one of `tandem prompt list`"
             );
             self.problems.push((*at, text));
         }

@@ -165,6 +165,11 @@ pub(crate) fn plan_and_try(
     }
     let found = trial(state, GroupId(0), tenant, &commands)
         .map_err(|refused| NoPlan::Refused(refusals(&said, &texts, &steps, &refused)))?;
+    let planned = flow_warnings::Planned { state: &found.after, tenant, target: &target, prompts };
+    let loops = planned.loops(&said, &texts, &differences);
+    if !loops.is_empty() {
+        return Err(NoPlan::Documents(loops));
+    }
     let after = Whole::of(&found.after, tenant);
     debug_assert_eq!(after, target, "the commands lead to what was asked for");
     let of_step = |step: &Step| said.at(step.kind, &step.name);
@@ -190,7 +195,6 @@ pub(crate) fn plan_and_try(
     plan.warnings.extend(warnings::empty_lists(&said, &texts, &differences, &target, |list| {
         state.has_list(tenant, list)
     }));
-    let planned = flow_warnings::Planned { state: &found.after, tenant, target: &target, prompts };
     plan.warnings.extend(planned.warnings(&said, &texts, &differences));
     plan.warnings.extend(abroad::warnings(&said, &texts, not_yet));
     let stranding = warnings::stranding(&found.after, tenant, &state.consequences(&found.after));

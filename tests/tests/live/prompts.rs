@@ -67,6 +67,7 @@ async fn prompts_are_put_heard_and_removed() {
     assert_refused(&lab, &["put", &path("none.wav")], 1, "cannot be read");
     assert_refused(&lab, &["put", &flac, "--language", "German"], 2, "language tag");
     assert_refused(&lab, &["put", &flac, "--tenant", "acme"], 1, "acme");
+    assert_refused(&lab, &["put", &flac, "--name", "Welcome"], 1, "only by letter case");
     assert_eq!(stored(&lab, "default"), ["closed/de"]);
     json(&lab, &[0], &["prompt", "put", &folder, "--language", "fr"]);
     json(&lab, &[0], &["prompt", "put", &flac, "--name", "music"]);

@@ -111,13 +111,13 @@ impl Core {
             return leg.key_repeated(number);
         }
         leg.keys.seen = leg.keys.seen.max(number);
-        let is_secret = self.note_if_secret(now, leg, key, number);
+        let is_typed = self.note_if_typed(now, leg, key, number);
         if leg.kind == Kind::FeatureCode {
             self.code_key(now, leg, key);
         } else if leg.may_ask() {
             self.agents_key(now, leg, key, number);
         } else if leg.is_established()
-            && !is_secret
+            && !is_typed
             && leg.view.as_ref().is_some_and(|view| view.callback_key == Some(key))
         {
             self.tell(leg, Fact::Pressed(key));

@@ -475,8 +475,8 @@ pub(crate) enum TimerKind {
     Progress,
     /// The last of a prompt has been heard.
     Tail,
-    /// A digit no longer goes on with secret ones.
-    Secret,
+    /// The next digit of a caller's number should have come.
+    Digit,
 }
 
 impl MediaSide {
@@ -514,7 +514,7 @@ impl TimerKind {
         Self::Tone,
         Self::Progress,
         Self::Tail,
-        Self::Secret,
+        Self::Digit,
     ];
 }
 

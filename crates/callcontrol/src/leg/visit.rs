@@ -25,8 +25,19 @@ use super::{Leg, Stage, TimerKind, facts::Fact};
 use crate::{
     core::{Core, TicketUse},
     io::{Note, Now, Output, RecordedSpec, Secrets, Source, Ticket},
-    limits::{RECORDED_PER_REPORT_MAX, SECRET_DIGITS_APART_MAX, VISIT_NEWS_MAX},
+    limits::{DIGITS_APART_MAX, RECORDED_PER_REPORT_MAX, VISIT_NEWS_MAX},
 };
+
+/// What a digit is that follows the last one soon, even if their step has ended.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Typing {
+    /// A key of its own.
+    #[default]
+    Nothing,
+    /// Part of a number: it chooses nothing in a queue.
+    Number,
+    Secret,
+}
 
 /// What the owner keeps of a visit.
 #[derive(Default)]
@@ -39,10 +50,10 @@ pub(crate) struct VisitSide {
     told: HeardSoFar,
     recorded_seen: u64,
     secrets: BTreeMap<String, String>,
-    /// The number of the last digit that was meant for a secret step.
+    typing: Typing,
+    /// The relay's numbers of the last digit that was part of a number, and of a secret.
+    last_typed: Option<u64>,
     last_secret: Option<u64>,
-    /// True while a further digit would be too.
-    is_amid_secret: bool,
     /// True once a key has come by INFO.
     signals_keys: bool,
     /// The playing during which the leg was taken over, if no key had come by INFO until then.
@@ -89,10 +100,15 @@ impl VisitSide {
             match news {
                 News::Key(key) => {
                     so_far.key = so_far.key.max(number);
-                    let is_stray = key.is_ascii_digit()
-                        && self.last_secret.is_some_and(|last| number <= last)
-                        && !matches!(view.listens, Listens::ToSecret { .. });
-                    if is_stray && view.listens == Listens::ToAll {
+                    let is_among = |last: Option<u64>| {
+                        key.is_ascii_digit() && last.is_some_and(|last| number <= last)
+                    };
+                    let is_stray = match view.listens {
+                        Listens::To(_) => is_among(self.last_typed),
+                        Listens::ToAll | Listens::ToDigits => is_among(self.last_secret),
+                        Listens::ToSecret { .. } => false,
+                    };
+                    if is_stray && view.listens == Listens::ToDigits {
                         return Some(News::KeysLost);
                     }
                     if !is_stray && let Some(key) = self.key_for(&view.listens, key) {
@@ -116,7 +132,8 @@ impl VisitSide {
                 other => return Some(other),
             }
         }
-        let is_over = !self.is_amid_secret && !matches!(view.listens, Listens::ToSecret { .. });
+        let is_over =
+            self.typing != Typing::Secret && !matches!(view.listens, Listens::ToSecret { .. });
         (view.may_type_secret && is_over).then_some(News::SecretIsOver)
     }
 
@@ -130,7 +147,7 @@ impl VisitSide {
                 digits.push(key);
                 Some(HIDDEN)
             }
-            Listens::ToAll | Listens::ToSecret { .. } => Some(key),
+            Listens::ToAll | Listens::ToDigits | Listens::ToSecret { .. } => Some(key),
         }
     }
 }
@@ -142,7 +159,8 @@ impl Leg {
 
     /// The key that the relay is to keep although the log has it; see the module.
     pub(crate) fn witness(&self) -> Option<u64> {
-        let view = self.visit_view().filter(|it| it.is_typing && it.listens == Listens::ToAll)?;
+        let view =
+            self.visit_view().filter(|it| it.is_typing && it.listens == Listens::ToDigits)?;
         Some(view.heard.key).filter(|number| *number > 0)
     }
 
@@ -169,7 +187,7 @@ impl Core {
     pub(crate) fn adopt_visit(&mut self, now: Now, leg: &mut Leg) {
         leg.visit.awaited_witness = leg.witness();
         if leg.visit_view().is_some_and(|view| view.may_type_secret) {
-            self.await_secret_digit(now, leg);
+            self.await_digit(now, leg, Typing::Secret);
         }
         self.doubt_signalled_keys(leg);
     }
@@ -193,32 +211,36 @@ impl Core {
         }
     }
 
-    /// True for a digit that is typed during a secret step, or that goes on with such digits when the step has ended.
-    pub(crate) fn note_if_secret(
+    /// True for a digit that is typed during a `collect` step, or that goes on with such digits when the step has ended.
+    pub(crate) fn note_if_typed(
         &mut self,
         now: Now,
         leg: &mut Leg,
         key: char,
         number: u64,
     ) -> bool {
-        let is_asked_for =
-            leg.visit_view().is_some_and(|it| matches!(it.listens, Listens::ToSecret { .. }));
-        let goes_on = std::mem::take(&mut leg.visit.is_amid_secret);
-        let is_secret = key.is_ascii_digit() && (is_asked_for || goes_on);
-        if is_secret {
+        let before = std::mem::take(&mut leg.visit.typing);
+        let typing = match (leg.visit_view().map(|view| &view.listens), before) {
+            _ if !key.is_ascii_digit() => return false,
+            (Some(Listens::ToSecret { .. }), _) | (_, Typing::Secret) => Typing::Secret,
+            (Some(Listens::ToDigits), _) | (_, Typing::Number) => Typing::Number,
+            (_, Typing::Nothing) => return false,
+        };
+        leg.visit.last_typed = Some(number);
+        if typing == Typing::Secret {
             leg.visit.last_secret = Some(number);
-            self.await_secret_digit(now, leg);
         }
-        is_secret
+        self.await_digit(now, leg, typing);
+        true
     }
 
-    fn await_secret_digit(&mut self, now: Now, leg: &mut Leg) {
-        leg.visit.is_amid_secret = true;
-        self.set_timer(leg.id, TimerKind::Secret, now.instant + SECRET_DIGITS_APART_MAX);
+    fn await_digit(&mut self, now: Now, leg: &mut Leg, typing: Typing) {
+        leg.visit.typing = typing;
+        self.set_timer(leg.id, TimerKind::Digit, now.instant + DIGITS_APART_MAX);
     }
 
-    pub(crate) fn secret_is_over(&mut self, leg: &mut Leg) {
-        leg.visit.is_amid_secret = false;
+    pub(crate) fn typing_is_over(&mut self, leg: &mut Leg) {
+        leg.visit.typing = Typing::Nothing;
         self.follow_visit(leg);
     }
 

@@ -91,7 +91,9 @@ impl Machine {
             // A different key, or the key no longer applies.
             return Ok(Reply::Done);
         }
-        self.promise_callback(leg.contact, None, events)
+        let reply = self.promise_callback(leg.contact, None, events)?;
+        self.mark_callback_key(leg.contact, fact.fact);
+        Ok(reply)
     }
 
     /// Promises a callback if some node can call out. An unknown contact is rejected as unknown, even when no

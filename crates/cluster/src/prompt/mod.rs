@@ -73,7 +73,9 @@ pub enum Languages {
 pub enum PromptRejection {
     #[error("the tenant has been removed")]
     TenantMustExist,
-    #[error("no such prompt {0} is stored: `tandem prompt list` shows the names and languages")]
+    #[error(
+        "no such prompt {0} is stored, and the first set stays: `tandem prompt list --stored` shows what can go"
+    )]
     PromptMustExist(Name),
     #[error("prompt {name} is needed by {user}: change that first")]
     PromptMustBeUnused { name: Name, user: String },

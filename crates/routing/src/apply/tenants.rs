@@ -156,14 +156,24 @@ impl State {
     /// True when a caller is in a list.
     #[must_use]
     pub fn is_listed(&self, tenant: TenantId, list: &Name, caller: &CallerNumber) -> bool {
+        self.entry_of(tenant, list, caller).is_some()
+    }
+
+    /// The row by which a caller is in a list.
+    pub(crate) fn entry_of(
+        &self,
+        tenant: TenantId,
+        list: &Name,
+        caller: &CallerNumber,
+    ) -> Option<&ListedCaller> {
         let number = caller.expose();
         let ends = number.char_indices().map(|(at, _)| at).skip(1).chain([number.len()]);
         let found = |end: usize| {
             let start = CallerNumber::new(number.get(..end).unwrap_or_default());
             let row = self.listed.get(&(tenant, list.clone(), start));
-            row.is_some_and(|row| end == number.len() || row.matches == Matches::Prefix)
+            row.filter(|row| end == number.len() || row.matches == Matches::Prefix)
         };
-        !caller.is_withheld() && ends.into_iter().any(found)
+        ends.into_iter().find_map(found).filter(|_| !caller.is_withheld())
     }
 
     /// Applies a number's caller lists: returns the caller's priority, or refuses them.

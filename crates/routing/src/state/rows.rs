@@ -3,7 +3,12 @@
 
 use super::{State, common::Common};
 use crate::{
-    ids::QueueId, index::Index, limits::EXPECTED_FROM_MS, table::Table, time::ClusterTime,
+    ids::{QueueId, TenantId},
+    index::Index,
+    limits::EXPECTED_FROM_MS,
+    name::{CallerNumber, Name},
+    table::{Row, Table},
+    time::ClusterTime,
 };
 
 /// Who is here and how they stand, without indexes.
@@ -45,6 +50,26 @@ impl State {
             steps_left: self.steps_left,
             rules: self.rules,
         })
+    }
+
+    /// The same, with enough of a tenant's lists to tell which exist, and in which this caller is.
+    #[must_use]
+    pub fn rows_with_lists(&self, tenant: TenantId, caller: &CallerNumber) -> Rows {
+        let mut keys = Vec::new();
+        let mut from = (tenant, Name::before_all(), CallerNumber::default());
+        loop {
+            let Some(first) =
+                self.listed.iter_from(&from).next().filter(|row| row.tenant == tenant)
+            else {
+                break;
+            };
+            keys.push(first.key());
+            keys.extend(self.entry_of(tenant, &first.list, caller).map(Row::key));
+            from.1 = first.list.just_behind();
+        }
+        let mut rows = self.rows();
+        rows.0.listed = self.listed.only(keys);
+        rows
     }
 }
 

@@ -142,8 +142,18 @@ impl<R: Row> Table<R> {
     /// A table of the rows whose key is `start` or later.
     #[must_use]
     pub fn since(&self, start: &R::Key) -> Self {
+        self.table_of(self.rows.values_from(start))
+    }
+
+    /// A table of the rows with these keys.
+    #[must_use]
+    pub fn only(&self, keys: impl IntoIterator<Item = R::Key>) -> Self {
+        self.table_of(keys.into_iter().filter_map(|key| self.rows.get(&key)))
+    }
+
+    fn table_of<'a>(&'a self, rows: impl Iterator<Item = &'a Arc<Kept<R>>>) -> Self {
         let mut table = Self::default();
-        for kept in self.rows.values_from(start) {
+        for kept in rows {
             table.rows.insert(kept.row.key(), Arc::clone(kept));
         }
         (table.running, table.entry_begin) = (self.running, self.entry_begin);

@@ -46,6 +46,12 @@ fn flaws_are_refused_with_their_line() {
             5,
             "key 2 leads nowhere",
         ),
+        (&["name = 'hello', say = 'welcome.WAV'"], 4, "write welcome, and add it"),
+        (
+            &["name = 'menu', menu = 'welcome', keys = { # = 'wait' }", wait],
+            4,
+            "in quotes, as \"#\"",
+        ),
         (&[menu, "name = 'wait', queue = 'salse'"], 5, "there is no queue salse"),
         (&["name = 'wait', queue = 'sales', secret = true"], 4, "queue has no secret"),
     ] {
@@ -57,6 +63,22 @@ fn flaws_are_refused_with_their_line() {
         (1..).zip(dead_key.lines()).find(|(_, text)| text.starts_with("keys")).expect("keys");
     let found = problems(&center(), &[&dead_key], Prune::No);
     assert!(are(&found, &[(line.0, "there is no step french")]), "{found:?}");
+}
+
+// Goal: a loop through transfers is refused, be it closed by a flow or by a number. A key may lead back.
+#[test]
+fn loops_through_transfers_are_refused() {
+    let number = "[[number]]\nnumber = '900'\nqueue = 'sales'\nflow = 'main'\n";
+    let back = "name = 'back', transfer = '900'";
+    let main = flow(&["name = 'hello', say = 'welcome'", back]);
+    let found = problems(&center(), &[&format!("{main}{number}")], Prune::No);
+    assert!(are(&found, &[(5, "the transfer to 900 leads back here")]), "{found:?}");
+    let mut state = center();
+    apply(&mut state, &[&main], Prune::No);
+    let found = problems(&state, &[number], Prune::No);
+    assert!(are(&found, &[(1, "flow main: the transfer to 900")]), "{found:?}");
+    let by_key = flow(&["name = 'menu', menu = 'welcome', keys = { 9 = 'back' }", back]);
+    apply(&mut state, &[&by_key, number], Prune::No);
 }
 
 // Goal: the page's example is taken by an empty cluster, and its export changes nothing and gives the same again.
@@ -153,4 +175,7 @@ fn doubts_are_told_with_their_line() {
                  skills.german = 1\ncapacity.task = 1\n";
     let found = told(&format!("{main}{queue}{agent}"), &stored("de"));
     assert!(are(&found, &[expected[0], expected[5]]), "{found:#?}");
+    let open_end = flow(&["name = 'bye', say = 'goodbye'"]);
+    let found = told(&format!("{open_end}{queue}announce = ['callback']\n"), &stored("de"));
+    assert!(are(&found, &[(4, "add a step queue or hang_up"), (8, "callback.key")]), "{found:#?}");
 }

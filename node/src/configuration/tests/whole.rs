@@ -315,7 +315,7 @@ fn step() -> impl Strategy<Value = Values> {
         "set = { language = 'de', skill = 'french', priority = 3, attributes = { 'x.y' = 'ä \"b\"' } }",
         "ask = 'https://crm.example.net/a?b=c', answers = { gold = 'end' }",
         "queue = 'a.b'",
-        "transfer = '+4420'",
+        "transfer = '+4421'",
         "voicemail = 'sales', greeting = ['closed']",
         "announce = 'record'",
     ]);

@@ -125,7 +125,8 @@ impl Stage {
         let fetch = |contact: &Value| {
             assert_eq!(contact["channel"], "task", "{contact}");
             let id = contact["id"].as_str().unwrap();
-            self.text(&["contact", "voicemail", id, "--to", file.to_str().unwrap()]);
+            let said = self.text(&["contact", "voicemail", id, "--to", file.to_str().unwrap()]);
+            assert!(said.contains("from +441632960"), "{said}");
             (id.to_owned(), read_wav(&file))
         };
         messages.filter(|contact| contact["queue"] == queue).map(fetch).collect()

@@ -130,6 +130,24 @@ fn an_exit_key() {
     world.end();
 }
 
+// Goal: digits that run on behind a number are no exit key and no callback key. After a pause they are.
+#[test]
+fn surplus_digits_keep_the_caller_in_line() {
+    let mut world =
+        center(r#"{"name": "account", "collect": ["enter-number"], "digits_max": 2}, LINE"#);
+    can_call_back(&mut world);
+    world.put_flow("exit", r#"{"name": "end", "hang_up": true}"#);
+    world.configure(Kind::Queue, "sales", r#"{"exit_keys": {"0": "exit"}}"#);
+    world.call(CAROL);
+    world.keys("445010");
+    world.run(2_000);
+    assert!(matches!(world.visit().doing, Doing::Waiting(_)) && world.contact().callback.is_none());
+    world.keys("0");
+    world.is_hung_up_on();
+    assert_eq!(ended(&world, EndReason::ExitKey), 1);
+    world.end();
+}
+
 // Goal: a closed or full queue, and the longest wait, lead to `otherwise`. Without one the caller is told why she is not taken.
 #[test]
 fn a_queue_that_does_not_keep_the_caller() {
@@ -165,6 +183,14 @@ fn a_callback_and_a_flow() {
         let (id, arrival) = (world.contact().id, world.contact().arrival);
         world.keys("1");
         world.is_hung_up_on();
+        assert!(
+            world
+                .log
+                .machine
+                .visits()
+                .iter()
+                .any(|it| it.trail.iter().any(|(_, it)| *it == Mark::Pressed('1')))
+        );
         if calls_again {
             world.call(CAROL);
             world.comes_to_wait();
@@ -267,7 +293,7 @@ fn an_announcement_by_phone() {
     assert_eq!(world.heard_by("dave"), "own");
     world.ua(CAROL).invite("902");
     world.is_hung_up_on();
-    assert_eq!(world.heard(), "own announcement-off");
+    assert_eq!(world.heard(), "announcement-off");
     world.ua(CAROL).invite(NUMBER);
     world.run(2_000);
     assert!(world.hears_music(CAROL));

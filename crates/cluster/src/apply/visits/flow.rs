@@ -64,7 +64,7 @@ impl Machine {
 
     /// Begins such a visit, once its leg is there.
     pub(crate) fn begin_visit(&mut self, mut visit: Visit, events: &mut Vec<Event>) {
-        match self.unheard_announcement(&mut visit) {
+        match self.unheard_announcement(&mut visit).filter(|_| !self.comes_to_announce(&visit)) {
             Some(phrase) => {
                 visit.doing = Doing::Announcement;
                 self.speak(&mut visit, Speech { phrases: vec![phrase], end: SpeechEnd::GoesOn });
@@ -72,6 +72,16 @@ impl Machine {
             None => self.follow_number(&mut visit, events),
         }
         self.put_visit(visit);
+    }
+
+    /// True when a new caller's flow leads them straight to an `announce` step: they need not hear the old announcement.
+    fn comes_to_announce(&self, visit: &Visit) -> bool {
+        let Visit { tenant, called, caller, .. } = visit;
+        let name = self.queue.numbers().get(called).and_then(|it| self.queue.flow_of_number(it));
+        let Some(flow) = name.and_then(|it| self.queue.flow_named(*tenant, it)) else {
+            return false;
+        };
+        flow.leads_to_announce(&Caller { state: &self.queue, tenant: *tenant, number: caller })
     }
 
     /// Sends a caller to the flow of their number, or else to its queue.

@@ -140,6 +140,13 @@ impl Machine {
         self.walk_on(visit, Input::GoOn, events);
     }
 
+    pub(crate) fn mark_callback_key(&mut self, contact: ContactId, key: char) {
+        if let Some(mut visit) = self.visits.get(&contact).cloned() {
+            self.mark(&mut visit, Mark::Pressed(key));
+            self.put_visit(visit);
+        }
+    }
+
     // --- the announcement for everybody ---------------------------------------------------------------
 
     /// The announcement for everybody, if it is on and new to this caller, who is then to hear it.
