@@ -1,4 +1,4 @@
-//! Released programs, built from this repository's own history, once per machine: live tests run them beside today's.
+//! The newest released programs, built from this repository's own history, once per machine: live tests run them beside today's.
 //!
 //! `tests/released` has a folder for each released format, with the commit that writes it and samples of what it wrote
 //! (`docs/changing-later.md`).
@@ -6,84 +6,96 @@
 use std::{
     ffi::OsStr,
     fs::{self, File},
+    io,
     path::{Path, PathBuf},
     process::{Command, Stdio},
     time::Instant,
 };
 
 use crate::{
-    root,
+    rocksdb, root,
     run::{self, Failure},
 };
 
 const PROGRAMS: [&str; 2] = ["tandem", "tandem-relay"];
 const COMMIT: &str = "commit";
-/// What a folder of `tests/released` has that no program writes anew.
-const KEPT: [&str; 2] = [COMMIT, "accepted"];
+/// The folders of released programs in the cache are named so, followed by the commit.
+const PREFIX: &str = "released-";
+/// The files in a release's `accepted` that its program writes. People write the others.
+const FROM_HELP: [&str; 2] = ["accepted/options.txt", "accepted/examples.txt"];
+/// The live tests that have the released program write the samples that are missing.
+const WRITERS: [&str; 3] = ["released::commands", "released::opening", "released::parsing"];
 
 /// A released format.
 struct Release {
     folder: PathBuf,
     number: u32,
-    /// A program of it.
+    /// The commit that was released.
     commit: String,
 }
 
-/// All of them, the oldest first.
-fn releases() -> Result<Vec<Release>, Failure> {
-    let mut found = Vec::new();
-    for entry in fs::read_dir(root().join("tests/released")).map_err(Failure::new)? {
-        let folder = entry.map_err(Failure::new)?.path();
-        let number = folder.file_name().and_then(OsStr::to_str).and_then(|name| name.parse().ok());
-        if let Some(number) = number {
-            let file = folder.join(COMMIT);
-            let commit = fs::read_to_string(&file)
-                .map_err(|error| Failure::new(format!("{}: {error}", file.display())))?;
-            found.push(Release { folder, number, commit: commit.trim().to_owned() });
-        }
-    }
-    found.sort_by_key(|release| release.number);
-    Ok(found)
+fn newest() -> Result<Release, Failure> {
+    let all = root().join("tests/released");
+    let folders = fs::read_dir(&all).map_err(Failure::new)?.flatten();
+    let number =
+        folders.filter_map(|folder| folder.file_name().to_str()?.parse::<u32>().ok()).max();
+    let number = number.ok_or_else(|| Failure::new("tests/released has no release"))?;
+    let folder = all.join(number.to_string());
+    let file = folder.join(COMMIT);
+    let commit = fs::read_to_string(&file)
+        .map_err(|error| Failure::new(format!("{}: {error}", file.display())))?;
+    Ok(Release { folder, number, commit: commit.trim().to_owned() })
 }
 
-/// Builds the newest one's programs, if this machine has not yet.
+/// Builds the newest release's programs, if this machine has not yet, and deletes those of all others.
 pub(crate) fn build_newest() -> Result<(), Failure> {
-    releases()?.last().map_or(Ok(()), build)
+    let release = newest()?;
+    let folder = run::cache_dir()?.join(format!("{PREFIX}{}", release.commit));
+    build(&release, &folder)?;
+    delete_others(&run::cache_dir()?, &folder).map_err(Failure::new)
 }
 
-/// Has a release write its samples anew.
+/// Has the newest release write its samples anew. The tests fill today's tables, which earlier releases lack.
 pub(crate) fn write(number: &str) -> Result<(), Failure> {
-    let releases = releases()?;
-    let release = releases.iter().find(|release| release.number.to_string() == number);
-    let release = release.ok_or_else(|| {
-        Failure::usage(format!(
-            "tests/released/{number}/{COMMIT} does not say which commit that is"
-        ))
-    })?;
-    build(release)?;
+    let release = newest()?;
+    if number != release.number.to_string() {
+        return Err(Failure::usage(format!(
+            "only the newest format, {}, can write its samples; docs/changing-later.md says how to add one",
+            release.number
+        )));
+    }
+    build_newest()?;
     let tests = run::live_tests()?;
     run::step(&format!("write {}", release.folder.display()));
-    for entry in fs::read_dir(&release.folder).map_err(Failure::new)? {
-        let path = entry.map_err(Failure::new)?.path();
-        if path.file_name().is_some_and(|name| KEPT.iter().all(|kept| name != *kept)) {
-            fs::remove_file(path).map_err(Failure::new)?;
-        }
+    let files = fs::read_dir(&release.folder).map_err(Failure::new)?.flatten();
+    let files =
+        files.map(|file| file.path()).chain(FROM_HELP.map(|file| release.folder.join(file)));
+    for file in files.filter(|file| file.is_file() && !file.ends_with(COMMIT)) {
+        fs::remove_file(file).map_err(Failure::new)?;
     }
     let mut command = Command::new(tests);
-    command
-        .args(["released::opening", "released::commands", "--test-threads=1"])
-        .env("UPDATE", "1");
+    command.args(WRITERS).arg("--test-threads=1").env("UPDATE", "1");
     run::check(command.current_dir(root().join("tests")))
 }
 
-fn build(release: &Release) -> Result<(), Failure> {
+/// Deletes all released programs in the cache but those in one folder.
+fn delete_others(cache: &Path, kept: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(cache)? {
+        let entry = entry?;
+        if entry.file_name().to_string_lossy().starts_with(PREFIX) && entry.path() != kept {
+            fs::remove_dir_all(entry.path())?;
+        }
+    }
+    Ok(())
+}
+
+fn build(release: &Release, folder: &Path) -> Result<(), Failure> {
     let Release { number, commit, .. } = release;
-    let folder = run::cache_dir()?.join(format!("released-{commit}"));
     let is_built = || PROGRAMS.iter().all(|program| folder.join(program).exists());
     if is_built() {
         return Ok(());
     }
-    fs::create_dir_all(&folder).map_err(Failure::new)?;
+    fs::create_dir_all(folder).map_err(Failure::new)?;
     // One at a time: another build would write the same files, and may be done when this one's turn has come.
     let turn = File::create(folder.join("lock")).map_err(Failure::new)?;
     turn.lock().map_err(Failure::new)?;
@@ -100,6 +112,8 @@ fn build(release: &Release) -> Result<(), Failure> {
     }
     fs::create_dir_all(&source).map_err(Failure::new)?;
     unpack(commit, &source)?;
+    // The release may lock another version than today's, which its binding would compile for half an hour.
+    rocksdb::build_for(&source)?;
     lend_dependencies(&run::target_dir()?.join("debug"), &target.join("debug"));
     let mut cargo = run::cargo_in(&source, &target)?;
     cargo.args(["build", "--workspace", "--locked", "--quiet"]);
@@ -208,6 +222,19 @@ mod tests {
             assert_eq!(time, expected.then_some(long_ago), "{file}");
         }
         fs::remove_dir_all(folder).unwrap();
+    }
+
+    // Goal: the programs of earlier releases leave the cache, and nothing else does.
+    #[test]
+    fn only_earlier_programs_are_deleted() {
+        let cache = folder("earlier");
+        let names = ["released-old", "released-new", "rocksdb-1", "target"];
+        for name in names {
+            fs::create_dir_all(cache.join(name).join("inside")).unwrap();
+        }
+        delete_others(&cache, &cache.join("released-new")).unwrap();
+        assert_eq!(names.map(|name| cache.join(name).exists()), [false, true, true, true]);
+        fs::remove_dir_all(cache).unwrap();
     }
 
     // Goal: a clone that lacks the release says what to do.

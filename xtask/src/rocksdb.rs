@@ -53,7 +53,12 @@ pub(crate) fn library(clone: &Path) -> Result<Option<PathBuf>, Failure> {
 
 /// Builds the library if this machine has none.
 pub(crate) fn build() -> Result<(), Failure> {
-    let Some(library) = library(&root())?.filter(|library| !library.exists()) else {
+    build_for(&root())
+}
+
+/// The same for the version that other sources lock, such as those of an earlier release.
+pub(crate) fn build_for(clone: &Path) -> Result<(), Failure> {
+    let Some(library) = library(clone)?.filter(|library| !library.exists()) else {
         return Ok(());
     };
     let folder = library.parent().unwrap_or(Path::new("/")).to_owned();
@@ -68,9 +73,9 @@ pub(crate) fn build() -> Result<(), Failure> {
     let began = Instant::now();
     let work = folder.join("build");
     fs::create_dir_all(&work).map_err(Failure::new)?;
-    let built = in_units(&work).or_else(|failure| {
+    let built = in_units(clone, &work).or_else(|failure| {
         println!("   {}\n   the binding's own build does it; that takes longer", failure.message);
-        by_binding(&work)
+        by_binding(clone, &work)
     })?;
     // Whole or not at all: whoever looks for it takes no lock.
     let new = folder.join("librocksdb.a.new");
@@ -81,11 +86,11 @@ pub(crate) fn build() -> Result<(), Failure> {
     Ok(())
 }
 
-fn in_units(work: &Path) -> Result<PathBuf, Failure> {
+fn in_units(clone: &Path, work: &Path) -> Result<PathBuf, Failure> {
     if !cfg!(target_os = "linux") {
         return Err(Failure::new("this is not Linux"));
     }
-    let source = source()?;
+    let source = source(clone, work)?;
     let list = source.join("rocksdb_lib_sources.txt");
     let list = fs::read_to_string(&list)
         .map_err(|error| Failure::new(format!("{} cannot be read: {error}", list.display())))?;
@@ -152,11 +157,10 @@ fn compile(source: &Path, unit: &Path) -> Result<(), Failure> {
     Err(Failure::new(format!("{} cannot be compiled: {error}", unit.display())))
 }
 
-fn by_binding(work: &Path) -> Result<PathBuf, Failure> {
-    let mut command = run::cargo_command()?;
+fn by_binding(clone: &Path, work: &Path) -> Result<PathBuf, Failure> {
+    let mut command = run::cargo_in(clone, work)?;
     command
         .args(["build", "--release", "--package", CRATE])
-        .env("CARGO_TARGET_DIR", work)
         .env("CARGO_PROFILE_RELEASE_DEBUG", "false")
         .env("CXXFLAGS", "-O2 -DNDEBUG");
     run::check(&mut command)?;
@@ -165,8 +169,8 @@ fn by_binding(work: &Path) -> Result<PathBuf, Failure> {
 }
 
 /// The binding's folder among cargo's sources, which are fetched if they are not there.
-fn source() -> Result<PathBuf, Failure> {
-    let mut metadata = run::cargo_command()?;
+fn source(clone: &Path, work: &Path) -> Result<PathBuf, Failure> {
+    let mut metadata = run::cargo_in(clone, work)?;
     // Without it cargo fetches what other systems need, too.
     let platform = format!("{}-unknown-linux-gnu", env::consts::ARCH);
     metadata
@@ -175,7 +179,7 @@ fn source() -> Result<PathBuf, Failure> {
         .stderr(Stdio::inherit());
     let metadata = metadata.output().map_err(Failure::new)?;
     let text = String::from_utf8_lossy(&metadata.stdout);
-    let end = format!("{CRATE}-{}", locked_version(&root())?);
+    let end = format!("{CRATE}-{}", locked_version(clone)?);
     // Paths are strings of their own in it.
     let manifest = text.split('"').find_map(|path| {
         let folder = Path::new(path.strip_suffix("/Cargo.toml")?);
