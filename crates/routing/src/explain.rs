@@ -27,15 +27,13 @@ pub enum WhyNot {
     Lacks(Vec<BoundRequirement>),
     /// They are of a reserve level that is not asked yet.
     InReserve(u8),
-    /// Not at work.
     LoggedOut,
-    /// Not ready, for this reason.
+    /// They are not ready, for this reason.
     NotReady(NotReadyReason),
     /// Spared for a while.
     Paused {
         /// What came in between.
         why: NotReadyReason,
-        /// Until when.
         until: ClusterTime,
     },
     /// Their phone rings, for this contact if it is known.
@@ -96,7 +94,7 @@ fn nearness(reason: &WhyNot) -> u8 {
     }
 }
 
-/// The same for one of the contact's queues.
+/// Why an agent does not have a contact, as one of the contact's queues sees it.
 fn why_not_in(state: &State, contact: &Contact, agent: &Agent) -> WhyNot {
     let takes = |site| state.sites().get(&site).is_some_and(|row| row.takes_contacts());
     if !agent.queues.contains(&contact.queue) {
@@ -115,7 +113,8 @@ fn why_not_in(state: &State, contact: &Contact, agent: &Agent) -> WhyNot {
         WhyNot::SiteIsFull(agent.site)
     } else if let Some(wanted) = contact.preferred.filter(|wanted| wanted.agent != agent.id) {
         WhyNot::WaitsFor(wanted.agent, wanted.until)
-    } else if let Some(until) = contact.widen_at.filter(|_| state.is_kept_from(contact, agent.site))
+    } else if let Some(until) = contact.widen_at
+        && state.is_kept_from(contact, agent.site)
     {
         WhyNot::KeptForSite(contact.serving, until)
     } else if contact.state == ContactState::Unconfirmed {

@@ -154,14 +154,14 @@ pub const PLAN_AGENTS_MAX: usize = 1_000;
 pub const ALSO_MAX: usize = 3;
 /// Calls to a caller who asked to be called back, at most.
 pub const CALLBACK_TRIES_MAX: u8 = 20;
-/// For how long the phone of a caller who is called back may ring.
+/// The longest time that a caller's phone may ring for a callback.
 pub const CALLBACK_RING_MS_MAX: u64 = 120_000;
-/// For how long a callback may be promised: a week.
+/// The longest time for which a callback may be promised: a week.
 pub const CALLBACK_WITHIN_MS_MAX: u64 = 7 * RULE_AFTER_MS_MAX;
 /// Digits of a number that callers can be called back at, at least: no emergency service is called because
 /// somebody set it as their number.
 pub const CALLBACK_DIGITS_MIN: usize = 4;
-/// The same at most (E.164).
+/// The most digits of a number that is called back (E.164).
 pub const CALLBACK_DIGITS_MAX: usize = 15;
 /// Overflow rules of one queue.
 /// At the limit: refused.

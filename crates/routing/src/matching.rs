@@ -163,9 +163,10 @@ impl State {
                 }
                 continue;
             };
-            let next = line.filter(|_| !matches!(kept_for, KeptFor::Agent(_)));
-            let next = next.and_then(|line| line.next(kept_for, key));
-            heads.extend(next.map(|key| Head { key, ..head }));
+            if !matches!(kept_for, KeptFor::Agent(_)) {
+                let next = line.and_then(|line| line.next(kept_for, key));
+                heads.extend(next.map(|key| Head { key, ..head }));
+            }
             self.make_offer(id, chosen, Occasion::Sweep, events);
             // After the offer, the agent of this private line is either busy or can take more.
             if let KeptFor::Agent(agent) = kept_for {
@@ -284,11 +285,11 @@ impl State {
         };
         let near = match queue.site_choice {
             SiteChoice::Any => None,
+            _ if !self.site_takes_contacts(contact.serving) => None,
             SiteChoice::Nearest | SiteChoice::Weighted | SiteChoice::Balanced => {
                 self.index.only(contact.serving, contact.channel)
             }
         };
-        let near = near.filter(|_| self.site_takes_contacts(contact.serving));
         let near = near.map(|site| (site, Choice::PreferredSite));
         let is_kept = contact.widen_at.is_some() && self.keeps(class, contact.serving);
         let all = if is_kept { self.index.only(contact.serving, contact.channel) } else { None };
@@ -633,7 +634,7 @@ impl State {
 /// An agent for a contact.
 struct Chosen {
     key: ReadyKey,
-    /// By which of the contact's queues.
+    /// The queue, among the contact's, through which the agent was found.
     queue: QueueId,
     choice: Choice,
     /// The runner-up.

@@ -35,7 +35,10 @@ impl State {
     pub fn outlook(&self, contact: &Contact, place_told: Option<u32>) -> Outlook {
         let waits = matches!(contact.state, ContactState::Queued | ContactState::Unconfirmed);
         let is_caller = contact.channel == Channel::Voice && contact.callback.is_none();
-        let Some(queue) = self.queues.get(&contact.queue).filter(|_| waits && is_caller) else {
+        if !waits || !is_caller {
+            return Outlook::default();
+        }
+        let Some(queue) = self.queues.get(&contact.queue) else {
             return Outlook::default();
         };
         let may_be_passed = self.newcomer_may_pass(contact, queue)
@@ -96,7 +99,7 @@ impl State {
 /// A contact's effective arrival once urgency has brought it forward.
 fn once_urgent(contact: &Contact, rule: Option<Urgency>) -> i64 {
     let is_to_come = contact.stage.urgent == Urgent::No && contact.placed.is_none();
-    let advance = rule.filter(|_| is_to_come).map_or(0, |rule| rule.advance.0);
+    let advance = if is_to_come { rule.map_or(0, |rule| rule.advance.0) } else { 0 };
     contact.effective_arrival_ms.saturating_sub_unsigned(advance)
 }
 

@@ -20,7 +20,7 @@ use crate::{
 pub struct Preview {
     /// Waiting contacts that would prefer another site, counted once.
     pub moved: u32,
-    /// By queue, whom it would leave with nobody.
+    /// The callers of each queue who would be left without an agent.
     pub stranded: BTreeMap<QueueId, Stranded>,
     /// Agents who would serve other queues.
     pub agents: u32,
@@ -32,7 +32,7 @@ pub struct Preview {
 /// sends them on.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Stranded {
-    /// Who waits.
+    /// The number of waiting contacts.
     pub waiting: u32,
     /// Called numbers whose callers nobody at work could serve, or nobody at all.
     pub numbers: Vec<Name>,
@@ -41,7 +41,7 @@ pub struct Stranded {
 /// What a change would do to callers who come to somebody now.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Consequences {
-    /// By queue, whom it would leave with nobody.
+    /// The callers of each queue who would be left without an agent.
     pub stranded: BTreeMap<QueueId, Stranded>,
     /// Queues, and those that they would send callers to though nobody serves them.
     pub dead_ends: Vec<(QueueId, QueueId)>,
@@ -50,9 +50,7 @@ pub struct Consequences {
 /// One queue at one site, before and after.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Change {
-    /// As it is.
     pub before: Place,
-    /// As it would be.
     pub after: Place,
 }
 
@@ -111,7 +109,7 @@ impl State {
         Ok(self.consequences(&copy))
     }
 
-    /// Who comes to somebody here, and to nobody in another state.
+    /// Finds the callers who can reach an agent in this state, but not in `after`.
     #[must_use]
     pub fn consequences(&self, after: &Self) -> Consequences {
         let before = self.dead_ends();

@@ -11,12 +11,12 @@ use crate::{
     state::State,
 };
 
-/// Who counts as somebody.
+/// Which agents count when asking whether a caller can reach one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Staff {
-    /// Who is logged in.
+    /// Only agents who are logged in count.
     AtWork,
-    /// Who may log in.
+    /// All agents count, because they may log in.
     Everybody,
 }
 
@@ -52,7 +52,7 @@ impl<'a> Reach<'a> {
         }
         let (mut seen, mut next) = (BTreeSet::new(), vec![queue]);
         let mut found = false;
-        while let Some(queue) = next.pop().filter(|_| !found) {
+        while !found && let Some(queue) = next.pop() {
             if seen.insert(queue) {
                 found = self.is_served(queue, own);
                 next.extend(self.leads_to(queue));

@@ -33,7 +33,7 @@ pub trait RowMap<K, V>: Debug + Clone + Default {
         V: 'a;
 }
 
-/// For any keys: a search tree.
+/// A search tree, which takes any keys.
 #[derive(Debug, Clone)]
 pub struct Ordered<K, V>(BTreeMap<K, V>);
 
@@ -119,7 +119,7 @@ pub struct Numbered<K, V> {
 
 #[derive(Debug, Clone)]
 struct Pages<V> {
-    /// As long as its last page asks for.
+    /// The list ends with the last page that is needed.
     pages: Vec<Option<Arc<Page<V>>>>,
     /// Pages that are there.
     live: usize,

@@ -19,7 +19,7 @@ use crate::{
 /// Rules of a queue. Fields are appended under a new version of the row only.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QueueRules<R, Q, C> {
-    /// Who is asked among those who may take a contact.
+    /// Chooses among the agents who may take a contact.
     pub strategy: Strategy,
     /// What is asked of agents when a contact has waited for a while, in the order of their times.
     pub steps: Vec<Step<R>>,
@@ -53,13 +53,13 @@ pub struct CallbackRule {
     /// The key that a waiting caller presses for it, one of [`CallbackRule::KEYS`]; `None`: only operators and
     /// programs ask.
     pub key: Option<char>,
-    /// So often they are called, 1-20; then the contact ends.
+    /// How many times the caller is called, 1 to 20. Then the contact ends.
     pub tries: u8,
     /// Time between two calls.
     pub pause: Millis,
-    /// For how long their phone rings.
+    /// How long the caller's phone rings.
     pub ring: Millis,
-    /// Who was not reached in so long a time since they asked is called no more.
+    /// A caller who was not reached within this time after asking is not called again.
     pub within: Millis,
 }
 
@@ -88,7 +88,7 @@ pub struct Balance {
     /// By how much its own site's load must exceed that of the other one, in percent of the latter, 0-1,000:
     /// less than that is not worth the way, and would swing.
     pub hysteresis_percent: u16,
-    /// So many contacts go elsewhere in a minute at most; 0: no limit.
+    /// The most contacts that go to another site in a minute; 0 for no limit.
     pub moves_per_minute_max: u32,
 }
 
@@ -122,7 +122,7 @@ pub struct Hours<C> {
     pub at_close: AtClose,
 }
 
-/// See [`Hours`].
+/// What becomes of waiting contacts when their queue closes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum AtClose {
     /// They came in time, and are served.
@@ -132,9 +132,9 @@ pub enum AtClose {
     Leave,
 }
 
-/// As people write them.
+/// A queue's rules with names, as people write them.
 pub type NamedQueueRules = QueueRules<NamedRequirement, Name, Name>;
-/// As the state keeps them.
+/// A queue's rules with ids, as the state keeps them.
 pub type BoundQueueRules = QueueRules<SharedRequirement, QueueId, CalendarId>;
 
 /// Leaving a queue on a rule. A contact keeps its time of arrival and never comes back to a queue that it
@@ -151,7 +151,6 @@ pub struct Overflow<Q> {
 pub struct Also<Q> {
     /// From when on, counted from when the contact came into the queue that has the rule.
     pub after: Millis,
-    /// In which queue.
     pub queue: Q,
 }
 
@@ -242,9 +241,9 @@ impl AfterDecline {
 /// A caller who comes back reaches the agent they talked with last, if that one is at work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastAgentRule {
-    /// For how long a caller waits for that agent alone.
+    /// How long a caller waits for that agent alone.
     pub patience: Millis,
-    /// For how long a conversation is remembered after its beginning.
+    /// How long a conversation is remembered after its beginning.
     pub remembered: Millis,
 }
 
@@ -259,7 +258,7 @@ pub struct Stage {
     pub urgent: Urgent,
 }
 
-/// See [`Stage`].
+/// Whether a contact has waited long enough to be urgent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 pub enum Urgent {
     /// Stands where it came.

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{ids::SkillId, requirement::BoundRequirement};
 
-/// Who is asked first.
+/// Which of the suitable agents is asked first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 pub enum Strategy {
     /// Who has had no contact for the longest time, of any queue: one idle clock for all.
@@ -24,15 +24,15 @@ pub enum Strategy {
     MostSkilled,
     /// Who has the lowest such sum and still fits: keeps the best free for who needs them.
     LeastSkilled,
-    /// Who has talked with the fewest contacts since they logged in.
+    /// The agent who has talked with the fewest contacts since logging in.
     FewestContacts,
-    /// Who has talked for the shortest time since they logged in.
+    /// The agent who has talked for the shortest time since logging in.
     LeastTalkTime,
     /// Whose share of handling in their time at work was the lowest when they became ready.
     LowestOccupancy,
-    /// By tiers: the lowest level first, within one the lowest position.
+    /// The agent of the lowest tier: the lowest level, and within it the lowest position.
     Linear,
-    /// By chance, drawn from the log: every node draws the same.
+    /// An agent drawn by chance. The draw comes from the log, so every node makes the same.
     Random,
     /// All at once, up to [`crate::limits::RING_ALL_MAX`], the longest idle first: who answers first has the
     /// contact, and the others are told so.
@@ -54,7 +54,7 @@ impl Strategy {
         (Self::RingAll, "ring-all"),
     ];
 
-    /// As people write it.
+    /// The word by which people write the strategy.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         Self::ALL.iter().find(|(strategy, _)| *strategy == self).map_or("", |(_, name)| name)

@@ -51,7 +51,7 @@ macro_rules! worded {
         impl $name {
             pub const ALL: &[(Self, &str)] = &[$((Self::$variant, $word)),+];
 
-            /// As settings write it.
+            /// The word by which settings write it.
             #[must_use]
             pub const fn word(self) -> &'static str {
                 match self {
@@ -138,7 +138,7 @@ pub struct Host {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum HostName {
     Address(IpAddr),
-    /// In lower case, without a final dot.
+    /// A DNS name in lower case, without a final dot.
     Dns(String),
 }
 
@@ -165,7 +165,7 @@ impl Host {
     }
 }
 
-/// As in a SIP URI.
+/// Writes the host as it stands in a SIP URI.
 impl fmt::Display for Host {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.name {

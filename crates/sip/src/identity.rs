@@ -32,7 +32,7 @@ pub struct PrivateText(Vec<u8>);
 pub enum Trust {
     /// Its P-Asserted-Identity counts.
     Trusted,
-    /// Only its From counts, and says what the caller wants it to say.
+    /// Only the peer's From counts, which says whatever the caller wants it to say.
     Untrusted,
 }
 
@@ -45,7 +45,7 @@ pub enum Presentation {
     Restricted,
 }
 
-/// Who calls.
+/// The identity of a caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Caller {
     /// The number, if the caller has one.

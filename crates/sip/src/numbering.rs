@@ -90,7 +90,7 @@ pub struct Reading {
 pub enum Scope {
     /// One subscriber in the world, or a short number of this center.
     Certain,
-    /// Only callers whom the carrier shows in this very form.
+    /// The entry matches only callers whom the carrier shows in exactly this form.
     AsShown,
 }
 
@@ -211,7 +211,8 @@ impl NumberPlan {
         let national = digits.strip_prefix(country);
         let dialled = national.map(|rest| format!("{}{rest}", self.national_prefix));
         // North America writes its numbers without what is dialled before them.
-        let bare = national.filter(|_| self.national_prefix == *country).map(str::to_owned);
+        let bare =
+            if self.national_prefix == *country { national.map(str::to_owned) } else { None };
         let abroad = format!("{}{digits}", self.international_prefix);
         dialled.into_iter().chain(bare).chain([abroad, digits.to_owned()]).collect()
     }

@@ -64,13 +64,13 @@ impl SipText {
         Self::new(Bytes::copy_from_slice(text.as_bytes()))
     }
 
-    /// For bytes whose maker has already excluded line breaks.
+    /// Wraps bytes whose maker has already excluded line breaks.
     pub(crate) fn trusted(bytes: Bytes) -> Self {
         debug_assert!(!bytes.iter().any(|b| matches!(b, b'\r' | b'\n')), "line break in text");
         Self(bytes)
     }
 
-    /// For text that this crate composed itself.
+    /// Wraps text that this crate composed itself.
     pub(crate) fn composed(text: String) -> Self {
         Self::trusted(Bytes::from(text))
     }

@@ -123,8 +123,8 @@ fn help(notation: &Notation) -> String {
         notation.is_repeated().then(|| "may be repeated".to_owned()),
     ];
     let facts: Vec<String> = facts.into_iter().flatten().collect();
-    let texts = notation.record.into_iter().chain([setting]).map(|setting| setting.help_text());
-    let text = texts.collect::<Vec<_>>().join(" ").replace('`', "");
+    let text = if notation.option.help.is_empty() { setting.help } else { notation.option.help };
+    let text = text.replace('`', "");
     if facts.is_empty() { text } else { format!("{text} [{}]", facts.join("; ")) }
 }
 

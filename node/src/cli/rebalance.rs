@@ -156,7 +156,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     })
 }
 
-/// Errors call a plan `ord_4711`.
+/// Errors of earlier releases call a plan `ord_4711`.
 fn plan_number(text: &str) -> Result<u64, String> {
     let number = text.strip_prefix("ord_").unwrap_or(text);
     number

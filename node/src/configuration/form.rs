@@ -40,10 +40,10 @@ pub(super) fn record(
     for setting in required.filter(|setting| !said.contains(&setting.key)) {
         reader.problem(reader.start(toml), format!("{} is missing", setting.key));
     }
-    if let Some(fault) =
-        unmet_choice(settings, &values).filter(|_| reader.problems.len() == problems)
+    if reader.problems.len() == problems
+        && let Some(fault) = unmet_choice(settings, &values)
     {
-        reader.problem(reader.start(toml), format!("this {fault}"));
+        reader.problem(reader.start(toml), fault.here());
     }
     Some(values)
 }

@@ -63,10 +63,7 @@ impl Reader<'_> {
     pub(super) fn text(&mut self, shape: &Shape, text: &str, at: At) -> Option<Value> {
         let value = Value::from(text);
         if let Err(fault) = shape.check(&value) {
-            self.problem(
-                at,
-                if fault.starts_with("must") { format!("this {fault}") } else { fault },
-            );
+            self.problem(at, fault.here());
             return None;
         }
         if let (Shape::Name(Some(kind)), Ok(name)) = (shape, text.parse()) {

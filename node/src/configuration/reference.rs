@@ -6,36 +6,59 @@ use tandem_routing::settings::{EXTRAS_SINCE, Kind, Need, Options, Preset, Settin
 
 const HEAD: &str = "# Settings
 
-Every setting of tenants, sites, calendars, queues, numbers, agents, trunks, phones and flows. [Files](operating/configuration-as-files.md) and the API use the key, with times in milliseconds.
-[`put`, `set` and spreadsheets](operating/queues-and-agents.md) use the option, with times in seconds. A key with a dot is a field of the table above it.
-\"Since\" names the machine version that a setting needs. Generated from `crates/routing/src/settings`: `UPDATE=1 cargo test -p tandem-node reference`.
+This page lists every setting of tenants, sites, calendars, queues, numbers, agents, trunks, phones and flows.
+
+- [Configuration files](operating/configuration-as-files.md) and the API use the **key**. A key that ends in `_ms` takes milliseconds: `ring_ms = 20000`.
+- [`put`, `set` and spreadsheets](operating/queues-and-agents.md) use the **option**, which takes times in seconds: `--ring 20`.
+- A key with a dot is a field of the table above it. `callback.tries` is written `callback = { tries = 5 }`, or just `callback.tries = 5`.
+- A setting without a default is off or empty until you give it.
+- \"Since version 6\" means that every node must run [machine version](operating/upgrade.md) 6 or later.
+
+The page is generated from the comments in `crates/routing/src/settings`, which are also the texts of `--help`.
 ";
+
+/// Milliseconds in the largest unit that divides them.
+fn time(ms: u64) -> String {
+    let units = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1_000, "s"), (1, "ms")];
+    let unit = units.into_iter().find(|(size, _)| ms >= *size && ms.is_multiple_of(*size));
+    unit.map_or_else(|| "0".to_owned(), |(size, unit)| format!("{} {unit}", ms / size))
+}
+
+fn quoted<'a>(words: impl Iterator<Item = &'a str>) -> String {
+    words.map(|word| format!("`{word}`")).collect::<Vec<_>>().join(", ")
+}
 
 fn values(shape: &Shape) -> String {
     match shape {
-        Shape::Flag => "true".to_owned(),
-        Shape::Whole(0, max) if *max == u64::from(u32::MAX) => "number".to_owned(),
-        Shape::Whole(min, max) | Shape::Millis(min, max) => format!("{min}-{max}"),
-        Shape::Text(max) => format!("{max} characters"),
+        Shape::Flag => "true or false".to_owned(),
+        Shape::Whole(0, max) if *max == u64::from(u32::MAX) => "0 or more".to_owned(),
+        Shape::Whole(min, max) => format!("{min} to {max}"),
+        Shape::Millis(min, max) => format!("{} to {}", time(*min), time(*max)),
+        Shape::Text(max) => format!("text of up to {max} characters"),
         Shape::Written(syntax) => syntax.word().to_owned(),
         Shape::Name(kind) => kind.map_or("name", Kind::word).to_owned(),
-        Shape::OneOf(words) if words.iter().all(|word| word.len() == 1) => {
-            format!("`{}`", words.concat())
-        }
-        Shape::OneOf(words) => words.join(", "),
+        Shape::OneOf(["0", .., "#"]) => "key (`0` to `9`, `*`, `#`)".to_owned(),
+        Shape::OneOf(["0", ..]) => "digit".to_owned(),
+        Shape::OneOf(words) => quoted(words.iter().copied()),
         Shape::Requirement => "requirement".to_owned(),
         Shape::Hours => "text".to_owned(),
         Shape::Record(_) => "table".to_owned(),
-        Shape::List(of @ Shape::OneOf(_), ..) => format!("[{}]", values(of)),
-        Shape::List(of, _, max) => format!("[{}] ×{max}", values(of)),
-        Shape::Map(Shape::OneOf(["0", .., "#"]), of, _) => format!("{{key={}}}", values(of)),
-        Shape::Map(Shape::OneOf(["0", ..]), of, _) => format!("{{digit={}}}", values(of)),
-        Shape::Map(Shape::OneOf(_), of, _) => format!("{{channel={}}}", values(of)),
-        Shape::Map(keys, of, max) => format!("{{{}={}}} ×{max}", values(keys), values(of)),
+        Shape::List(of @ Shape::OneOf(_), ..) => format!("list of {}", values(of)),
+        Shape::List(of @ Shape::Millis(..), _, max) => {
+            format!("up to {max} times of {}", values(of))
+        }
+        Shape::List(of, _, max) if values(of).ends_with('x') => {
+            format!("up to {max} {}es", values(of))
+        }
+        Shape::List(of, _, max) => format!("up to {max} {}s", values(of)),
+        Shape::Map(Shape::OneOf(["voice", ..]), of, _) => format!("channel = {}", values(of)),
+        Shape::Map(keys, of, max) => {
+            format!("up to {max} pairs of {} = {}", values(keys), values(of))
+        }
     }
 }
 
-/// `since` is the machine version that the heading has named.
+/// Writes a setting's row and those of its fields. `since` is the machine version that the heading has named.
 fn row(page: &mut String, prefix: &str, since: u16, setting: &Setting) {
     let options = match &setting.options {
         Options::One(option) => std::slice::from_ref(option),
@@ -44,15 +67,28 @@ fn row(page: &mut String, prefix: &str, since: u16, setting: &Setting) {
     };
     let options: Vec<String> =
         options.iter().map(|option| format!("`--{}`", option.name)).collect();
-    let default = match (setting.need, setting.preset) {
-        (Need::Required, _) => "required".to_owned(),
-        (Need::OneFor(question), _) => format!("one \"{question}\""),
-        (_, Preset::Unset(words) | Preset::Word(words)) => words.to_owned(),
-        (_, Preset::Whole(whole)) => whole.to_string(),
+    let default = match (setting.need, setting.preset, setting.shape) {
+        (Need::Required, ..) => "required".to_owned(),
+        (_, Preset::Unset(words), _) => words.to_owned(),
+        (_, Preset::Word(word), _) => format!("`{word}`"),
+        (_, Preset::Whole(ms), Shape::Millis(..)) => time(ms),
+        (_, Preset::Whole(whole), _) => whole.to_string(),
     };
-    let mut help = setting.help_text().to_owned();
+    let fields = match setting.shape {
+        Shape::Record(fields)
+        | Shape::List(&Shape::Record(fields), ..)
+        | Shape::Map(_, &Shape::Record(fields), _) => fields,
+        _ => &[],
+    };
+    let mut help = setting.help.to_owned();
+    for choices in fields.chunk_by(|one, next| one.need == next.need) {
+        if let Need::OneFor(group) = choices[0].need {
+            let keys = quoted(choices.iter().map(|field| field.key));
+            write!(help, " Each table has exactly one {group}: {keys}.").unwrap();
+        }
+    }
     if setting.is_extra() && setting.since > since {
-        write!(help, " Since {}.", setting.since).unwrap();
+        write!(help, " Since version {}.", setting.since).unwrap();
     }
     if let Some(former) = setting.former {
         write!(help, " Exports write its earlier key, `{former}`.").unwrap();
@@ -60,13 +96,7 @@ fn row(page: &mut String, prefix: &str, since: u16, setting: &Setting) {
     let key = format!("{prefix}{}", setting.key);
     writeln!(page, "|`{key}`|{}|{}|{default}|{help}|", options.join(" "), values(&setting.shape))
         .unwrap();
-    let inner = match &setting.shape {
-        Shape::List(of, ..) | Shape::Map(_, of, _) => of,
-        shape => shape,
-    };
-    if let Shape::Record(fields) = inner {
-        fields.iter().for_each(|field| row(page, &format!("{key}."), since, field));
-    }
+    fields.iter().for_each(|field| row(page, &format!("{key}."), since, field));
 }
 
 // Goal: the page in docs/ is the one that the definitions make.
@@ -76,7 +106,7 @@ fn the_page_is_current() {
     for kind in Kind::ALL {
         let head = "|key|option|values|default|meaning|\n|---|---|---|---|---|";
         let since = if kind.since() > EXTRAS_SINCE { kind.since() } else { 0 };
-        let note = if since > 0 { format!("Since {since}.\n\n") } else { String::new() };
+        let note = if since > 0 { format!("Since version {since}.\n\n") } else { String::new() };
         writeln!(page, "\n## `[[{}]]`\n\n{note}{head}", kind.word()).unwrap();
         kind.settings().iter().for_each(|setting| row(&mut page, "", since, setting));
     }

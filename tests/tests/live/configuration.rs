@@ -43,7 +43,7 @@ async fn strategies_and_tiers() {
     for (words, part) in [
         (&["queue", "put", "vip", "--strategy", "fastest"][..], "longest-idle"),
         (&[&put[..], &["--tier", "vip=0"]].concat()[..], "must be 1 to 100"),
-        (&[&put[..], &["--tier", "sales=1"]].concat()[..], "must serve queue sales"),
+        (&[&put[..], &["--tier", "sales=1"]].concat()[..], "does not serve queue sales"),
         (&[&put[..], &["--tier", "vip"]].concat()[..], "QUEUE=LEVEL"),
     ] {
         let said = refused(&lab, words);

@@ -38,7 +38,7 @@ async fn lists_of_callers() {
     assert!(said.contains("entry 1") && !said.contains("12345678"), "{said}");
     let (_, said) =
         desk.refused(&["queue", "number", "8202", "--queue", "sales", "--refuse", "nobody"]);
-    assert!(said.contains("nobody in list nobody"), "{said}");
+    assert!(said.contains("no list of callers nobody"), "{said}");
 
     desk.json(&["callers", "remove", "annoying", known]);
     let call = desk.welcome("8200", known).await;

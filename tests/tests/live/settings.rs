@@ -111,7 +111,7 @@ async fn trunks_and_phones_are_administered() {
     says("tandem trunk set carrier --calls-max 30", 0, "calls-max: 1000 -> 30\n");
     says(&format!("{put} --user u"), 0, "removed: --outbound --order 2 --calls-max 30\n");
     assert_eq!(trunks()[0]["settings"]["order"], "1");
-    says("tandem trunk put other", 1, "hosts or accept_from must say");
+    says("tandem trunk put other", 1, "the carrier's address is missing");
     says("tandem trunk put other --host sip:x", 1, "must be an address or a DNS name");
     says("tandem trunk set carrier --register --reset user", 1, "register needs user");
     says("tandem trunk set carrier --site rome", 1, "there is no site rome");
@@ -122,9 +122,9 @@ async fn trunks_and_phones_are_administered() {
         0,
         "done",
     );
-    says("tandem agent put bob --site lon --number 007", 1, "agent amy has the number 007");
-    says("tandem phone put amy --site lon", 1, "registers as amy already");
-    says("tandem agent put desk --site lon", 1, "registers as desk already");
+    says("tandem agent put bob --site lon --number 007", 1, "agent amy already has the number 007");
+    says("tandem phone put amy --site lon", 1, "already registers as amy");
+    says("tandem agent put desk --site lon", 1, "already registers as desk");
     says("tandem phone set desk --site fra", 0, "site: lon -> fra");
     says("tandem phone list", 0, "it has no password");
     says("tandem phone seat desk amy", 0, "done");

@@ -146,7 +146,7 @@ async fn a_calendar_closes_a_queue() {
     desk.leave(&caller).await;
 
     for (words, part) in [
-        (&["calendar", "remove", "office"][..], "queue day goes by it"),
+        (&["calendar", "remove", "office"][..], "queue day still uses calendar office"),
         (&["queue", "put", "day", "--hours", "nothing"], "no calendar nothing"),
         (&["calendar", "show", "nothing"], "no calendar nothing"),
         (
@@ -247,7 +247,7 @@ async fn a_queue_is_taken_out() {
     }
     assert_eq!(desk.waiting("old"), before, "nothing has happened");
     let (_, said) = desk.refused(&["queue", "retire", "old", "--to", "old", "--yes"]);
-    assert!(said.contains("its own destination"), "{said}");
+    assert!(said.contains("cannot send contacts to itself"), "{said}");
 
     desk.json(&[&retire[..], &["--yes"]].concat());
     desk.until("the queue is gone", || desk.state("old").is_none()).await;
@@ -456,7 +456,7 @@ async fn tenants_see_nothing_of_each_other() {
         of(&["callers", "add", &thing("list"), &format!("+4416329600{index}9")]);
         of(&["queue", "number", &thing("8000"), "--queue", &sales, "--refuse", &thing("list")]);
         let (_, said) = desk.refused(&["queue", "put", "more", "--tenant", tenant]);
-        assert!(said.contains("quota of queues is 1"), "{said}");
+        assert!(said.contains("quota of queues (1)"), "{said}");
         let port = 6_001 + u16::try_from(index).unwrap();
         let phone = phone(&desk, &format!("{tenant}+{agent}"), 0, port).await;
         of(&["agent", "login", &agent]);
@@ -527,7 +527,7 @@ async fn tenants_see_nothing_of_each_other() {
         .collect();
     assert_eq!(names, BTreeSet::from(["acme", "bolt", "default"]));
     let (_, said) = desk.refused(&["tenant", "remove", "acme"]);
-    assert!(said.contains("must own nothing"), "{said}");
+    assert!(said.contains("tenant acme still has"), "{said}");
 
     for (talks, waits) in &waiting {
         desk.leave(waits).await;

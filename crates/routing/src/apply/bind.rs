@@ -116,11 +116,12 @@ impl State {
     ) -> Result<BTreeMap<QueueId, T>, Rejection> {
         let mut bound = BTreeMap::new();
         for (name, value) in values {
-            let queue = self.queue_named(tenant, name).filter(|_| spec.queues.contains(name));
-            let queue = queue.ok_or_else(|| Rejection::QueueMustBeServed {
-                agent: spec.name.clone(),
-                queue: name.clone(),
-            })?;
+            let not_served =
+                || Rejection::QueueMustBeServed { agent: spec.name.clone(), queue: name.clone() };
+            if !spec.queues.contains(name) {
+                return Err(not_served());
+            }
+            let queue = self.queue_named(tenant, name).ok_or_else(not_served)?;
             bound.insert(queue.id, value.clone());
         }
         Ok(bound)

@@ -89,16 +89,17 @@ impl State {
         contact.priority = priority;
         // Keyed by the number's queue, regardless of where overflow sends the caller now or sent them then.
         let place = (number.queue, contact.caller.clone());
-        if let Some(reserved) = self.reservations.get(&place).filter(|_| !is_message) {
+        if !is_message && let Some(reserved) = self.reservations.get(&place) {
             contact.arrival = reserved.arrival;
         }
-        let queue = match self.queues.get(&number.queue).filter(|_| is_message).cloned() {
-            Some(queue) => {
+        let queue = match self.queues.get(&number.queue) {
+            Some(queue) if is_message => {
+                let queue = queue.clone();
                 contact.follow(&queue, self.counters.now);
                 self.follow_also(&mut contact, &queue);
                 queue
             }
-            None => self.queue_for(&mut contact, &enqueue.called)?,
+            _ => self.queue_for(&mut contact, &enqueue.called)?,
         };
         self.check_class(&contact)?;
         if !is_message {
@@ -172,7 +173,7 @@ impl State {
     /// The agent that a new contact waits for exclusively: the one its number names, else the caller's last
     /// agent. That agent must be at work and able to serve it.
     fn preferred(&self, contact: &Contact, number: &Number, queue: &Queue) -> Option<Preferred> {
-        let last = queue.rules.last_agent.filter(|_| !contact.caller.is_withheld());
+        let last = if contact.caller.is_withheld() { None } else { queue.rules.last_agent };
         let last = last.and_then(|rule| {
             let row = self.last_agents.get(&(queue.id, contact.caller.clone()))?;
             Some((row.agent, rule.patience))

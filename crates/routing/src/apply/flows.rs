@@ -34,7 +34,7 @@ pub struct Arrival<'a> {
     pub comes: Comes,
 }
 
-/// See [`Arrival`].
+/// How a caller comes from a flow into a queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Comes {
     OnTheLine(CallerLeg),

@@ -66,8 +66,8 @@ impl State {
                 // The queue's agents may not meet this contact's requirement.
                 let can_wait =
                     !self.goes_by(BREAK_SINCE) || self.index.is_anybody_there_for(contact);
-                let expected = self.expected_wait(queue).filter(|_| can_wait);
-                expected.is_none_or(|expected| expected > most)
+                let expected = self.expected_wait(queue);
+                (!can_wait || expected.is_none_or(|expected| expected > most))
                     && !self.is_somebody_ready_for(contact)
             }
             Trigger::Unstaffed => {
@@ -250,7 +250,7 @@ impl State {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Way {
     Free,
-    /// Not for now: the queue is full or closed.
+    /// The contact cannot go there for now, because the queue is full or closed.
     Blocked,
     /// It has been there, or the queue is gone.
     None,

@@ -114,7 +114,9 @@ impl State {
         let standing = |change: &WeightChange| {
             let site = self.sites.get(&change.site);
             let stands = site.is_some_and(|site| site.weight == plan.weight(change));
-            sites.extend(site.filter(|_| !stands).map(|site| site.name.clone()));
+            if !stands {
+                sites.extend(site.map(|site| site.name.clone()));
+            }
             stands
         };
         let mut weights = plan.weights.clone();
@@ -129,8 +131,9 @@ impl State {
             let before = change.join.len() + change.leave.len();
             change.join.retain(serves);
             change.leave.retain(|queue| agent.is_some() && !serves(queue) && stays(queue));
-            let left = change.join.len() + change.leave.len() < before;
-            agents.extend(agent.filter(|_| left).map(|row| row.name.clone()));
+            if change.join.len() + change.leave.len() < before {
+                agents.extend(agent.map(|row| row.name.clone()));
+            }
         }
         (sites, agents)
     }

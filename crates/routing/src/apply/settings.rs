@@ -53,7 +53,9 @@ impl State {
             return Err(unfit(format!("one change holds at most {SETTING_VALUES_MAX} values")));
         }
         if *kind == Kind::Phone && self.user_of(tenant, name).is_err() {
-            return Err(unfit("its user, TENANT+NAME, is too long for a name".to_owned()));
+            return Err(unfit(
+                "its SIP user, TENANT+NAME, would be too long; choose a shorter name".to_owned(),
+            ));
         }
         let mut after = before.clone().unwrap_or_default();
         after.insert(kind.named_by().to_owned(), name.as_str().into());

@@ -74,7 +74,7 @@ impl State {
         }
     }
 
-    /// Who has a skill or asks for it, in a few words; `None`: nobody.
+    /// Lists in a few words who has a skill or asks for it; `None` when nobody does.
     fn places_of(&self, skill: SkillId) -> Option<String> {
         let asks = |requirement: &SharedRequirement| requirement.asks_for(&skill);
         let queue_asks = |row: &&Queue| {

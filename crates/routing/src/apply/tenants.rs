@@ -166,6 +166,9 @@ impl State {
         list: &Name,
         caller: &CallerNumber,
     ) -> Option<&ListedCaller> {
+        if caller.is_withheld() {
+            return None;
+        }
         let number = caller.expose();
         let ends = number.char_indices().map(|(at, _)| at).skip(1).chain([number.len()]);
         let found = |end: usize| {
@@ -173,7 +176,7 @@ impl State {
             let row = self.listed.get(&(tenant, list.clone(), start));
             row.filter(|row| end == number.len() || row.matches == Matches::Prefix)
         };
-        ends.into_iter().find_map(found).filter(|_| !caller.is_withheld())
+        ends.into_iter().find_map(found)
     }
 
     /// Applies a number's caller lists: returns the caller's priority, or refuses them.

@@ -16,49 +16,24 @@ pub enum Event {
     /// A contact is in the queue.
     ContactEnqueued(ContactId),
     /// A contact prefers another site now.
-    ContactMoved {
-        contact: ContactId,
-        /// From where.
-        from: SiteId,
-        /// To where.
-        to: SiteId,
-    },
+    ContactMoved { contact: ContactId, from: SiteId, to: SiteId },
     /// A contact left for another queue by a rule.
-    ContactOverflowed {
-        contact: ContactId,
-        /// From where.
-        from: QueueId,
-        /// To where.
-        to: QueueId,
-    },
+    ContactOverflowed { contact: ContactId, from: QueueId, to: QueueId },
     /// A contact is offered to an agent.
     OfferMade {
         /// The new offer.
         offer: OfferNumber,
         contact: ContactId,
-        /// To whom.
         agent: AgentId,
     },
     /// An offer is over.
-    OfferEnded {
-        offer: OfferNumber,
-        contact: ContactId,
-        /// To whom.
-        agent: AgentId,
-        how: OfferEnd,
-    },
+    OfferEnded { offer: OfferNumber, contact: ContactId, agent: AgentId, how: OfferEnd },
     /// A contact talks with an agent.
-    ContactConnected {
-        contact: ContactId,
-        /// With whom.
-        agent: AgentId,
-        /// By which offer.
-        offer: OfferNumber,
-    },
+    ContactConnected { contact: ContactId, agent: AgentId, offer: OfferNumber },
     /// A caller is back in the line because the agent's leg was lost.
     ContactRequeued {
         contact: ContactId,
-        /// Who talked with it.
+        /// The agent whose leg was lost.
         agent: AgentId,
     },
     /// The owner of a waiting contact was lost.
@@ -74,28 +49,22 @@ pub enum Event {
     /// A waiting caller is to be called back: they have no leg from here on.
     CallbackPromised(ContactId),
     /// An agent has taken a callback: its caller is to be called.
-    CallbackBegun {
-        contact: ContactId,
-        /// Who is to talk with them.
-        agent: AgentId,
-        /// By which offer.
-        offer: OfferNumber,
-    },
+    CallbackBegun { contact: ContactId, agent: AgentId, offer: OfferNumber },
     /// The caller was not reached: the contact is back at its place for another try, or ends.
     CallbackFailed {
         contact: ContactId,
-        /// Who was to talk with them; `None`: nobody had been rung for it.
+        /// The agent who had taken the callback; `None` when nobody had been rung for it.
         agent: Option<AgentId>,
         why: Unreached,
     },
-    /// Who was called back has answered.
+    /// The caller has answered the callback.
     CallerReached(ContactId),
     /// Who was to be called back has called by themselves, and has their place with a leg of theirs.
     CallerReturned(ContactId),
     /// An agent has passed a caller on. The contact now waits in a queue or talks with a colleague.
     ContactTransferred {
         contact: ContactId,
-        /// Who talked with it, in which queue, and for how long.
+        /// The agent who talked with the caller. `queue` and `talk` belong to that conversation.
         agent: AgentId,
         queue: QueueId,
         talk: Millis,

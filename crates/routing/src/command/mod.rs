@@ -109,7 +109,6 @@ pub enum Command {
     /// Creates or changes a queue with all its rules. [`Command::PutQueue`] leaves the rules as they are.
     ConfigureQueue {
         tenant: TenantId,
-        /// As in [`Command::PutQueue`].
         queue: QueueSpec,
         /// Whatever else it goes by.
         rules: Box<NamedQueueRules>,
@@ -118,7 +117,6 @@ pub enum Command {
     /// they are.
     ConfigureAgent {
         tenant: TenantId,
-        /// As in [`Command::PutAgent`].
         agent: AgentSpec,
         /// Whatever else is configured of them.
         rules: AgentRules,
@@ -127,7 +125,6 @@ pub enum Command {
     /// rules as they are.
     ConfigureNumber {
         tenant: TenantId,
-        /// As in [`Command::PutNumber`].
         number: NumberSpec,
         /// Whatever else is configured of it.
         rules: NumberRules,
@@ -141,7 +138,7 @@ pub enum Command {
     /// Puts a waiting contact before another one, or to the front of its queue.
     Place {
         contact: ContactId,
-        /// Before this one of the same queue; `None`: before everybody in it.
+        /// The contact of the same queue that it is put before; `None` puts it first.
         before: Option<ContactId>,
     },
     /// Gives an agent more time for after-contact work, up to what the queue allows.
@@ -218,9 +215,8 @@ pub enum Command {
     },
     /// Puts a contact in writing in a queue, by the address that it came to.
     EnqueueWritten {
-        /// As for a call; `called` is the address.
+        /// The same details as for a call. `called` is the address that was written to.
         enqueue: Enqueue,
-        /// By what it came.
         channel: Written,
     },
     /// What an agent says to a contact in writing that they are offered or have.
@@ -303,7 +299,6 @@ impl Command {
 pub struct Enqueue {
     /// What was called.
     pub called: Name,
-    /// Who calls.
     pub caller: CallerNumber,
     /// Where it came in.
     pub ingress: Name,
@@ -359,10 +354,7 @@ pub enum Reply {
         queue_len: u32,
     },
     /// The contact talks with this agent.
-    Connected {
-        /// With whom.
-        agent: AgentId,
-    },
+    Connected { agent: AgentId },
     /// The site changed.
     SiteChanged {
         /// Waiting contacts that prefer another site now.

@@ -23,7 +23,7 @@ pub struct QueueSpec {
     pub weight: u8,
     /// Which site's agents are preferred.
     pub site_choice: SiteChoice,
-    /// For how long only they are asked.
+    /// How long only the preferred site's agents are asked.
     pub widen_after: Millis,
     /// How long a phone rings.
     pub ring: Millis,
@@ -86,7 +86,7 @@ pub struct PlanSpec {
     pub weights: BTreeMap<Name, u16>,
     /// Agents who are to serve other queues.
     pub agents: BTreeMap<Name, MembershipSpec>,
-    /// In how many steps, 1-20.
+    /// The number of steps, 1 to 20.
     pub steps: u8,
     /// Time between two steps.
     pub every: Millis,
@@ -143,7 +143,7 @@ pub struct CalendarSpec {
     pub source: String,
     /// Sorted, apart from each other.
     pub open: Vec<OpenHours>,
-    /// From then on the hours say nothing, and it is open.
+    /// The end of the computed hours. After it, the calendar counts as open.
     pub until: UtcMillis,
 }
 
@@ -151,8 +151,7 @@ pub struct CalendarSpec {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ListSpec {
     pub list: Name,
-    /// Who comes in, or is in it another way.
+    /// The callers who are added, or who match in another way than before.
     pub add: BTreeMap<CallerNumber, Matches>,
-    /// Who is taken out.
     pub remove: BTreeSet<CallerNumber>,
 }

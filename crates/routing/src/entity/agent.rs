@@ -21,7 +21,7 @@ use crate::{
 pub enum LoginState {
     /// Gets nothing.
     LoggedOut,
-    /// At work since then.
+    /// The agent has been logged in since this time.
     LoggedIn(ClusterTime),
 }
 
@@ -69,7 +69,6 @@ pub enum WorkState {
     Paused {
         /// What came in between.
         why: NotReadyReason,
-        /// Until when.
         until: ClusterTime,
     },
     /// Is asked to take contacts in writing, and has nothing else.
@@ -92,7 +91,6 @@ impl WorkState {
 /// Whether the agent's phone can be reached.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DeviceState {
-    /// Not registered.
     Unregistered,
     /// Registered and reachable.
     Registered,
@@ -114,15 +112,13 @@ pub struct Agent {
     pub skills: Arc<BTreeMap<SkillId, u8>>,
     /// Queues they serve.
     pub queues: Arc<BTreeSet<QueueId>>,
-    /// At work or not.
     pub login: LoginState,
     /// What they are doing.
     pub work: WorkState,
-    /// Their phone.
     pub device: DeviceState,
-    /// Since when they have had no contact: the longest idle goes first.
+    /// The agent has had no contact since this time. The longest idle goes first.
     pub idle_since: ClusterTime,
-    /// Since when `work` is as it is.
+    /// The time of the latest change of `work`.
     pub work_since: ClusterTime,
     /// Asked for while they had a contact; takes effect after it (and instead of being ready
     /// after wrap-up).
@@ -158,7 +154,7 @@ pub struct Agent {
 pub struct AfterContact {
     /// A contact of this queue.
     pub queue: QueueId,
-    /// Until when it may be extended, if the queue allows it.
+    /// The latest end to which wrap-up may be extended; `None` when the queue allows no extension.
     pub ends_by: Option<ClusterTime>,
 }
 

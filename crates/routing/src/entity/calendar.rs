@@ -14,9 +14,8 @@ use crate::{
 /// A span of UTC in which a calendar is open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenHours {
-    /// From then on.
     pub from: UtcMillis,
-    /// Until then, exclusive.
+    /// The first moment that is closed again.
     pub to: UtcMillis,
 }
 

@@ -28,7 +28,7 @@ impl Channel {
     /// All of them.
     pub const ALL: [Self; 4] = [Self::Voice, Self::Chat, Self::Email, Self::Task];
 
-    /// As people write it.
+    /// The word by which people write the channel.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -65,7 +65,7 @@ impl From<Written> for Channel {
 }
 
 impl Channel {
-    /// The same among the channels without a phone, if it is one.
+    /// The channel as a written one; `None` for calls.
     #[must_use]
     pub const fn written(self) -> Option<Written> {
         match self {
@@ -154,7 +154,6 @@ impl Default for Most {
 }
 
 impl Most {
-    /// Of one channel.
     #[must_use]
     pub const fn of(self, channel: Channel) -> u8 {
         self.0[channel as usize]

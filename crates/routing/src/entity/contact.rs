@@ -78,26 +78,19 @@ pub enum ContactState {
     Offered {
         /// The current offer.
         offer: OfferNumber,
-        /// To whom.
         agent: AgentId,
     },
     /// Talks with an agent.
     Connected {
-        /// With whom.
         agent: AgentId,
         /// The offer that was accepted.
         offer: OfferNumber,
-        /// Since when.
         since: ClusterTime,
     },
     /// Its caller was to be called back and was not reached: keeps its place, and is not offered until then.
-    Resting {
-        /// Until when.
-        until: ClusterTime,
-    },
+    Resting { until: ClusterTime },
     /// An agent has taken it, and its caller is being called.
     Calling {
-        /// Who is to talk with them.
         agent: AgentId,
         /// The offer that was accepted.
         offer: OfferNumber,
@@ -145,7 +138,7 @@ pub struct Contact {
     /// The agent whose phone dropped the conversation: offered this contact again only if nobody else
     /// is free. Forgotten with the next offer.
     pub left_by: Option<AgentId>,
-    /// Who calls; personal data.
+    /// The caller's number, which is personal data.
     pub caller: CallerNumber,
     /// What was called.
     pub called: Name,
@@ -184,11 +177,10 @@ pub struct Contact {
     pub via: Option<QueueId>,
     /// Time in conversations that were cut off, after which it waits again: timed rules do not count it.
     pub talked: Millis,
-    /// By what it came.
     pub channel: Channel,
     /// Its caller has no leg and is to be called.
     pub callback: Option<Box<Callback>>,
-    /// Since when the agent who talks with it has it on hold.
+    /// The time at which the agent put the caller on hold.
     pub on_hold: Option<ClusterTime>,
 }
 
@@ -208,7 +200,6 @@ pub struct Entry {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Preferred {
     pub agent: AgentId,
-    /// Until when.
     pub until: ClusterTime,
 }
 
@@ -232,7 +223,7 @@ impl Contact {
         }
     }
 
-    /// For how long the agent has had it on hold, this time.
+    /// How long the present hold has lasted.
     #[must_use]
     pub fn held(&self, now: ClusterTime) -> Millis {
         self.on_hold.map_or(Millis(0), |since| now.since(since))
@@ -244,7 +235,7 @@ impl Contact {
         self.entered == now && !self.visited.is_empty()
     }
 
-    /// For how long it has waited, as timed rules count it.
+    /// How long the contact has waited, as timed rules count it.
     #[must_use]
     pub fn waited(&self, now: ClusterTime) -> Millis {
         now.since(self.arrival + self.talked)
@@ -310,8 +301,10 @@ impl Contact {
     /// its own.
     #[must_use]
     pub fn seen_by_all(&self) -> Vec<Self> {
-        let others = self.elsewhere().filter(|_| self.preferred.is_none());
-        std::iter::once(self.clone()).chain(others).collect()
+        if self.preferred.is_some() {
+            return vec![self.clone()];
+        }
+        std::iter::once(self.clone()).chain(self.elsewhere()).collect()
     }
 
     /// True when it has a place in this queue.
@@ -382,7 +375,7 @@ impl Contact {
     }
 
     fn natural_place(&self, queue: &Queue, stage: Stage) -> i64 {
-        let urgent = queue.rules.urgency.filter(|_| stage.urgent == Urgent::Yes);
+        let urgent = if stage.urgent == Urgent::Yes { queue.rules.urgency } else { None };
         let shift = u64::from(self.priority) * PRIORITY_STEP_MS
             + u64::from(queue.weight) * QUEUE_WEIGHT_STEP_MS
             + urgent.map_or(0, |urgency| urgency.advance.0);
@@ -393,7 +386,7 @@ impl Contact {
 /// Order among waiting contacts: the smallest goes first (invariant R5).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WaitKey {
-    /// See [`Contact::effective_arrival_ms`].
+    /// A copy of [`Contact::effective_arrival_ms`].
     pub effective_arrival_ms: i64,
     /// First tie: who came first.
     pub arrival: ClusterTime,
@@ -404,7 +397,6 @@ pub struct WaitKey {
 }
 
 impl WaitKey {
-    /// Whose key it is.
     #[must_use]
     pub fn contact(&self) -> ContactId {
         ContactId { group: self.group, ordinal: self.ordinal }

@@ -16,7 +16,7 @@ pub struct Decision {
     /// The offer that it made.
     pub offer: OfferNumber,
     pub at: ClusterTime,
-    /// Who was chosen.
+    /// The agent who was chosen.
     pub agent: AgentId,
     /// Where they sat.
     pub site: SiteId,
@@ -30,7 +30,7 @@ pub struct Decision {
     pub strategy: Strategy,
     /// Where they stood by the strategy: the lowest is asked first.
     pub standing: Rival,
-    /// Who would have been asked had they not been there.
+    /// The agent who would have been asked if the chosen one had not been there.
     pub next: Option<Rival>,
     /// Where the contact stood in its queue's timed rules.
     pub stage: Stage,
@@ -42,7 +42,7 @@ pub struct Decision {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rival {
     pub agent: AgentId,
-    /// By the queue's strategy: the lowest is asked first.
+    /// The agent's rank by the queue's strategy. The lowest is asked first.
     pub rank: u64,
     /// Between equals the longest idle is asked first.
     pub idle_since: ClusterTime,
@@ -76,7 +76,6 @@ pub enum Choice {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailedOffer {
     pub offer: OfferNumber,
-    /// To whom.
     pub agent: AgentId,
     /// When it ended.
     pub at: ClusterTime,

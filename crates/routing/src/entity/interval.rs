@@ -31,13 +31,13 @@ pub struct QueueInterval {
     pub offered: u32,
     /// Contacts that an agent took.
     pub answered: u32,
-    /// Of those, within the queue's target.
+    /// Answered contacts that waited no longer than the queue's target.
     pub answered_in_time: u32,
     /// Callers who hung up while they waited.
     pub abandoned: u32,
-    /// Of those, within the queue's target.
+    /// Abandoned contacts that waited no longer than the queue's target.
     pub abandoned_in_time: u32,
-    /// Of those, within five seconds.
+    /// Abandoned contacts that waited no longer than five seconds.
     pub abandoned_short: u32,
     /// Contacts that ended while they waited for another reason: the longest wait, an operator, a loss.
     pub ended_waiting: u32,
@@ -71,13 +71,13 @@ pub struct QueueInterval {
     pub refused_closed: u32,
     /// Callers whom a rule sent away as they came.
     pub refused_away: u32,
-    /// For how long the phones rang of those who answered, added up.
+    /// The ringing time of all answered offers, added up.
     pub ringing: Millis,
     /// Callers who were promised to be called back.
     pub callbacks: u32,
     /// Callers who were called back and reached. Not among the answered: nobody hung on the line for them.
     pub called_back: u32,
-    /// Of `talk`, the time for which agents had their callers on hold.
+    /// The part of `talk` for which agents had their callers on hold.
     pub hold: Millis,
 }
 
@@ -89,17 +89,16 @@ pub struct SiteInterval {
     pub site: SiteId,
     /// Contacts that its agents took.
     pub answered: u32,
-    /// Of those, callers who had come in at another site.
+    /// Answered callers who had come in at another site.
     pub from_elsewhere: u32,
-    /// Its agents' time, by what they did, where that ended in this interval.
+    /// This and the following fields add up the agents' time in each state. A state counts in the interval in which it
+    /// ends.
     pub talk: Millis,
-    /// See `talk`.
     pub wrap_up: Millis,
-    /// See `talk`: their phone rang.
     pub ringing: Millis,
-    /// See `talk`: ready.
+    /// The time spent ready.
     pub available: Millis,
-    /// See `talk`: not ready, or spared.
+    /// The time spent not ready or paused.
     pub not_ready: Millis,
 }
 
@@ -116,15 +115,14 @@ pub struct AgentInterval {
     pub answered: u32,
     /// Offers that they or their phone did not take, and that made them not ready or spared.
     pub missed: u32,
-    /// Their time, by what they did, where that ended in this interval.
+    /// This and the following fields add up the agent's time in each state. A state counts in the interval in which it
+    /// ends.
     pub talk: Millis,
-    /// See `talk`.
     pub wrap_up: Millis,
-    /// See `talk`: their phone rang.
     pub ringing: Millis,
-    /// See `talk`: ready.
+    /// The time spent ready.
     pub available: Millis,
-    /// See `talk`: not ready, or spared.
+    /// The time spent not ready or paused.
     pub not_ready: Millis,
 }
 

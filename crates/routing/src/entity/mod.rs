@@ -63,21 +63,15 @@ pub struct Counters {
     pub ordinal: Ordinal,
     /// Number of the last offer.
     pub offer: OfferNumber,
-    /// Last ids given out.
+    /// The last id given to a site. The other numbers below are the last ids of their kinds.
     pub site: u32,
-    /// See `site`.
     pub skill: u32,
-    /// See `site`.
     pub queue: u32,
-    /// See `site`.
     pub agent: u32,
-    /// See `site`.
     pub work: u64,
     /// What time it is for people; `None`: nobody has said so yet.
     pub wall: Option<WallAnchor>,
-    /// See `site`.
     pub calendar: u32,
-    /// See `site`.
     pub tenant: u32,
 }
 
@@ -110,7 +104,7 @@ pub enum SiteState {
     /// Its agents finish what they have and get nothing new; callers who still arrive there wait
     /// in the common queue and are served elsewhere.
     Draining,
-    /// As draining, and its trunks refuse new callers.
+    /// The site drains, and its trunks also refuse new callers.
     Closed,
 }
 
@@ -175,7 +169,7 @@ pub struct Skill {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Number {
     pub tenant: TenantId,
-    /// As it stands in the request URI, normalised. Unique in the cluster.
+    /// The number as it stands in the Request-URI, normalised. It is unique in the cluster.
     pub number: Name,
     /// Where its callers wait.
     pub queue: QueueId,
@@ -220,11 +214,9 @@ impl From<NumberV1> for Number {
 pub struct Offer {
     /// Its number; only the accept of a current number connects (invariant R4).
     pub number: OfferNumber,
-    /// Whose tenant.
     pub tenant: TenantId,
     /// What is offered.
     pub contact: ContactId,
-    /// To whom.
     pub agent: AgentId,
     pub made: ClusterTime,
     /// The log's backstop; the owner of the agent's leg times the ringing.
@@ -238,9 +230,9 @@ pub struct Reservation {
     /// Where they waited.
     pub queue: QueueId,
     pub caller: CallerNumber,
-    /// Since when they had waited.
+    /// The time at which the caller first arrived.
     pub arrival: ClusterTime,
-    /// Until when the place is kept.
+    /// The place is kept until this time.
     pub expires: ClusterTime,
 }
 
@@ -250,11 +242,9 @@ pub struct LastAgent {
     pub tenant: TenantId,
     /// Where they waited.
     pub queue: QueueId,
-    /// Who called.
     pub caller: CallerNumber,
-    /// With whom they talked.
     pub agent: AgentId,
-    /// Until when it is remembered.
+    /// The conversation is remembered until this time.
     pub expires: ClusterTime,
 }
 
@@ -267,7 +257,7 @@ pub struct Work {
     pub item: WorkItem,
 }
 
-/// See [`Work`].
+/// A kind of bulk work, and how far it has got.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WorkItem {
     /// Bring waiting contacts and ready agents together.
@@ -281,7 +271,6 @@ pub enum WorkItem {
     },
     /// Let contacts of this queue, from this id on, follow its changed row.
     Follow {
-        /// Whose row changed.
         queue: QueueId,
         /// The next contact to look at.
         next: ContactId,
@@ -293,10 +282,7 @@ pub enum WorkItem {
         next: ContactId,
     },
     /// Let contacts that wait for this agent alone wait for anybody: the agent has left.
-    SetFree {
-        /// Who has left.
-        agent: AgentId,
-    },
+    SetFree { agent: AgentId },
     /// Let contacts of this queue, from this id on, leave: it has closed.
     Close {
         queue: QueueId,
@@ -341,7 +327,7 @@ pub enum Forgetting {
 pub enum Retiring {
     /// Numbers lead elsewhere.
     Numbers(Option<Name>),
-    /// Who waits goes.
+    /// The waiting contacts leave, from this one on.
     Contacts(ContactId),
     /// Rules of other queues do not lead here any more.
     Rules(QueueId),
@@ -352,7 +338,7 @@ pub enum Retiring {
 /// Whether a move touches contacts that could stay.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Respread {
-    /// Only those that must move.
+    /// Only the contacts that must move get another site.
     OnlyStranded,
     /// All in queues that spread by weight: the weights changed.
     ByWeight,

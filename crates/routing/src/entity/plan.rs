@@ -21,7 +21,7 @@ pub struct Plan {
     pub weights: Vec<WeightChange>,
     /// What it makes of agents' queues.
     pub agents: Vec<MembershipChange>,
-    /// In how many steps.
+    /// The number of steps.
     pub steps: u8,
     /// Time between two steps.
     pub every: Millis,
@@ -56,7 +56,7 @@ pub struct MembershipChange {
 /// Which way a plan goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Direction {
-    /// Towards what it asks for.
+    /// The plan moves towards what it asks for.
     Forward,
     /// Back to what was before.
     Back,

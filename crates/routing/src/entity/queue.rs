@@ -80,7 +80,7 @@ pub struct Retirement {
     pub progress: Progress,
 }
 
-/// See [`Retirement`].
+/// How far the retirement of a queue has got.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Progress {
     /// Numbers, rules and agents are being told.
@@ -94,7 +94,8 @@ impl Queue {
     pub(crate) fn named_agents(&self) -> impl Iterator<Item = AgentId> {
         let steps = self.rules.steps.iter().map(|step| &step.requirement);
         let asked = std::iter::once(&self.requirement).chain(steps);
-        asked.filter(|_| self.retiring.is_none()).flat_map(|asked| asked.agents())
+        let asked = if self.retiring.is_none() { Some(asked) } else { None };
+        asked.into_iter().flatten().flat_map(|asked| asked.agents())
     }
 
     /// What an agent must meet at a step for a contact that asks for this besides.

@@ -12,7 +12,6 @@ use crate::{
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WrittenContact {
     pub contact: ContactId,
-    /// Of which channel.
     pub channel: Channel,
     /// Offered or taken.
     pub state: WrittenState,

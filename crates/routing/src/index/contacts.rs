@@ -13,7 +13,7 @@ impl Index {
         self.add_contact_without_deadlines(indexed);
     }
 
-    /// For bulk loading, where the caller adds all deadlines at once.
+    /// Adds a contact during bulk loading, where the caller adds all deadlines at once.
     pub(crate) fn add_contact_without_deadlines(&mut self, indexed: &IndexedContact) {
         self.use_of(indexed.tenant).contacts += 1;
         self.waited_for.extend(indexed.alone.map(|agent| (agent, indexed.id)));

@@ -23,7 +23,7 @@ pub(crate) struct ExtrasIndex {
     /// The flows that give priorities.
     pub(crate) flow_priorities: BTreeSet<(TenantId, Name)>,
     pub(crate) numbers_by_flow: BTreeSet<(TenantId, Name, Name)>,
-    /// By queue.
+    /// What waiting callers hear, by the queue's tenant and name.
     pub(crate) treatments: BTreeMap<(TenantId, Name), Arc<Treatment>>,
 }
 
@@ -76,6 +76,9 @@ fn flow_and_number(row: &Extras) -> Option<(TenantId, Name, Name)> {
 }
 
 fn agent_number(row: &Extras) -> Option<(TenantId, String)> {
-    let digits = row.values.get(agent::NUMBER.key).filter(|_| row.kind == Kind::Agent)?;
+    if row.kind != Kind::Agent {
+        return None;
+    }
+    let digits = row.values.get(agent::NUMBER.key)?;
     Some((row.owner, digits.as_text()?.to_owned()))
 }

@@ -72,7 +72,7 @@ impl IndexedContact {
             requirement: contact.requirement.clone(),
             waits,
             serving: contact.serving,
-            alone: contact.preferred.filter(|_| waits).map(|row| row.agent),
+            alone: if waits { contact.preferred.map(|row| row.agent) } else { None },
             place: Place::of(contact),
             key: contact.wait_key(),
             deadlines: if waits { deadlines } else { [None, None, None, None, None, callback] },
@@ -120,7 +120,7 @@ pub(crate) struct IndexedAgent {
     pub(crate) reached: bool,
     /// Contacts may wait for them.
     pub(crate) at_work: bool,
-    /// See [`Agent::takes_no_more`].
+    /// A copy of [`Agent::takes_no_more`].
     pub(crate) takes_no_more: bool,
     /// Contacts and offers that they have.
     pub(crate) engaged: u32,

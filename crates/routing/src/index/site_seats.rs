@@ -23,7 +23,7 @@ pub(crate) enum Order {
     Chance,
     /// The agent whose last offer from this queue is oldest goes first.
     Turns(QueueId),
-    /// By tiers of this queue.
+    /// The agents are ordered by their tiers in this queue.
     Tiers(QueueId),
 }
 
@@ -72,9 +72,9 @@ pub(crate) struct Seat {
 /// Whether contacts of a channel can count on an agent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Duty {
-    /// Not at work.
+    /// The agent is not at work.
     Away,
-    /// At work, but on a break or about to take one, or to leave.
+    /// The agent is at work, but is on a break, or is about to take one or to leave.
     Off,
     /// Takes one contact after the other.
     On,
@@ -108,7 +108,7 @@ pub(crate) struct SiteSeats {
 struct Block {
     /// The slots of agents at work.
     staffed: u64,
-    /// Of those, the slots of agents on duty.
+    /// The slots whose agents are on duty.
     on_duty: u64,
     planes: Planes,
     agents: Vec<AgentId>,

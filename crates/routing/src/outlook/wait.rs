@@ -23,9 +23,9 @@ use crate::{
 const TOLD_MS_MIN: u64 = 40_000;
 /// A wait of this length is announced, however uncertain it is.
 const ALWAYS_TOLD_MS: u64 = 80_000;
-/// So many of a caller's agents stand for all of them.
+/// The size of the sample that stands for all of a caller's agents.
 const AGENTS_SAMPLED: usize = 16;
-/// So many other lines stand for all of them.
+/// The size of the sample that stands for all other lines.
 const LINES_SAMPLED: usize = 16;
 /// So many contacts of a line are counted; the rest is told from their times of arrival.
 const COUNTED_MAX: usize = 256;
@@ -169,7 +169,7 @@ impl State {
     }
 }
 
-/// For how long a contact keeps an agent, ringing included.
+/// How long a contact keeps an agent, ringing included.
 fn handle_ms(counted: &QueueInterval) -> u64 {
     let all_ms = counted.talk.0 + counted.wrap_up.0 + USUAL_HANDLE_WEIGHT * EXPECTED_HANDLE_MS;
     let mean_ms = all_ms / (u64::from(counted.handled) + USUAL_HANDLE_WEIGHT);

@@ -31,9 +31,8 @@ pub enum Requirement<S, P, A> {
     Site(P),
     /// All of them; empty: everybody meets it.
     All(Vec<Requirement<S, P, A>>),
-    /// At least one of them; empty: nobody meets it.
+    /// At least one of the terms must be met. Nobody meets an empty list.
     Any(Vec<Requirement<S, P, A>>),
-    /// Not that.
     Not(Box<Requirement<S, P, A>>),
     /// The agent has this attribute with this value.
     Attribute {
@@ -45,9 +44,9 @@ pub enum Requirement<S, P, A> {
     Agent(A),
 }
 
-/// As people write it.
+/// A requirement with names, as people write it.
 pub type NamedRequirement = Requirement<Name, Name, Name>;
-/// As the state keeps it.
+/// A requirement with ids, as the state keeps it.
 pub type BoundRequirement = Requirement<SkillId, SiteId, AgentId>;
 
 /// A requirement that many rows hold in common: copied by counting, and compared at a glance where two rows
@@ -308,13 +307,10 @@ impl<S: Clone + Ord, P: Clone + Ord, A: Clone + Ord> Requirement<S, P, A> {
 
 /// Names for ids, or ids for names, of what a requirement speaks of.
 pub trait Translate<S, P, A> {
-    /// Of skills.
     type Skill;
-    /// Of sites.
     type Site;
-    /// Of agents.
     type Agent;
-    /// That something is not known.
+    /// Says that a name or an id is unknown.
     type Error;
 
     /// The other word for a skill.
@@ -342,7 +338,6 @@ pub struct Abilities<'a> {
     pub site: SiteId,
     /// Level (1-10) of each skill they have.
     pub skills: &'a BTreeMap<SkillId, u8>,
-    /// Their attributes.
     pub attributes: &'a BTreeMap<Name, Name>,
 }
 

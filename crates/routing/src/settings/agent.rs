@@ -1,4 +1,4 @@
-//! The settings of an agent. The password of their phone is none: no file and no export holds it.
+//! The settings of an agent. Their phone's password is not a setting, so no file and no export holds it.
 
 use super::{
     Kind, Opt, Options, Order, Setting, Shape,
@@ -16,67 +16,72 @@ const CHANNEL: Shape = OneOf(&["voice", "chat", "email", "task"]);
 const WRITTEN: Shape = Whole(0, CAPACITY_MAX as u64);
 
 settings! { AGENT:
-    /// The agent's name, and the user of their phone.
+    /// The agent's name, which is also the SIP user that their own phone registers as.
     NAME = Setting::new("name", Name(None)).required();
-    /// The name that people read.
+    /// A name for people to read. It may have spaces and accents.
     DISPLAY_NAME = Setting::new("display_name", Text(DISPLAY_NAME_LEN_MAX))
         .option("display-name").since(5);
     /// A note about the agent.
     DESCRIPTION = Setting::new("description", Text(1_000)).option("description").since(5);
-    /// Where they sit.
+    /// The site where the agent works.
     SITE = Setting::new("site", Name(Some(Kind::Site))).required().option("site");
-    /// The queues that they serve.
+    /// The queues that the agent serves.
     QUEUES = Setting::new("queues", List(&QUEUE, Order::Unique, QUEUES_PER_AGENT_MAX))
         .option("queue");
-    /// Their skills, each with a level.
+    /// The agent's skills, each with a level, as `spanish=7`. A higher level is better.
     SKILLS = Setting::new("skills", LEVELS).option_as("skill", "SKILL=LEVEL");
-    /// Their place in queues with the strategy `linear`.
+    /// The agent's rank in a queue whose strategy is `linear`. The lowest level is asked first, and within a level the
+    /// lowest position. Without a tier, both are 1.
     TIERS = Setting::new("tiers", Map(&QUEUE, &Record(TIER_FIELDS), QUEUES_PER_AGENT_MAX))
         .option_as("tier", "QUEUE=LEVEL[:POSITION]");
-    /// Their reserve level in queues that ask them only after a wait.
+    /// Makes the agent a reserve of this level in a queue that they serve. They are asked only after a contact has
+    /// waited for the queue's reserve time of that level.
     RESERVE = Setting::new(
         "reserve", Map(&QUEUE, &Whole(1, RESERVE_LEVELS_MAX as u64), QUEUES_PER_AGENT_MAX),
     ).option_as("reserve", "QUEUE=LEVEL");
-    /// Other facts that requirements may ask for, as `team=red`.
+    /// Facts about the agent that a requirement can ask for, as `team=red`.
     ATTRIBUTES = Setting::new("attributes", Map(&Name(None), &Name(None), ATTRIBUTES_PER_AGENT_MAX))
         .option_as("attribute", "NAME=VALUE");
-    /// The queues and skills that they have at other tenants.
+    /// The other tenants that the agent also works for, each with the agent's queues and skills there.
     ABROAD = Setting::new("abroad", Map(&Name(None), &Record(ABROAD_FIELDS), TENANTS_MAX))
         .options(Options::Several(&[
-            Opt { name: "abroad", form: "TENANT:QUEUE" },
-            Opt { name: "abroad-skill", form: "TENANT:SKILL=LEVEL" },
+            Opt { name: "abroad", form: "TENANT:QUEUE", help: ABROAD_QUEUES.help },
+            Opt { name: "abroad-skill", form: "TENANT:SKILL=LEVEL", help: ABROAD_SKILLS.help },
         ]));
-    /// How many contacts of each channel they handle at once.
+    /// How many contacts of a channel (`voice`, `chat`, `email` or `task`) the agent handles at once. Unless set, that
+    /// is one call and nothing else.
     CAPACITY = Setting::new("capacity", Record(CAPACITY_FIELDS)).option_as("capacity", "CHANNEL=N");
-    /// Which other channels may interrupt a channel, as `chat=voice`.
+    /// The channels that may interrupt another: with `chat=voice`, the agent gets calls while chatting. Unless set, the
+    /// agent works on one channel at a time.
     INTERRUPTIBLE_BY = Setting::new(
         "interruptible_by", Map(&CHANNEL, &List(&CHANNEL, Order::AsGiven, 16), 4),
     ).option_as("interruptible-by", "CHANNEL=CHANNEL[,CHANNEL]").formerly("beside");
-    /// Colleagues dial it, and the agent signs in with it. Unique in the tenant.
+    /// The agent's extension. Colleagues dial it, and the agent signs in with it at a shared phone. It is unique within
+    /// the tenant.
     NUMBER = Setting::new("number", Written(Syntax::Digits)).option("number").since(6);
 }
 
 settings! { TIER_FIELDS:
-    /// Lower levels first.
+    /// Agents of a lower level are asked first.
     TIER_LEVEL = Setting::new("level", Whole(1, TIER_LEVEL_MAX as u64)).default(1);
-    /// Within a level, lower first.
+    /// Within a level, agents of a lower position are asked first.
     TIER_POSITION = Setting::new("position", Whole(1, TIER_POSITION_MAX as u64)).default(1);
 }
 
 settings! { ABROAD_FIELDS:
-    /// That tenant's queues.
+    /// The queues of another tenant that the agent also serves.
     ABROAD_QUEUES = Setting::new("queues", List(&Name(None), Order::Unique, QUEUES_PER_AGENT_MAX));
-    /// That tenant's skills.
+    /// The skills of another tenant that the agent has, each with a level.
     ABROAD_SKILLS = Setting::new("skills", LEVELS);
 }
 
 settings! { CAPACITY_FIELDS:
-    /// Calls.
+    /// How many calls the agent handles at once. 0: the agent gets no calls.
     VOICE = Setting::new("voice", Whole(0, 1)).default(1);
-    /// Chats.
+    /// How many chats the agent handles at once.
     CHAT = Setting::new("chat", WRITTEN).default(0);
-    /// E-mails.
+    /// How many e-mails the agent handles at once.
     EMAIL = Setting::new("email", WRITTEN).default(0);
-    /// Tasks.
+    /// How many tasks the agent handles at once. A voicemail is a task.
     TASK = Setting::new("task", WRITTEN).default(0);
 }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::{Entry, Kind, Need, Order, Setting, Shape, Value, Values};
 use crate::name::Name;
 
-/// See [`Command::ChangeSettings`](crate::command::Command::ChangeSettings).
+/// The changes that [`Command::ChangeSettings`](crate::command::Command::ChangeSettings) makes to one thing.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SettingsSpec {
     pub kind: Kind,
@@ -90,7 +90,9 @@ impl Change {
         let (mut among, mut path) = (kind.settings().get(1..).unwrap_or_default(), Vec::new());
         for part in key.split('.') {
             let setting = Setting::find(among, part).ok_or_else(|| {
-                format!("{key:?} is no setting that can be changed; docs/settings.md lists them")
+                format!(
+                    "{key:?} is not a setting that can be changed; see \"Settings\" in the manual"
+                )
             })?;
             among = if let Shape::Record(fields) = setting.shape { fields } else { &[] };
             path.push(setting);

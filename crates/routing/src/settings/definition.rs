@@ -1,12 +1,14 @@
 //! What a definition says of a setting, and the check of a value against it.
 
-use super::{EXTRAS_SINCE, Kind, Syntax, Value, Values};
+use std::str::FromStr;
+
+use super::{EXTRAS_SINCE, Fault, Kind, Syntax, Value, Values};
 use crate::{name::Name, requirement::NamedRequirement, time::Millis};
 
 /// The definition of one setting.
 #[derive(Debug, Clone, Copy)]
 pub struct Setting {
-    /// In files and in the API. Times end with their unit.
+    /// Its name in files and in the API. The key of a time ends with its unit.
     pub key: &'static str,
     pub shape: Shape,
     pub preset: Preset,
@@ -16,16 +18,17 @@ pub struct Setting {
     pub options: Options,
     /// Its key and option in an earlier release. Both are still accepted, and exports keep this key.
     pub former: Option<&'static str>,
-    help: &'static str,
+    /// Its comment, which `--help` and the manual show. Times have no unit there, because keys and options differ in it.
+    pub help: &'static str,
 }
 
 /// The type, unit and range of a value.
 #[derive(Debug, Clone, Copy)]
 pub enum Shape {
     Flag,
-    /// From the first to the second, both included.
+    /// A number in this range, both ends included.
     Whole(u64, u64),
-    /// The same for a time in milliseconds. The command line takes seconds.
+    /// A time in this range of milliseconds. The command line takes seconds.
     Millis(u64, u64),
     /// One line of at most so many characters.
     Text(usize),
@@ -37,9 +40,9 @@ pub enum Shape {
     Requirement,
     /// Opening hours. Only a node can read them: it has the time zones.
     Hours,
-    /// Items, their order, and how many at most.
+    /// The shape of the items, their order, and how many there may be.
     List(&'static Shape, Order, usize),
-    /// Keys, values, and how many at most.
+    /// The shapes of the keys and the values, and how many pairs there may be.
     Map(&'static Shape, &'static Shape, usize),
     Record(&'static [Setting]),
 }
@@ -47,11 +50,11 @@ pub enum Shape {
 /// Where an added item goes in a list. A record is known by its first field, or by what it has in its place.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Order {
-    /// To the end.
+    /// It goes to the end.
     AsGiven,
-    /// To the end, or in the place of the same one.
+    /// It replaces the same item, or else goes to the end.
     Unique,
-    /// To the place that its time gives it.
+    /// The items are sorted by their times.
     Rising,
 }
 
@@ -69,14 +72,14 @@ pub enum Preset {
 pub enum Need {
     Optional,
     Required,
-    /// Exactly one of the fields that answer this question.
+    /// A record has exactly one of the fields of this group.
     OneFor(&'static str),
 }
 
 /// How the command line takes a setting.
 #[derive(Debug, Clone, Copy)]
 pub enum Options {
-    /// Not by an option of its own.
+    /// It has no option of its own.
     None,
     One(Opt),
     /// Each field of the record has its own.
@@ -90,6 +93,8 @@ pub struct Opt {
     pub name: &'static str,
     /// How help shows its value; empty where the shape says it.
     pub form: &'static str,
+    /// Its own help, where a setting has several options; otherwise empty.
+    pub help: &'static str,
 }
 
 impl Setting {
@@ -118,8 +123,8 @@ impl Setting {
         Self { need: Need::Required, ..self }
     }
 
-    pub(super) const fn one_for(self, question: &'static str) -> Self {
-        Self { need: Need::OneFor(question), ..self }
+    pub(super) const fn one_for(self, group: &'static str) -> Self {
+        Self { need: Need::OneFor(group), ..self }
     }
 
     pub(super) const fn since(self, machine_version: u16) -> Self {
@@ -135,16 +140,11 @@ impl Setting {
     }
 
     pub(super) const fn option_as(self, name: &'static str, form: &'static str) -> Self {
-        self.options(Options::One(Opt { name, form }))
+        self.options(Options::One(Opt { name, form, help: "" }))
     }
 
     pub(super) const fn options(self, options: Options) -> Self {
         Self { options, ..self }
-    }
-
-    #[must_use]
-    pub const fn help_text(&self) -> &'static str {
-        self.help
     }
 
     /// True when the state keeps it in [`Extras`](super::Extras), and not in a field of a row.
@@ -181,18 +181,6 @@ impl Setting {
     #[must_use]
     pub fn find(among: &'static [Self], key: &str) -> Option<&'static Self> {
         among.iter().find(|setting| setting.key == key || setting.former == Some(key))
-    }
-
-    /// Checks a value.
-    ///
-    /// # Errors
-    /// What is wrong, beginning with the key.
-    pub fn check(&self, value: &Value) -> Result<(), String> {
-        self.shape.check(value).map_err(|fault| match self.shape {
-            Shape::Record(_) if !fault.starts_with("must") => format!("{}.{fault}", self.key),
-            _ if fault.starts_with("must") => format!("{} {fault}", self.key),
-            _ => format!("{}: {fault}", self.key),
-        })
     }
 }
 
@@ -245,92 +233,87 @@ impl Shape {
     /// Checks a value.
     ///
     /// # Errors
-    /// What is wrong. A text that begins with "must" lacks its subject.
-    pub fn check(&self, value: &Value) -> Result<(), String> {
+    /// The first thing that is wrong with it.
+    pub fn check(&self, value: &Value) -> Result<(), Fault> {
+        let wrong_text =
+            |text: &str| Fault::WrongText { wanted: self.wanted(), given: text.into() };
         match (self, value) {
             (Self::Flag, Value::Flag(_)) | (Self::Hours, Value::Text(_)) => Ok(()),
-            (Self::Whole(min, max) | Self::Millis(min, max), Value::Whole(given)) => {
-                must((*min..=*max).contains(given), || format!("be {min} to {max}, not {given}"))
+            (&(Self::Whole(min, max) | Self::Millis(min, max)), &Value::Whole(given)) => {
+                must((min..=max).contains(&given), || Fault::OutOfRange { min, max, given })
             }
             (Self::Text(max), Value::Text(text)) => {
-                let length = text.chars().count();
-                must(length <= *max, || format!("have at most {max} characters, not {length}"))?;
+                at_most(*max, "characters", text.chars().count())?;
                 // They would let a text move a terminal's cursor, or begin a line of a log.
-                let plain = !text.contains(char::is_control);
-                must(plain, || "be one line without control characters".to_owned())
+                must(!text.contains(char::is_control), || Fault::ControlCharacter)
             }
             (Self::Written(syntax), Value::Text(text)) => {
-                must(syntax.allows(text), || format!("be {}, not {text:?}", syntax.wanted()))
+                must(syntax.allows(text), || wrong_text(text))
             }
-            (Self::Name(_), Value::Text(text)) => {
-                text.parse::<Name>().map(drop).map_err(|error| error.to_string())
-            }
-            (Self::OneOf(words), Value::Text(text)) if words.contains(&text.as_str()) => Ok(()),
             (Self::OneOf(words), Value::Text(text)) => {
-                Err(format!("{text:?} is none of {}", words.join(", ")))
+                must(words.contains(&text.as_str()), || wrong_text(text))
             }
-            (Self::Requirement, Value::Text(text)) if text.trim().is_empty() => Ok(()),
-            (Self::Requirement, Value::Text(text)) => {
-                text.parse::<NamedRequirement>().map(drop).map_err(|error| error.to_string())
-            }
+            (Self::Name(_), Value::Text(text)) => parses::<Name>(text),
+            (Self::Requirement, Value::Text(text)) => parses::<NamedRequirement>(text),
             (Self::List(of, _, max), Value::List(items)) => {
-                at_most(items.len(), *max)?;
+                at_most(*max, "entries", items.len())?;
                 items.iter().try_for_each(|item| of.check(item))
             }
             (Self::Map(keys, of, max), Value::Table(pairs)) => {
-                at_most(pairs.len(), *max)?;
+                at_most(*max, "entries", pairs.len())?;
                 pairs.iter().try_for_each(|(key, value)| {
                     keys.check(&key.as_str().into())?;
-                    of.check(value).map_err(|fault| match fault.starts_with("must") {
-                        true => format!("{key} {fault}"),
-                        false => format!("{key}: {fault}"),
-                    })
+                    of.check(value).map_err(|fault| Fault::Inside(fault.about(key)))
                 })
             }
             (Self::Record(fields), Value::Table(values)) => check_record(fields, values),
-            _ => Err(format!("must be {}", self.wanted())),
+            _ => Err(Fault::WrongType(self.wanted())),
         }
     }
 }
 
-fn must(holds: bool, what: impl FnOnce() -> String) -> Result<(), String> {
-    if holds { Ok(()) } else { Err(format!("must {}", what())) }
+fn must(holds: bool, fault: impl FnOnce() -> Fault) -> Result<(), Fault> {
+    if holds { Ok(()) } else { Err(fault()) }
 }
 
-fn at_most(count: usize, max: usize) -> Result<(), String> {
-    must(count <= max, || format!("have at most {max} entries, not {count}"))
+fn at_most(max: usize, what: &'static str, given: usize) -> Result<(), Fault> {
+    must(given <= max, || Fault::TooMany { what, max, given })
+}
+
+fn parses<T: FromStr<Err: ToString>>(text: &str) -> Result<(), Fault> {
+    text.parse::<T>().map(drop).map_err(|error| Fault::Inside(error.to_string()))
 }
 
 /// Checks all values of a record, and that none is missing.
-pub(super) fn check_record(fields: &'static [Setting], values: &Values) -> Result<(), String> {
+pub(super) fn check_record(fields: &'static [Setting], values: &Values) -> Result<(), Fault> {
     for (key, value) in values {
         let field = fields.iter().find(|field| field.key == key);
-        field.ok_or_else(|| format!("{key} is no setting"))?.check(value)?;
+        let field = field.ok_or_else(|| Fault::InField(format!("{key} is not a setting")))?;
+        field.shape.check(value).map_err(|fault| Fault::InField(fault.about(key)))?;
     }
     let is_missing =
         |field: &&Setting| field.need == Need::Required && !values.contains_key(field.key);
     if let Some(field) = fields.iter().find(is_missing) {
-        return Err(format!("{} is missing", field.key));
+        return Err(Fault::InField(format!("{} is missing", field.key)));
     }
     unmet_choice(fields, values).map_or(Ok(()), Err)
 }
 
-/// What to say when a record does not have exactly one of the fields that exclude each other.
+/// The fault of a record that does not have exactly one of the fields that exclude each other.
 #[must_use]
-pub fn unmet_choice(fields: &[Setting], values: &Values) -> Option<String> {
+pub fn unmet_choice(fields: &[Setting], values: &Values) -> Option<Fault> {
     fields.iter().find_map(|field| {
-        let Need::OneFor(question) = field.need else { return None };
+        let Need::OneFor(group) = field.need else { return None };
         let choices = fields.iter().filter(|other| other.need == field.need);
-        let is_given =
-            |other: &&Setting| values.get(other.key).is_some_and(|it| *it != Value::Flag(false));
+        let is_given = |other: &&Setting| {
+            values.get(other.key).is_some_and(|value| *value != Value::Flag(false))
+        };
         let spelled = |other: &Setting| match other.shape {
             Shape::Flag => format!("{} = true", other.key),
             _ => other.key.to_owned(),
         };
-        (choices.clone().filter(is_given).count() != 1).then(|| {
-            let choices: Vec<String> = choices.map(spelled).collect();
-            format!("must say {question} by exactly one of {}", choices.join(", "))
-        })
+        (choices.clone().filter(is_given).count() != 1)
+            .then(|| Fault::NotExactlyOne { group, choices: choices.map(spelled).collect() })
     })
 }
 

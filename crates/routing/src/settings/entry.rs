@@ -40,7 +40,7 @@ pub trait Entry: Clone + PartialEq {
     /// # Errors
     /// What is wrong with the first value that does not fit its definition.
     fn checked(values: &Values) -> Result<Self, String> {
-        check_record(Self::KIND.settings(), values)?;
+        check_record(Self::KIND.settings(), values).map_err(|fault| fault.to_string())?;
         Self::of_values(values).ok_or_else(|| "a setting does not fit its field".to_owned())
     }
 }
@@ -110,7 +110,7 @@ pub struct FlowEntry {
 }
 
 impl QueueEntry {
-    /// With its requirements in one spelling, so that equal queues compare equal.
+    /// Gives the requirements one spelling, so that equal queues compare equal.
     #[must_use]
     pub fn canonical(mut self) -> Self {
         self.spec.requirement = self.spec.requirement.canonical();
@@ -128,7 +128,7 @@ impl QueueEntry {
 }
 
 impl NumberEntry {
-    /// See [`QueueEntry::canonical`].
+    /// Gives the requirement one spelling, so that equal numbers compare equal.
     #[must_use]
     pub fn canonical(mut self) -> Self {
         self.spec.requirement = self.spec.requirement.canonical();
@@ -149,7 +149,7 @@ impl AgentEntry {
 /// The values as the state would give them back: checked, with defaults, in one spelling.
 ///
 /// # Errors
-/// See [`Entry::checked`].
+/// What is wrong with the first value that does not fit its definition.
 pub fn normal(kind: Kind, values: &Values) -> Result<Values, String> {
     Ok(match kind {
         Kind::Tenant => TenantEntry::checked(values)?.values(),

@@ -193,7 +193,7 @@ impl<T: Field> Field for BTreeMap<Name, T> {
     }
 }
 
-/// Only what differs from one call and nothing else is said.
+/// Only the channels that differ from the default, which is one call and nothing else, are written.
 impl Field for Most {
     fn to_value(&self) -> Option<Value> {
         let differs = |channel: &Channel| self.of(*channel) != Self::default().of(*channel);

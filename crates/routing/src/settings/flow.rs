@@ -17,7 +17,7 @@ use super::{
 use crate::limits::PRIORITY_MAX;
 
 pub(super) const PROMPTS: Shape = List(&Written(Syntax::Prompt), Order::AsGiven, PROMPTS_MAX);
-const DOES: &str = "what it does";
+const ACTION: &str = "action";
 const DIGITS: Shape = Whole(1, DIGITS_MAX as u64);
 const KEYS_WITHIN_MS: u32 = 5_000;
 const ANSWER_WITHIN_MS: u32 = 3_000;
@@ -26,66 +26,67 @@ const RING_MS: u32 = 30_000;
 settings! { FLOW:
     /// The flow's name.
     NAME = Setting::new("name", Name(None)).required();
-    /// Callers begin at the first.
+    /// The flow's steps. Callers begin at the first.
     STEP = Setting::new("step", List(&Record(STEP_FIELDS), Order::Unique, STEPS_MAX))
         .required().since(FLOWS_SINCE);
 }
 
 settings! { STEP_FIELDS:
-    /// Its name.
+    /// The step's name, by which other steps lead to it.
     STEP_NAME = Setting::new("name", Name(None)).required();
-    /// Plays prompts.
-    SAY = Setting::new("say", PROMPTS).one_for(DOES);
-    /// Plays prompts, and takes a key.
-    MENU = Setting::new("menu", PROMPTS).one_for(DOES);
-    /// Plays prompts, and takes digits.
-    COLLECT = Setting::new("collect", PROMPTS).one_for(DOES);
-    /// Fails while this calendar is closed.
-    HOURS = Setting::new("hours", Name(Some(Kind::Calendar))).one_for(DOES);
-    /// Fails unless the caller is listed.
-    LIST = Setting::new("list", Name(None)).one_for(DOES);
-    /// Notes something.
-    SET = Setting::new("set", Record(SET_FIELDS)).one_for(DOES);
-    /// Asks a program.
-    ASK = Setting::new("ask", Written(Syntax::Url)).one_for(DOES);
-    /// The caller waits there.
-    QUEUE = Setting::new("queue", Name(Some(Kind::Queue))).one_for(DOES);
-    /// Another number takes the call.
-    TRANSFER = Setting::new("transfer", Name(None)).one_for(DOES);
-    /// A message waits in this queue.
-    VOICEMAIL = Setting::new("voicemail", Name(Some(Kind::Queue))).one_for(DOES);
+    /// Plays these prompts, and ignores keys.
+    SAY = Setting::new("say", PROMPTS).one_for(ACTION);
+    /// Plays these prompts, and goes to the step that `keys` gives for the caller's key.
+    MENU = Setting::new("menu", PROMPTS).one_for(ACTION);
+    /// Plays these prompts, and collects digits into an attribute with the step's name.
+    COLLECT = Setting::new("collect", PROMPTS).one_for(ACTION);
+    /// Goes to `next` while this calendar is open, and to `otherwise` while it is closed.
+    HOURS = Setting::new("hours", Name(Some(Kind::Calendar))).one_for(ACTION);
+    /// Goes to `next` if the caller is on this list of callers, and to `otherwise` if not.
+    LIST = Setting::new("list", Name(None)).one_for(ACTION);
+    /// Sets the call's language, requirement, priority or attributes.
+    SET = Setting::new("set", Record(SET_FIELDS)).one_for(ACTION);
+    /// Posts the call's details to this HTTPS address, and goes to the step that `answers` gives for the reply.
+    ASK = Setting::new("ask", Written(Syntax::Url)).one_for(ACTION);
+    /// Puts the caller into this queue.
+    QUEUE = Setting::new("queue", Name(Some(Kind::Queue))).one_for(ACTION);
+    /// Sends the caller to another number of the center, or to an outside number through a trunk.
+    TRANSFER = Setting::new("transfer", Name(None)).one_for(ACTION);
+    /// Records a message, which then waits in this queue as a task.
+    VOICEMAIL = Setting::new("voicemail", Name(Some(Kind::Queue))).one_for(ACTION);
     /// Ends the call.
-    HANG_UP = Setting::new("hang_up", Flag).one_for(DOES);
-    /// Switches the announcement for everybody.
-    ANNOUNCE = Setting::new("announce", OneOf(&["record", "off"])).one_for(DOES);
-    /// The following step.
+    HANG_UP = Setting::new("hang_up", Flag).one_for(ACTION);
+    /// Lets the caller record the announcement that all callers hear, or switches it off.
+    ANNOUNCE = Setting::new("announce", OneOf(&["record", "off"])).one_for(ACTION);
+    /// The step that follows when this one succeeds.
     NEXT = Setting::new("next", Name(None)).unset_means("the step below");
-    /// The step after a failure.
+    /// The step that follows when this one fails.
     OTHERWISE = Setting::new("otherwise", Name(None)).unset_means("the number's queue");
-    /// A menu's step for each key.
+    /// For `menu`: the step to which each key leads.
     KEYS = Setting::new("keys", Map(&OneOf(PHONE_KEYS), &Name(None), PHONE_KEYS.len()));
-    /// The step for each answer.
+    /// For `ask`: the step to which each answer leads.
     ANSWERS = Setting::new("answers", Map(&Name(None), &Name(None), ANSWERS_MAX));
-    /// Fewer are wrong.
+    /// For `collect`: the fewest digits that are a valid entry.
     DIGITS_MIN = Setting::new("digits_min", DIGITS).default(1);
-    /// The last one ends the step.
+    /// For `collect`: the entry ends by itself after this many digits.
     DIGITS_MOST = Setting::new("digits_max", DIGITS).default(DIGITS_MAX as u64);
-    /// Only `ask` gets the digits.
+    /// For `collect`: the digits are not stored, and go only to the next `ask`.
     SECRET = Setting::new("secret", Flag);
-    /// The wait for a key (5 s), answer (3 s) or transfer (30 s).
+    /// How long the step waits. Unless set, `menu` and `collect` wait 5 s for a key, `ask` 3 s for the reply, and
+    /// `transfer` 30 s for an answer.
     TIMEOUT_MS = Setting::new("timeout_ms", Millis(500, 60_000));
-    /// Before a voicemail's beep.
+    /// For `voicemail`: the prompts that play before the beep.
     GREETING = Setting::new("greeting", PROMPTS);
 }
 
 settings! { SET_FIELDS:
-    /// Of prompts.
+    /// The language of the prompts that follow, as `de`.
     LANGUAGE = Setting::new("language", Written(Syntax::Language));
-    /// What the agent must meet too.
+    /// A requirement that the agent must meet in addition to the queue's.
     SKILL = Setting::new("skill", Requirement);
-    /// Replaces the number's.
+    /// The caller's priority, in place of the number's.
     PRIORITY = Setting::new("priority", Whole(0, PRIORITY_MAX as u64));
-    /// For agents and programs.
+    /// Names and values that go with the call, for agents and programs to read.
     ATTRIBUTES = Setting::new("attributes", Map(&Name(None), &Text(ATTRIBUTE_LEN_MAX), ATTRIBUTES_MAX));
 }
 
@@ -148,7 +149,7 @@ pub(crate) fn texts(list: Option<&Value>) -> Vec<String> {
 /// The texts of a table, by their keys.
 pub(crate) fn pairs<K: std::str::FromStr + Ord>(table: Option<&Value>) -> BTreeMap<K, String> {
     let pairs = table.and_then(Value::as_table).into_iter().flatten();
-    pairs.filter_map(|(key, it)| Some((key.parse().ok()?, it.as_text()?.to_owned()))).collect()
+    pairs.filter_map(|(key, text)| Some((key.parse().ok()?, text.as_text()?.to_owned()))).collect()
 }
 
 fn text(record: &Value, setting: &Setting) -> Option<String> {

@@ -29,6 +29,7 @@ mod change;
 mod current;
 mod definition;
 mod entry;
+mod fault;
 mod field;
 mod read;
 mod syntax;
@@ -48,6 +49,7 @@ pub use self::{
         AgentEntry, CalendarEntry, Entry, FlowEntry, NumberEntry, PhoneEntry, QueueEntry,
         SiteEntry, TenantEntry, TrunkEntry, normal,
     },
+    fault::Fault,
     read::Answering,
     syntax::Syntax,
     value::{Value, Values},

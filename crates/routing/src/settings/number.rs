@@ -11,48 +11,49 @@ use crate::limits::{LISTS_PER_NUMBER_MAX, PRIORITY_MAX};
 pub(super) const BY_AGENT: &str = "by-agent";
 
 settings! { NUMBER:
-    /// The number as it is called.
+    /// The number that callers dial, or the address of chats, e-mails or tasks.
     CALLED = Setting::new("number", Name(None)).required();
-    /// Where its callers wait.
+    /// The queue in which the number's callers wait.
     QUEUE = Setting::new("queue", Name(Some(Kind::Queue))).required().option("queue");
-    /// What an agent must meet besides the queue's requirement.
+    /// What an agent must meet to take the number's callers, in addition to the queue's requirement.
     REQUIREMENT = Setting::new("requirement", Requirement)
         .default_word("anybody").option("requirement");
-    /// Higher priorities are served first.
+    /// The priority of the number's callers. Each step counts as one more hour of waiting.
     PRIORITY = Setting::new("priority", Whole(0, PRIORITY_MAX as u64)).default(0).option("priority");
-    /// The agent that its callers want, and how long they wait for that agent alone.
+    /// Makes callers wait for one agent alone before others are asked. As an option, `amy:20` waits 20 s for amy.
     PREFER = Setting::new("prefer", Record(PREFER_FIELDS)).option_as("prefer", "AGENT:SECONDS");
-    /// Lists of callers who are refused (603), who alone are let in, or who get a priority.
+    /// The lists of callers that the number refuses, admits exclusively, or gives a priority.
     LIST = Setting::new("list", List(&Record(LIST_FIELDS), Order::AsGiven, LISTS_PER_NUMBER_MAX))
         .options(Options::Several(&[
-            Opt { name: "refuse", form: "LIST" },
-            Opt { name: "only", form: "LIST" },
-            Opt { name: "list-priority", form: "LIST=PRIORITY" },
+            Opt { name: "refuse", form: "LIST", help: LIST_REFUSE.help },
+            Opt { name: "only", form: "LIST", help: LIST_ONLY.help },
+            Opt { name: "list-priority", form: "LIST=PRIORITY", help: LIST_PRIORITY.help },
         ]));
-    /// When its calls are answered. With `by-agent`, callers wait in early media.
+    /// When Tandem answers the call. With `by-agent`, the caller waits unanswered and hears early media until an agent
+    /// picks up.
     ANSWER = Setting::new("answer", OneOf(&["at-once", BY_AGENT]))
         .default_word("at-once").option("answer").since(6);
-    /// The call flow that its callers go through first.
+    /// The call flow that callers go through first. Without one, they enter the queue at once.
     FLOW = Setting::new("flow", Name(Some(Kind::Flow))).option("flow").since(FLOWS_SINCE);
-    /// The language of its prompts.
+    /// The language in which callers hear prompts and announcements, as `de`.
     LANGUAGE = Setting::new("language", Written(Syntax::Language))
         .default_word("en").option("language").since(FLOWS_SINCE);
 }
 
 settings! { PREFER_FIELDS:
-    /// The wanted agent.
+    /// The preferred agent.
     PREFER_AGENT = Setting::new("agent", Name(Some(Kind::Agent))).required();
-    /// The wait.
+    /// How long a caller waits for that agent alone.
     PREFER_PATIENCE_MS = Setting::new("patience_ms", Millis(1, HOUR_MS)).required();
 }
 
 settings! { LIST_FIELDS:
-    /// A list of `tandem callers`.
+    /// The name of a list that `tandem callers add` has filled.
     LIST_NAME = Setting::new("list", Name(None)).required();
-    /// Its callers are refused.
-    LIST_REFUSE = Setting::new("refuse", Flag).one_for("what for");
-    /// All others are refused, withheld numbers too.
-    LIST_ONLY = Setting::new("only", Flag).one_for("what for");
-    /// Its callers' priority. The last match counts.
-    LIST_PRIORITY = Setting::new("priority", Whole(0, PRIORITY_MAX as u64)).one_for("what for");
+    /// Refuses the callers on this list (603).
+    LIST_REFUSE = Setting::new("refuse", Flag).one_for("effect");
+    /// Refuses all callers who are not on this list, including those who withhold their number.
+    LIST_ONLY = Setting::new("only", Flag).one_for("effect");
+    /// Gives the callers on this list a priority in place of the number's. If several lists match, the last one counts.
+    LIST_PRIORITY = Setting::new("priority", Whole(0, PRIORITY_MAX as u64)).one_for("effect");
 }

@@ -1,4 +1,4 @@
-//! The settings of a phone. Its password is none: no file and no export holds it.
+//! The settings of a phone. The password is not a setting, so no file and no export holds it.
 
 use super::{
     Kind, Setting,
@@ -8,13 +8,13 @@ use super::{
 use crate::limits::DISPLAY_NAME_LEN_MAX;
 
 settings! { PHONE:
-    /// The user that registers.
+    /// The phone's name, which is also the SIP user that it registers as.
     NAME = Setting::new("name", Name(None)).required();
-    /// Where it stands.
+    /// The site where the phone stands.
     SITE = Setting::new("site", Name(Some(Kind::Site))).required().option("site").since(SINCE);
-    /// The name that people read.
+    /// A name for people to read. It may have spaces and accents.
     DISPLAY_NAME = Setting::new("display_name", Text(DISPLAY_NAME_LEN_MAX))
         .option("display-name").since(SINCE);
-    /// Its street address.
+    /// The street address where the phone stands.
     ADDRESS = Setting::new("address", Text(300)).option("address").since(SINCE);
 }

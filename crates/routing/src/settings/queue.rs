@@ -40,189 +40,202 @@ pub(super) const PHONE_KEYS: &[&str] =
 settings! { QUEUE:
     /// The queue's name.
     NAME = Setting::new("name", Name(None)).required();
-    /// The name that people read.
+    /// A name for people to read. It may have spaces and accents.
     DISPLAY_NAME = Setting::new("display_name", Text(DISPLAY_NAME_LEN_MAX))
         .option("display-name").since(5);
-    /// What the queue is for.
+    /// A note on what the queue is for.
     DESCRIPTION = Setting::new("description", Text(1_000)).option("description").since(5);
-    /// What an agent must meet, as `spanish>=5 and (billing or sales)`.
+    /// What an agent must meet to take the queue's contacts, as `spanish>=5 and (billing or sales)`.
     REQUIREMENT = Setting::new("requirement", Requirement)
         .default_word("anybody").option("requirement");
     /// Which of the suitable agents is asked first.
     STRATEGY = Setting::new("strategy", OneOf(&STRATEGY_WORDS))
         .default_word("longest-idle").option("strategy");
-    /// Importance against queues that share agents. One step counts as 10 s of waiting.
+    /// The queue's importance against other queues that share its agents. Each step counts as 10 s more of waiting.
     WEIGHT = Setting::new("weight", Whole(0, QUEUE_WEIGHT_MAX as u64)).default(0).option("weight");
-    /// Whose agents are preferred: nobody's, those of the caller's site, sites by their weights, or the caller's site
-    /// unless another has less load.
+    /// Which site's agents are asked first. `any` prefers no site, `nearest` prefers the one where the call arrived,
+    /// `weighted` chooses by the sites' weights, and `balanced` is like `nearest` unless another site has less load.
     SITE_CHOICE = Setting::new("site_choice", OneOf(&SITE_CHOICE_WORDS))
         .default_word("any").option("site-choice");
-    /// For how long only the preferred site's agents are asked.
+    /// How long a contact waits for the preferred site alone before agents of other sites are asked too. 0: they are
+    /// asked at once.
     WIDEN_AFTER_MS = Setting::new("widen_after_ms", Millis(0, HOUR_MS))
         .default(0).option("widen-after");
-    /// How long an agent's phone rings.
+    /// How long an agent's phone rings before the offer counts as not answered.
     RING_MS = Setting::new("ring_ms", Millis(1_000, 300_000)).default(15_000).option("ring");
-    /// After-contact work.
+    /// How long an agent has for wrap-up (after-contact work) before the next contact. 0: no wrap-up.
     WRAP_UP_MS = Setting::new("wrap_up_ms", Millis(0, HOUR_MS)).default(10_000).option("wrap-up");
-    /// After-contact work with all extensions. 0: it cannot be extended.
+    /// How long wrap-up may last in all when the agent extends it. 0: it cannot be extended.
     WRAP_UP_MAX_MS = Setting::new("wrap_up_max_ms", Millis(0, DAY_MS))
         .default(0).option("wrap-up-max");
-    /// How many contacts may wait. Further callers hear busy.
+    /// How many contacts may wait. Further callers hear busy (486).
     LENGTH_MAX = Setting::new("length_max", Whole(1, QUEUE_LENGTH_MAX as u64))
         .default(1_000).option("length-max");
-    /// The longest wait; the contact then ends. 0: no limit.
+    /// How long a contact may wait in this queue before Tandem ends it. 0: no limit.
     WAIT_MAX_MS = Setting::new("wait_max_ms", Millis(0, DAY_MS)).default(0).option("wait-max");
-    /// The service level's threshold.
+    /// The target of the service level: a contact that is answered within this time counts as answered in time.
     ANSWER_WITHIN_MS = Setting::new("answer_within_ms", Millis(1, DAY_MS))
         .default(20_000).option("answer-within");
-    /// How long an agent who did not take an offer is not ready. 0: until they say so.
+    /// How long an agent pauses after missing an offer, for each cause.
     AFTER_DECLINE = Setting::new("after_decline", Record(AFTER_DECLINE_FIELDS))
         .options(Options::PerField);
-    /// When agents of reserve level 1, 2, … are asked too.
+    /// How long a contact waits before reserve agents are asked too. The first time is for reserve level 1, the second
+    /// for level 2, and so on. A level without a time is never asked.
     RESERVE_AFTER_MS = Setting::new(
         "reserve_after_ms", List(&Millis(1, DAY_MS), Order::Rising, RESERVE_LEVELS_MAX),
     ).option("reserve-after");
-    /// After the first time, a contact counts as if it had arrived earlier by the second.
+    /// Moves a contact forward once it has waited long. As an option, `60:600` treats a contact that has waited 60 s as
+    /// if it had arrived 600 s earlier.
     URGENCY = Setting::new("urgency", Record(URGENCY_FIELDS)).option_as("urgent", "SECONDS:SECONDS");
-    /// A returning caller waits for their last agent: how long, and how long that agent is remembered.
+    /// Makes a returning caller wait for the agent whom they last spoke to. As an option, `20:3600` waits 20 s for that
+    /// agent if the conversation began within the last 3600 s.
     LAST_AGENT = Setting::new("last_agent", Record(LAST_AGENT_FIELDS))
         .option_as("last-agent", "SECONDS:SECONDS");
-    /// What is asked of agents instead, after a wait. A final `!` drops the number's requirement too.
+    /// Replaces the queue's requirement after a contact has waited for some time. As an option, `30:spanish>=3` does so
+    /// after 30 s, and a final `!` drops the number's requirement too.
     STEP = Setting::new("step", List(&Record(STEP_FIELDS), Order::Rising, STEPS_MAX))
         .option_as("step", "SECONDS:REQUIREMENT");
-    /// When a contact leaves for another queue or is sent away: `waited:SECONDS`, `length:N`, `expected:SECONDS`,
-    /// `unstaffed` or `closed`. The first rule that applies counts.
+    /// Rules that move a contact to another queue or send it away. The first rule that applies counts. As an option,
+    /// WHEN is `waited:SECONDS`, `length:N`, `expected:SECONDS`, `unstaffed` or `closed`.
     OVERFLOW = Setting::new("overflow", List(&Record(OVERFLOW_FIELDS), Order::Unique, OVERFLOWS_MAX))
         .option_as("overflow", "WHEN=QUEUE|away");
-    /// Opening hours. Outside them callers go by the overflow rule `closed`, or are refused (480).
+    /// The queue's opening hours.
     HOURS = Setting::new("hours", Record(HOURS_FIELDS))
         .unset_means("always open").options(Options::PerField);
-    /// How the site choice `balanced` spreads load, as `expected-wait:20` or `occupancy:10:60`.
+    /// How the site choice `balanced` spreads load. As an option, `occupancy:10:60` gives the measure of load
+    /// (`expected-wait` or `occupancy`), the percentage by which sites must differ, and the most contacts a minute that
+    /// go elsewhere.
     BALANCE = Setting::new("balance", Record(BALANCE_FIELDS))
         .option_as("balance", "BY[:PERCENT[:MOVES]]");
-    /// Further queues in which a contact waits too. It goes to the first agent of any.
+    /// Further queues in which a contact waits at the same time, at once or after a wait. The first agent to answer
+    /// from any of them gets it.
     ALSO = Setting::new("also", List(&Record(ALSO_FIELDS), Order::Unique, ALSO_MAX))
         .option_as("also", "QUEUE[:SECONDS]");
-    /// How callers are called back.
+    /// How callers ask for a callback, and how Tandem calls them.
     CALLBACK = Setting::new("callback", Record(CALLBACK_FIELDS)).options(Options::PerField);
-    /// A caller on hold for longer is listed.
+    /// How long a caller may be on hold before `tandem contact list --held-too-long` shows them.
     HOLD_MAX_MS = Setting::new("hold_max_ms", Millis(1_000, HOUR_MS))
         .default(120_000).option("hold-max").since(6);
-    /// Its callers may be transferred to numbers that begin so, as `+49`.
+    /// The prefixes of outside numbers to which agents may transfer the queue's callers, as `+49`. Without one, they
+    /// cannot transfer outside.
     OUTSIDE_NUMBERS = Setting::new(
         "outside_numbers", List(&Written(Syntax::Prefix), Order::Unique, OUTSIDE_NUMBERS_MAX),
     ).option("outside-number").since(6);
-    /// The Alert-Info header, by which phones choose a ring tone.
+    /// The Alert-Info header that is sent to agents' phones, which can choose a ring tone by it.
     ALERT_INFO = Setting::new("alert_info", Text(200)).option("alert-info").since(6);
-    /// Prompts that callers hear first.
+    /// The prompts that callers hear once, when they begin to wait.
     GREETING = Setting::new("greeting", PROMPTS).option("greeting").since(FLOWS_SINCE);
-    /// Prompts that play in place of the tune, also on hold.
+    /// The prompts that callers hear as music while they wait or are on hold. Without any, they hear the built-in tune.
     MUSIC = Setting::new("music", PROMPTS).option("music").since(FLOWS_SINCE);
-    /// What waiting callers are told.
+    /// What is announced to waiting callers: their place in line, their expected wait, or the callback key.
     ANNOUNCE = Setting::new("announce", List(&OneOf(&ANNOUNCED), Order::Unique, ANNOUNCED.len()))
         .option("announce").since(FLOWS_SINCE);
-    /// How often.
+    /// The time between two announcements to a waiting caller.
     ANNOUNCE_EVERY_MS = Setting::new("announce_every_ms", Millis(5_000, HOUR_MS))
         .default(60_000).option("announce-every").since(FLOWS_SINCE);
-    /// Prompts of which one follows each announcement.
+    /// Prompts for waiting callers. Each announcement ends with one of them, in turn.
     MESSAGES = Setting::new("messages", PROMPTS).option("message").since(FLOWS_SINCE);
-    /// Keys by which callers leave for a flow.
+    /// The keys by which a waiting caller gives up their place and enters a call flow, as `9=leave-message`.
     EXIT_KEYS = Setting::new("exit_keys", Map(&OneOf(PHONE_KEYS), &Name(Some(Kind::Flow)), PHONE_KEYS.len()))
         .option_as("exit-key", "KEY=FLOW").since(FLOWS_SINCE);
-    /// Callers rate the call after the agent has hung up.
+    /// Asks callers to rate the call after the agent has hung up.
     RATING = Setting::new("rating", Flag).option("rating").since(FLOWS_SINCE);
 }
 
 settings! { AFTER_DECLINE_FIELDS:
-    /// They did not answer.
+    /// How long an agent pauses after letting the phone ring unanswered. 0: not ready until made ready again.
     NOT_ANSWERED_MS = Setting::new("not_answered_ms", Millis(0, HOUR_MS))
         .default(0).option("after-rona");
-    /// They refused.
+    /// How long an agent pauses after refusing an offer. 0: not ready until made ready again.
     REFUSED_MS = Setting::new("refused_ms", Millis(0, HOUR_MS)).default(0).option("after-refused");
-    /// Their phone was busy.
+    /// How long an agent pauses after their phone was busy. 0: not ready until made ready again.
     BUSY_MS = Setting::new("busy_ms", Millis(0, HOUR_MS)).default(0).option("after-busy");
-    /// Their phone failed.
+    /// How long an agent pauses after their phone was unreachable or gave an error. 0: not ready until made ready
+    /// again.
     UNREACHABLE_MS = Setting::new("unreachable_ms", Millis(0, HOUR_MS))
         .default(0).option("after-unreachable");
 }
 
 settings! { URGENCY_FIELDS:
-    /// The wait.
+    /// How long a contact waits before it becomes urgent.
     URGENCY_AFTER_MS = Setting::new("after_ms", Millis(1, DAY_MS)).required();
-    /// How far it moves forward.
+    /// How much earlier an urgent contact counts as having arrived.
     URGENCY_ADVANCE_MS = Setting::new("advance_ms", Millis(1, DAY_MS)).required();
 }
 
 settings! { LAST_AGENT_FIELDS:
-    /// The wait for that agent alone.
+    /// How long the caller waits for that agent alone.
     LAST_AGENT_PATIENCE_MS = Setting::new("patience_ms", Millis(1, HOUR_MS)).required();
-    /// From the conversation's start.
+    /// How long that agent is remembered, from the start of the conversation.
     LAST_AGENT_REMEMBERED_MS = Setting::new("remembered_ms", Millis(1, 366 * DAY_MS)).required();
 }
 
 settings! { STEP_FIELDS:
-    /// The wait.
+    /// How long a contact waits before the step applies.
     STEP_AFTER_MS = Setting::new("after_ms", Millis(1, DAY_MS)).required();
-    /// Replaces the queue's.
+    /// The requirement that replaces the queue's.
     STEP_REQUIREMENT = Setting::new("requirement", Requirement).required();
-    /// Drops the number's requirement.
+    /// Drops the number's requirement too.
     STEP_DROP_OWN = Setting::new("drop_own", Flag);
 }
 
 settings! { OVERFLOW_FIELDS:
-    /// It has waited so long here.
-    OVERFLOW_WAITED_MS = Setting::new("waited_ms", Millis(1, DAY_MS)).one_for("when");
-    /// So many wait when it arrives.
-    OVERFLOW_LENGTH = Setting::new("length", Whole(1, QUEUE_LENGTH_MAX as u64)).one_for("when");
-    /// It would wait longer than this.
-    OVERFLOW_EXPECTED_WAIT_MS = Setting::new("expected_wait_ms", Millis(1, DAY_MS)).one_for("when");
-    /// No suitable agent is at work.
-    OVERFLOW_UNSTAFFED = Setting::new("unstaffed", Flag).one_for("when");
-    /// The queue is closed.
-    OVERFLOW_CLOSED = Setting::new("closed", Flag).one_for("when");
-    /// It goes there.
-    OVERFLOW_TO = Setting::new("to", Name(Some(Kind::Queue))).one_for("where");
-    /// It is refused or ended.
-    OVERFLOW_AWAY = Setting::new("away", Flag).one_for("where");
+    /// Applies when a contact has waited this long in this queue.
+    OVERFLOW_WAITED_MS = Setting::new("waited_ms", Millis(1, DAY_MS)).one_for("condition");
+    /// Applies on arrival, if this many contacts wait and no suitable agent is free.
+    OVERFLOW_LENGTH = Setting::new("length", Whole(1, QUEUE_LENGTH_MAX as u64)).one_for("condition");
+    /// Applies on arrival, if a longer wait than this is expected and no suitable agent is free.
+    OVERFLOW_EXPECTED_WAIT_MS = Setting::new("expected_wait_ms", Millis(1, DAY_MS)).one_for("condition");
+    /// Applies when no suitable agent is at work.
+    OVERFLOW_UNSTAFFED = Setting::new("unstaffed", Flag).one_for("condition");
+    /// Applies outside the queue's opening hours.
+    OVERFLOW_CLOSED = Setting::new("closed", Flag).one_for("condition");
+    /// Moves the contact to this queue.
+    OVERFLOW_TO = Setting::new("to", Name(Some(Kind::Queue))).one_for("destination");
+    /// Refuses a new caller (480), or hangs up on one who waits.
+    OVERFLOW_AWAY = Setting::new("away", Flag).one_for("destination");
 }
 
 settings! { HOURS_FIELDS:
-    /// The calendar that has them.
+    /// The calendar with the queue's opening hours. Outside them, new callers follow the overflow rule `closed`, or are
+    /// refused (480). Without a calendar, the queue is always open.
     HOURS_CALENDAR = Setting::new("calendar", Name(Some(Kind::Calendar))).required().option("hours");
-    /// Waiting contacts leave at closing time too. Otherwise they are served.
+    /// At closing time, contacts that still wait follow the overflow rule `closed`, or are ended. Without this, they
+    /// are still served.
     LEAVE_AT_CLOSE = Setting::new("leave_at_close", Flag).option("leave-at-close");
 }
 
 settings! { BALANCE_FIELDS:
-    /// What is kept equal.
+    /// The measure of load that is kept equal among sites.
     BALANCE_BY = Setting::new("by", OneOf(&LOAD_WORDS)).default_word("expected-wait");
-    /// By how much the own site's load must exceed another's.
+    /// By how many percent the load where the call arrived must exceed another site's before the contact goes there.
     HYSTERESIS_PERCENT = Setting::new("hysteresis_percent", Whole(0, HYSTERESIS_PERCENT_MAX as u64))
         .default(20);
-    /// Contacts that go elsewhere. 0: no limit.
+    /// How many contacts a minute may go to another site. 0: no limit.
     MOVES_PER_MINUTE_MAX = Setting::new("moves_per_minute_max", Whole(0, u32::MAX as u64)).default(0);
 }
 
 settings! { ALSO_FIELDS:
     /// The further queue.
     ALSO_QUEUE = Setting::new("queue", Name(Some(Kind::Queue))).required();
-    /// The wait in this queue before.
+    /// How long a contact waits before it enters the further queue too. 0: it enters at once.
     ALSO_AFTER_MS = Setting::new("after_ms", Millis(0, DAY_MS)).default(0);
 }
 
 settings! { CALLBACK_FIELDS:
-    /// The key that a waiting caller presses to ask for it. Needs a trunk with `calls_to`.
+    /// The key that a waiting caller presses to be called back. It needs an outbound trunk. Without a key, callers
+    /// cannot ask for a callback themselves.
     CALLBACK_KEY = Setting::new("key", OneOf(PHONE_KEYS)).option_as("callback-key", "KEY");
-    /// Calls before the contact ends.
+    /// How many times Tandem calls a caller back before it gives up.
     CALLBACK_TRIES = Setting::new("tries", Whole(1, CALLBACK_TRIES_MAX as u64))
         .default(3).option("callback-tries");
-    /// Time between two calls.
+    /// The time between two tries of a callback.
     CALLBACK_PAUSE_MS = Setting::new("pause_ms", Millis(1_000, DAY_MS))
         .default(300_000).option("callback-pause");
-    /// How long the caller's phone rings.
+    /// How long the caller's phone rings at each try of a callback.
     CALLBACK_RING_MS = Setting::new("ring_ms", Millis(1_000, CALLBACK_RING_MS_MAX))
         .default(30_000).option("callback-ring");
-    /// How long after the request it is given up.
+    /// How long after the caller's request Tandem gives a callback up.
     CALLBACK_WITHIN_MS = Setting::new("within_ms", Millis(1_000, CALLBACK_WITHIN_MS_MAX))
         .default(DAY_MS).option("callback-within");
 }

@@ -15,14 +15,14 @@ pub enum Syntax {
     Digits,
     /// The beginning of international numbers.
     Prefix,
-    /// See [`Host`].
+    /// An address or a DNS name, with an optional port.
     Host,
-    /// See [`Network`].
+    /// An address, with an optional length of its prefix.
     Network,
     /// The name of a prompt that must exist.
     Prompt,
     Language,
-    /// Where a program is asked.
+    /// The HTTPS address of a program that a flow asks.
     Url,
 }
 
@@ -73,7 +73,8 @@ impl Syntax {
             Self::Prompt => text.parse::<Name>().is_ok(),
             Self::Language => text.parse::<Language>().is_ok(),
             Self::Url => {
-                let host = text.strip_prefix("https://").and_then(|it| it.split(['/', '?']).next());
+                let host =
+                    text.strip_prefix("https://").and_then(|rest| rest.split(['/', '?']).next());
                 host.is_some_and(|host| Host::parse(host).is_some())
                     && text.len() <= URL_LEN_MAX
                     && text.bytes().all(|byte| byte.is_ascii_graphic())

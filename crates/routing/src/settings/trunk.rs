@@ -1,4 +1,4 @@
-//! The settings of a trunk. Its password is none: no file and no export holds it.
+//! The settings of a trunk. The password is not a setting, so no file and no export holds it.
 
 use super::{
     Kind, Order, Setting,
@@ -21,54 +21,58 @@ const RETURNS: [&str; ReturnsBy::ALL.len()] = words(ReturnsBy::ALL);
 settings! { TRUNK:
     /// The trunk's name.
     NAME = Setting::new("name", Name(None)).required();
-    /// Where calls go and come from, in this order.
+    /// The carrier's SIP servers, by address or DNS name. Outgoing calls try them in this order, and incoming calls are
+    /// accepted from all of them.
     HOSTS = Setting::new("hosts", List(&Written(Syntax::Host), Order::Unique, TRUNK_HOSTS_MAX))
         .option("host").since(SINCE);
-    /// Towards its hosts.
+    /// The SIP transport to the carrier.
     TRANSPORT = Setting::new("transport", OneOf(&TRANSPORTS))
         .default_word("udp").option("transport").since(SINCE);
-    /// Further sources of its calls.
+    /// Addresses or networks from which the carrier's calls are accepted besides its hosts, as `192.0.2.0/24`.
     ACCEPT_FROM = Setting::new(
         "accept_from", List(&Written(Syntax::Network), Order::Unique, TRUNK_NETWORKS_MAX),
     ).option("accept-from").since(SINCE);
-    /// The sites that use it.
+    /// The sites whose nodes use the trunk.
     SITES = Setting::new("sites", List(&Name(Some(Kind::Site)), Order::Unique, SITES_MAX))
         .unset_means("all").option("site").since(SINCE);
-    /// The account at the carrier.
+    /// The user name of your account at the carrier. `tandem trunk password` sets its password.
     USER = Setting::new("user", Text(128)).option("user").since(SINCE);
-    /// The account's domain.
+    /// The SIP domain of your account at the carrier.
     DOMAIN = Setting::new("domain", Written(Syntax::Host))
         .unset_means("the first host").option("domain").since(SINCE);
-    /// One node registers the account.
+    /// Registers the account at the carrier. One node at a time does so. It needs a host and a user.
     REGISTER = Setting::new("register", Flag).option("register").since(SINCE);
-    /// The registration's lifetime in seconds.
+    /// The lifetime that a registration asks for, in seconds. It is refreshed at half the granted time.
     REGISTER_S = Setting::new("register_s", Whole(10, 86_400))
         .default(600).option("register-for").since(SINCE);
-    /// Calls may go out by it.
+    /// Lets callbacks and transfers call out through this trunk. It needs a host.
     OUTBOUND = Setting::new("outbound", Flag).option("outbound").since(SINCE);
-    /// Lower orders are tried first.
+    /// The trunk's rank for outgoing calls. Trunks of a lower order are tried first.
     ORDER = Setting::new("order", Whole(1, 100)).default(1).option("order").since(SINCE);
-    /// Its share among trunks of one order.
+    /// The trunk's share of outgoing calls, relative to the other trunks of the same order.
     SHARE = Setting::new("share", Whole(1, 1_000)).default(1).option("share").since(SINCE);
-    /// Calls at once.
+    /// How many calls the trunk carries at once, in both directions and at all nodes together. Further callers get 503.
     CALLS_MAX = Setting::new("calls_max", Whole(1, 1_000_000))
         .default(1_000).option("calls-max").since(SINCE);
-    /// Time between health checks (OPTIONS). 0: none.
+    /// The time between two health checks (SIP OPTIONS) of each host. 0: no checks.
     CHECK_EVERY_MS = Setting::new("check_every_ms", Millis(0, HOUR_MS))
         .default(30_000).option("check-every").since(SINCE);
-    /// How the carrier writes numbers.
+    /// The format of the numbers that the carrier sends. `e164` has no plus, and `national` needs `[sip] country` in
+    /// the nodes' settings.
     NUMBERS_IN = Setting::new("numbers_in", OneOf(&FORMATS))
         .default_word("national").option("numbers-in").since(SINCE);
-    /// How it wants them.
+    /// The format of the numbers that Tandem sends to the carrier.
     NUMBERS_OUT = Setting::new("numbers_out", OneOf(&FORMATS))
         .default_word("+e164").option("numbers-out").since(SINCE);
-    /// Where it puts the dialled number.
+    /// Where the carrier's INVITE has the dialled number: in the Request-URI or in the To header.
     DIALLED_IN = Setting::new("dialled_in", OneOf(&PLACES))
         .default_word("request-uri").option("dialled-in").since(SINCE);
-    /// Whether its P-Asserted-Identity is believed.
+    /// Whether the carrier is trusted with callers' identities. If so, Tandem believes its P-Asserted-Identity, and
+    /// passes it identities that are marked private.
     IDENTITY = Setting::new("identity", OneOf(&IDENTITIES))
         .default_word("trusted").option("identity").since(SINCE);
-    /// How the carrier takes back a caller who is transferred outside.
+    /// How a caller who is transferred to an outside number is handed back to the carrier: by REFER, or by a redirect
+    /// (302) while unanswered. With `never`, Tandem calls the number itself.
     RETURNS_BY = Setting::new("returns_by", OneOf(&RETURNS))
         .default_word("never").option("returns-by").since(SINCE);
 }
@@ -80,7 +84,10 @@ settings! { TRUNK:
 pub fn check(values: &Values) -> Result<(), String> {
     let has = |setting: &Setting| values.get(setting.key).is_some_and(|value| !value.is_empty());
     if !has(&HOSTS) && !has(&ACCEPT_FROM) {
-        return Err("hosts or accept_from must say where the carrier is".to_owned());
+        return Err(
+            "the carrier's address is missing; give hosts (--host) or accept_from (--accept-from)"
+                .to_owned(),
+        );
     }
     let needs = [(&REGISTER, &HOSTS), (&REGISTER, &USER), (&OUTBOUND, &HOSTS)];
     if let Some((one, other)) = needs.into_iter().find(|(one, other)| has(one) && !has(other)) {

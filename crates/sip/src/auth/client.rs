@@ -43,7 +43,7 @@ struct Open {
 }
 
 impl DigestClient {
-    /// With a password, for any realm.
+    /// Makes a client that answers any realm with a password.
     pub fn with_password(username: &str, password: &str) -> Self {
         Self {
             username: username.as_bytes().to_vec(),
@@ -52,7 +52,7 @@ impl DigestClient {
         }
     }
 
-    /// With hashes for one realm, one per algorithm.
+    /// Makes a client that answers one realm with hashes, one for each algorithm.
     pub fn with_ha1(username: &str, ha1s: Vec<Ha1>) -> Self {
         Self { username: username.as_bytes().to_vec(), secret: Secret::Ha1(ha1s), open: None }
     }
@@ -77,7 +77,10 @@ impl DigestClient {
         let offers = response.headers.all(&challenge_name).take(CHALLENGES_MAX);
         let usable = offers.filter_map(|value| {
             let challenge = Challenge::parse(value).ok().flatten()?;
-            let algorithm = challenge.algorithm.filter(|_| challenge.qop != Some(Qop::Other))?;
+            if challenge.qop == Some(Qop::Other) {
+                return None;
+            }
+            let algorithm = challenge.algorithm?;
             let ha1 = self.ha1_for(&challenge.realm, algorithm)?;
             Some((challenge, ha1))
         });

@@ -18,7 +18,7 @@ pub struct NonceCounts {
 /// What a nonce count is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CountVerdict {
-    /// Not used before.
+    /// The count was not used before.
     Fresh,
     /// Used before, or too far behind to tell: challenge again with `stale=true`.
     Replayed,

@@ -65,7 +65,7 @@ pub struct NonceId {
 pub(super) enum NonceAge {
     Fresh(NonceId),
     Expired,
-    /// Not one of ours, or changed on the way.
+    /// The nonce is not one of ours, or was changed on the way.
     Foreign,
 }
 

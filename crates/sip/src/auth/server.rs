@@ -11,7 +11,7 @@ use crate::text::SipText;
 use std::time::Duration;
 use subtle::ConstantTimeEq;
 
-/// As what we challenge.
+/// The role in which we challenge a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ChallengeKind {
     /// User agent or registrar: 401, WWW-Authenticate, Authorization.

@@ -365,7 +365,7 @@ impl Dialog {
         &self.id
     }
 
-    /// Who started it.
+    /// Which side started the dialog.
     pub fn role(&self) -> DialogRole {
         self.role
     }

@@ -61,10 +61,8 @@ pub enum SyntaxError {
     /// `%` without two hexadecimal digits.
     #[error("the escape at byte {at} lacks its two hexadecimal digits")]
     BadEscape { at: usize },
-    /// Not a host name or address.
     #[error("the host is neither a name nor an IPv4 address nor an IPv6 address in brackets")]
     BadHost,
-    /// Not a port.
     #[error("the port is not a number from 1 to 65535")]
     BadPort,
     /// A URI with `?`, `,` or `;` outside of angle brackets (RFC 3261 section 20.10).

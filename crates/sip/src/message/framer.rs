@@ -56,7 +56,7 @@ pub struct StreamFramer {
 }
 
 impl StreamFramer {
-    /// For a new connection.
+    /// Makes the framer of a new connection.
     pub fn new(role: KeepAliveRole) -> Self {
         Self { role, buffer: BytesMut::new(), searched: 0, expected: None, breaks: 0, failed: None }
     }
@@ -199,7 +199,7 @@ impl StreamFramer {
 }
 
 impl std::fmt::Debug for StreamFramer {
-    /// Without the bytes: they hold numbers and names.
+    /// Leaves the bytes out, because they hold numbers and names.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("StreamFramer")
             .field("role", &self.role)

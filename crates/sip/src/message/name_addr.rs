@@ -41,7 +41,7 @@ impl fmt::Debug for DisplayName {
 }
 
 impl NameAddr {
-    /// Only a URI.
+    /// Makes an address that has a URI and nothing else.
     pub fn from_uri(uri: Uri) -> Self {
         Self { display: None, uri, params: Params::new() }
     }

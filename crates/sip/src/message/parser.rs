@@ -39,7 +39,7 @@ pub fn parse_datagram(datagram: impl Into<Bytes>) -> Result<Message, ParseFailur
 /// Where the body of a message without Content-Length ends.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum BodyEnd {
-    /// With the datagram.
+    /// The body ends with the datagram.
     Datagram,
     /// Nowhere: such a message is refused.
     Stream,
@@ -344,7 +344,10 @@ fn fail(head: &Head, error: ParseError) -> ParseFailure {
 /// cannot be read.
 fn salvage(head: &Head) -> Option<Salvage> {
     let mut scan = Scanner::new(&head.first_line);
-    let method = scan_method(&mut scan).ok().filter(|_| scan.peek() == Some(b' '));
+    let method = match scan_method(&mut scan) {
+        Ok(method) if scan.peek() == Some(b' ') => Some(method),
+        _ => None,
+    };
     let is_response =
         head.first_line.as_bytes().get(..4).is_some_and(|p| p.eq_ignore_ascii_case(b"SIP/"));
     if is_response || method == Some(Method::Ack) {
@@ -353,8 +356,10 @@ fn salvage(head: &Head) -> Option<Salvage> {
     let sorted = sort_headers(&head.headers);
     let mut top = Vec::new();
     // A fault behind the first value of the line leaves that value readable.
-    let top_readable = Via::parse_list(sorted.vias.first()?, &mut top).is_ok() || !top.is_empty();
-    let top_via = top.into_iter().next().filter(|_| top_readable)?;
+    if Via::parse_list(sorted.vias.first()?, &mut top).is_err() && top.is_empty() {
+        return None;
+    }
+    let top_via = top.into_iter().next()?;
     let cseq = sorted.cseq.first()?;
     if CSeq::parse(cseq).is_ok_and(|c| c.method == Method::Ack) {
         return None;

@@ -186,7 +186,7 @@ impl Reason {
 pub enum Refresher {
     /// The sender of the request.
     Uac,
-    /// Its receiver.
+    /// The receiver of the request.
     Uas,
 }
 
@@ -195,7 +195,7 @@ pub enum Refresher {
 pub struct SessionExpires {
     /// Session interval in seconds.
     pub interval_s: u32,
-    /// Who refreshes, when said.
+    /// The side that refreshes, if the header names one.
     pub refresher: Option<Refresher>,
 }
 
@@ -246,7 +246,7 @@ pub struct Replaces {
     pub to_tag: SipText,
     /// The other side's tag.
     pub from_tag: SipText,
-    /// Only if the dialog is still early.
+    /// The dialog may be replaced only while it is early.
     pub early_only: bool,
 }
 
@@ -314,7 +314,7 @@ impl RAck {
 pub struct RetryAfter {
     /// Seconds to wait.
     pub delay_s: u32,
-    /// For how long the callee will then be reachable.
+    /// How long the callee will then be reachable.
     pub duration_s: Option<u32>,
 }
 

@@ -20,9 +20,9 @@ pub enum MediaAddress {
 pub enum Direction {
     /// Both.
     SendRecv,
-    /// Only the writer: the other side is on hold.
+    /// Only the writer of the description sends; the other side is on hold.
     SendOnly,
-    /// Only the other side.
+    /// Only the other side sends.
     RecvOnly,
     /// Nobody.
     Inactive,

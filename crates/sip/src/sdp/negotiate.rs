@@ -63,7 +63,6 @@ pub enum AddressFamily {
 }
 
 impl AddressFamily {
-    /// That of an address.
     pub fn of(address: IpAddr) -> Self {
         if address.is_ipv4() { Self::Ipv4 } else { Self::Ipv6 }
     }
@@ -170,7 +169,7 @@ pub enum NegotiationError {
         "the offer's media address is a host name, or IPv6 where we have IPv4 alone, or the other way round: answer 488"
     )]
     Address,
-    /// Only profiles that we do not take.
+    /// The offer has only profiles that we do not take.
     #[error("the offer's transport ({0}) is not supported or not allowed: answer 488")]
     Profile(String),
     /// No common codec.
@@ -354,8 +353,11 @@ pub fn accept_answer(
     });
     let (send, receive) = pair.ok_or(AnswerError::NoCodec)?;
     let send_events = matching_event(&audio.telephone_events, &send.codec);
-    let receive_events =
-        matching_event(&offered.telephone_events, &receive.codec).filter(|_| send_events.is_some());
+    let receive_events = if send_events.is_some() {
+        matching_event(&offered.telephone_events, &receive.codec)
+    } else {
+        None
+    };
     let remote_crypto = if offered.profile.is_encrypted() {
         Some(choose_crypto(&audio, capabilities).ok_or(AnswerError::Profile)?)
     } else {

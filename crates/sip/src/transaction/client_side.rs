@@ -536,10 +536,10 @@ impl TransactionLayer {
     fn send_cancel(&mut self, now: Instant, tx: ClientTx, reasons: &[Reason]) {
         let Some(entry) = self.clients.entries.get_mut(&tx) else { return };
         let Machine::Invite(machine) = &mut entry.machine else { return };
-        let Some(request) = entry.request.as_ref().filter(|_| entry.cancel != CancelState::Sent)
-        else {
+        if entry.cancel == CancelState::Sent {
             return;
-        };
+        }
+        let Some(request) = entry.request.as_ref() else { return };
         entry.cancel = CancelState::Sent;
         let cancel = build_cancel(&request.skeleton, reasons);
         let (hop, owner) = (Hop::from_flow(entry.flow), entry.owner);

@@ -74,7 +74,7 @@ pub struct Hop {
     /// Host that the peer can answer to; not always the socket's (NAT, floating addresses).
     pub sent_by_host: Host,
     pub sent_by_port: Option<u16>,
-    /// For a stream whose connection is gone: where the peer takes a new one.
+    /// Where the peer takes a new connection when the stream's connection is gone.
     pub reconnect: Option<SocketAddr>,
 }
 
@@ -116,7 +116,7 @@ pub fn fresh_branch(prng: &mut Prng) -> SipText {
 /// Whether responses over UDP go to the source port also when the client did not ask by `rport`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum SymmetricResponses {
-    /// As RFC 3581 says: only when the Via has `rport`.
+    /// Responses go to the source only when the Via has `rport`, as RFC 3581 says.
     #[default]
     WhenAsked,
     /// Also when the Via names an address of a private network and the request came from another one: the port that it names

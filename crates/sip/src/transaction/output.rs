@@ -68,7 +68,7 @@ impl Transmit {
 }
 
 impl std::fmt::Debug for Transmit {
-    /// Without the bytes: they hold numbers and names.
+    /// Leaves the bytes out, because they hold numbers and names.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Transmit")
             .field("flow", &self.flow)
@@ -210,7 +210,7 @@ pub enum CancelError {
     /// The transaction is gone.
     #[error("the client transaction is gone: nothing is left to cancel")]
     Unknown,
-    /// Not an INVITE (RFC 3261 section 9.1).
+    /// Only an INVITE can be cancelled (RFC 3261 section 9.1).
     #[error("only an INVITE can be cancelled; this transaction ends by itself")]
     NotInvite,
 }

@@ -295,8 +295,8 @@ impl TransactionLayer {
 
     /// 9.2: the tag in the response to a CANCEL is that of the responses to its target.
     fn tag_for(&mut self, request: &Request, target: Option<ServerTx>) -> SipText {
-        let of_target = target
-            .filter(|_| request.method == Method::Cancel)
+        let cancelled = if request.method == Method::Cancel { target } else { None };
+        let of_target = cancelled
             .and_then(|tx| self.servers.entries.get(&tx))
             .map(|entry| entry.to_tag.clone());
         let own = request.to_tag().cloned();

@@ -115,7 +115,7 @@ fn every_mistake_has_its_place() {
         ),
         (
             "[[queue]]\nname = 'a'\nstrategy = 'fastest'\n",
-            "a.toml:3:12: \"fastest\" is none of longest-idle, ",
+            "a.toml:3:12: this must be one of longest-idle, ",
         ),
         (
             "[[queue]]\nname = 'a'\nsite_choice = true\n",
@@ -148,11 +148,11 @@ fn every_mistake_has_its_place() {
         // Overflow says two things.
         (
             "[[queue]]\nname='a'\noverflow = [{ length = 5, unstaffed = true, away = true }]\n",
-            "a.toml:3:13: this must say when by exactly one of waited_ms, length, expected_wait_ms, unstaffed = true",
+            "a.toml:3:13: this must have exactly one condition: waited_ms, length, expected_wait_ms, unstaffed = true",
         ),
         (
             "[[queue]]\nname='a'\noverflow = [{ length = 5 }]\n",
-            "a.toml:3:13: this must say where by exactly one of to, away = true",
+            "a.toml:3:13: this must have exactly one destination: to, away = true",
         ),
         // Requirements: the very character, in every way to write a string.
         (
@@ -218,7 +218,7 @@ fn every_mistake_has_its_place() {
         // What only the core knows.
         (
             "[[agent]]\nname='amy'\nsite='lon'\ntiers={sales={level=2}}\n",
-            "a.toml:1:1: agent amy: agent amy must serve queue sales",
+            "a.toml:1:1: agent amy: agent amy does not serve queue sales",
         ),
         (
             "[[queue]]\nname='a'\nreserve_after_ms=[5,5]\n",
@@ -341,8 +341,8 @@ fn refusals_have_their_place() {
     assert_eq!(
         found,
         [
-            "agent amy: agent amy must be logged out first: `tandem agent logout amy`",
-            "agent bob: agent bob must be logged out first: `tandem agent logout bob`",
+            "agent amy: agent amy is still logged in; run `tandem agent logout amy` first",
+            "agent bob: agent bob is still logged in; run `tandem agent logout bob` first",
         ]
     );
     let sources = sources(&["[[queue]]\nname = \"a\"\nreserve_after_ms = [9, 1]\n"]);

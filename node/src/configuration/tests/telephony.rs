@@ -15,14 +15,17 @@ fn agent(name: &str, number: &str) -> String {
 fn faults_have_their_places() {
     let state = center();
     for (text, expected) in [
-        ("[[trunk]]\nname = 'a'\n".to_owned(), "a.toml:1:1: trunk a: hosts or accept_from must"),
+        (
+            "[[trunk]]\nname = 'a'\n".to_owned(),
+            "a.toml:1:1: trunk a: the carrier's address is missing",
+        ),
         ("[[trunk]]\nname = 'a'\nhosts = ['sip:b']\n".to_owned(), "a.toml:3:10: "),
         (format!("{TRUNK}sites = ['rome']\n"), "a.toml:5:10: there is no site rome"),
         (format!("{TRUNK}password = 'x'\n"), "tandem trunk password"),
         ("[[phone]]\nname = 'desk'\n".to_owned(), "a.toml:1:1: site is missing"),
         (
             PHONE.replace("desk", "amy"),
-            "a.toml:1:1: phone amy: an agent or a phone registers as amy",
+            "a.toml:1:1: phone amy: an agent or a phone already registers as amy",
         ),
         (agent("cy", "1") + &agent("di", "1"), "a.toml:8:10: agent di: agent cy has the number 1"),
     ] {

@@ -117,7 +117,7 @@ impl Center {
 fn definitions_are_sound() {
     fn walk(settings: &[Setting], blank: Option<&Values>) {
         for setting in settings {
-            assert!(setting.help_text().ends_with('.'), "{}", setting.key);
+            assert!(setting.help.ends_with('.'), "{}", setting.key);
             assert!(setting.since <= MACHINE_VERSION, "{}: raise MACHINE_VERSION", setting.key);
             assert_eq!(
                 matches!(setting.shape, Shape::Millis(..) | Shape::List(Shape::Millis(..), ..)),
@@ -125,7 +125,7 @@ fn definitions_are_sound() {
             );
             let has = blank.and_then(|blank| blank.get(setting.key));
             if let Some(default) = setting.default_value() {
-                assert_eq!(setting.check(&default), Ok(()));
+                assert_eq!(setting.shape.check(&default), Ok(()));
                 assert!(has.is_none_or(|has| *has == default), "{}: {has:?}", setting.key);
             }
             if let Shape::Record(fields) | Shape::List(&Shape::Record(fields), ..) = setting.shape {
@@ -222,7 +222,7 @@ fn a_bad_change_changes_nothing() {
         ("capacity.voice", Edit::Set(Value::Whole(2)), "capacity.voice must be 0 to 1, not 2"),
         ("queues", Edit::Add(Value::List(vec!["x".into(); 2_000])), "at most 2000 values"),
         ("site", Edit::Reset, "site is missing"),
-        ("name", Edit::Set("bob".into()), "\"name\" is no setting that can be changed"),
+        ("name", Edit::Set("bob".into()), "\"name\" is not a setting that can be changed"),
         ("queues", Edit::Add(list(["nowhere"])), "there is no queue nowhere"),
         ("display_name", Edit::Set("\u{1b}[2J".into()), "without control characters"),
         (
