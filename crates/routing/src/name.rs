@@ -4,7 +4,7 @@ use std::{fmt, str::FromStr, sync::Arc};
 
 use serde::{Deserialize, Deserializer, Serialize, de::Visitor};
 
-use crate::limits::{NAME_LEN_MAX, NUMBER_LEN_MAX};
+use crate::limits::{CALLBACK_DIGITS_MAX, CALLBACK_DIGITS_MIN, NAME_LEN_MAX, NUMBER_LEN_MAX};
 
 /// Name of a site, queue, skill, agent, number or reason: 1 to 64 characters of `a-z A-Z 0-9 . _ - +`.
 ///
@@ -78,6 +78,14 @@ impl fmt::Debug for Name {
 pub struct CallerNumber(#[serde(deserialize_with = "text")] Arc<str>);
 
 impl CallerNumber {
+    /// True when a trunk can be asked to dial it: enough digits and not too many, with or without a leading `+`.
+    #[must_use]
+    pub fn is_dialable(&self) -> bool {
+        let digits = self.0.strip_prefix('+').unwrap_or(&self.0);
+        (CALLBACK_DIGITS_MIN..=CALLBACK_DIGITS_MAX).contains(&digits.len())
+            && digits.bytes().all(|digit| digit.is_ascii_digit())
+    }
+
     /// Takes a number as the edge normalised it; longer than 64 bytes is cut.
     #[must_use]
     pub fn new(number: &str) -> Self {

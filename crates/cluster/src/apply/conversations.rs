@@ -5,7 +5,7 @@ use tandem_routing::{
     Destination, Hold,
     command::{Event, Rejection as QueueRejection},
     entity::{Channel, Contact, ContactState, EndReason, WorkState},
-    limits::{CALLBACK_DIGITS_MAX, CALLBACK_DIGITS_MIN, OFFER_BACKSTOP_MS},
+    limits::OFFER_BACKSTOP_MS,
     name::{CallerNumber, Name},
     time::Millis,
 };
@@ -257,11 +257,10 @@ impl Machine {
         queue: QueueId,
         number: &CallerNumber,
     ) -> Result<(), Refusal> {
-        let digits = number.expose().strip_prefix('+').unwrap_or(number.expose());
-        let is_number = (CALLBACK_DIGITS_MIN..=CALLBACK_DIGITS_MAX).contains(&digits.len())
-            && digits.bytes().all(|digit| digit.is_ascii_digit());
-        let queue = self.queue.queues().get(&queue).filter(|_| is_number);
-        let queue = queue.ok_or(Refusal::UnknownTarget)?;
+        if !number.is_dialable() {
+            return Err(Refusal::UnknownTarget);
+        }
+        let queue = self.queue.queues().get(&queue).ok_or(Refusal::UnknownTarget)?;
         if self.queue.allows_outside(queue, number.expose()) {
             Ok(())
         } else {

@@ -10,9 +10,8 @@ use crate::{
     entity::{Channel, ListUse, Tier},
     limits::{
         ALSO_MAX, ATTRIBUTES_PER_AGENT_MAX, CALENDAR_SOURCE_LEN_MAX, CALENDAR_SPANS_MAX,
-        CALLBACK_DIGITS_MAX, CALLBACK_DIGITS_MIN, LIST_CHANGES_MAX, LISTS_PER_NUMBER_MAX,
-        OVERFLOWS_MAX, PLAN_AGENTS_MAX, PLAN_STEPS_MAX, QUEUES_PER_AGENT_MAX, RESERVE_LEVELS_MAX,
-        SKILLS_PER_AGENT_MAX, STEPS_MAX,
+        LIST_CHANGES_MAX, LISTS_PER_NUMBER_MAX, OVERFLOWS_MAX, PLAN_AGENTS_MAX, PLAN_STEPS_MAX,
+        QUEUES_PER_AGENT_MAX, RESERVE_LEVELS_MAX, SKILLS_PER_AGENT_MAX, STEPS_MAX,
     },
     name::{CallerNumber, Name},
     requirement::NamedRequirement,
@@ -98,10 +97,7 @@ fn callback(rule: &CallbackRule) -> Result<(), Rejection> {
 
 /// A number that somebody can be called back at.
 pub(crate) fn callback_number(number: &CallerNumber) -> Result<(), Rejection> {
-    let digits = number.expose();
-    let digits = digits.strip_prefix('+').unwrap_or(digits);
-    let plausible = (CALLBACK_DIGITS_MIN..=CALLBACK_DIGITS_MAX).contains(&digits.len());
-    if plausible && digits.bytes().all(|digit| digit.is_ascii_digit()) {
+    if number.is_dialable() {
         return Ok(());
     }
     Err(Rejection::CallbackNumberMustBePlausible(number.to_string()))

@@ -9,7 +9,7 @@ use tandem_flow::{
 use tandem_routing::{
     Arrival, CallerLeg, Comes,
     command::{Enqueue, Event, Rejection as QueueRejection, Reply as QueueReply},
-    limits::{CALLBACK_DIGITS_MAX, CALLBACK_DIGITS_MIN, OFFER_BACKSTOP_MS},
+    limits::OFFER_BACKSTOP_MS,
     name::CallerNumber,
     state::State,
     time::Millis,
@@ -231,15 +231,16 @@ impl Machine {
     }
 
     fn dial_for_flow(&mut self, visit: &Visit, to: &str) -> Option<LegId> {
-        let digits = to.strip_prefix('+').unwrap_or(to);
-        let is_number = (CALLBACK_DIGITS_MIN..=CALLBACK_DIGITS_MAX).contains(&digits.len())
-            && digits.bytes().all(|digit| digit.is_ascii_digit());
-        let site = self.queue.site_named(&visit.ingress).filter(|_| is_number)?.id;
+        let number = CallerNumber::new(to);
+        if !number.is_dialable() {
+            return None;
+        }
+        let site = self.queue.site_named(&visit.ingress)?.id;
         self.dial_out(OutgoingCall {
             tenant: visit.tenant,
             contact: visit.contact,
             role: LegRole::Outside,
-            number: CallerNumber::new(to),
+            number,
             shown: visit.called.clone(),
             agent: visit.called.clone(),
             site,
