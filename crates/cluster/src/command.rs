@@ -10,7 +10,6 @@ use tandem_routing::{
     command::{DeclineCause, Rejection as QueueRejection, Reply as QueueReply},
     digest::Digest,
     name::{CallerNumber, Name},
-    settings::FLOWS_SINCE,
     time::Millis,
 };
 
@@ -21,19 +20,19 @@ pub use crate::batch::{
 use crate::{
     binding::PhoneTarget,
     configuration::ApplyConfiguration,
-    conversation::{Ask, CONVERSATIONS_SINCE, PhoneAsks, Refusal, ReturnReport, SecondCall},
+    conversation::{Ask, PhoneAsks, Refusal, ReturnReport, SecondCall},
     ids::{
         AgentId, BootId, ClusterId, ContactId, DiskId, Epoch, LegEpoch, LegId, NodeId, OfferNumber,
         PhoneId, TenantId,
     },
     leg::{DialogRecord, Endpoint, MediaRecord},
     limits::{IDEMPOTENCY_MS, WINDOW_MAX},
-    node::{DUTY_SINCE, RelayRecord, SipEndpoint},
+    node::{RelayRecord, SipEndpoint},
     passed::Passes,
-    phone::{PHONES_SINCE, PhoneCommand},
-    prompt::{PROMPTS_SINCE, PromptCommand, PromptRejection},
+    phone::PhoneCommand,
+    prompt::{PromptCommand, PromptRejection},
     seal::Sealed,
-    trunk::{AdmitTrunkCall, Dials, Health, Registration, TRUNKS_SINCE},
+    trunk::{AdmitTrunkCall, Dials, Health, Registration},
     visit::VisitReport,
 };
 
@@ -156,48 +155,6 @@ pub enum Command {
     LegVisits(LegFact<VisitReport>),
     /// Switches a tenant's announcement for everybody on, or off.
     Announce { tenant: TenantId, prompt: Option<Name> },
-}
-
-impl Command {
-    /// The machine version that knows this command: none may be proposed before every member does.
-    #[must_use]
-    pub fn since(&self) -> u16 {
-        match self {
-            Self::Queue(command) => command.since(),
-            Self::ApplyConfiguration(all) => {
-                all.changes.iter().map(|change| change.since()).fold(2, u16::max)
-            }
-            Self::SetOutboundTrunk { .. } | Self::LegPressed(_) => 2,
-            Self::SetDuty { .. } | Self::HandOverLeg(_) => DUTY_SINCE,
-            Self::Converse { .. } | Self::LegAsks(_) | Self::AdmitSecondCall(_) => {
-                CONVERSATIONS_SINCE
-            }
-            Self::Phone(_) => PHONES_SINCE,
-            Self::AdmitTrunkCall(_)
-            | Self::LegDials(_)
-            | Self::LegReturns(_)
-            | Self::PassHeaders(_)
-            | Self::ReportTrunk { .. }
-            | Self::PutTrunkPassword { .. } => TRUNKS_SINCE,
-            Self::Prompt(_) => PROMPTS_SINCE,
-            Self::LegVisits(_) | Self::Announce { .. } => FLOWS_SINCE,
-            _ => 1,
-        }
-    }
-
-    /// Refuses a command that some member may not know.
-    ///
-    /// # Errors
-    /// [`Rejection::VersionMustBeInForce`].
-    pub fn check_version(&self, in_force: u16) -> Result<(), Rejection> {
-        let needs = self.since();
-        // Before there is a cluster there is no version.
-        if needs <= in_force.max(1) {
-            Ok(())
-        } else {
-            Err(Rejection::VersionMustBeInForce { needs, in_force })
-        }
-    }
 }
 
 /// See [`Command::AdmitNode`].

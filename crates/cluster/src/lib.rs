@@ -38,3 +38,4 @@ mod conversion;
 mod index;
 mod once;
 mod prompt_users;
+mod since;

@@ -12,7 +12,7 @@ use tandem_routing::NoOutcome;
 use tandem_routing::command::{
     Command as QueueCommand, Rejection as QueueRejection, Reply as QueueReply,
 };
-use tonic::Status;
+use tonic::{Code, Status};
 
 use super::Api;
 use crate::cluster::consensus::{ProposeError, Then};
@@ -86,57 +86,144 @@ fn outcome(result: Result<Outcome, ProposeError>) -> Result<Reply, Status> {
 }
 
 pub(super) fn refusal(rejection: &Rejection) -> Status {
-    let text = rejection.to_string();
+    Status::new(code_of(rejection), rejection.to_string())
+}
+
+/// Clients act on the code, so every rejection is named here, and a new one does not compile until it has a code.
+#[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
+fn code_of(rejection: &Rejection) -> Code {
     match rejection {
-        Rejection::Conversation(Refusal::Queue(rule)) => refusal(&Rejection::Queue(rule.clone())),
-        Rejection::Queue(
-            QueueRejection::SiteMustExist(_)
-            | QueueRejection::QueueMustExist(_)
-            | QueueRejection::AgentMustExist(_)
-            | QueueRejection::NumberMustExist(_)
-            | QueueRejection::ContactMustBeLive(_)
-            | QueueRejection::PlanMustExist(_)
-            | QueueRejection::CalendarMustExist(_)
-            | QueueRejection::TenantMustExist(_)
-            | QueueRejection::SkillMustExist(_)
-            | QueueRejection::TrunkMustExist(_)
-            | QueueRejection::PhoneMustExist(_)
-            | QueueRejection::FlowMustExist(_)
-            | QueueRejection::ListMustExist(_),
-        )
-        | Rejection::Conversation(Refusal::UnknownTarget)
+        Rejection::Queue(rule) | Rejection::Conversation(Refusal::Queue(rule)) => {
+            code_of_rule(rule)
+        }
+        Rejection::Conversation(Refusal::UnknownTarget)
         | Rejection::PromptMustExist { .. }
         | Rejection::NodeMustBeMember(_)
         | Rejection::Prompt(
             PromptRejection::PromptMustExist(_) | PromptRejection::TenantMustExist,
         )
-        | Rejection::AgentMustExist => Status::not_found(text),
-        Rejection::Queue(
-            QueueRejection::OutOfRange { .. }
-            | QueueRejection::BadRequirement(_)
-            | QueueRejection::SettingsMustFit { .. }
-            | QueueRejection::CallbackNumberMustBePlausible(_),
-        )
-        | Rejection::Prompt(PromptRejection::LengthMustFit { .. })
-        | Rejection::Malformed(_) => Status::invalid_argument(text),
-        Rejection::Queue(
-            QueueRejection::LimitReached { .. }
-            | QueueRejection::QueueMustHaveRoom(..)
-            | QueueRejection::QuotaMustHaveRoom(..),
-        )
-        | Rejection::Prompt(PromptRejection::StoreMustHaveRoom { .. })
-        | Rejection::LimitReached { .. } => Status::resource_exhausted(text),
+        | Rejection::AgentMustExist => Code::NotFound,
+        Rejection::Prompt(PromptRejection::LengthMustFit { .. }) | Rejection::Malformed(_) => {
+            Code::InvalidArgument
+        }
+        Rejection::Prompt(PromptRejection::StoreMustHaveRoom { .. })
+        | Rejection::LimitReached { .. } => Code::ResourceExhausted,
         // The command was undone on every node: nothing was changed.
-        Rejection::Bug { .. } => Status::internal(text),
-        Rejection::Fenced { .. } => Status::unavailable(text),
-        _ => Status::failed_precondition(text),
+        Rejection::Bug { .. } => Code::Internal,
+        Rejection::Fenced { .. } => Code::Unavailable,
+        Rejection::TooOld { .. }
+        | Rejection::WindowExceeded { .. }
+        | Rejection::ClusterMustBeNew(..)
+        | Rejection::DiskMustMatch { .. }
+        | Rejection::NameMustBeFree(..)
+        | Rejection::NodeMustBeStopped(..)
+        | Rejection::VersionMustBeSupported { .. }
+        | Rejection::LegMustBeOwned { .. }
+        | Rejection::LegPhaseMustFit { .. }
+        | Rejection::BindingMustBeNewer
+        | Rejection::NodeMustBeTrusted { .. }
+        | Rejection::NodeMustNotBeRemoved(..)
+        | Rejection::DiskMustBeNew(..)
+        | Rejection::NodeMustSupportVersion { .. }
+        | Rejection::RelayNameMustBeFree(..)
+        | Rejection::IdempotencyKeyMustFit
+        | Rejection::LifeMustBeTheLast { .. }
+        | Rejection::VersionMustBeInForce { .. }
+        | Rejection::ConfigurationMustBeCurrent { .. }
+        | Rejection::ConfigurationChangeRefused { .. }
+        | Rejection::RowsMustBeConverted { .. }
+        | Rejection::AnotherNodeMustServe
+        | Rejection::PhoneMustHaveAgent
+        | Rejection::TrunkMustHaveRoom(..)
+        | Rejection::Conversation(
+            Refusal::NoConversation
+            | Refusal::NotTheirCaller
+            | Refusal::ThirdPartyIsThere
+            | Refusal::NoThirdParty
+            | Refusal::NotAnsweredYet
+            | Refusal::ColleagueIsBusy(..)
+            | Refusal::ColleagueHasNoPhone(..)
+            | Refusal::NumberIsNotAllowed(..)
+            | Refusal::NoTrunk
+            | Refusal::CarrierTransfers
+            | Refusal::NoRedirect
+            | Refusal::ColleagueAbroadIsUnavailable,
+        )
+        | Rejection::Prompt(
+            PromptRejection::PromptMustBeUnused { .. }
+            | PromptRejection::UploadMustBeWhole
+            | PromptRejection::ContentMustMatch,
+        ) => Code::FailedPrecondition,
+    }
+}
+
+#[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
+fn code_of_rule(rule: &QueueRejection) -> Code {
+    use QueueRejection as Rule;
+    match rule {
+        Rule::SiteMustExist(..)
+        | Rule::QueueMustExist(..)
+        | Rule::AgentMustExist(..)
+        | Rule::NumberMustExist(..)
+        | Rule::ContactMustBeLive(..)
+        | Rule::PlanMustExist(..)
+        | Rule::CalendarMustExist(..)
+        | Rule::TenantMustExist(..)
+        | Rule::SkillMustExist(..)
+        | Rule::TrunkMustExist(..)
+        | Rule::PhoneMustExist(..)
+        | Rule::FlowMustExist(..)
+        | Rule::ListMustExist(..) => Code::NotFound,
+        Rule::OutOfRange { .. }
+        | Rule::BadRequirement(..)
+        | Rule::SettingsMustFit { .. }
+        | Rule::CallbackNumberMustBePlausible(..) => Code::InvalidArgument,
+        Rule::LimitReached { .. } | Rule::QueueMustHaveRoom(..) | Rule::QuotaMustHaveRoom(..) => {
+            Code::ResourceExhausted
+        }
+        Rule::OfferMustBeCurrent(..)
+        | Rule::AgentMustBeLoggedIn(..)
+        | Rule::AgentMustBeLoggedOut(..)
+        | Rule::QueueMustBeEmpty(..)
+        | Rule::QueueMustBeUnused(..)
+        | Rule::SiteMustBeOpen(..)
+        | Rule::NumberMustBeOwn(..)
+        | Rule::QueueMustBeServed { .. }
+        | Rule::ContactMustBeWaiting(..)
+        | Rule::ContactsMustBeInOneQueue(..)
+        | Rule::WrapUpMustBeExtensible(..)
+        | Rule::QueueMustTakeCallers(..)
+        | Rule::QueueMustNotBeTarget(..)
+        | Rule::PlanMustBeFinished(..)
+        | Rule::PlanMustHaveTakenSteps(..)
+        | Rule::PlanMustChangeSomething
+        | Rule::PlanMustLeaveASite
+        | Rule::QueueMustStay(..)
+        | Rule::QueueMustNotLeadToItself(..)
+        | Rule::QueueMustBeOpen(..)
+        | Rule::CalendarMustBeUnused(..)
+        | Rule::TenantMustOwnNothing(..)
+        | Rule::CallerMustBeWelcome(..)
+        | Rule::PlanMustStand(..)
+        | Rule::SkillMustBeUnused(..)
+        | Rule::SkillMustStay(..)
+        | Rule::SkillMustNotReplaceItself(..)
+        | Rule::AgentMustBeUnnamed(..)
+        | Rule::ContactMustBeWritten(..)
+        | Rule::AgentMustBeAsked(..)
+        | Rule::AgentMustHaveContact(..)
+        | Rule::CallbackMustBeTheOnlyOne(..)
+        | Rule::ContactMustBeACall(..)
+        | Rule::CallbackMustBePossible
+        | Rule::NameMustDiffer { .. }
+        | Rule::UserMustBeFree(..)
+        | Rule::AgentNumberMustBeFree { .. }
+        | Rule::MustNotBeNamed { .. } => Code::FailedPrecondition,
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use tonic::Code;
-
     use super::*;
 
     // Goal: each way a change can fail has the status that the API promises, and a text.

@@ -246,6 +246,7 @@ pub enum Command {
 impl Command {
     /// The machine version that knows this command: none may be proposed before every member does.
     #[must_use]
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn since(&self) -> u16 {
         match self {
             Self::PutSite { .. }

@@ -92,6 +92,7 @@ impl Kind {
 
     /// The machine version that can change its settings one by one.
     #[must_use]
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub const fn since(self) -> u16 {
         match self {
             Self::Tenant

@@ -1,0 +1,151 @@
+//! The machine version of each command. No node may propose a command before every member knows it.
+//!
+//! Every variant is named here, also those of the enums inside a command, so a new one does not compile until it has
+//! a version. A wildcard would count it as old, and it would stop the members that are not upgraded yet.
+
+#![deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
+
+use tandem_routing::{command::DeclineCause, settings::FLOWS_SINCE};
+
+use crate::{
+    command::{Command, DutySpec, Evidence, LegEnd, Rejection},
+    conversation::{Ask, AskId, CONVERSATIONS_SINCE, ReturnNews, Target},
+    node::DUTY_SINCE,
+    phone::{Code, PHONES_SINCE, PhoneCommand},
+    prompt::{Languages, PROMPTS_SINCE, PromptCommand},
+    trunk::{Health, Registration, TRUNKS_SINCE},
+    visit::News,
+};
+
+impl Command {
+    /// The first machine version that knows this command.
+    #[must_use]
+    pub fn since(&self) -> u16 {
+        match self {
+            Self::Initialise { .. }
+            | Self::AdmitNode(_)
+            | Self::RegisterNode(_)
+            | Self::NodeLost { evidence: Evidence::LeaseExpired | Evidence::Witness, .. }
+            | Self::StopNode
+            | Self::RemoveNode { .. }
+            | Self::RaiseMachineVersion { .. }
+            | Self::ReportDigest { .. }
+            | Self::ReserveLegIds { .. }
+            | Self::ExpireDue
+            | Self::ContinueWork
+            | Self::AdmitCall(_)
+            | Self::LegRinging(_)
+            | Self::LegAnswered(_)
+            | Self::LegReport(_)
+            | Self::LegConfirmed(_)
+            | Self::PutBinding(_)
+            | Self::RemoveBinding { .. }
+            | Self::DeviceAlive { .. }
+            | Self::PutCredential { .. } => 1,
+            Self::LegFailed(failed) => match failed.fact {
+                DeclineCause::NotAnswered
+                | DeclineCause::Refused
+                | DeclineCause::Busy
+                | DeclineCause::DeviceFailed
+                | DeclineCause::NodeFailed => 1,
+            },
+            Self::LegEnded(ended) => match ended.fact {
+                LegEnd::PeerHungUp
+                | LegEnd::PeerGone
+                | LegEnd::Done
+                | LegEnd::Failed
+                | LegEnd::PeerSilent
+                | LegEnd::TurnedAway
+                | LegEnd::HeardNobody => 1,
+            },
+            Self::Queue(command) => command.since(),
+            Self::ApplyConfiguration(all) => {
+                all.changes.iter().map(|change| change.since()).fold(2, u16::max)
+            }
+            Self::SetOutboundTrunk { .. } | Self::LegPressed(_) => 2,
+            Self::SetDuty { duty: DutySpec::Serving | DutySpec::Draining, .. }
+            | Self::HandOverLeg(_) => DUTY_SINCE,
+            Self::Converse { ask, .. } => ask.since(),
+            Self::LegAsks(asks) => match asks.fact.id {
+                AskId::Key(_) | AskId::Refer(_) => asks.fact.ask.since(),
+            },
+            Self::AdmitSecondCall(call) => call.target.since(),
+            Self::Phone(
+                PhoneCommand::PutCredential { .. }
+                | PhoneCommand::PutPin { .. }
+                | PhoneCommand::Seat { .. }
+                | PhoneCommand::Dialled {
+                    code: Code::Ready | Code::NotReady(_) | Code::SignIn(_) | Code::SignOut,
+                    ..
+                },
+            ) => PHONES_SINCE,
+            Self::AdmitTrunkCall(_)
+            | Self::LegDials(_)
+            | Self::PassHeaders(_)
+            | Self::ReportTrunk {
+                health: Health::Unchecked | Health::Reachable | Health::Unreachable,
+                registration:
+                    Registration::None
+                    | Registration::Registered
+                    | Registration::Refused { .. }
+                    | Registration::Unanswered,
+                ..
+            }
+            | Self::PutTrunkPassword { .. } => TRUNKS_SINCE,
+            Self::LegReturns(report) => match report.fact.news {
+                ReturnNews::Accepted
+                | ReturnNews::Refused
+                | ReturnNews::Failed
+                | ReturnNews::Succeeded => TRUNKS_SINCE,
+            },
+            Self::Prompt(
+                PromptCommand::Upload { .. }
+                | PromptCommand::Put(_)
+                | PromptCommand::Remove { languages: Languages::All | Languages::Only(_), .. },
+            ) => PROMPTS_SINCE,
+            Self::LegVisits(report) => match report.fact.news {
+                News::Played { .. }
+                | News::Key(_)
+                | News::Recorded(_)
+                | News::Answer { .. }
+                | News::KeysLost
+                | News::SecretsLost
+                | News::SecretIsOver => FLOWS_SINCE,
+            },
+            Self::Announce { .. } => FLOWS_SINCE,
+        }
+    }
+
+    /// Refuses a command that some member may not know.
+    ///
+    /// # Errors
+    /// [`Rejection::VersionMustBeInForce`].
+    pub fn check_version(&self, in_force: u16) -> Result<(), Rejection> {
+        let needs = self.since();
+        // Before there is a cluster there is no version.
+        if needs <= in_force.max(1) {
+            Ok(())
+        } else {
+            Err(Rejection::VersionMustBeInForce { needs, in_force })
+        }
+    }
+}
+
+impl Ask {
+    fn since(&self) -> u16 {
+        match self {
+            Self::Hold | Self::Resume | Self::Join | Self::Complete | Self::Replace { .. } => {
+                CONVERSATIONS_SINCE
+            }
+            Self::Transfer(target) | Self::Consult(target) => target.since(),
+        }
+    }
+}
+
+impl Target {
+    fn since(&self) -> u16 {
+        match self {
+            Self::Agent(_) | Self::Queue(_) | Self::Dialled { .. } => CONVERSATIONS_SINCE,
+        }
+    }
+}
