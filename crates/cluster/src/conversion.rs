@@ -12,7 +12,7 @@ use tandem_routing::{
 use crate::{
     ids::TenantId,
     limits::{CONVERTED_BYTES_MAX, CONVERTED_ROWS_MAX},
-    machine::{Machine, each_table},
+    machine::Machine,
 };
 
 /// A conversion that is under way: one row, and none when there is nothing to convert.
@@ -76,27 +76,9 @@ impl Machine {
     }
 
     fn convert(&mut self, pass: &mut Pass, changes: &mut Vec<RowChange>) {
-        let group = self.group;
-        self.queue.convert(group, pass, &mut self.digest, changes);
-        each_table!(self, |table| table.convert(group, pass, &mut self.digest, changes));
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use tandem_routing::table::Table;
-
-    use super::*;
-
-    fn number<R: Row>(_: &mut Table<R>) -> u8 {
-        R::TABLE as u8
-    }
-
-    // Goal (R7): a conversion goes through the tables by their numbers, in every program.
-    #[test]
-    fn tables_go_by_their_numbers() {
-        let (mut machine, mut numbers) = (Machine::default(), Vec::new());
-        each_table!(machine, |table| numbers.push(number(table)));
-        assert!(numbers.is_sorted(), "{numbers:?}");
+        let mut digest = self.digest;
+        self.queue.convert(self.group, pass, &mut digest, changes);
+        self.convert_tables(self.group, pass, &mut digest, changes);
+        self.digest = digest;
     }
 }

@@ -17,6 +17,7 @@ use tandem_routing::{
     digest::Digest,
     state::State as Queue,
     table::{RowChange, Table, TableTag, row_key},
+    tables,
     time::ClusterTime,
 };
 
@@ -110,73 +111,58 @@ impl fmt::Debug for Hooks {
     }
 }
 
-/// The replicated machine as a value.
-#[derive(Debug, Default)]
-pub struct Machine {
-    pub(crate) group: GroupId,
-    pub(crate) queue: Queue,
-    pub(crate) header: Table<Header>,
-    pub(crate) nodes: Table<Node>,
-    pub(crate) windows: Table<Window>,
-    pub(crate) replies: Table<ReplyRow>,
-    /// Those to commands of the running entry, which become rows at its end.
-    pub(crate) replied: Vec<ReplyRow>,
-    pub(crate) idempotency: Table<IdempotencyRow>,
-    pub(crate) checkpoints: Table<Checkpoint>,
-    pub(crate) legs: Table<Leg>,
-    pub(crate) bindings: Table<Binding>,
-    pub(crate) credentials: Table<Credential>,
-    pub(crate) configuration: Table<ConfigurationVersion>,
-    pub(crate) feed_head: Table<FeedHead>,
-    pub(crate) outbound_trunks: Table<OutboundTrunk>,
-    pub(crate) conversion: Table<Conversion>,
-    pub(crate) conversations: Table<Conversation>,
-    pub(crate) seats: Table<Seat>,
-    pub(crate) pins: Table<Pin>,
-    pub(crate) trunk_legs: Table<TrunkLeg>,
-    pub(crate) trunk_reports: Table<TrunkReport>,
-    pub(crate) trunk_passwords: Table<TrunkPassword>,
-    pub(crate) passed: Table<Passed>,
-    pub(crate) prompts: Table<Prompt>,
-    pub(crate) sounds: Table<Sound>,
-    pub(crate) sound_parts: Table<Part>,
-    pub(crate) visits: Table<Visit>,
-    pub(crate) recorded: Table<RecordedPart>,
-    pub(crate) announcements: Table<Announcement>,
-    pub(crate) visit_intervals: Table<VisitInterval>,
-    pub(crate) index: Index,
-    pub(crate) digest: Digest,
-    /// Steps of takeover that the running entry may still do.
-    pub(crate) takeover_left: usize,
-    pub(crate) effects: Vec<Effect>,
-    pub(crate) history: Vec<EndedContact>,
-    /// Rows of the history too.
-    pub(crate) ended_visits: Vec<RowChange>,
-    /// Records of the feed that the running entry has made.
-    pub(crate) feed: Draft,
-    /// Where those of the running command are made.
-    pub(crate) feed_spare: Draft,
-    hooks: Hooks,
-}
-
-/// In the order of their numbers ([`TableTag`]), in which rows are converted; the queue's come before.
-macro_rules! each_table {
-    ($machine:expr, |$table:ident| $body:expr) => {
-        each_table! { in $machine, $table, $body,
-            header nodes legs bindings credentials replies idempotency checkpoints windows
-            configuration feed_head outbound_trunks conversion conversations seats pins
-            trunk_legs trunk_reports trunk_passwords passed prompts sounds sound_parts
-            visits recorded announcements visit_intervals
+tables! {
+    /// The replicated machine as a value.
+    #[derive(Debug, Default)]
+    pub struct Machine {
+        tables {
+            pub(crate) header: Header,
+            pub(crate) nodes: Node,
+            pub(crate) legs: Leg,
+            pub(crate) bindings: Binding,
+            pub(crate) credentials: Credential,
+            pub(crate) replies: ReplyRow,
+            pub(crate) idempotency: IdempotencyRow,
+            pub(crate) checkpoints: Checkpoint,
+            pub(crate) windows: Window,
+            pub(crate) configuration: ConfigurationVersion,
+            pub(crate) feed_head: FeedHead,
+            pub(crate) outbound_trunks: OutboundTrunk,
+            pub(crate) conversion: Conversion,
+            pub(crate) conversations: Conversation,
+            pub(crate) seats: Seat,
+            pub(crate) pins: Pin,
+            pub(crate) trunk_legs: TrunkLeg,
+            pub(crate) trunk_reports: TrunkReport,
+            pub(crate) trunk_passwords: TrunkPassword,
+            pub(crate) passed: Passed,
+            pub(crate) prompts: Prompt,
+            pub(crate) sounds: Sound,
+            pub(crate) sound_parts: Part,
+            pub(crate) visits: Visit,
+            pub(crate) recorded: RecordedPart,
+            pub(crate) announcements: Announcement,
+            pub(crate) visit_intervals: VisitInterval,
         }
-    };
-    (in $machine:expr, $table:ident, $body:expr, $($name:ident)*) => {{
-        $({
-            let $table = &mut $machine.$name;
-            $body;
-        })*
-    }};
+        pub(crate) group: GroupId,
+        pub(crate) queue: Queue,
+        /// Those to commands of the running entry, which become rows at its end.
+        pub(crate) replied: Vec<ReplyRow>,
+        pub(crate) index: Index,
+        pub(crate) digest: Digest,
+        /// Steps of takeover that the running entry may still do.
+        pub(crate) takeover_left: usize,
+        pub(crate) effects: Vec<Effect>,
+        pub(crate) history: Vec<EndedContact>,
+        /// Rows of the history too.
+        pub(crate) ended_visits: Vec<RowChange>,
+        /// Records of the feed that the running entry has made.
+        pub(crate) feed: Draft,
+        /// Where those of the running command are made.
+        pub(crate) feed_spare: Draft,
+        hooks: Hooks,
+    }
 }
-pub(crate) use each_table;
 
 // --- reading ------------------------------------------------------------------------------------
 
@@ -390,7 +376,7 @@ impl Machine {
         };
         self.remember(envelope, outcomes.push(&outcome));
         self.queue.commit();
-        each_table!(self, |table| table.commit());
+        self.commit_tables();
     }
 
     /// Runs one command; a panic inside it is undone and becomes a rejection.
@@ -417,7 +403,7 @@ impl Machine {
         }));
         run.unwrap_or_else(|panic| {
             self.queue.undo();
-            each_table!(self, |table| table.undo());
+            self.undo_tables();
             self.rebuild();
             events.truncate(event_count);
             self.effects.truncate(effect_count);
@@ -449,7 +435,7 @@ impl Machine {
     /// Ends a change that came by no entry: the digest follows, and nobody is told.
     pub(crate) fn seal_refounded(&mut self) {
         self.queue.commit();
-        each_table!(self, |table| table.commit());
+        self.commit_tables();
         self.effects.clear();
         self.history.clear();
         self.ended_visits.clear();
@@ -466,42 +452,15 @@ impl Machine {
 
     fn take_changes(&mut self, changes: &mut Vec<RowChange>) {
         let (group, version) = (self.group, self.header().machine_version);
-        self.queue.take_changes(group, version, &mut self.digest, changes);
-        each_table!(self, |table| table.take_changes(group, version, &mut self.digest, changes));
+        let mut digest = self.digest;
+        self.queue.take_changes(group, version, &mut digest, changes);
+        self.take_table_changes(group, version, &mut digest, changes);
+        self.digest = digest;
     }
 
     /// Every row as it is stored.
     pub fn stored_rows(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
-        let group = self.group;
-        self.queue
-            .stored_rows(group)
-            .chain(self.header.stored_rows(group))
-            .chain(self.nodes.stored_rows(group))
-            .chain(self.windows.stored_rows(group))
-            .chain(self.replies.stored_rows(group))
-            .chain(self.idempotency.stored_rows(group))
-            .chain(self.checkpoints.stored_rows(group))
-            .chain(self.legs.stored_rows(group))
-            .chain(self.bindings.stored_rows(group))
-            .chain(self.credentials.stored_rows(group))
-            .chain(self.configuration.stored_rows(group))
-            .chain(self.feed_head.stored_rows(group))
-            .chain(self.outbound_trunks.stored_rows(group))
-            .chain(self.conversion.stored_rows(group))
-            .chain(self.conversations.stored_rows(group))
-            .chain(self.seats.stored_rows(group))
-            .chain(self.pins.stored_rows(group))
-            .chain(self.trunk_legs.stored_rows(group))
-            .chain(self.trunk_reports.stored_rows(group))
-            .chain(self.trunk_passwords.stored_rows(group))
-            .chain(self.passed.stored_rows(group))
-            .chain(self.prompts.stored_rows(group))
-            .chain(self.sounds.stored_rows(group))
-            .chain(self.sound_parts.stored_rows(group))
-            .chain(self.visits.stored_rows(group))
-            .chain(self.recorded.stored_rows(group))
-            .chain(self.announcements.stored_rows(group))
-            .chain(self.visit_intervals.stored_rows(group))
+        self.queue.stored_rows(self.group).chain(self.rows_of_tables(self.group))
     }
 
     pub(crate) fn rebuild(&mut self) {

@@ -3,6 +3,13 @@
 //! Every change of an indexed row goes through the methods here, which keep the indexes true. The
 //! rules (who is offered what, what a command does) are in `apply` and `matching`.
 
+mod common;
+mod counting;
+mod log;
+mod rows;
+
+pub use rows::Rows;
+
 use self::{common::Common, counting::Spent};
 use crate::{
     entity::{
@@ -18,46 +25,51 @@ use crate::{
     name::{CallerNumber, Name},
     settings::{Extras, Kind},
     table::{MACHINE_VERSION, Table},
+    tables,
     time::ClusterTime,
 };
 
 /// Machine version since which nobody waits alone for an agent who is on a break or at a site that takes nothing.
 pub(crate) const BREAK_SINCE: u16 = 4;
 
-/// Rows of the queue and their indexes. Equal rows give equal behaviour on every node.
-#[derive(Debug, Clone, Default)]
-pub struct State {
-    pub(crate) counters: Counters,
-    /// As the last command left them: what an undo goes back to.
-    committed: Counters,
-    /// Written once an entry.
-    counters_row: Table<Counters>,
-    pub(crate) sites: Table<Site>,
-    pub(crate) skills: Table<Skill>,
-    pub(crate) queues: Table<Queue>,
-    pub(crate) numbers: Table<Number>,
-    pub(crate) agents: Table<Agent>,
-    pub(crate) contacts: Table<Contact>,
-    pub(crate) offers: Table<Offer>,
-    pub(crate) reservations: Table<Reservation>,
-    pub(crate) last_agents: Table<LastAgent>,
-    pub(crate) queue_intervals: Table<QueueInterval>,
-    pub(crate) site_intervals: Table<SiteInterval>,
-    pub(crate) agent_intervals: Table<AgentInterval>,
-    pub(crate) calendars: Table<Calendar>,
-    pub(crate) tenants: Table<Tenant>,
-    pub(crate) listed: Table<ListedCaller>,
-    pub(crate) extras: Table<Extras>,
-    pub(crate) phones: Table<Phone>,
-    pub(crate) plans: Table<Plan>,
-    pub(crate) colleagues: Table<Colleague>,
-    pub(crate) work: Table<Work>,
-    pub(crate) index: Index,
-    /// Empty but while rows are loaded.
-    common: Common,
-    /// Steps of bulk work that the running entry may still do.
-    steps_left: usize,
-    rules: Rules,
+tables! {
+    /// Rows of the queue and their indexes. Equal rows give equal behaviour on every node.
+    #[derive(Debug, Clone, Default)]
+    pub struct State {
+        tables {
+            /// Written once an entry.
+            counters_row: Counters,
+            pub(crate) sites: Site,
+            pub(crate) skills: Skill,
+            pub(crate) queues: Queue,
+            pub(crate) numbers: Number,
+            pub(crate) agents: Agent,
+            pub(crate) contacts: Contact,
+            pub(crate) offers: Offer,
+            pub(crate) reservations: Reservation,
+            pub(crate) work: Work,
+            pub(crate) last_agents: LastAgent,
+            pub(crate) queue_intervals: QueueInterval,
+            pub(crate) site_intervals: SiteInterval,
+            pub(crate) plans: Plan,
+            pub(crate) agent_intervals: AgentInterval,
+            pub(crate) calendars: Calendar,
+            pub(crate) tenants: Tenant,
+            pub(crate) listed: ListedCaller,
+            pub(crate) extras: Extras,
+            pub(crate) phones: Phone,
+            pub(crate) colleagues: Colleague,
+        }
+        pub(crate) counters: Counters,
+        /// As the last command left them: what an undo goes back to.
+        committed: Counters,
+        pub(crate) index: Index,
+        /// Empty but while rows are loaded.
+        common: Common,
+        /// Steps of bulk work that the running entry may still do.
+        steps_left: usize,
+        rules: Rules,
+    }
 }
 
 /// The machine version whose rules are in force.
@@ -69,31 +81,6 @@ impl Default for Rules {
         Self(MACHINE_VERSION)
     }
 }
-
-/// In the order of their numbers ([`TableTag`](crate::table::TableTag)), in which rows are converted.
-macro_rules! each_table {
-    ($state:expr, |$table:ident| $body:expr) => {
-        each_table! { in $state, $table, $body,
-            counters_row sites skills queues numbers agents contacts offers reservations work
-            last_agents queue_intervals site_intervals plans agent_intervals calendars tenants
-            listed extras phones colleagues
-        }
-    };
-    (in $state:expr, $table:ident, $body:expr, $($name:ident)*) => {{
-        $({
-            let $table = &mut $state.$name;
-            $body;
-        })*
-    }};
-}
-
-mod common;
-mod counting;
-// Behind the macro, which it uses.
-mod log;
-mod rows;
-
-pub use rows::Rows;
 
 // --- reading ------------------------------------------------------------------------------------
 

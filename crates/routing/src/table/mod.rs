@@ -6,6 +6,7 @@
 //! they are derived, never stored, and rebuilt after an undo or a load.
 
 mod convert;
+mod list;
 mod row;
 #[cfg(test)]
 mod tests;
