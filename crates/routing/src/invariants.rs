@@ -2,7 +2,7 @@
 //!
 //! Used by property tests, by the simulation and by `tandem` when an operator asks; far too slow
 //! for every entry. `docs/invariants.md` has the sentences. Invariants over histories (R3, R4, R5,
-//! R9) are judged by the naive model (`tests/naive`) and by the checkers in `chaos`.
+//! R9) are judged by the naive model (`tests/scenarios/naive`) and by the checkers in `chaos`.
 
 use std::fmt;
 

@@ -6,7 +6,7 @@
 //! adds legs, bindings and nodes.
 //!
 //! Where to look: `matching` has the matching rules, `apply/` the commands, [`entity`] the rows and their
-//! states, [`invariants`] the invariants. `tests/naive` is a slow, simple model that must agree on every
+//! states, [`invariants`] the invariants. `tests/scenarios/naive` is a slow, simple model that must agree on every
 //! history.
 
 pub mod command;
@@ -44,7 +44,7 @@ pub use apply::{
 #[cfg(test)]
 extern crate self as tandem_routing;
 #[cfg(test)]
-#[path = "../tests/naive/mod.rs"]
+#[path = "../tests/scenarios/naive/mod.rs"]
 #[allow(dead_code, reason = "the scenarios use the rest")]
 mod naive;
 #[cfg(test)]

@@ -66,7 +66,7 @@ impl<'a> RtpPacket<'a> {
     /// Reads one packet. Extensions are skipped, padding is cut off.
     ///
     /// Never panics; every length comes from the packet and is checked (fuzzed in
-    /// `tests/parsers.rs`).
+    /// `tests/rtp/parsers.rs`).
     pub fn parse(bytes: &'a [u8]) -> Result<Self, RtpError> {
         let truncated = RtpError::Truncated { len: bytes.len() };
         let (fixed, mut rest) = bytes.split_first_chunk::<HEADER_LEN>().ok_or(truncated)?;

@@ -89,7 +89,6 @@ const EXCEPTIONS: &[&str] = &[
     "crates/callcontrol/src/rates.rs",
     "crates/callcontrol/src/registrar/watch.rs",
     "crates/proto/build.rs",
-    "crates/sip/examples/throughput.rs",
     "crates/sip/src/lib.rs",
     "crates/sip/src/transaction/layer.rs",
     "tests/sim/src/world/mod.rs",

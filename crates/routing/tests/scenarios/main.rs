@@ -7,10 +7,10 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 #![expect(clippy::disallowed_methods, reason = "scenarios are files; only this test reads them")]
 
+mod bounds;
 mod center;
 mod configure;
 mod histories;
-#[path = "../naive/mod.rs"]
 mod naive;
 mod script;
 

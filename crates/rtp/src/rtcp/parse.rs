@@ -63,7 +63,7 @@ impl<'a> Compound<'a> {
     /// Checks the whole compound packet as RFC 3550 appendix A.2 does, and returns its packets.
     ///
     /// Never panics; every length comes from the packet and is checked (fuzzed in
-    /// `tests/parsers.rs`).
+    /// `tests/rtp/parsers.rs`).
     pub fn parse(bytes: &'a [u8]) -> Result<Self, RtcpError> {
         let mut rest = bytes;
         let mut packets = 0;

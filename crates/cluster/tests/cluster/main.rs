@@ -1,0 +1,20 @@
+//! Tests of the replicated state machine: commands go in, and rows, replies and effects come out.
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
+
+mod agents_gone;
+mod bounds;
+mod callbacks;
+mod common;
+mod configuration;
+mod conversations;
+mod conversion;
+mod duty;
+mod feed;
+mod histories;
+mod legs;
+mod machine;
+mod node_states;
+mod prompts;
+mod refounding;
+mod samples;
+mod trunks;

@@ -1,0 +1,6 @@
+//! Tests of the phone with real sockets and in real time.
+
+mod audio;
+mod live;
+mod sipp;
+mod support;
