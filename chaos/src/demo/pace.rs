@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::options::Options;
-use crate::scene::{CallerPlan, Dice, LINES};
+use crate::scene::{CallerPlan, LINES};
 
 /// The time table.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,7 +41,7 @@ impl Pace {
         } else {
             (26_000..36_000, [28, 50, 62, 76, 94, 112])
         };
-        let mut dice = Dice(options.seed);
+        let mut dice = tandem_seed::Dice::new(options.seed);
         let count = options.callers as usize;
         // Six in ten come fast, so that a queue builds up; the rest comes slower than it drains.
         let fast = count * 6 / 10;

@@ -20,7 +20,6 @@
 //! # }
 //! ```
 
-pub(crate) mod dice;
 pub mod file;
 pub mod port;
 mod recorder;

@@ -32,11 +32,11 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use anyhow::{Result, bail, ensure};
+use tandem_seed::Dice;
 use tokio::{sync::watch, task::JoinSet, time::Instant};
 
 use super::{
     Action, Answer, Client, Kind, Outcome, Presence, Recorder, Refusal, Subject,
-    dice::Dice,
     port::{AGENT_NUMBERS, Home, Port, QUEUE_NUMBERS, SITE_NUMBERS},
 };
 use crate::cluster::Api;
@@ -309,9 +309,9 @@ struct Chooser {
 
 impl Chooser {
     fn new(plan: &Plan, client: u32) -> Self {
-        let mut dice = Dice::from_seed(plan.seed.wrapping_add(u64::from(client)));
+        let mut dice = Dice::new(plan.seed.wrapping_add(u64::from(client)));
         // Neighbouring seeds begin alike otherwise.
-        let node = usize::try_from(dice.next() % 1_024).unwrap_or(0);
+        let node = usize::try_from(dice.below(1_024)).unwrap_or(0);
         Self {
             plan: plan.clone(),
             client,

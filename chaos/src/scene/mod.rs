@@ -3,7 +3,6 @@
 
 mod board;
 mod crowd;
-mod dice;
 mod lines;
 mod watch;
 
@@ -13,7 +12,6 @@ pub use board::{Board, Note, Phase, Pulse, Snapshot};
 pub use watch::{Sample, SiteSample};
 
 pub(crate) use crowd::{CallerPlan, Crowd};
-pub(crate) use dice::Dice;
 pub(crate) use lines::{LINES, NUMBERS, agents, answer_as, facts, queues};
 pub(crate) use watch::Watch;
 

@@ -241,13 +241,10 @@ mod tests {
             ordinal: Ordinal([n, n * 61, n * 40_001][(n % 7 % 3) as usize]),
         };
         let (mut own, mut tree) = (Numbered::default(), Ordered::default());
-        let mut dice = 1_u64;
+        let mut dice = tandem_seed::Dice::new(tandem_seed::seed());
         for step in 0..20_000_u64 {
-            dice = dice
-                .wrapping_mul(6_364_136_223_846_793_005)
-                .wrapping_add(1_442_695_040_888_963_407);
-            let at = key((dice >> 33) % 300);
-            match dice >> 60 {
+            let at = key(dice.below(300));
+            match dice.below(16) {
                 0..8 => assert_eq!(own.insert(at, step), tree.insert(at, step)),
                 8..15 => assert_eq!(own.remove(&at), tree.remove(&at)),
                 _ => {

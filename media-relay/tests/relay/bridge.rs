@@ -144,8 +144,11 @@ async fn linked_bridge_is_whole() {
 async fn loss_does_not_starve_the_link() {
     let mut proxy = None;
     let mut pair = Pair::bridged(|b| {
-        let faults =
-            Faults { loss_permille: 10, delay: Duration::from_millis(20), seed: 20_261_122 };
+        let faults = Faults {
+            loss_permille: 10,
+            delay: Duration::from_millis(20),
+            seed: tandem_seed::seed(),
+        };
         let started = proxy.insert(LossyProxy::start(b.link_address(), faults));
         Some(started.address)
     })

@@ -237,13 +237,6 @@ mod tests {
         }
     }
 
-    fn prng() -> Prng {
-        let given = std::env::var("TANDEM_SEED").ok().map(|text| text.parse().expect("a number"));
-        let seed = given.unwrap_or(30);
-        println!("seed {seed}: run again with TANDEM_SEED={seed}");
-        Prng::from_number(seed)
-    }
-
     fn ms(ms: u32) -> Duration {
         Duration::from_millis(ms.into())
     }
@@ -260,7 +253,7 @@ mod tests {
     // length plus one renewal.
     #[test]
     fn a_pause_is_no_sleep() {
-        let mut prng = prng();
+        let mut prng = Prng::from_number(tandem_seed::seed());
         for length in [200, 1_000].map(ms) {
             let mut node = Node::new(length);
             node.acts_within(node.one_renewal());
@@ -276,7 +269,7 @@ mod tests {
     // readings.
     #[test]
     fn a_sleep_ends_the_lease() {
-        let mut prng = prng();
+        let mut prng = Prng::from_number(tandem_seed::seed());
         let mut node = Node::new(ms(1_000));
         for round in 1..=1_000 {
             if round % 2 == 0 {

@@ -8,10 +8,11 @@ use openraft::storage::{IOFlushed, RaftLogStorage, RaftSnapshotBuilder, RaftStat
 use tandem_raft_store::faults::Faults;
 use tandem_raft_store::limits::{GROUP_BYTES, LOG_CACHE_ENTRIES, QUEUE_BYTES, READ_HOLD_MS};
 use tandem_raft_store::{Entry, NoObserver, Options, Pace, Start, Store};
+use tandem_seed::Dice;
 
 use crate::kit::child::{Assignment, say, start};
 use crate::kit::{
-    Closing, Command, Rng, Table, TestStore, append, apply, apply_log, commands, create, identity,
+    Closing, Command, Table, TestStore, append, apply, apply_log, commands, create, identity,
     resume,
 };
 
@@ -30,16 +31,16 @@ fn bytes_below(dir: &Path) -> u64 {
         .sum()
 }
 
-fn incompressible(rng: &mut Rng, index: u64, length: usize) -> Entry {
-    commands(1, index, &[Command::put(format!("key-{}", index % 50), rng.bytes(length))])
+fn incompressible(dice: &mut Dice, index: u64, length: usize) -> Entry {
+    commands(1, index, &[Command::put(format!("key-{}", index % 50), dice.bytes(length))])
 }
 
 /// Appends, applies and purges `count` entries of `length` bytes, keeping about `keep` of them.
 async fn churn(store: &mut TestStore, from: u64, count: u64, length: usize, keep: u64) {
-    let mut rng = Rng::new(from + 1);
+    let mut dice = Dice::new(from + 1);
     for first in (from..from + count).step_by(50) {
         let entries: Vec<Entry> =
-            (first..first + 50).map(|index| incompressible(&mut rng, index, length)).collect();
+            (first..first + 50).map(|index| incompressible(&mut dice, index, length)).collect();
         let last = entries[49].log_id;
         append(&mut store.log, entries.clone()).await.expect("a healthy disk");
         apply(&mut store.machine, entries).await.expect("a healthy disk");

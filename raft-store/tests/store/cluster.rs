@@ -12,11 +12,12 @@ use tandem_raft_store::faults::Faults;
 use tandem_raft_store::{
     DirectoryState, Expected, NoObserver, NodeId, NodeRecord, Start, StoreHandle, survey,
 };
+use tandem_seed::Dice;
 use tempfile::TempDir;
 
 use crate::kit::net::{Factory, Member, Net, TestRaft};
 use crate::kit::stores::open;
-use crate::kit::{CLUSTER, Closing, Command, Rng, Table, identity, wait_until};
+use crate::kit::{CLUSTER, Closing, Command, Table, identity, wait_until};
 
 struct Node {
     raft: TestRaft,
@@ -291,7 +292,7 @@ async fn a_lagging_follower_gets_a_snapshot() {
     for number in 0..60 {
         // Text that does not pack, so that the snapshot has some length.
         let filler: String =
-            Rng::new(number).bytes(800).iter().map(|byte| char::from(b'!' + byte % 90)).collect();
+            Dice::new(number).bytes(800).iter().map(|byte| char::from(b'!' + byte % 90)).collect();
         cluster.write(&format!("large-{number}"), &filler).await;
     }
     let others: Vec<NodeId> = (1..=3).filter(|node| *node != lagging).collect();

@@ -11,12 +11,13 @@ use tandem_raft_store::faults::{CrashPoint, Faults};
 use tandem_raft_store::{
     DirectoryState, Entry, Expected, NoObserver, OpenError, Start, log_id, survey,
 };
+use tandem_seed::{Dice, seed};
 
 use crate::kit::child::{Assignment, Running, say, start};
 use crate::kit::stores::open;
 use crate::kit::{
-    CLUSTER, Command, Promises, Rng, TestStore, Worker, append, apply_log, commands, copy_dir,
-    create, entry_at, identity, in_lanes, memory_dir, resume, table_digest, try_resume,
+    CLUSTER, Command, Promises, TestStore, Worker, append, apply_log, commands, copy_dir, create,
+    entry_at, identity, in_lanes, memory_dir, resume, table_digest, try_resume,
 };
 
 /// Rounds that end with a SIGKILL at a random moment.
@@ -61,11 +62,11 @@ fn open_assigned(assignment: &Assignment) -> TestStore {
 /// Works until killed, and says what is done.
 async fn work(assignment: &Assignment) {
     let mut store = open_assigned(assignment);
-    let mut rng = Rng::new(assignment.seed);
+    let mut dice = Dice::new(assignment.seed);
     let mut worker = Worker::begin(&mut store, say).await;
     say("up");
     loop {
-        worker.step(&mut store, &mut rng).await;
+        worker.step(&mut store, &mut dice).await;
     }
 }
 
@@ -131,11 +132,6 @@ async fn install_from_source(assignment: &Assignment) {
 
 // ---- the parent's side --------------------------------------------------------------------------
 
-fn seed() -> u64 {
-    let given = std::env::var("TANDEM_SEED").ok().map(|text| text.parse().expect("a number"));
-    given.unwrap_or(0x7a4d_0001)
-}
-
 fn hear_all(child: &mut Running, promises: &mut Promises) {
     while let Some(line) = child.line() {
         promises.hear(&line);
@@ -152,18 +148,17 @@ async fn check(promises: &mut Promises, dir: &Path, name: &str) {
 #[tokio::test]
 async fn killed_at_random_moments() {
     let seed = seed();
-    println!("seed {seed}: run again with TANDEM_SEED={seed}");
     let dir = tempfile::tempdir().expect("a directory");
-    let mut rng = Rng::new(seed);
+    let mut dice = Dice::new(seed);
     let mut promises = Promises::default();
     for round in 0..KILLED_ROUNDS {
         let name = format!("seed {seed} round {round}");
-        let mut child = start(&Assignment::new("work", dir.path(), rng.next()));
-        if rng.below(8) == 0 && round > 0 {
+        let mut child = start(&Assignment::new("work", dir.path(), dice.next_u64()));
+        if dice.below(8) == 0 && round > 0 {
             // Somewhere in opening.
-            tokio::time::sleep(Duration::from_micros(rng.below(60_000))).await;
+            tokio::time::sleep(Duration::from_micros(dice.below(60_000))).await;
         } else {
-            for _ in 0..rng.range(2..160) {
+            for _ in 0..dice.range(2..160) {
                 let Some(line) = child.line() else {
                     let (status, stderr) = child.wait();
                     panic!("{name}: the child ended by itself: {status}\n{stderr}");
@@ -183,17 +178,16 @@ async fn killed_at_random_moments() {
 // again when the next life dies on what the last one left.
 #[test]
 fn killed_at_every_step() {
-    let seed = seed() ^ 0x57e9;
-    println!("seed {seed}: {} deaths", STEPS * HISTORIES);
+    let seed = seed();
     in_lanes(HISTORIES, async |history| {
         let root = memory_dir();
         let (dir, copy) = (root.path().join("node"), root.path().join("copy"));
         create(&dir).handle.close().await.expect("an orderly stop");
-        let mut rng = Rng::new(seed + history);
+        let mut dice = Dice::new(seed.wrapping_add(history));
         let mut promises = Promises::default();
         for nth in 1..=STEPS {
             let name = format!("seed {seed} history {history} step {nth}");
-            let assignment = Assignment::new("work", &dir, rng.next()).crashing_at_step(nth);
+            let assignment = Assignment::new("work", &dir, dice.next_u64()).crashing_at_step(nth);
             let mut child = start(&assignment);
             hear_all(&mut child, &mut promises);
             assert_aborted(child, &name);
@@ -209,10 +203,9 @@ fn killed_at_every_step() {
 // Goal: the same for a death exactly between two steps that recovery must tell apart.
 #[tokio::test]
 async fn aborted_at_planted_points() {
-    let seed = seed() ^ 0xab;
-    println!("seed {seed}");
+    let seed = seed();
     let dir = tempfile::tempdir().expect("a directory");
-    let mut rng = Rng::new(seed);
+    let mut dice = Dice::new(seed);
     let mut promises = Promises::default();
     let points = [
         CrashPoint::GroupBeforeWrite,
@@ -224,7 +217,7 @@ async fn aborted_at_planted_points() {
         CrashPoint::SnapshotBeforeRename,
     ];
     // The first child makes the directory; a creation that dies has its own test.
-    let mut child = start(&Assignment::new("work", dir.path(), rng.next()));
+    let mut child = start(&Assignment::new("work", dir.path(), dice.next_u64()));
     for _ in 0..20 {
         promises.hear(&child.line().expect("a working child"));
     }
@@ -235,7 +228,7 @@ async fn aborted_at_planted_points() {
         for nth in [1, 2, 7] {
             let name = format!("seed {seed} {point:?} {nth}");
             let assignment =
-                Assignment::new("work", dir.path(), rng.next()).crashing_at(point, nth);
+                Assignment::new("work", dir.path(), dice.next_u64()).crashing_at(point, nth);
             let mut child = start(&assignment);
             hear_all(&mut child, &mut promises);
             assert_aborted(child, &name);

@@ -17,11 +17,12 @@ use openraft::storage::RaftLogStorage;
 use parking_lot::Mutex;
 use tandem_raft_store::faults::{Faults, Planted};
 use tandem_raft_store::{Expected, FatalCause, NoObserver, OpenError, Start, StoppedStore};
+use tandem_seed::{Dice, seed};
 
 use self::judge::{Baseline, ENTRIES, Outcome, baseline, baseline_without_compaction, judge};
 use crate::kit::stores::{open_with, options};
 use crate::kit::{
-    CLUSTER, Rng, Table, copy_dir, in_lanes, memory_dir, resume, try_resume, vote, wait_until,
+    CLUSTER, Table, copy_dir, in_lanes, memory_dir, resume, try_resume, vote, wait_until,
 };
 use crate::opening::contents;
 
@@ -29,11 +30,6 @@ use crate::opening::contents;
 const OLDER_MARK_BYTES: usize = 8192;
 /// Threads that open damaged copies at the same time.
 const LANES: u64 = 4;
-
-fn seed() -> u64 {
-    let given = std::env::var("TANDEM_SEED").ok().map(|text| text.parse().expect("a number"));
-    given.unwrap_or(0xf11b)
-}
 
 /// The kind of a file by its name.
 fn kind(name: &str) -> &'static str {
@@ -74,16 +70,16 @@ enum Harm {
 
 impl Harm {
     /// A single bit half of the time, which is what disks and memory do.
-    fn change(rng: &mut Rng, length: usize) -> Self {
-        let bits = match rng.below(2) {
-            0 => 1 << rng.below(8),
-            _ => 1 + rng.below(255) as u8,
+    fn change(dice: &mut Dice, length: usize) -> Self {
+        let bits = match dice.below(2) {
+            0 => 1 << dice.below(8),
+            _ => 1 + dice.below(255) as u8,
         };
-        Self::Changed { at: rng.below(length as u64) as usize, bits }
+        Self::Changed { at: dice.below(length as u64) as usize, bits }
     }
 
-    fn cut(rng: &mut Rng, length: usize) -> Self {
-        Self::Cut { to: rng.below(length as u64) as usize }
+    fn cut(dice: &mut Dice, length: usize) -> Self {
+        Self::Cut { to: dice.below(length as u64) as usize }
     }
 
     fn name(self) -> &'static str {
@@ -145,16 +141,15 @@ async fn try_damaged(
 #[tokio::test]
 async fn changed_bytes_and_cut_files_are_found_or_harmless() {
     let seed = seed();
-    println!("seed {seed}: run again with TANDEM_SEED={seed}");
     let root = memory_dir();
     let baseline = baseline(&root.path().join("whole")).await;
     let files = contents(&baseline.dir);
-    let mut rng = Rng::new(seed);
+    let mut dice = Dice::new(seed);
     let mut harms = Vec::new();
     for (name, bytes) in files.iter().filter(|(_, bytes)| !bytes.is_empty()) {
         let (changes, cuts) = tries(kind(name));
-        harms.extend((0..changes).map(|_| (name, bytes, Harm::change(&mut rng, bytes.len()))));
-        harms.extend((0..cuts).map(|_| (name, bytes, Harm::cut(&mut rng, bytes.len()))));
+        harms.extend((0..changes).map(|_| (name, bytes, Harm::change(&mut dice, bytes.len()))));
+        harms.extend((0..cuts).map(|_| (name, bytes, Harm::cut(&mut dice, bytes.len()))));
     }
     let tally = Mutex::new(Tally::new());
     in_lanes(LANES, async |lane| {

@@ -3,10 +3,9 @@
 
 use openraft::storage::{RaftLogReader, RaftLogStorage};
 use tandem_raft_store::{Entry, LogId, log_id};
+use tandem_seed::{Dice, seed};
 
-use crate::kit::{
-    Command, Rng, TestStore, append, apply, blank, commands, create, read_log, resume,
-};
+use crate::kit::{Command, TestStore, append, apply, blank, commands, create, read_log, resume};
 
 /// What the log should be.
 #[derive(Default)]
@@ -36,17 +35,12 @@ impl Model {
     }
 }
 
-fn seed() -> u64 {
-    let given = std::env::var("TANDEM_SEED").ok().map(|text| text.parse().expect("a number"));
-    given.unwrap_or(0x10d)
-}
-
-fn some_entry(rng: &mut Rng, term: u64, index: u64) -> Entry {
-    if rng.below(10) == 0 {
+fn some_entry(dice: &mut Dice, term: u64, index: u64) -> Entry {
+    if dice.below(10) == 0 {
         return blank(term, index);
     }
     // Large enough that memory holds a part of the log only.
-    let length = rng.range(100..60_000) as usize;
+    let length = dice.range(100..60_000) as usize;
     commands(term, index, &[Command::put(format!("key-{}", index % 9), vec![index as u8; length])])
 }
 
@@ -54,9 +48,8 @@ fn some_entry(rng: &mut Rng, term: u64, index: u64) -> Entry {
 #[tokio::test]
 async fn the_log_is_what_the_model_is() {
     let seed = seed();
-    println!("seed {seed}: run again with TANDEM_SEED={seed}");
     let dir = tempfile::tempdir().expect("a directory");
-    let mut rng = Rng::new(seed);
+    let mut dice = Dice::new(seed);
     let mut store = create(dir.path());
     let mut model = Model::default();
     let mut term = 1;
@@ -65,18 +58,18 @@ async fn the_log_is_what_the_model_is() {
     let (mut from_memory, mut from_disk) = (0, 0);
     for step in 0..900 {
         let what = format!("seed {seed} step {step}");
-        match rng.below(100) {
+        match dice.below(100) {
             0..45 => {
                 let first = model.end();
-                let count = rng.range(1..8);
+                let count = dice.range(1..8);
                 let entries: Vec<Entry> =
-                    (first..first + count).map(|i| some_entry(&mut rng, term, i)).collect();
+                    (first..first + count).map(|i| some_entry(&mut dice, term, i)).collect();
                 append(&mut store.log, entries.clone()).await.expect("a healthy disk");
                 model.entries.extend(entries);
             }
-            45..57 => truncate(&mut store, &mut model, &mut rng, applied).await,
+            45..57 => truncate(&mut store, &mut model, &mut dice, applied).await,
             57..61 => {
-                applied = purge(&mut store, &mut model, &mut rng, applied).await;
+                applied = purge(&mut store, &mut model, &mut dice, applied).await;
             }
             61..64 => {
                 let counters = store.handle.counters();
@@ -87,21 +80,26 @@ async fn the_log_is_what_the_model_is() {
             }
             _ => {}
         }
-        term += u64::from(rng.below(20) == 0);
-        check(&mut store, &model, &mut rng, &what).await;
+        term += u64::from(dice.below(20) == 0);
+        check(&mut store, &model, &mut dice, &what).await;
     }
     println!("entries read: {from_memory} from memory, {from_disk} from disk");
     assert!(from_memory > 500 && from_disk > 500, "one of the two ways was not used");
 }
 
-async fn truncate(store: &mut TestStore, model: &mut Model, rng: &mut Rng, applied: Option<LogId>) {
+async fn truncate(
+    store: &mut TestStore,
+    model: &mut Model,
+    dice: &mut Dice,
+    applied: Option<LogId>,
+) {
     let lowest = model.first().max(applied.map_or(0, |applied| applied.index + 1));
     if model.end() <= lowest {
         return;
     }
     // Mostly the last few, as after a change of the leader; sometimes everything that may go.
-    let few = if rng.below(10) == 0 { u64::MAX } else { 10 };
-    let keep_below = rng.range(lowest.max(model.end().saturating_sub(few))..model.end());
+    let few = if dice.below(10) == 0 { u64::MAX } else { 10 };
+    let keep_below = dice.range(lowest.max(model.end().saturating_sub(few))..model.end());
     let after = match keep_below.checked_sub(1) {
         Some(index) if index >= model.first() => {
             Some(model.entries[(index - model.first()) as usize].log_id)
@@ -115,13 +113,13 @@ async fn truncate(store: &mut TestStore, model: &mut Model, rng: &mut Rng, appli
 async fn purge(
     store: &mut TestStore,
     model: &mut Model,
-    rng: &mut Rng,
+    dice: &mut Dice,
     applied: Option<LogId>,
 ) -> Option<LogId> {
     if model.entries.len() < 20 {
         return applied;
     }
-    let at = rng.below(model.entries.len() as u64 / 2) as usize;
+    let at = dice.below(model.entries.len() as u64 / 2) as usize;
     let upto = model.entries[at].log_id;
     let from = applied.map_or(0, |applied| applied.index + 1);
     let unapplied = model.range(from, upto.index + 1);
@@ -132,12 +130,12 @@ async fn purge(
     Some(upto)
 }
 
-async fn check(store: &mut TestStore, model: &Model, rng: &mut Rng, what: &str) {
+async fn check(store: &mut TestStore, model: &Model, dice: &mut Dice, what: &str) {
     let state = store.log.get_log_state().await.expect("readable");
     assert_eq!(state.last_purged_log_id, model.purged, "{what}");
     assert_eq!(state.last_log_id, model.last(), "{what}");
-    let from = rng.range(model.first().saturating_sub(5)..model.end() + 3);
-    let to = from + rng.below(40);
+    let from = dice.range(model.first().saturating_sub(5)..model.end() + 3);
+    let to = from + dice.below(40);
     assert!(
         read_log(&mut store.log, from..to).await == model.range(from, to),
         "{what}: {from}..{to}"

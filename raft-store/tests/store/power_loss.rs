@@ -12,11 +12,12 @@ use parking_lot::Mutex;
 use tandem_raft_store::faults::{Faults, Planted, Unsynced};
 use tandem_raft_store::format::mark::{MarkValue, SLOT_BYTES, decode_mark};
 use tandem_raft_store::{DamagedPart, Entry, NoObserver, OpenError, Start};
+use tandem_seed::{Dice, seed};
 
 use crate::kit::stores::{open, try_resume_with};
 use crate::kit::{
-    Promises, Rng, TestStore, Worker, append, append_from, apply_log, blank, copy_dir, create,
-    identity, memory_dir, read_log, resume, table_digest, try_resume, vote, wait_until,
+    Promises, TestStore, Worker, append, append_from, apply_log, blank, copy_dir, create, identity,
+    memory_dir, read_log, resume, table_digest, try_resume, vote, wait_until,
 };
 
 /// Lives that end with a power loss at a random step.
@@ -215,11 +216,6 @@ async fn a_snapshot_is_never_newer_than_the_rows() {
     assert_eq!(again.handle.digest(), (Some(entries[99].log_id), table_digest(&entries)));
 }
 
-fn seed() -> u64 {
-    let given = std::env::var("TANDEM_SEED").ok().map(|text| text.parse().expect("a number"));
-    given.unwrap_or(0x9014)
-}
-
 fn faults_with(mistake: Option<Planted>) -> Faults {
     let faults = Faults::new();
     if let Some(mistake) = mistake {
@@ -228,11 +224,11 @@ fn faults_with(mistake: Option<Planted>) -> Faults {
     faults
 }
 
-fn any_loss(rng: &mut Rng) -> Unsynced {
-    match rng.below(4) {
+fn any_loss(dice: &mut Dice) -> Unsynced {
+    match dice.below(4) {
         0 => Unsynced::Lost,
         1 => Unsynced::Zeroed,
-        2 => Unsynced::Torn { bytes: rng.below(4_000) },
+        2 => Unsynced::Torn { bytes: dice.below(4_000) },
         _ => Unsynced::Torn { bytes: u64::MAX },
     }
 }
@@ -243,15 +239,15 @@ async fn one_life(
     dir: &Path,
     image: &Path,
     before: Promises,
-    rng: &mut Rng,
+    dice: &mut Dice,
     mistake: Option<Planted>,
 ) -> Result<Promises, String> {
     let faults = faults_with(mistake);
     let mut store = try_resume_with(dir, faults.clone()).map_err(|refused| refused.to_string())?;
     let promises = Arc::new(Mutex::new(before));
     let left = Arc::new(Mutex::new(None));
-    faults.at_step(rng.range(1..STEPS), {
-        let (promises, left, unsynced) = (Arc::clone(&promises), Arc::clone(&left), any_loss(rng));
+    faults.at_step(dice.range(1..STEPS), {
+        let (promises, left, unsynced) = (Arc::clone(&promises), Arc::clone(&left), any_loss(dice));
         let (faults, dir, image) = (faults.clone(), dir.to_path_buf(), image.to_path_buf());
         move || {
             // Nobody promises anything while the power goes.
@@ -262,7 +258,7 @@ async fn one_life(
     });
     let mut worker = Worker::begin(&mut store, |line: String| promises.lock().hear(&line)).await;
     while left.lock().is_none() {
-        worker.step(&mut store, rng).await;
+        worker.step(&mut store, dice).await;
     }
     let mut promised = left.lock().take().expect("the power went");
     promised.check(image, faults_with(mistake)).await?;
@@ -274,11 +270,11 @@ async fn lives(seed: u64, lives: u64, mistake: Option<Planted>) -> Result<Promis
     let root = memory_dir();
     let place = |life: u64| root.path().join(format!("life-{life}"));
     create(&place(0)).handle.close().await.expect("an orderly stop");
-    let mut rng = Rng::new(seed);
+    let mut dice = Dice::new(seed);
     let mut promises = Promises::default();
     for life in 0..lives {
         let (dir, image) = (place(life), place(life + 1));
-        let lived = one_life(&dir, &image, promises, &mut rng, mistake).await;
+        let lived = one_life(&dir, &image, promises, &mut dice, mistake).await;
         promises = lived.map_err(|wrong| format!("life {life}: {wrong}"))?;
         std::fs::remove_dir_all(&dir).expect("removable");
     }
@@ -290,7 +286,6 @@ async fn lives(seed: u64, lives: u64, mistake: Option<Planted>) -> Result<Promis
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn power_lost_at_random_steps() {
     let seed = seed();
-    println!("seed {seed}: run again with TANDEM_SEED={seed}");
     let promises = lives(seed, LOSSES, None).await;
     let promises = promises.unwrap_or_else(|wrong| panic!("seed {seed}, {wrong}"));
     assert!(promises.entries() > 300, "the store did too little to prove anything");
@@ -300,8 +295,8 @@ async fn power_lost_at_random_steps() {
 // a torn write for damage.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn planted_mistakes_are_found() {
-    let seed = seed();
-    println!("seed {seed}: run again with TANDEM_SEED={seed}");
+    // The seed is fixed, because another one may need more lives to meet a mistake.
+    let seed = 0x9014;
     for mistake in [
         Planted::AppendNotSynced,
         Planted::VoteNotSynced,

@@ -13,11 +13,12 @@ use tandem_raft_store::{
     ClusterId, Entry, FatalCause, Identity, OpenError, Pace, Row, SnapshotError, SnapshotFile,
     SnapshotState, Start, log_id,
 };
+use tandem_seed::{Dice, seed};
 
 use crate::kit::stores::open;
 use crate::kit::{
-    Command, Notes, Rng, TestStore, append, append_from, apply, apply_log, commands, create,
-    identity, read_log, resume, table_digest, try_resume,
+    Command, Notes, TestStore, append, append_from, apply, apply_log, commands, create, identity,
+    read_log, resume, table_digest, try_resume,
 };
 
 async fn build(store: &mut TestStore) -> SnapshotFile {
@@ -203,10 +204,10 @@ async fn changed_bits_in_transit_are_found() {
     let before = receiver.handle.digest();
     let whole = snapshot.read_chunk(0, usize::MAX).expect("readable");
     assert_eq!(whole.len() as u64, snapshot.len(), "one chunk holds it all");
-    let mut rng = Rng::new(0x5eed);
+    let mut dice = Dice::new(seed());
     let mut reasons: BTreeMap<String, u32> = BTreeMap::new();
     for _ in 0..150 {
-        let bit = rng.below(snapshot.len() * 8) as usize;
+        let bit = dice.below(snapshot.len() * 8) as usize;
         let mut damaged = whole.to_vec();
         damaged[bit / 8] ^= 1 << (bit % 8);
         let mut transfer =
@@ -298,7 +299,7 @@ async fn sizes_at_the_edge_pass() {
         ("one frame", vec![(vec![1; 8], vec![7; FRAME_BYTES - head - 8])]),
         ("one byte less", vec![(vec![1; 8], vec![7; FRAME_BYTES - head - 9])]),
         ("empty value", vec![(vec![1], vec![])]),
-        ("largest", vec![(vec![2; ROW_KEY_BYTES], Rng::new(1).bytes(ROW_VALUE_BYTES - 9_000))]),
+        ("largest", vec![(vec![2; ROW_KEY_BYTES], Dice::new(1).bytes(ROW_VALUE_BYTES - 9_000))]),
     ];
     for (name, rows) in cases {
         let puts: Vec<Command> =

@@ -5,9 +5,6 @@ use tandem_sim::plan::{Plan, Report, conversations, flows, run, shrink};
 
 /// Seeds that every test run plays.
 const SEEDS: u64 = 200;
-/// The commit decides the first seed where the build tells it: other seeds each time, the same ones for
-/// the same commit.
-const COMMIT: Option<&str> = option_env!("TANDEM_SIM_COMMIT");
 /// Plans that broke something once, or reach a corner that seeds reach seldom.
 const KEPT: &[(&str, &str)] = &[
     ("answered-while-cancelled", include_str!("../plans/answered-while-cancelled.json")),
@@ -22,9 +19,9 @@ const KEPT: &[(&str, &str)] = &[
     ),
 ];
 
+/// A seed of the plain plans. Higher seeds add conversations and flows, so all runs must stay below those.
 fn first_seed() -> u64 {
-    let digits = COMMIT.and_then(|commit| commit.get(..8));
-    digits.and_then(|digits| u64::from_str_radix(digits, 16).ok()).unwrap_or(0)
+    tandem_seed::seed() % (conversations::FIRST_SEED - SEEDS)
 }
 
 // Goal: nothing breaks in any of many runs, with all faults; the failing one says how to see it again.
@@ -72,11 +69,12 @@ fn play(first: u64, count: u64) -> Report {
 #[test]
 fn the_same_seed_is_the_same_run() {
     let mut digests = std::collections::BTreeSet::new();
-    for seed in 0..20 {
+    let first = first_seed();
+    for seed in first..first + 20 {
         let plan = Plan::from_seed(seed);
-        let (first, again) = (run(&plan), run(&Plan::from_json(&plan.to_json()).unwrap()));
-        assert_eq!(first, again, "seed {seed}");
-        digests.insert(first.digest);
+        let (once, again) = (run(&plan), run(&Plan::from_json(&plan.to_json()).unwrap()));
+        assert_eq!(once, again, "seed {seed}");
+        digests.insert(once.digest);
     }
     assert_eq!(digests.len(), 20);
 }

@@ -50,6 +50,7 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
         &[],
     ),
     ("tandem-phone", &[], &[]),
+    ("tandem-seed", &[], &[]),
     (
         "tandem-bench",
         &["tandem-routing"],
@@ -65,7 +66,11 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
         ],
     ),
     ("tandem-lab", &[], &[]),
-    ("tandem-chaos", &["tandem-lab", "tandem-proto", "tandem-phone", "tandem-sim"], &[]),
+    (
+        "tandem-chaos",
+        &["tandem-lab", "tandem-proto", "tandem-phone", "tandem-seed", "tandem-sim"],
+        &[],
+    ),
     (
         "tandem-tests",
         &[],
@@ -115,10 +120,13 @@ fn faults(drawn: &Arrows) -> Vec<String> {
         for other in needs.iter().filter(|other| !may.contains(&other.as_str())) {
             faults.push(format!("{room} knows {other}"));
         }
-        // A room names itself to switch a feature on for its own tests.
+        // A room names itself to switch a feature on for its own tests. Any test may draw seeds.
         let allowed = |other: &&String| {
             let other = other.as_str();
-            other == room || may.contains(&other) || tests_may.contains(&other)
+            other == room
+                || other == "tandem-seed"
+                || may.contains(&other)
+                || tests_may.contains(&other)
         };
         for other in tests_need.iter().filter(|other| !allowed(other)) {
             faults.push(format!("the tests of {room} know {other}"));

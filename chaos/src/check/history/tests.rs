@@ -4,6 +4,7 @@
 use std::time::Instant;
 
 use tandem_phone::RunTime;
+use tandem_seed::{Dice, seeds};
 
 use super::{
     Judgement, Verdict, judge,
@@ -13,9 +14,10 @@ use super::{
     script::Script,
 };
 use crate::history::{
-    Action, Answer, History, Operation, Outcome, Presence, Refusal, Subject, Value, dice::Dice,
+    Action, Answer, History, Operation, Outcome, Presence, Refusal, Subject, Value,
 };
 
+/// The tests of step counts and of planted mistakes keep this seed, because their outcome depends on the history.
 const SEED: u64 = 0x7a_4d_5e_ed;
 
 // --- the judge that tries every order ---------------------------------------------------------------
@@ -142,9 +144,8 @@ fn agree<M: Model>(
     model: impl Fn(&[&Operation]) -> M,
 ) -> u64 {
     let mut right = 0;
-    for nth in 0..count {
-        let seed = SEED + nth;
-        let operations = random_operations(&mut Dice::from_seed(seed), draw);
+    for seed in seeds(count) {
+        let operations = random_operations(&mut Dice::new(seed), draw);
         let rows: Vec<&Operation> = operations.iter().collect();
         let model = model(&rows);
         let expected = brute_force(&model, &model.initial(), &rows);
@@ -152,7 +153,7 @@ fn agree<M: Model>(
         let joined = joined(&rows);
         for rows in [rows, joined.iter().collect()] {
             let (found, _) = search(&model, &rows, &Bounds::default());
-            assert_eq!(found, wanted, "seed {seed:#x}: {operations:#?}");
+            assert_eq!(found, wanted, "seed {seed}: {operations:#?}");
         }
         right += u64::from(expected);
     }
@@ -164,7 +165,6 @@ fn agree<M: Model>(
 #[test]
 fn the_judges_agree() {
     const COUNT: u64 = 10_000;
-    println!("seeds {SEED:#x} and the {COUNT} after it");
     let rights = [
         agree(COUNT, register_operation, Register::of),
         agree(COUNT, presence_operation, Attendance::of),
@@ -200,7 +200,7 @@ fn simulated(
         operation: Operation,
         effect_us: Option<u64>,
     }
-    let mut dice = Dice::from_seed(seed);
+    let mut dice = Dice::new(seed);
     let mut free = vec![0_u64; clients as usize];
     let mut plans: Vec<Plan> = Vec::new();
     let mut again: Vec<(usize, Subject, Action, String)> = Vec::new();
@@ -286,12 +286,11 @@ fn judged(history: &History) -> Judgement {
 // answers is lost and clients try again.
 #[test]
 fn nobody_is_accused_wrongly() {
-    for nth in 0..60 {
+    for seed in seeds(60) {
         for weather in [FAIR, STORM] {
-            let seed = SEED + nth;
             let history = simulated(seed, 5, 3, 200, weather);
             let judgement = judged(&history);
-            assert!(judgement.is_clean(), "seed {seed:#x} {weather:?}: {judgement}");
+            assert!(judgement.is_clean(), "seed {seed} {weather:?}: {judgement}");
         }
     }
 }
@@ -413,15 +412,15 @@ fn planted_mistakes_are_found() {
         for nth in 0..40 {
             let seed = SEED + nth;
             let mut history = simulated(seed, 5, 3, 300, STORM);
-            if plant(&mut history, &mut Dice::from_seed(seed)).is_none() {
+            if plant(&mut history, &mut Dice::new(seed)).is_none() {
                 continue;
             }
             planted += 1;
             let judgement = judged(&history);
-            assert!(!judgement.is_clean(), "{name}, seed {seed:#x}");
-            assert_eq!(judgement.undecided().count(), 0, "{name}, seed {seed:#x}");
+            assert!(!judgement.is_clean(), "{name}, seed {seed}");
+            assert_eq!(judgement.undecided().count(), 0, "{name}, seed {seed}");
             for explanation in judgement.violations() {
-                assert!(explanation.window_operations <= 12, "{name} {seed:#x}: {explanation}");
+                assert!(explanation.window_operations <= 12, "{name} {seed}: {explanation}");
             }
         }
         assert!(planted >= 20, "{name}: {planted}");

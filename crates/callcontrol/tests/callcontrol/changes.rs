@@ -473,6 +473,7 @@ fn a_thousand_changes() {
 // Goal: a bad network delays calls, and breaks none that stays within SIP's patience.
 #[test]
 fn a_bad_network() {
+    // The seeds are fixed, because a rare run of losses outlasts the times below.
     for seed in 0..40 {
         let mut world = talking_in(World::center(seed, Net::lossy()));
         world.run(5_000);

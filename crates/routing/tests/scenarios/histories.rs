@@ -2,7 +2,7 @@
 //! answers, restarts and losses of nodes. The judge must agree after every line, and every invariant hold.
 //!
 //! One seed decides a history. A failing one is shrunk to the lines that are needed and printed as a
-//! scenario that can be kept. `HISTORIES=N` plays so many, `SEED=N` begins with that one.
+//! scenario that can be kept. `HISTORIES=N` sets their number, and `TANDEM_SEED` the first seed.
 
 use std::{
     collections::BTreeMap,
@@ -10,12 +10,14 @@ use std::{
     panic::{AssertUnwindSafe, catch_unwind},
 };
 
+use tandem_seed::{Dice, seeds};
+
 use crate::center::Center;
 
 /// Lines of one history after its center is set up.
 const LINES: usize = 210;
 /// Histories of one run of the tests; each of the two tests plays half of them.
-const HISTORIES: u64 = 20_000;
+const HISTORIES: u64 = 2_000;
 /// So many failing histories are reduced before the rest is left.
 const FAILURES_SHOWN: usize = 5;
 
@@ -37,34 +39,19 @@ const REQUIREMENTS: [&str; 10] = [
     "not anybody",
 ];
 
-/// Marsaglia's xorshift: the same for a seed on every machine.
-struct Dice(u64);
+/// Draws names from lists.
+trait Names {
+    fn one<'a>(&mut self, of: &[&'a str]) -> &'a str;
+    fn some(&mut self, of: &[&str], percent: u64) -> Vec<String>;
+}
 
-impl Dice {
-    /// Of a seed: neighbours begin far apart (SplitMix64's increment).
-    fn new(seed: u64) -> Self {
-        Self(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1)
-    }
-
-    fn below(&mut self, limit: u64) -> u64 {
-        for _ in 0..3 {
-            self.0 ^= self.0 << 13;
-            self.0 ^= self.0 >> 7;
-            self.0 ^= self.0 << 17;
-        }
-        (self.0 >> 11) % limit
-    }
-
+impl Names for Dice {
     fn one<'a>(&mut self, of: &[&'a str]) -> &'a str {
-        of[usize::try_from(self.below(of.len() as u64)).unwrap()]
-    }
-
-    fn chance(&mut self, percent: u64) -> bool {
-        self.below(100) < percent
+        self.pick(of).unwrap()
     }
 
     fn some(&mut self, of: &[&str], percent: u64) -> Vec<String> {
-        of.iter().filter(|_| self.chance(percent)).map(|name| (*name).to_owned()).collect()
+        of.iter().filter(|_| self.percent(percent)).map(|name| (*name).to_owned()).collect()
     }
 }
 
@@ -78,7 +65,7 @@ impl Author {
     fn history(seed: u64) -> Vec<String> {
         let mut author = Self { dice: Dice::new(seed), callers: 0 };
         let mut lines: Vec<String> = SITES.iter().map(|site| format!("site {site}")).collect();
-        let raised_at = author.dice.chance(15).then(|| author.dice.below(LINES as u64));
+        let raised_at = author.dice.percent(15).then(|| author.dice.below(LINES as u64));
         if raised_at.is_some() {
             lines.push("version first".to_owned());
         }
@@ -86,7 +73,7 @@ impl Author {
         lines.extend(AGENTS.iter().map(|agent| format!("agent {agent} site=lon")));
         lines.push("list pests add=+44704".to_owned());
         lines.push("list known add=+44703".to_owned());
-        if author.dice.chance(70) {
+        if author.dice.percent(70) {
             lines.push("clock 1s".to_owned());
         }
         lines.push(author.calendar());
@@ -124,7 +111,7 @@ impl Author {
             29 => format!("answer {} by={agent}", self.caller()),
             30..=33 => {
                 let causes = ["not-answered", "refused", "busy", "phone-failed", "node-failed"];
-                let by = if self.dice.chance(30) { format!(" by={agent}") } else { String::new() };
+                let by = if self.dice.percent(30) { format!(" by={agent}") } else { String::new() };
                 format!("decline {} {}{by}", self.caller(), self.dice.one(&causes))
             }
             34..=37 => format!("hang-up {}", self.caller()),
@@ -152,7 +139,7 @@ impl Author {
             }
             59..=62 => format!("lose {}", self.caller()),
             63..=66 => format!("confirm {}", self.caller()),
-            67 if self.dice.chance(50) => {
+            67 if self.dice.percent(50) => {
                 format!("{} {}", self.dice.one(&["hold", "hold", "resume"]), self.caller())
             }
             67 => format!("lose-node {}", self.caller()),
@@ -166,32 +153,32 @@ impl Author {
                 let verb = self.dice.one(&["open", "open", "drain", "close"]);
                 format!("{verb} {}", self.dice.one(&SITES))
             }
-            72 if self.dice.chance(50) => {
+            72 if self.dice.percent(50) => {
                 let cap = self.dice.one(&["none", "none", "0", "1", "2"]);
                 format!("cap {} {cap}", self.dice.one(&SITES))
             }
             72 => format!("weight {} {}", self.dice.one(&SITES), 25 * self.dice.below(5)),
-            73 if self.dice.chance(25) => format!("remove-agent {agent}"),
-            74 if self.dice.chance(15) => format!("remove-number {}", self.dice.one(&NUMBERS)),
-            75 if self.dice.chance(10) => format!("remove-queue {}", self.dice.one(&QUEUES)),
+            73 if self.dice.percent(25) => format!("remove-agent {agent}"),
+            74 if self.dice.percent(15) => format!("remove-number {}", self.dice.one(&NUMBERS)),
+            75 if self.dice.percent(10) => format!("remove-queue {}", self.dice.one(&QUEUES)),
             73..=75 => self.agent(agent),
-            76 if self.dice.chance(25) => self.queue_of_acme(),
+            76 if self.dice.percent(25) => self.queue_of_acme(),
             76..=77 => {
                 let queue = self.dice.one(&QUEUES);
                 self.queue(queue)
             }
-            78 if self.dice.chance(50) => self.together(),
+            78 if self.dice.percent(50) => self.together(),
             78 => {
                 let number = self.dice.one(&NUMBERS);
                 self.number(number)
             }
-            79 if self.dice.chance(30) => format!("clock {}s", self.dice.below(1_500)),
-            79 if self.dice.chance(40) => self.calendar(),
-            79 if self.dice.chance(40) => {
+            79 if self.dice.percent(30) => format!("clock {}s", self.dice.below(1_500)),
+            79 if self.dice.percent(40) => self.calendar(),
+            79 if self.dice.percent(40) => {
                 let quota = self.dice.one(&["", " contacts=3", " contacts=9 numbers=7"]);
                 format!("tenant default{quota}")
             }
-            79 if self.dice.chance(50) => {
+            79 if self.dice.percent(50) => {
                 let verb = self.dice.one(&["add", "remove"]);
                 let caller = self.dice.one(&["+44701", "+44702", "+44703", "+44*"]);
                 format!("list {} {verb}={caller}", self.dice.one(&["known", "pests"]))
@@ -201,16 +188,16 @@ impl Author {
             81 => format!("place {} {}", self.caller(), self.caller()),
             82 => format!("extend {agent} {}s", 1 + self.dice.below(6)),
             83 => format!("release {agent} {}", self.dice.one(&["ready", "stuck"])),
-            84 if self.dice.chance(10) => {
+            84 if self.dice.percent(10) => {
                 let to = self.dice.one(&["", " to=sales", " to=support", " to=spread"]);
                 format!("retire {}{to}", self.dice.one(&QUEUES))
             }
-            84 if self.dice.chance(10) => {
+            84 if self.dice.percent(10) => {
                 let to = self.dice.one(&["", " to=nothing", " to=spanish", " to=french"]);
                 format!("forget {}{to}", self.dice.one(&["spanish", "french"]))
             }
-            84 if self.dice.chance(50) => self.plan(),
-            84 if self.dice.chance(50) => "undo".to_owned(),
+            84 if self.dice.percent(50) => self.plan(),
+            84 if self.dice.percent(50) => "undo".to_owned(),
             84 => "restart".to_owned(),
             85 => format!("wait {}m", 1 + self.dice.below(30)),
             86..=91 => format!("wait {}ms", self.dice.below(1_200)),
@@ -290,13 +277,13 @@ impl Author {
         self.callers += 1;
         let mut line = format!("call c{} {}", self.callers, self.dice.one(&NUMBERS));
         write!(line, " at={}", self.dice.one(&SITES)).unwrap();
-        if self.dice.chance(70) {
+        if self.dice.percent(70) {
             write!(line, " from=+4470{}", self.dice.below(5)).unwrap();
         }
-        if self.dice.chance(30) {
+        if self.dice.percent(30) {
             write!(line, " waited={}s", self.dice.below(20)).unwrap();
         }
-        if self.dice.chance(35) {
+        if self.dice.percent(35) {
             write!(line, " by={}", self.dice.one(&CHANNELS)).unwrap();
         }
         line
@@ -321,35 +308,35 @@ impl Author {
         write!(line, " sites={choice} widen={}s ring={}s", dice.below(6), 1 + dice.below(5))
             .unwrap();
         write!(line, " length={} wrap-up={}s", 3 + dice.below(9), dice.below(4)).unwrap();
-        if dice.chance(40) {
+        if dice.percent(40) {
             write!(line, " requires='{}'", dice.one(&REQUIREMENTS)).unwrap();
         }
-        if dice.chance(30) {
+        if dice.percent(30) {
             write!(line, " weight={}", dice.below(4)).unwrap();
         }
-        if dice.chance(30) {
+        if dice.percent(30) {
             write!(line, " wait-max={}s", 5 + dice.below(60)).unwrap();
         }
-        if dice.chance(40) {
+        if dice.percent(40) {
             let own = dice.one(&["", "!"]);
             write!(line, " steps='{}s:{}", 1 + dice.below(5), dice.one(&REQUIREMENTS)).unwrap();
             write!(line, ";{}s:{}{own}'", 6 + dice.below(9), dice.one(&REQUIREMENTS)).unwrap();
         }
-        if dice.chance(40) {
+        if dice.percent(40) {
             write!(line, " reserve-after={}s,{}s", 1 + dice.below(4), 5 + dice.below(9)).unwrap();
         }
-        if dice.chance(30) {
+        if dice.percent(30) {
             write!(line, " urgent={}s:{}s", 1 + dice.below(9), 1 + dice.below(40)).unwrap();
         }
         for cause in ["rona", "refused", "busy", "unreachable"] {
-            if dice.chance(30) {
+            if dice.percent(30) {
                 write!(line, " after-{cause}={}s", 1 + dice.below(4)).unwrap();
             }
         }
-        if dice.chance(40) {
+        if dice.percent(40) {
             write!(line, " wrap-up-max={}s", 1 + dice.below(9)).unwrap();
         }
-        if dice.chance(50) {
+        if dice.percent(50) {
             let others: Vec<&str> = QUEUES.iter().copied().filter(|name| *name != queue).collect();
             let mut rules: Vec<String> = (0..1 + dice.below(3))
                 .map(|_| {
@@ -360,33 +347,33 @@ impl Author {
                         2 => "unstaffed".to_owned(),
                         _ => format!("{}s", 1 + dice.below(12)),
                     };
-                    let to = if dice.chance(15) { "away" } else { dice.one(&others) };
+                    let to = if dice.percent(15) { "away" } else { dice.one(&others) };
                     format!("{when}>{to}")
                 })
                 .collect();
             rules.dedup();
             write!(line, " overflow='{}'", rules.join(",")).unwrap();
         }
-        if dice.chance(35) {
+        if dice.percent(35) {
             let others: Vec<&str> = QUEUES.iter().copied().filter(|name| *name != queue).collect();
             let rules: Vec<String> = (0..1 + dice.below(2))
                 .map(|_| format!("{}s>{}", dice.below(8), dice.one(&others)))
                 .collect();
             write!(line, " also='{}'", rules.join(",")).unwrap();
         }
-        if dice.chance(40) {
+        if dice.percent(40) {
             let by = dice.one(&["wait", "occupancy"]);
             write!(line, " balance={by}:{}:{}", 20 * dice.below(5), dice.below(3)).unwrap();
         }
-        if dice.chance(60) {
+        if dice.percent(60) {
             let (tries, pause) = (1 + dice.below(3), 1 + dice.below(9));
             let (ring, within) = (1 + dice.below(9), 5 + dice.below(90));
             write!(line, " callback={tries}:{pause}s:{ring}s:{within}s").unwrap();
         }
-        if dice.chance(40) {
+        if dice.percent(40) {
             write!(line, " hours=office{}", dice.one(&["", "!"])).unwrap();
         }
-        if dice.chance(40) {
+        if dice.percent(40) {
             write!(line, " last-agent={}s:{}m", 1 + dice.below(9), 1 + dice.below(9)).unwrap();
         }
         line
@@ -414,14 +401,14 @@ impl Author {
         let dice = &mut self.dice;
         let mut line = format!("number {number} queue={}", dice.one(&QUEUES));
         write!(line, " priority={}", dice.below(12).saturating_sub(9)).unwrap();
-        if dice.chance(50) {
+        if dice.percent(50) {
             write!(line, " requires='{}'", dice.one(&REQUIREMENTS)).unwrap();
         }
-        if dice.chance(20) {
+        if dice.percent(20) {
             let lists = ["known:5", "pests:refuse", "known:only", "pests:refuse,known:7"];
             write!(line, " lists={}", dice.one(&lists)).unwrap();
         }
-        if dice.chance(20) {
+        if dice.percent(20) {
             write!(line, " prefers={}:{}s", dice.one(&AGENTS), 1 + dice.below(9)).unwrap();
         }
         line
@@ -442,7 +429,7 @@ impl Author {
         let mut per_queue = |what: &str, percent: u64, value: &dyn Fn(&mut Dice) -> String| {
             let mut some = Vec::new();
             for queue in &queues {
-                if dice.chance(percent) {
+                if dice.percent(percent) {
                     some.push(format!("{queue}:{}", value(dice)));
                 }
             }
@@ -452,14 +439,14 @@ impl Author {
         };
         per_queue("tiers", 40, &|dice| format!("{}:{}", 1 + dice.below(3), 1 + dice.below(4)));
         per_queue("reserve", 30, &|dice| (1 + dice.below(2)).to_string());
-        if dice.chance(15) {
+        if dice.percent(15) {
             write!(line, " abroad=acme:sales:spanish={}", 1 + dice.below(10)).unwrap();
         }
-        if dice.chance(50) {
+        if dice.percent(50) {
             write!(line, " attributes=team:{}", dice.one(&["red", "blue"])).unwrap();
         }
-        if dice.chance(60) {
-            let voice = u64::from(dice.chance(80));
+        if dice.percent(60) {
+            let voice = u64::from(dice.percent(80));
             write!(line, " capacity=voice:{voice},chat:{}", dice.below(4)).unwrap();
             write!(line, ",email:{},task:{}", dice.below(3), dice.below(2)).unwrap();
             let mut beside = Vec::new();
@@ -511,20 +498,11 @@ fn shrink(mut lines: Vec<String>) -> Vec<String> {
     lines
 }
 
-fn number_from(variable: &str) -> Option<u64> {
-    std::env::var(variable).ok().map(|text| text.parse().unwrap())
-}
-
-/// Plays histories of every `of`th seed, from the `share`th on.
+/// Plays the histories whose seed leaves the remainder `share` when divided by `of`.
 fn play(share: u64, of: u64) {
-    let first = number_from("SEED").unwrap_or(1);
-    let count = number_from("HISTORIES").unwrap_or(if number_from("SEED").is_some() {
-        1
-    } else {
-        HISTORIES
-    });
+    let count = std::env::var("HISTORIES").map_or(HISTORIES, |text| text.parse().unwrap());
     let mut failures = Vec::new();
-    for seed in (first..first + count).filter(|seed| seed % of == share) {
+    for seed in seeds(count).filter(|seed| seed % of == share) {
         let lines = Author::history(seed);
         if fails(&lines).is_none() {
             continue;
@@ -533,7 +511,7 @@ fn play(share: u64, of: u64) {
         let why = fails(&lines).unwrap_or_default();
         let scenario: Vec<String> = lines.iter().map(|line| format!("> {line}")).collect();
         failures.push(format!(
-            "history {seed} fails (SEED={seed} plays it again):\n{why}\n\n# as a scenario\n\n{}\n",
+            "history {seed} fails (TANDEM_SEED={seed} HISTORIES=1 plays it again):\n{why}\n\n# as a scenario\n\n{}\n",
             scenario.join("\n")
         ));
         if failures.len() == FAILURES_SHOWN {

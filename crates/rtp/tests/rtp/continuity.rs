@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::support::{Dice, Record, description, ms, peer, peer_packet, session};
+use crate::support::{Record, description, ms, peer, peer_packet, session};
 use proptest::prelude::*;
 use tandem_rtp::{
     continuity::{ContinuityBroken, ContinuityJudge, TimeCheck},
@@ -18,6 +18,7 @@ use tandem_rtp::{
     stream::StreamOrigin,
     time::RtpTime,
 };
+use tandem_seed::Dice;
 
 const OWN: u64 = 1;
 /// The owner's rules (relay.proto, StreamOrigin): it begins a new stream when sending begins again
@@ -231,16 +232,16 @@ impl World {
         let mut arrivals = BTreeMap::new();
         let Heard::Peer(ordinal) = segment.source else { return arrivals };
         let Some(phone) = self.phones.get_mut(&ordinal) else { return arrivals };
-        let mut dice = Dice(segment.seed);
+        let mut dice = Dice::new(segment.seed);
         let mut at_ms = self.now_ms;
         let mut key: Option<(u32, u16)> = None;
         while at_ms < end_ms {
-            if segment.pauses && dice.hits(3) {
+            if segment.pauses && dice.percent(3) {
                 let pause_ms = dice.below(600);
                 at_ms += pause_ms;
                 phone.timestamp = phone.timestamp.wrapping_add(8 * pause_ms as u32);
             }
-            if segment.keys && key.is_none() && dice.hits(3) {
+            if segment.keys && key.is_none() && dice.percent(3) {
                 key = Some((phone.timestamp, 0));
             }
             let samples = 8 * segment.ptime_ms as u16;
@@ -268,11 +269,11 @@ impl World {
             };
             phone.sequence = phone.sequence.wrapping_add(1);
             phone.timestamp = phone.timestamp.wrapping_add(u32::from(samples));
-            copies += u64::from(dice.hits(segment.duplicate_percent));
+            copies += u64::from(dice.percent(segment.duplicate_percent));
             for _ in 0..copies {
-                if !dice.hits(segment.loss_percent) {
+                if !dice.percent(segment.loss_percent) {
                     let delay = dice.below(segment.delay_ms + 1);
-                    arrivals.insert((at_ms + delay, dice.next()), packet.clone());
+                    arrivals.insert((at_ms + delay, dice.next_u64()), packet.clone());
                 }
             }
             at_ms += segment.ptime_ms;

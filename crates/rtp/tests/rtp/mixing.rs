@@ -1,7 +1,7 @@
 //! Who hears whom, by tones: several peers, owners that disagree, and networks that lose and delay.
 
 use crate::support::{
-    Dice, Record, description, leg, ms, peer, peer_packet,
+    Record, description, leg, ms, peer, peer_packet,
     room::{LEVEL, Room},
     session,
 };
@@ -11,6 +11,7 @@ use tandem_rtp::{
     session::{Beep, DescriptionInvalid, DropReason, Peer, Sender, Source, Verdict},
     sounds::Tone,
 };
+use tandem_seed::{Dice, seed};
 
 // Goal: in a conversation of five, whatever their laws and packet lengths, each hears all others without a gap, and
 // never themselves.
@@ -36,30 +37,22 @@ fn everybody_hears_the_others() {
 // that name each other; every phone gets one continuous stream through all of it (invariant M1).
 #[test]
 fn only_mutual_names_pass() {
-    const SEED: u64 = 26;
-    let mut dice = Dice(SEED);
+    let mut dice = Dice::new(seed());
     let mut room = Room::new(&[(Pcmu, 20), (Pcma, 20), (Pcmu, 10), (Pcma, 20)]);
     let mut named = vec![Vec::new(); 4];
     for step in 0..300 {
         let who = dice.below(4) as usize;
         let first = dice.below(4) as usize;
         let others = (0..4).map(|it| (first + it) % 4).filter(|it| *it != who);
-        named[who] = others.filter(|_| dice.hits(65)).collect();
+        named[who] = others.filter(|_| dice.percent(65)).collect();
         room.name(who, &named[who]);
         let mutual = |one: usize| -> Vec<usize> {
             (0..4).filter(|it| named[one].contains(it) && named[*it].contains(&one)).collect()
         };
         // A leg that is told hears nobody else from that moment on. The others still play what was said before.
         let at_once = room.listen(70 + dice.below(20));
-        assert!(
-            at_once[who].iter().all(|it| named[who].contains(it)),
-            "seed {SEED}, step {step}: {at_once:?}"
-        );
-        assert_eq!(
-            room.listen(100),
-            (0..4).map(mutual).collect::<Vec<_>>(),
-            "seed {SEED}, step {step}"
-        );
+        assert!(at_once[who].iter().all(|it| named[who].contains(it)), "step {step}: {at_once:?}");
+        assert_eq!(room.listen(100), (0..4).map(mutual).collect::<Vec<_>>(), "step {step}");
     }
     assert!(room.parties.iter().all(|party| party.judge.sources().count() == 1));
 }

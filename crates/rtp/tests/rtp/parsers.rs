@@ -2,7 +2,7 @@
 //! panics, and a session that is fed with rubbish stays within its invariants.
 
 use crate::support::{
-    Dice, PHONE, Record, address, description, ms, peer, peer_packet, phone_packet, session,
+    PHONE, Record, address, description, ms, peer, peer_packet, phone_packet, session,
 };
 use tandem_rtp::{
     continuity::{ContinuityJudge, TimeCheck},
@@ -14,6 +14,7 @@ use tandem_rtp::{
     session::{Channel, Sender},
     time::RtpTime,
 };
+use tandem_seed::{Dice, seed};
 
 const ROUNDS: u64 = 60_000;
 
@@ -79,11 +80,11 @@ fn mutate(dice: &mut Dice, mut bytes: Vec<u8>) -> Vec<u8> {
             3 if !bytes.is_empty() => {
                 bytes.remove(at);
             }
-            4 => bytes.insert(at, dice.next() as u8),
+            4 => bytes.insert(at, dice.next_u64() as u8),
             _ => {
                 let room = 2_048usize.saturating_sub(bytes.len());
                 let len = (dice.below(64) as usize).min(room);
-                let value = dice.next() as u8;
+                let value = dice.next_u64() as u8;
                 bytes.extend(std::iter::repeat_n(value, len));
             }
         }
@@ -127,9 +128,9 @@ fn parsers_survive_mutations() {
         assert!(parse_everything(bytes) > 0, "the corpus itself is valid");
     }
     let mut read = 0;
-    for seed in 0..ROUNDS {
-        let mut dice = Dice(seed);
-        let bytes = mutate(&mut dice, corpus[(seed % corpus.len() as u64) as usize].clone());
+    let mut dice = Dice::new(seed());
+    for round in 0..ROUNDS {
+        let bytes = mutate(&mut dice, corpus[(round % corpus.len() as u64) as usize].clone());
         read += usize::from(parse_everything(&bytes) > 0);
     }
     assert!(read as u64 > ROUNDS / 2, "only {read} of {ROUNDS} mutations were read at all");
@@ -143,33 +144,33 @@ fn sessions_survive_mutations() {
     let mut one = session(ms(0), description(1, peer(2)));
     let mut judge = ContinuityJudge::new(PayloadType::PCMU, TimeCheck::On);
     let mut accepted = 0u64;
-    for seed in 0..ROUNDS {
-        let mut dice = Dice(seed ^ 0xabcd_0000);
+    let mut dice = Dice::new(seed());
+    for round in 0..ROUNDS {
         // Threads may hand in their moments a little out of order.
-        let now = ms(seed + dice.below(4));
-        let bytes = mutate(&mut dice, corpus[(seed % corpus.len() as u64) as usize].clone());
+        let now = ms(round + dice.below(4));
+        let bytes = mutate(&mut dice, corpus[(round % corpus.len() as u64) as usize].clone());
         let mut record = Record::default();
-        let channel = if dice.hits(20) { Channel::Rtcp } else { Channel::Rtp };
-        let from = if dice.hits(90) { PHONE } else { "192.0.2.10:4001" };
+        let channel = if dice.percent(20) { Channel::Rtcp } else { Channel::Rtp };
+        let from = if dice.percent(90) { PHONE } else { "192.0.2.10:4001" };
         let first = one.handle_packet(now, channel, address(from), &bytes, &mut record.sink());
         let second = one.handle_peer_packet(now, Sender::Tagged, &bytes, &mut record.sink());
         accepted += u64::from(first == tandem_rtp::session::Verdict::Accepted)
             + u64::from(second == tandem_rtp::session::Verdict::Accepted);
-        if seed % 20 == 0 {
+        if round % 20 == 0 {
             one.handle_tick(now, &mut record.sink());
         }
-        if seed % 500 == 0 {
+        if round % 500 == 0 {
             let mut again = description(1, peer(2));
-            again.revision.0 += seed;
-            again.origin.takeovers = (seed / 20_000) as u32;
-            one.describe(ms(seed + 3), again).expect("the next revision");
+            again.revision.0 += round;
+            again.origin.takeovers = (round / 20_000) as u32;
+            one.describe(ms(round + 3), again).expect("the next revision");
         }
         for (_, packet) in &record.rtp {
-            judge.hear(packet).unwrap_or_else(|broken| panic!("seed {seed}: {broken}"));
+            judge.hear(packet).unwrap_or_else(|broken| panic!("round {round}: {broken}"));
         }
         for packet in &record.to_peer {
             let parsed = RtpPacket::parse(packet).expect("own packet");
-            assert_eq!(parsed.contributor, Some(Ssrc(1)), "seed {seed}");
+            assert_eq!(parsed.contributor, Some(Ssrc(1)), "round {round}");
         }
     }
     assert!(accepted > ROUNDS / 20, "only {accepted} were accepted: the test tests nothing");

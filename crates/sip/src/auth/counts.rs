@@ -108,7 +108,7 @@ mod tests {
     // Goal: within the window every count is fresh once and only once, in any order, as a set says.
     #[test]
     fn window_agrees_with_a_set() {
-        let mut random = crate::prng::Prng::from_number(9);
+        let mut random = crate::prng::Prng::from_number(tandem_seed::seed());
         let mut counts = NonceCounts::new(10);
         let (mut seen, mut highest) = (BTreeSet::new(), 0_u32);
         for _ in 0..10_000 {

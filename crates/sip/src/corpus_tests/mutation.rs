@@ -22,11 +22,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 /// Mutants per run.
 const MUTANTS: u64 = 200_000;
 
-/// Seed of the run: fixed, so that every run is the same; another one can be compiled in.
-fn seed() -> u64 {
-    option_env!("TANDEM_SIP_SEED").and_then(|s| s.parse().ok()).unwrap_or(20_261_122)
-}
-
 /// Bytes that mean something to a parser.
 const TOKENS: [&[u8]; 40] = [
     b"\r\n",
@@ -76,11 +71,11 @@ const TOKENS: [&[u8]; 40] = [
 // prints the seed and number that replay it.
 #[test]
 fn mutants() {
-    let bases = corpus();
+    let (bases, seed) = (corpus(), tandem_seed::seed());
     let mut layer = TransactionLayer::new(LayerConfig::default(), Prng::from_number(1));
     let (mut accepted, mut refused) = (0_u64, 0_u64);
     for number in 0..MUTANTS {
-        let mutant = mutant(&bases, seed(), number);
+        let mutant = mutant(&bases, seed, number);
         counter::take();
         let outcome = catch_unwind(AssertUnwindSafe(|| exercise(&mutant, number)));
         let steps = counter::take();
@@ -106,12 +101,7 @@ fn step_limit(len: usize) -> u64 {
 }
 
 fn replay(number: u64, mutant: &[u8]) -> String {
-    format!(
-        "mutant {number} of seed {} (compile with TANDEM_SIP_SEED={} to repeat the run): {}",
-        seed(),
-        seed(),
-        mutant.escape_ascii()
-    )
+    format!("mutant {number}: {}", mutant.escape_ascii())
 }
 
 /// The mutant with a number: one to six changes of one corpus message.

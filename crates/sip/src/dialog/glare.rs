@@ -98,7 +98,7 @@ mod tests {
     // Goal: the four combinations of open exchanges.
     #[test]
     fn verdicts() {
-        let mut prng = Prng::from_number(3);
+        let mut prng = Prng::from_number(tandem_seed::seed());
         let mut glare = Glare::default();
         assert!(glare.may_offer());
         assert_eq!(glare.judge(IncomingOffer::Reinvite, &mut prng), GlareVerdict::Proceed);
@@ -126,7 +126,7 @@ mod tests {
     // Goal: the two sides' waits do not overlap, so that a second collision is unlikely.
     #[test]
     fn waits_tell_the_sides_apart() {
-        let mut prng = Prng::from_number(4);
+        let mut prng = Prng::from_number(tandem_seed::seed());
         for _ in 0..10_000 {
             let ours = glare_retry_wait(DialogRole::Uac, &mut prng).as_millis();
             let theirs = glare_retry_wait(DialogRole::Uas, &mut prng).as_millis();

@@ -65,7 +65,7 @@ impl LossyProxy {
         let (cut, stop) = (Arc::clone(&self.cut), Arc::clone(&self.stop));
         let (passed, lost) = (Arc::clone(&self.passed), Arc::clone(&self.lost));
         thread::spawn(move || {
-            let mut state = faults.seed;
+            let mut dice = tandem_seed::Dice::new(faults.seed);
             let mut held = std::collections::VecDeque::<(Instant, Vec<u8>, SocketAddr)>::new();
             let mut buffer = [0; 65_536];
             while !stop.load(Ordering::Acquire) {
@@ -77,8 +77,7 @@ impl LossyProxy {
                     forward(&bytes, from);
                 }
                 let Ok((len, from)) = socket.recv_from(&mut buffer) else { continue };
-                state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-                if cut.load(Ordering::Acquire) || (state >> 33) % 1_000 < faults.loss_permille {
+                if cut.load(Ordering::Acquire) || dice.below(1_000) < faults.loss_permille {
                     lost.fetch_add(1, Ordering::Relaxed);
                     continue;
                 }

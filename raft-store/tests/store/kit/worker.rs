@@ -10,9 +10,10 @@ use openraft::storage::{
 use openraft::type_config::TypeConfigExt;
 use tandem_raft_store::faults::Faults;
 use tandem_raft_store::{Entry, TypeConfig, Vote};
+use tandem_seed::Dice;
 
 use super::stores::try_resume_with;
-use super::{Command, Rng, TestStore, apply_log, commands, read_log, table_digest, vote};
+use super::{Command, TestStore, apply_log, commands, read_log, table_digest, vote};
 
 /// The entry at a position: the same whoever makes it, so that a parent can check a child's log.
 pub(crate) fn entry_at(term: u64, index: u64) -> Entry {
@@ -64,13 +65,13 @@ impl<S: FnMut(String)> Worker<S> {
     }
 
     /// Does one thing.
-    pub(crate) async fn step(&mut self, store: &mut TestStore, rng: &mut Rng) {
-        match rng.below(100) {
-            0..60 => self.append_some(store, rng).await,
+    pub(crate) async fn step(&mut self, store: &mut TestStore, dice: &mut Dice) {
+        match dice.below(100) {
+            0..60 => self.append_some(store, dice).await,
             60..66 => self.save_vote(store).await,
-            66..82 => self.apply_some(store, rng).await,
-            82..88 => self.truncate_some(store, rng).await,
-            88..94 => self.purge_some(store, rng).await,
+            66..82 => self.apply_some(store, dice).await,
+            82..88 => self.truncate_some(store, dice).await,
+            88..94 => self.purge_some(store, dice).await,
             _ => {
                 let mut builder = store.machine.get_snapshot_builder().await;
                 builder.build_snapshot().await.expect("a healthy disk");
@@ -80,11 +81,11 @@ impl<S: FnMut(String)> Worker<S> {
     }
 
     /// Several appends in flight at once, as openraft does it.
-    async fn append_some(&mut self, store: &mut TestStore, rng: &mut Rng) {
+    async fn append_some(&mut self, store: &mut TestStore, dice: &mut Dice) {
         let mut flying = Vec::new();
-        for _ in 0..rng.range(1..5) {
+        for _ in 0..dice.range(1..5) {
             let first = self.last.map_or(0, |last| last + 1);
-            let last = first + rng.below(20);
+            let last = first + dice.below(20);
             let entries: Vec<Entry> =
                 (first..=last).map(|index| entry_at(self.term, index)).collect();
             let (sender, done) = TypeConfig::oneshot();
@@ -98,13 +99,13 @@ impl<S: FnMut(String)> Worker<S> {
         }
     }
 
-    async fn apply_some(&mut self, store: &mut TestStore, rng: &mut Rng) {
+    async fn apply_some(&mut self, store: &mut TestStore, dice: &mut Dice) {
         let from = self.applied.map_or(0, |applied| applied + 1);
         let Some(last) = self.last else { return };
         if last < from {
             return;
         }
-        let through = rng.range(from..last + 1);
+        let through = dice.range(from..last + 1);
         let id = read_log(&mut store.log, through..=through).await[0].log_id;
         store.log.save_committed(Some(id)).await.expect("a healthy disk");
         apply_log(store, through).await;
@@ -112,13 +113,13 @@ impl<S: FnMut(String)> Worker<S> {
         (self.say)(format!("P {through}"));
     }
 
-    async fn truncate_some(&mut self, store: &mut TestStore, rng: &mut Rng) {
+    async fn truncate_some(&mut self, store: &mut TestStore, dice: &mut Dice) {
         let from = self.applied.map_or(0, |applied| applied + 1);
         let Some(last) = self.last else { return };
         if last <= from {
             return;
         }
-        let after = rng.range(from..last);
+        let after = dice.range(from..last);
         let id = read_log(&mut store.log, after..=after).await[0].log_id;
         (self.say)(format!("t {after}"));
         store.log.truncate_after(Some(id)).await.expect("a healthy disk");
@@ -126,14 +127,14 @@ impl<S: FnMut(String)> Worker<S> {
         self.save_vote(store).await;
     }
 
-    async fn purge_some(&mut self, store: &mut TestStore, rng: &mut Rng) {
+    async fn purge_some(&mut self, store: &mut TestStore, dice: &mut Dice) {
         let state = store.log.get_log_state().await.expect("readable");
         let from = state.last_purged_log_id.map_or(0, |id| id.index + 1);
         let Some(applied) = self.applied else { return };
         if applied <= from + 5 {
             return;
         }
-        let upto = rng.range(from..applied - 4);
+        let upto = dice.range(from..applied - 4);
         let id = read_log(&mut store.log, upto..=upto).await[0].log_id;
         (self.say)(format!("g {upto}"));
         store.log.purge(id).await.expect("a healthy disk");

@@ -154,23 +154,3 @@ fn encode(
     let len = write(&header, contributor, payload, &mut buffer).expect("fits");
     buffer[..len].to_vec()
 }
-
-/// SplitMix64: repeats itself from its seed.
-pub(crate) struct Dice(pub(crate) u64);
-
-impl Dice {
-    pub(crate) fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let z = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
-    }
-
-    pub(crate) fn below(&mut self, end: u64) -> u64 {
-        self.next() % end.max(1)
-    }
-
-    pub(crate) fn hits(&mut self, percent: u64) -> bool {
-        self.below(100) < percent
-    }
-}

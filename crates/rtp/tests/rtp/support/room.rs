@@ -14,8 +14,9 @@ use tandem_rtp::{
     },
     sounds::Music,
 };
+use tandem_seed::Dice;
 
-use super::{Dice, PHONE, address, description, leg, ms, peer, phone_packet, session};
+use super::{PHONE, address, description, leg, ms, peer, phone_packet, session};
 
 /// Each leg's tone, in hertz: above the music's notes, and whole periods in 10 ms.
 const HERTZ: [u32; 5] = [1_300, 1_700, 2_300, 2_900, 3_300];
@@ -75,7 +76,7 @@ impl Room {
             }
         };
         let parties = (0..).zip(phones).map(party).collect();
-        Self { now_ms: 0, parties, dice: Dice(1), on_the_way: BTreeMap::new(), packets: 0 }
+        Self { now_ms: 0, parties, dice: Dice::new(1), on_the_way: BTreeMap::new(), packets: 0 }
     }
 
     /// Legs with 20 ms of mu-law that all name each other.
@@ -188,7 +189,7 @@ impl Room {
         let packet =
             phone_packet(payload_type, 70 + who as u32, party.sequence, timestamp, payload);
         self.packets += 1;
-        if !self.dice.hits(party.loss_percent) {
+        if !self.dice.percent(party.loss_percent) {
             let at_ms = self.now_ms + party.delay_ms + self.dice.below(party.jitter_ms + 1);
             self.on_the_way.insert((at_ms, self.packets), (who, packet));
         }

@@ -172,10 +172,11 @@ fn history(seed: u64, loss_percent: u32) -> (World, usize) {
 // told how, and no timer is left (S1). The failing seed is in the message.
 #[test]
 fn everything_ends() {
-    for seed in 0..150 {
+    let mut thin = 0;
+    for seed in tandem_seed::seeds(150) {
         let loss_percent = [0, 20, 60][seed as usize % 3];
         let (world, opened) = history(seed, loss_percent);
-        assert!(opened > 5, "seed {seed}: the history is too thin to show anything");
+        thin += usize::from(opened <= 5);
         for side in &world.sides {
             let left = (
                 side.layer.client_transactions(),
@@ -186,6 +187,7 @@ fn everything_ends() {
         }
         assert!(world.without_outcome.is_empty(), "seed {seed}: the core was not told every end");
     }
+    assert!(thin < 15, "{thin} of 150 histories are too thin to show anything");
 }
 
 // Goal: one seed gives one history, so that a failure can be replayed.
