@@ -1,6 +1,4 @@
-//! The limits of the router and of its control socket, each with the reason for its value.
-
-use std::time::Duration;
+//! The limits of the router, each with the reason for its value.
 
 /// Named addresses that one router serves. Links are kept per directed pair, so memory grows with
 /// the square: 64 endpoints are 4,096 links of less than a kilobyte.
@@ -42,18 +40,6 @@ pub const WRITE_BATCH: usize = 256;
 
 /// Packets that a host's device holds for the router (`txqueuelen`): 50 ms at 100,000 packets/s.
 pub const HOST_QUEUE_PACKETS: u32 = 5_000;
-
-/// Length of a request on the control socket.
-pub const REQUEST_BYTES_MAX: u64 = 64 * 1024;
-
-/// Clients that the control socket serves at a time.
-pub const CONTROL_CLIENTS_MAX: usize = 16;
-
-/// A client of the control socket that says nothing for so long is let go.
-pub const CONTROL_IDLE_MAX: Duration = Duration::from_secs(600);
-
-/// Length of a configuration file.
-pub const CONFIG_BYTES_MAX: u64 = 1024 * 1024;
 
 const _: () = assert!(READ_BATCH < IN_FLIGHT_PACKETS_MAX);
 const _: () = assert!(PACKET_BYTES_MAX < IN_FLIGHT_BYTES_MAX);

@@ -11,18 +11,13 @@ use rustix::event::{EventfdFlags, PollFd, PollFlags, Timespec, eventfd, poll};
 use rustix::io::Errno;
 use thread_priority::{RealtimeThreadSchedulePolicy, ThreadPriority, ThreadSchedulePolicy};
 
-use super::lateness::{Lateness, LatenessSummary};
 use super::limits::{
     IN_FLIGHT_BYTES_MAX, IN_FLIGHT_PACKETS_MAX, PACKET_BYTES_MAX, READ_BATCH, WRITE_BATCH,
 };
 use super::model::{
-    DropReason, Endpoint, HostIndex, LinkCounters, LinkSettings, Network, NetworkError, Party,
-    Passage, SettingsError, StrayCounters,
+    DropReason, LinkCounters, LinkSettings, Network, NetworkError, Party, Passage, SettingsError,
 };
 use super::presets::{Preset, PresetError};
-
-/// Name of the router's thread, by which its processor time can be found.
-const THREAD_NAME: &str = "wan router";
 
 /// The end of a sleep that is slept by itself, see [`approach`].
 const LAST_STEP: Duration = Duration::from_millis(1);
@@ -32,63 +27,38 @@ const LAST_STEP: Duration = Duration::from_millis(1);
 pub struct Router(Arc<Running>);
 
 /// The counters of a link.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PairCounters {
     /// Sending endpoint.
     pub from: String,
     /// Receiving endpoint.
     pub to: String,
     /// What the link did.
-    #[serde(flatten)]
     pub counters: LinkCounters,
-}
-
-/// The settings of a link.
-#[derive(Clone, Debug, PartialEq, serde::Serialize)]
-pub struct PairSettings {
-    /// Sending endpoint.
-    pub from: String,
-    /// Receiving endpoint.
-    pub to: String,
-    /// What the link does.
-    pub settings: LinkSettings,
-}
-
-/// What the thread and the handles both look at.
-#[derive(Debug)]
-struct Shared {
-    network: Network,
-    lateness: Lateness,
 }
 
 #[derive(Debug)]
 struct Running {
-    shared: Arc<Mutex<Shared>>,
+    network: Arc<Mutex<Network>>,
     /// Written to once, to stop the thread.
     stop: Arc<OwnedFd>,
     thread: Option<JoinHandle<()>>,
-    thread_id: u32,
 }
 
 impl Router {
-    /// Starts a router over the hosts' devices, in the order of [`HostIndex`]. A device is anything
+    /// Starts a router over the hosts' devices, in the order of [`HostIndex`](super::HostIndex). A device is anything
     /// that gives one IP packet at each read and takes one at each write, and does not block.
     ///
     /// # Errors
     /// No thread, or no descriptor for it.
     pub fn start<D: AsFd + Send + 'static>(network: Network, devices: Vec<D>) -> io::Result<Self> {
-        let shared = Arc::new(Mutex::new(Shared { network, lateness: Lateness::default() }));
+        let network = Arc::new(Mutex::new(network));
         let stop = Arc::new(eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?);
-        let mut engine = Engine::new(shared.clone(), devices, stop.clone());
-        let (named, id) = std::sync::mpsc::channel();
-        let thread = std::thread::Builder::new().name(THREAD_NAME.to_owned()).spawn(move || {
-            let id = rustix::thread::gettid().as_raw_nonzero().get().unsigned_abs();
-            if named.send(id).is_ok() {
-                engine.run();
-            }
-        })?;
-        let thread_id = id.recv().map_err(io::Error::other)?;
-        Ok(Self(Arc::new(Running { shared, stop, thread: Some(thread), thread_id })))
+        let mut engine = Engine::new(network.clone(), devices, stop.clone());
+        let thread = std::thread::Builder::new()
+            .name("wan router".to_owned())
+            .spawn(move || engine.run())?;
+        Ok(Self(Arc::new(Running { network, stop, thread: Some(thread) })))
     }
 
     /// Sets every link from one party to the other, in this direction only. Packets under way keep
@@ -102,7 +72,7 @@ impl Router {
         to: &Party,
         settings: &LinkSettings,
     ) -> Result<(), NetworkError> {
-        self.shared().network.set(from, to, settings)
+        self.network().set(from, to, settings)
     }
 
     /// Sets every link between two parties, both ways.
@@ -128,7 +98,7 @@ impl Router {
         to: &Party,
         change: impl Fn(&LinkSettings) -> Result<LinkSettings, SettingsError>,
     ) -> Result<(), NetworkError> {
-        self.shared().network.update(from, to, change)
+        self.network().update(from, to, change)
     }
 
     /// Like [`Router::update`] for both directions at once: all links change, or none.
@@ -141,7 +111,7 @@ impl Router {
         other: &Party,
         change: impl Fn(&LinkSettings) -> Result<LinkSettings, SettingsError>,
     ) -> Result<(), NetworkError> {
-        self.shared().network.update_pair(one, other, change)
+        self.network().update_pair(one, other, change)
     }
 
     /// Gives the links between sites the delays of a preset.
@@ -149,7 +119,7 @@ impl Router {
     /// # Errors
     /// A site is not one of its places. Then nothing has changed.
     pub fn apply_preset(&self, preset: &Preset) -> Result<(), PresetError> {
-        preset.apply(&mut self.shared().network)
+        preset.apply(&mut self.network())
     }
 
     /// Cuts a party off from everybody else, both ways. When this returns, nothing crosses its
@@ -158,7 +128,7 @@ impl Router {
     /// # Errors
     /// Nobody has that name.
     pub fn isolate(&self, party: &Party) -> Result<(), NetworkError> {
-        self.shared().network.isolate(party)
+        self.network().isolate(party)
     }
 
     /// Lets a party reach everybody else again.
@@ -166,27 +136,12 @@ impl Router {
     /// # Errors
     /// Nobody has that name.
     pub fn rejoin(&self, party: &Party) -> Result<(), NetworkError> {
-        self.shared().network.rejoin(party)
+        self.network().rejoin(party)
     }
 
     /// Brings every link up; delays, losses and filters stay.
     pub fn heal(&self) {
-        self.shared().network.heal();
-    }
-
-    /// The settings of the links from one party to the other.
-    ///
-    /// # Errors
-    /// Nobody has that name.
-    pub fn settings(&self, from: &Party, to: &Party) -> Result<Vec<PairSettings>, NetworkError> {
-        let network = &self.shared().network;
-        let pairs =
-            network.links_between(from, to)?.into_iter().map(|(from, to, link)| PairSettings {
-                from: from.name.clone(),
-                to: to.name.clone(),
-                settings: link.settings().clone(),
-            });
-        Ok(pairs.collect())
+        self.network().heal();
     }
 
     /// The counters of the links from one party to the other, since the router began.
@@ -194,7 +149,7 @@ impl Router {
     /// # Errors
     /// Nobody has that name.
     pub fn counters(&self, from: &Party, to: &Party) -> Result<Vec<PairCounters>, NetworkError> {
-        let network = &self.shared().network;
+        let network = self.network();
         let pairs =
             network.links_between(from, to)?.into_iter().map(|(from, to, link)| PairCounters {
                 from: from.name.clone(),
@@ -204,37 +159,8 @@ impl Router {
         Ok(pairs.collect())
     }
 
-    /// Packets that belong to no link.
-    #[must_use]
-    pub fn stray(&self) -> StrayCounters {
-        self.shared().network.stray()
-    }
-
-    /// The endpoints between which there are links.
-    #[must_use]
-    pub fn endpoints(&self) -> Vec<Endpoint> {
-        self.shared().network.endpoints().to_vec()
-    }
-
-    /// How late packets left, against their links' times: whether this machine kept up.
-    #[must_use]
-    pub fn lateness(&self) -> LatenessSummary {
-        self.shared().lateness.summary()
-    }
-
-    /// Processor time that the router's thread has used.
-    ///
-    /// # Errors
-    /// `/proc` does not answer.
-    pub fn cpu_time(&self) -> io::Result<Duration> {
-        let path = format!("/proc/self/task/{}/schedstat", self.0.thread_id);
-        let text = std::fs::read_to_string(path)?;
-        let ns = text.split(' ').next().and_then(|field| field.parse().ok());
-        ns.map(Duration::from_nanos).ok_or_else(|| io::Error::other("no time in schedstat"))
-    }
-
-    fn shared(&self) -> MutexGuard<'_, Shared> {
-        lock(&self.0.shared)
+    fn network(&self) -> MutexGuard<'_, Network> {
+        lock(&self.0.network)
     }
 }
 
@@ -254,7 +180,7 @@ impl Drop for Running {
 
 /// What the router's thread works with.
 struct Engine<D> {
-    shared: Arc<Mutex<Shared>>,
+    network: Arc<Mutex<Network>>,
     /// None once a device is gone.
     devices: Vec<Option<D>>,
     stop: Arc<OwnedFd>,
@@ -287,9 +213,9 @@ enum Pending {
 }
 
 impl<D: AsFd> Engine<D> {
-    fn new(shared: Arc<Mutex<Shared>>, devices: Vec<D>, stop: Arc<OwnedFd>) -> Self {
+    fn new(network: Arc<Mutex<Network>>, devices: Vec<D>, stop: Arc<OwnedFd>) -> Self {
         Self {
-            shared,
+            network,
             devices: devices.into_iter().map(Some).collect(),
             stop,
             clock: Clock(Instant::now()),
@@ -367,7 +293,7 @@ impl<D: AsFd> Engine<D> {
 
     fn accept(&mut self, host: HostIndex, len: usize) {
         let packet = self.buffer.get(..len).unwrap_or(&[]);
-        let network = &mut lock(&self.shared).network;
+        let network = &mut *lock(&self.network);
         let Some(passage) = network.offer(self.clock.now_us_up(), host, packet) else { return };
         for at_us in [Some(passage.at_us), passage.copy_at_us].into_iter().flatten() {
             if self.departures.len() >= IN_FLIGHT_PACKETS_MAX
@@ -393,15 +319,14 @@ impl<D: AsFd> Engine<D> {
             }
             let departure = std::collections::binary_heap::PeekMut::pop(departure);
             self.in_flight_bytes -= departure.packet.len();
-            self.hand_over(&departure, now_us - departure.at_us);
+            self.hand_over(&departure);
         }
         Pending::More
     }
 
-    fn hand_over(&mut self, departure: &Departure, late_us: u64) {
+    fn hand_over(&mut self, departure: &Departure) {
         // Locked during the write: once a cut has returned, nothing passes.
-        let Shared { network, lateness } = &mut *lock(&self.shared);
-        lateness.count(late_us);
+        let network = &mut *lock(&self.network);
         if !network.still_carries(&departure.passage) {
             return;
         }
@@ -466,7 +391,7 @@ fn approach(remaining: Duration) -> Duration {
 
 /// Wakes up on time and before others: a busy machine should not change what the links do. A nice
 /// value would not do, because it counts only among the processes of one session
-/// (`man 7 sched`, autogroups). Without the rights for it, [`Router::lateness`] tells.
+/// (`man 7 sched`, autogroups).
 fn prepare_thread() {
     let finest = std::num::NonZeroU64::MIN;
     if let Err(errno) = rustix::thread::set_current_timer_slack(Some(finest)) {
@@ -483,8 +408,8 @@ fn prepare_thread() {
 
 /// A panic elsewhere while it was locked cannot have left it half changed: counters and
 /// settings are plain values.
-fn lock(shared: &Mutex<Shared>) -> MutexGuard<'_, Shared> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock(network: &Mutex<Network>) -> MutexGuard<'_, Network> {
+    network.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

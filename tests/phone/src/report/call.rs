@@ -254,12 +254,6 @@ pub struct CallReport {
 }
 
 impl CallReport {
-    /// Time from the first INVITE to the 200, milliseconds.
-    #[must_use]
-    pub fn answer_delay_ms(&self) -> Option<u64> {
-        self.answered_us.map(|at| at.ms_since(self.started_us))
-    }
-
     /// Whether tagged audio of that sender was heard.
     #[must_use]
     pub fn hears(&self, tag: SenderTag) -> bool {

@@ -70,13 +70,6 @@ impl AnswerPolicy {
         Self::Answer { ring_after_ms: 0, answer_after_ms, then: AfterAnswer::Stay }
     }
 
-    /// Rings at once, answers after a time, hangs up after a talk.
-    #[must_use]
-    pub const fn answer_and_hang_up(answer_after_ms: u64, talk_ms: u64) -> Self {
-        let then = AfterAnswer::HangUpAfter { talk_ms };
-        Self::Answer { ring_after_ms: 0, answer_after_ms, then }
-    }
-
     /// Rings at once and is not answered (for three minutes).
     #[must_use]
     pub const fn ring() -> Self {

@@ -1,7 +1,5 @@
 //! What happened to packets, by link and by reason.
 
-use serde::Serialize;
-
 /// Why a packet did not arrive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DropReason {
@@ -22,7 +20,7 @@ pub enum DropReason {
 }
 
 /// Counts of one link since the router began.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LinkCounters {
     /// Packets that came.
     pub offered: u64,
@@ -39,7 +37,7 @@ pub struct LinkCounters {
 }
 
 /// Packets that did not arrive, by [`DropReason`].
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Dropped {
     /// [`DropReason::Down`].
     pub down: u64,
@@ -58,7 +56,7 @@ pub struct Dropped {
 }
 
 /// Packets that belong to no link.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct StrayCounters {
     /// Neither IPv4 nor IPv6, or cut short.
     pub malformed: u64,

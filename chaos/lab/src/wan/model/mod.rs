@@ -16,7 +16,6 @@ pub use counters::{DropReason, Dropped, LinkCounters, StrayCounters};
 pub use link::{Cuts, Link, Verdict};
 pub use packet::Header;
 pub use prefix::{Prefix, PrefixError};
-use serde::{Deserialize, Serialize};
 pub use settings::{
     Filter, LinkSettings, LinkState, Loss, Order, Protocol, Rate, Reorder, SettingsError, Share,
 };
@@ -24,7 +23,7 @@ pub use settings::{
 use super::limits::{ENDPOINTS_MAX, NAME_BYTES_MAX};
 
 /// A block of addresses with a name, at a site, behind the device of one host.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Endpoint {
     /// Unique among endpoints.
     pub name: String,
@@ -37,12 +36,11 @@ pub struct Endpoint {
 }
 
 /// A host's place in the list of hosts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HostIndex(pub usize);
 
 /// One side of a setting.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Party {
     /// Every endpoint; written `all`.
     All,
@@ -388,20 +386,6 @@ impl fmt::Display for Party {
             Self::Site(site) => write!(f, "site:{site}"),
             Self::Endpoint(name) => f.write_str(name),
         }
-    }
-}
-
-impl TryFrom<String> for Party {
-    type Error = NetworkError;
-
-    fn try_from(text: String) -> Result<Self, NetworkError> {
-        text.parse()
-    }
-}
-
-impl From<Party> for String {
-    fn from(party: Party) -> String {
-        party.to_string()
     }
 }
 

@@ -1,9 +1,4 @@
-//! What a link does to packets, as people write it down.
-
-use std::fmt;
-use std::str::FromStr;
-
-use serde::{Deserialize, Serialize};
+//! What a link does to packets.
 
 use crate::wan::limits::{
     DELAY_US_MAX, FILTERS_MAX, QUEUE_BYTES_MAX, RATE_BITS_PER_S_MAX, RATE_BITS_PER_S_MIN,
@@ -11,20 +6,7 @@ use crate::wan::limits::{
 
 /// Everything that a link does to the packets of one direction. The default passes all packets at
 /// once.
-///
-/// ```
-/// use tandem_lab::wan::{LinkSettings, Loss, Share};
-///
-/// let settings = LinkSettings {
-///     delay_us: 20_000,
-///     loss: Loss::Random { share: Share::new(0.01)? },
-///     ..LinkSettings::default()
-/// };
-/// settings.check()?;
-/// # Ok::<(), tandem_lab::wan::SettingsError>(())
-/// ```
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct LinkSettings {
     /// Whether the link carries anything.
     pub state: LinkState,
@@ -47,8 +29,7 @@ pub struct LinkSettings {
 }
 
 /// Whether a link carries anything.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum LinkState {
     /// Packets pass.
     #[default]
@@ -58,8 +39,7 @@ pub enum LinkState {
 }
 
 /// Whether jitter may change the order of packets.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Order {
     /// A packet leaves no earlier than the one before it, as on one path with a queue.
     #[default]
@@ -69,8 +49,7 @@ pub enum Order {
 }
 
 /// Packets that disappear.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case", tag = "kind", deny_unknown_fields)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub enum Loss {
     /// None does.
     #[default]
@@ -97,8 +76,7 @@ pub enum Loss {
 
 /// Packets that others overtake: the chosen ones are held back, so that nothing ever arrives
 /// before its delay.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Reorder {
     /// Share of packets that are held back.
     pub share: Share,
@@ -107,8 +85,7 @@ pub struct Reorder {
 }
 
 /// A line that sends bit after bit, with a queue in front of it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rate {
     /// Bits of IP packets per second.
     pub bits_per_s: u64,
@@ -118,29 +95,22 @@ pub struct Rate {
 
 /// Drops the packets that all the given conditions match, as a careless firewall or an MTU black
 /// hole does: without a word to the sender.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Filter {
     /// The packet's protocol.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub protocol: Option<Protocol>,
     /// UDP or TCP port of either side. A fragment other than the first has none.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
     /// The whole IP packet is longer than so many bytes.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub longer_than: Option<u16>,
 }
 
-/// Protocol number of an IP packet (IANA "Assigned Internet Protocol Numbers"); written by name
-/// (`udp`, `tcp`, `icmp`, `icmpv6`) or as a number.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+/// Protocol number of an IP packet (IANA "Assigned Internet Protocol Numbers").
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Protocol(pub u8);
 
 /// A share of packets from 0 (none) to 1 (all).
-#[derive(Clone, Copy, Debug, Default, PartialEq, PartialOrd, Serialize, Deserialize)]
-#[serde(try_from = "f64", into = "f64")]
+#[derive(Clone, Copy, Debug, Default, PartialEq, PartialOrd)]
 pub struct Share(f64);
 
 /// Settings that a link cannot have. Nothing was changed.
@@ -173,12 +143,6 @@ pub enum SettingsError {
         "a filter needs `protocol`, `port` or `longer_than`; to drop everything, set the state to down"
     )]
     EmptyFilter,
-    /// Not a protocol.
-    #[error("no protocol {0:?}: give udp, tcp, icmp, icmpv6 or a number from 0 to 255")]
-    Protocol(String),
-    /// Not the shape of settings.
-    #[error("not the settings of a link: {0}")]
-    Shape(String),
 }
 
 impl LinkSettings {
@@ -218,25 +182,6 @@ impl LinkSettings {
         }
         Ok(())
     }
-
-    /// These settings with some fields replaced, as a request on the control socket names them;
-    /// what is not named stays. Checked.
-    ///
-    /// # Errors
-    /// An unknown field, a wrong type, or a value out of range.
-    pub fn with_changes(
-        &self,
-        changes: &serde_json::Map<String, serde_json::Value>,
-    ) -> Result<Self, SettingsError> {
-        let shape = |error: serde_json::Error| SettingsError::Shape(error.to_string());
-        let mut whole = serde_json::to_value(self).map_err(shape)?;
-        if let Some(fields) = whole.as_object_mut() {
-            fields.extend(changes.iter().map(|(name, value)| (name.clone(), value.clone())));
-        }
-        let changed: Self = serde_json::from_value(whole).map_err(shape)?;
-        changed.check()?;
-        Ok(changed)
-    }
 }
 
 impl Share {
@@ -268,20 +213,6 @@ impl Share {
     }
 }
 
-impl TryFrom<f64> for Share {
-    type Error = SettingsError;
-
-    fn try_from(share: f64) -> Result<Self, SettingsError> {
-        Self::new(share)
-    }
-}
-
-impl From<Share> for f64 {
-    fn from(share: Share) -> f64 {
-        share.0
-    }
-}
-
 impl Protocol {
     /// ICMP.
     pub const ICMP: Self = Self(1);
@@ -291,43 +222,6 @@ impl Protocol {
     pub const UDP: Self = Self(17);
     /// ICMPv6.
     pub const ICMPV6: Self = Self(58);
-
-    const NAMES: [(Self, &'static str); 4] =
-        [(Self::ICMP, "icmp"), (Self::TCP, "tcp"), (Self::UDP, "udp"), (Self::ICMPV6, "icmpv6")];
-}
-
-impl FromStr for Protocol {
-    type Err = SettingsError;
-
-    fn from_str(text: &str) -> Result<Self, SettingsError> {
-        let named = Self::NAMES.iter().find(|(_, name)| *name == text).map(|(number, _)| *number);
-        named
-            .or_else(|| text.parse().ok().map(Self))
-            .ok_or_else(|| SettingsError::Protocol(text.to_owned()))
-    }
-}
-
-impl fmt::Display for Protocol {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match Self::NAMES.iter().find(|(number, _)| number == self) {
-            Some((_, name)) => f.write_str(name),
-            None => write!(f, "{}", self.0),
-        }
-    }
-}
-
-impl TryFrom<String> for Protocol {
-    type Error = SettingsError;
-
-    fn try_from(text: String) -> Result<Self, SettingsError> {
-        text.parse()
-    }
-}
-
-impl From<Protocol> for String {
-    fn from(protocol: Protocol) -> String {
-        protocol.to_string()
-    }
 }
 
 #[cfg(test)]
@@ -373,53 +267,5 @@ mod tests {
         for wrong in [-0.1, 1.000_1, f64::NAN, f64::INFINITY] {
             assert!(Share::new(wrong).is_err(), "{wrong}");
         }
-    }
-
-    /// A change replaces what it names and keeps the rest; a wrong one is refused.
-    #[test]
-    fn changes_touch_only_what_they_name() {
-        let before = LinkSettings { jitter_us: 7, ..LinkSettings::delayed_us(5) };
-        let change = |text: &str| before.with_changes(&serde_json::from_str(text).unwrap());
-        let after =
-            change(r#"{"delay_us": 9, "rate": {"bits_per_s": 64000, "queue_bytes": 3000}}"#);
-        let rate = Some(Rate { bits_per_s: 64_000, queue_bytes: 3_000 });
-        assert_eq!(after, Ok(LinkSettings { delay_us: 9, rate, ..before.clone() }));
-        for wrong in [
-            r#"{"dellay_us": 9}"#,
-            r#"{"delay_us": -1}"#,
-            r#"{"delay_us": 99000000}"#,
-            r#"{"loss": {"kind": "random", "share": 1.5}}"#,
-            r#"{"filters": [{}]}"#,
-            r#"{"filters": [{"protocol": "upd"}]}"#,
-        ] {
-            assert!(change(wrong).is_err(), "{wrong}");
-        }
-    }
-
-    /// What is written is read back as the same settings.
-    #[test]
-    fn settings_survive_their_text() {
-        let settings = LinkSettings {
-            state: LinkState::Down,
-            order: Order::Free,
-            loss: Loss::GilbertElliott {
-                good_to_bad: Share(0.01),
-                bad_to_good: Share(0.25),
-                loss_good: Share::NONE,
-                loss_bad: Share::ALL,
-            },
-            duplicate: Share(0.125),
-            reorder: Reorder { share: Share(0.5), hold_us: 3 },
-            filters: vec![Filter {
-                protocol: Some(Protocol::UDP),
-                port: Some(5060),
-                longer_than: Some(1300),
-            }],
-            ..LinkSettings::delayed_us(1)
-        };
-        let text = serde_json::to_string(&settings).unwrap();
-        assert_eq!(serde_json::from_str::<LinkSettings>(&text).unwrap(), settings);
-        assert_eq!("132".parse(), Ok(Protocol(132)));
-        assert_eq!(Protocol(132).to_string(), "132");
     }
 }

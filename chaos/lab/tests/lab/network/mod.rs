@@ -3,5 +3,5 @@
 
 mod faults;
 mod hosts;
-mod program;
+mod rooms;
 mod support;

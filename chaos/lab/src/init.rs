@@ -14,7 +14,7 @@ use tandem_lab::host::isolate_self;
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
-  tandem-lab init -- tandem-lab wan run --config lab.toml
+  tandem-lab init -- ./drill.sh
   tandem-lab init -- sh -c 'ps ax; ip link'
 
 Without this program, util-linux does nearly the same, but for reaping orphans:

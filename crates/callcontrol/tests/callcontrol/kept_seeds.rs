@@ -1,18 +1,14 @@
-//! Everything by chance: calls, answers, hang-ups, holds, lost datagrams, deaths of nodes and relays,
-//! freezes, a slow or missing quorum. After each step the invariants of `world::checks` hold; when
-//! the faults stop all that stands is confirmed and heard, and when everybody has hung up nothing is
-//! left over.
+//! Replays nine random runs that once failed. New random runs are the job of `tests/sim`.
 //!
-//! `PROPTEST_CASES` sets the number of runs. A failing run prints its seed: put it into [`ONCE_WRONG`]
-//! to play it again.
+//! These runs cannot be written as its plans, because their actions and the network's losses are drawn from one
+//! generator. For the same reason, any change to the order of the draws below loses them.
 
-use proptest::prelude::{ProptestConfig, any, proptest};
 use tandem_cluster::{ids::NodeId, leg::Control};
 
 use crate::world::{
     World,
     center::NUMBER,
-    checks::{assert_at_rest, talks, unexpected},
+    checks::{assert_at_rest, talks},
     net::Net,
     ua::{OnCancel, Plan, Reaction, Respond},
 };
@@ -34,50 +30,18 @@ const AGENTS: [&str; 4] = ["amy", "bob", "cy", "dee"];
 const CALLERS: [&str; 5] = ["carol", "dave", "erin", "frank", "grace"];
 const NODES: u64 = 3;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Faults {
-    None,
-    All,
-}
-
-proptest! {
-    #![proptest_config(ProptestConfig {
-        failure_persistence: None,
-        max_shrink_iters: 0,
-        ..cases(ProptestConfig::default())
-    })]
-
-    // Goal: without faults nothing unexpected happens, however calls cross.
-    #[test]
-    fn without_faults(seed in any::<u64>()) {
-        run(seed, Faults::None);
-    }
-
-    // Goal: no fault breaks an invariant, and all recovers from all of them.
-    #[test]
-    fn with_all_faults(seed in any::<u64>()) {
-        run(seed, Faults::All);
-    }
-}
-
-// Goal: what went wrong once does not again.
+// Goal: the invariants hold after each step, calls are heard once the faults stop, and nothing is left at the end.
 #[test]
 fn what_was_wrong_once() {
     for seed in ONCE_WRONG {
-        run(*seed, Faults::All);
+        run(*seed);
     }
 }
 
-/// A few seconds' worth, unless another number than proptest's own was asked for.
-fn cases(config: ProptestConfig) -> ProptestConfig {
-    let cases = if config.cases == 256 { 80 } else { config.cases };
-    ProptestConfig { cases, ..config }
-}
-
-fn run(seed: u64, faults: Faults) {
-    let mut world = build(seed, faults);
+fn run(seed: u64) {
+    let mut world = build(seed);
     for _ in 0..world.chance.between(10, 60) {
-        act(&mut world, faults);
+        act(&mut world);
         let pause = match world.chance.below(4) {
             0 => 0,
             1 => world.chance.below(100),
@@ -89,10 +53,6 @@ fn run(seed: u64, faults: Faults) {
     recover(&mut world);
     world.run(150_000);
     stands(&world);
-    if faults == Faults::None {
-        assert_eq!(unexpected(&world), Vec::<String>::new(), "seed {seed}");
-        nobody_is_forgotten(&world);
-    }
     for caller in CALLERS {
         world.ua(caller).hang_up();
     }
@@ -105,11 +65,11 @@ fn run(seed: u64, faults: Faults) {
     assert_at_rest(&world);
 }
 
-fn build(seed: u64, faults: Faults) -> World {
+fn build(seed: u64) -> World {
     let mut world = World::center(seed, Net::clean());
-    let net = match (faults, world.chance.below(3)) {
-        (Faults::All, 0) => Net::lossy(),
-        (_, 1) => Net::jittery(),
+    let net = match world.chance.below(3) {
+        0 => Net::lossy(),
+        1 => Net::jittery(),
         _ => Net::clean(),
     };
     world.net = net;
@@ -129,12 +89,11 @@ fn build(seed: u64, faults: Faults) -> World {
 
 // --- what may happen ----------------------------------------------------------------------------------
 
-fn act(world: &mut World, faults: Faults) {
-    let kinds = if faults == Faults::None { 7 } else { 18 };
+fn act(world: &mut World) {
     let node = 1 + world.chance.below(NODES);
     let agent = pick(world, &AGENTS);
     let caller = pick(world, &CALLERS);
-    match world.chance.below(kinds) {
+    match world.chance.below(18) {
         0..=2 => {
             if world.see(caller).open() == 0 {
                 world.ua(caller).proxy = world.nodes[&node].udp;
@@ -273,13 +232,4 @@ fn stands(world: &World) {
         }
     }
     assert!(wrong.is_empty(), "seed {}:\n{}\n{}", world.seed, wrong.join("\n"), world.describe());
-}
-
-/// Who is in a call at their end is in the log.
-fn nobody_is_forgotten(world: &World) {
-    for name in CALLERS {
-        if world.see(name).is_up() {
-            assert!(world.caller_leg(name).is_some(), "seed {}: {name}", world.seed);
-        }
-    }
 }
