@@ -3,7 +3,7 @@
 use std::{path::PathBuf, process::ExitCode};
 
 use clap::{Parser, Subcommand};
-use tandem_chaos::{day, demo, scenario, sim};
+use tandem_chaos::{demo, scenario};
 
 /// The laboratory: real clusters on this machine, their faults, and what people hear of them.
 #[derive(Debug, Parser)]
@@ -29,10 +29,6 @@ enum Command {
     },
     #[command(flatten)]
     Scenario(scenario::Command),
-    Sim(sim::SimCommand),
-    Mutants(sim::Mutants),
-    Day(day::DayCommand),
-    Waits(day::WaitsCommand),
 }
 
 fn main() -> ExitCode {
@@ -41,9 +37,5 @@ fn main() -> ExitCode {
         Command::Demo(options) => demo::main(options),
         Command::Judge { evidence } => demo::judge_again(&evidence),
         Command::Scenario(command) => scenario::main(command),
-        Command::Sim(command) => command.run(),
-        Command::Mutants(command) => command.run(),
-        Command::Day(command) => command.run(),
-        Command::Waits(command) => command.run(),
     }
 }

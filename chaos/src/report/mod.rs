@@ -4,7 +4,7 @@
 //! the cluster's own status, and the page says so.
 
 mod charts;
-pub(crate) mod plot;
+pub mod plot;
 mod timeline;
 
 use crate::{

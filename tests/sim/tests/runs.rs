@@ -54,7 +54,7 @@ fn play(first: u64, count: u64) -> Report {
         let violations = report.violations.join("\n");
         assert!(
             report.is_clean(),
-            "tandem-chaos sim replay {seed}\n{violations}\n{}",
+            "cargo xtask chaos sim replay {seed}\n{violations}\n{}",
             report.state
         );
         sums.transfers += report.transfers;
@@ -118,7 +118,7 @@ mod planted {
         plan::{Plan, run, run::run_planted, shrink},
     };
 
-    // Goal: every planted bug is caught by some judge, soon. `tandem-chaos mutants` prints by which.
+    // Goal: every planted bug is caught by some judge, soon. `cargo xtask chaos mutants` prints by which.
     #[test]
     fn every_planted_bug_is_caught() {
         let (mut missed, mut seeds) = (Vec::new(), BTreeSet::new());

@@ -66,11 +66,8 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
         ],
     ),
     ("tandem-lab", &[], &[]),
-    (
-        "tandem-chaos",
-        &["tandem-lab", "tandem-proto", "tandem-phone", "tandem-seed", "tandem-sim"],
-        &[],
-    ),
+    ("tandem-day", &["tandem-chaos", "tandem-routing", "tandem-sip"], &[]),
+    ("tandem-chaos", &["tandem-lab", "tandem-proto", "tandem-phone", "tandem-seed"], &[]),
     (
         "tandem-tests",
         &[],

@@ -47,7 +47,10 @@ fn pure_rooms_use_only_pure_libraries() {
             let normal = dependency.kind == DependencyKind::Normal;
             let known =
                 rooms.contains(&dependency.name) || PURE.contains(&dependency.name.as_str());
-            assert!(!normal || known, "{} uses {}", package.name, dependency.name);
+            // The simulation has a command line beside its pure library.
+            let for_program = package.name.as_str() == "tandem-sim"
+                && ["anyhow", "clap"].contains(&dependency.name.as_str());
+            assert!(!normal || known || for_program, "{} uses {}", package.name, dependency.name);
         }
     }
 }

@@ -91,5 +91,6 @@ const EXCEPTIONS: &[&str] = &[
     "crates/proto/build.rs",
     "crates/sip/src/lib.rs",
     "crates/sip/src/transaction/layer.rs",
+    "tests/sim/src/bin/tandem-sim/main.rs",
     "tests/sim/src/world/mod.rs",
 ];

@@ -109,7 +109,9 @@ fn line(value: &impl Serialize) -> String {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PlanError {
     /// No plan in JSON.
-    #[error("this is no plan: {0}; `tandem-chaos sim replay SEED` plays a seed without a file")]
+    #[error(
+        "this is no plan: {0}; `cargo xtask chaos sim replay SEED` plays a seed without a file"
+    )]
     Malformed(String),
     /// A node that the world does not have.
     #[error("step {step} names a node that is not 1, 2 or 3")]

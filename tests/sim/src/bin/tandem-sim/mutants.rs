@@ -1,6 +1,4 @@
-//! `tandem-chaos mutants`: bugs planted on purpose, one at a time, and the judges that catch them.
-
-use std::process::ExitCode;
+//! `cargo xtask chaos mutants`: bugs planted on purpose, one at a time, and the judges that catch them.
 
 use clap::Args;
 
@@ -9,9 +7,9 @@ use super::Format;
 /// Bugs planted on purpose, and which judge of the simulation catches each.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Examples:\n  cargo xtask chaos mutants\n  tandem-chaos mutants --runs 20 --output json\n\nExit codes: 0 each was caught, 1 one was not, 2 the command was wrong.\nOnly a program that was built with the feature `planted` has them; cargo xtask builds one."
+    after_help = "Examples:\n  cargo xtask chaos mutants\n  cargo xtask chaos mutants --runs 20 --output json\n\nExit codes: 0 each was caught, 1 one was not, 2 the command was wrong.\nOnly a program that was built with the feature `planted` has them; cargo xtask builds one."
 )]
-pub struct Mutants {
+pub(super) struct Mutants {
     /// Runs within which each must be caught.
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u64).range(1..=100_000))]
     runs: u64,
@@ -21,22 +19,17 @@ pub struct Mutants {
 }
 
 impl Mutants {
-    /// Runs them; the exit code says whether each was caught.
-    #[must_use]
-    pub fn run(self) -> ExitCode {
-        super::exit_code(self.carry_out())
-    }
-
     #[cfg(not(feature = "planted"))]
-    fn carry_out(self) -> anyhow::Result<bool> {
+    pub(super) fn run(self) -> anyhow::Result<bool> {
         let Self { runs: _, output: _ } = self;
         anyhow::bail!(
             "no bugs are planted in this program: `cargo xtask chaos mutants` builds and runs one that has them"
         )
     }
 
+    /// Returns whether every bug was caught.
     #[cfg(feature = "planted")]
-    fn carry_out(self) -> anyhow::Result<bool> {
+    pub(super) fn run(self) -> anyhow::Result<bool> {
         let table = table::Table::of(self.runs);
         table.print(self.output)?;
         Ok(table.missed() == 0)

@@ -1,14 +1,14 @@
-//! `tandem-chaos waits`: announced against real waits, as a table and a picture. The days stand in
-//! `tandem_sim::day::announced`.
+//! `cargo xtask chaos waits`: announced against real waits, as a table and a picture. The days stand in
+//! `tandem_day::announced`.
 
-use std::{fs, io::Write, path::PathBuf, process::ExitCode};
+use std::{fs, io::Write, path::PathBuf};
 
 use anyhow::{Context, Result};
 use clap::Args;
-use tandem_sim::day::announced::{Announcement, Kind, Score};
+use tandem_day::announced::{Announcement, Kind, Score};
 
 use super::pictures::{CLASSES, picture};
-use crate::report::plot::Plot;
+use tandem_chaos::report::plot::Plot;
 
 /// So many of the kinds, from the first, have a curve.
 const DRAWN: usize = CLASSES.len();
@@ -19,9 +19,9 @@ const HEIGHT: f64 = 300.0;
 /// Simulated days in several kinds of center: the waits that callers are told, against the real ones.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Examples:\n  tandem-chaos waits\n  tandem-chaos waits --out docs/pictures\n\nThe method, and what came out: docs/performance.md.\n\nExit codes: 0 done, 2 the command was wrong or a day could not be lived."
+    after_help = "Examples:\n  cargo xtask chaos waits\n  cargo xtask chaos waits --out docs/pictures\n\nThe method, and what came out: docs/performance.md.\n\nExit codes: 0 done, 2 the command was wrong or a day could not be lived."
 )]
-pub struct WaitsCommand {
+pub(super) struct WaitsCommand {
     /// Days of each kind of center.
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=100))]
     seeds: u32,
@@ -35,12 +35,7 @@ pub struct WaitsCommand {
 
 impl WaitsCommand {
     /// Lives the days and writes what came out.
-    #[must_use]
-    pub fn run(self) -> ExitCode {
-        super::exit_code(self.carry_out())
-    }
-
-    fn carry_out(self) -> Result<()> {
+    pub(super) fn run(self) -> Result<()> {
         if let Some(folder) = &self.out {
             super::make_folder(folder)?;
         }

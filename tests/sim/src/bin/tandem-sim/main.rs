@@ -1,5 +1,11 @@
-//! `tandem-chaos sim`: runs of the deterministic simulation (`tests/sim`). What is here touches the
-//! world: arguments, clock, threads, files; everything that a run is stands in that crate.
+//! `tandem-sim`: the command line of the simulation. It has the arguments, clock, threads and files; the runs
+//! themselves are in the library.
+#![expect(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    clippy::disallowed_macros,
+    reason = "the program does the I/O around the pure library"
+)]
 
 mod mutants;
 mod output;
@@ -17,10 +23,10 @@ use std::{
 };
 
 use anyhow::{Context, bail};
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Args, Parser, Subcommand, ValueEnum};
 use tandem_sim::plan::{Plan, Report, run, shrink};
 
-pub use mutants::Mutants;
+use mutants::Mutants;
 use output::Totals;
 
 /// Runs of a plan that `shrink` may take.
@@ -28,12 +34,35 @@ const SHRINK_RUNS_MAX: usize = 2_000;
 /// Between two lines of progress.
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
 
+/// The deterministic simulation of a cluster, its phones and its network.
+#[derive(Debug, Parser)]
+#[command(name = "tandem-sim", version)]
+enum Command {
+    Sim(SimCommand),
+    Mutants(Mutants),
+}
+
+fn main() -> ExitCode {
+    let is_clean = match Command::parse() {
+        Command::Sim(command) => command.run(),
+        Command::Mutants(command) => command.run(),
+    };
+    match is_clean {
+        Ok(true) => ExitCode::SUCCESS,
+        Ok(false) => ExitCode::from(1),
+        Err(error) => {
+            eprintln!("error: {error:#}");
+            ExitCode::from(2)
+        }
+    }
+}
+
 /// Simulated clusters: one seed decides a run, and the same seed is the same run.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Examples:\n  tandem-chaos sim run --seeds 0..200\n  tandem-chaos sim run --events 10000000 --output json\n  tandem-chaos sim replay 1400\n  tandem-chaos sim shrink 1400 --to plan.json\n  tandem-chaos sim replay plan.json --twice\n\nExit codes: 0 nothing broke, 1 an invariant broke, 2 the command was wrong."
+    after_help = "Examples:\n  cargo xtask chaos sim run --seeds 0..200\n  cargo xtask chaos sim run --events 10000000 --output json\n  cargo xtask chaos sim replay 1400\n  cargo xtask chaos sim shrink 1400 --to plan.json\n  cargo xtask chaos sim replay plan.json --twice\n\nExit codes: 0 nothing broke, 1 an invariant broke, 2 the command was wrong."
 )]
-pub struct SimCommand {
+struct SimCommand {
     #[command(subcommand)]
     what: What,
 }
@@ -108,14 +137,8 @@ impl Times {
 }
 
 impl SimCommand {
-    /// Runs it; the exit code says whether an invariant broke.
-    #[must_use]
-    pub fn run(self) -> ExitCode {
-        exit_code(self.carry_out())
-    }
-
     /// Whether nothing broke.
-    fn carry_out(self) -> anyhow::Result<bool> {
+    fn run(self) -> anyhow::Result<bool> {
         match self.what {
             What::Run { seeds, events, from, twice, threads, output } => {
                 let goal = match (seeds, events) {
@@ -134,18 +157,6 @@ impl SimCommand {
                 Ok(report.is_clean())
             }
             What::Shrink { plan, to } => shrink_plan(&plan, to.as_deref()),
-        }
-    }
-}
-
-/// Of a command that found nothing broken, or something, or could not look.
-fn exit_code(is_clean: anyhow::Result<bool>) -> ExitCode {
-    match is_clean {
-        Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::from(1),
-        Err(error) => {
-            eprintln!("error: {error:#}");
-            ExitCode::from(2)
         }
     }
 }

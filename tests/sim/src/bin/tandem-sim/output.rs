@@ -45,7 +45,7 @@ impl Totals {
         if !report.is_clean() {
             self.failed += 1;
             let (seed, what) = (report.seed, report.violations.join("; "));
-            eprintln!("seed {seed}: {what}\n  again: tandem-chaos sim replay {seed}");
+            eprintln!("seed {seed}: {what}\n  again: cargo xtask chaos sim replay {seed}");
             if self.failures.len() < FAILURES_MAX {
                 self.failures.push(report);
             }

@@ -9,7 +9,7 @@ use std::{
 };
 
 use anyhow::{Context, Result};
-use tandem_sim::day::{
+use tandem_day::{
     Center, Day,
     arrangement::{Arrangement, Lines},
     figures::Figures,

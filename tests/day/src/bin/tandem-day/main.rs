@@ -1,5 +1,5 @@
-//! `tandem-chaos day`: one simulated day of a center in five cities, under several arrangements. What is here
-//! touches the world: arguments, threads, files, progress; the day itself stands in `tandem_sim::day`.
+//! `tandem-day`: the command line of the studies. It has the arguments, threads, files and progress; the day
+//! itself is in the library.
 
 mod pictures;
 mod study;
@@ -14,20 +14,42 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
-use clap::{Args, ValueEnum};
+use clap::{Args, Parser, ValueEnum};
 use serde::Serialize;
-use tandem_sim::day::{CITIES, CityId, HalfHour, figures::Counts};
+use tandem_day::{CITIES, CityId, HalfHour, figures::Counts};
 
 use study::Study;
-pub use waits::WaitsCommand;
+use waits::WaitsCommand;
+
+/// Studies on a simulated day of a contact center, routed by the real queue.
+#[derive(Debug, Parser)]
+#[command(name = "tandem-day", version)]
+enum Command {
+    Day(DayCommand),
+    Waits(WaitsCommand),
+}
+
+fn main() -> ExitCode {
+    let result = match Command::parse() {
+        Command::Day(command) => command.run(),
+        Command::Waits(command) => command.run(),
+    };
+    match result {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("error: {error:#}");
+            ExitCode::from(2)
+        }
+    }
+}
 
 /// One simulated day of a center in five cities: five queues, rebalanced or not, against one, with the same agents
 /// and callers.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Examples:\n  tandem-chaos day\n  tandem-chaos day --seeds 1\n  tandem-chaos day --seats 250 --seeds 2 --output json > day.json\n  tandem-chaos day --out /tmp/one-queue\n\nThe same seats and seeds give the same digest on every machine. What is assumed, and what came out: docs/one-queue.md.\n\nExit codes: 0 done, 2 the command was wrong or a day could not be lived."
+    after_help = "Examples:\n  cargo xtask chaos day\n  cargo xtask chaos day --seeds 1\n  cargo xtask chaos day --seats 250 --seeds 2 --output json > day.json\n  cargo xtask chaos day --out /tmp/one-queue\n\nThe same seats and seeds give the same digest on every machine. What is assumed, and what came out: docs/one-queue.md.\n\nExit codes: 0 done, 2 the command was wrong or a day could not be lived."
 )]
-pub struct DayCommand {
+struct DayCommand {
     /// Days of the two main kinds (as forecast, with surprises), from the seeds 1 to N.
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=1_000))]
     seeds: u64,
@@ -66,12 +88,7 @@ fn seats(text: &str) -> Result<u32, String> {
 
 impl DayCommand {
     /// Lives the days and writes what came out.
-    #[must_use]
-    pub fn run(self) -> ExitCode {
-        exit_code(self.carry_out())
-    }
-
-    fn carry_out(self) -> Result<()> {
+    fn run(self) -> Result<()> {
         if let Some(folder) = &self.out {
             // Before minutes are spent.
             make_folder(folder)?;
@@ -98,16 +115,6 @@ impl DayCommand {
             Format::Json => writeln!(out, "{}", serde_json::to_string_pretty(&json(&study))?)?,
         }
         Ok(())
-    }
-}
-
-fn exit_code(result: Result<()>) -> ExitCode {
-    match result {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("error: {error:#}");
-            ExitCode::from(2)
-        }
     }
 }
 
@@ -144,10 +151,10 @@ struct JsonCase {
 }
 
 fn json(study: &Study) -> Json {
-    let case = |(case, days): &(study::Case, Vec<tandem_sim::day::figures::Figures>)| {
+    let case = |(case, days): &(study::Case, Vec<tandem_day::figures::Figures>)| {
         let sum = study.sum(case);
         let city =
-            |(index, city): (usize, &tandem_sim::day::City)| (city.title, sum.city(CityId(index)));
+            |(index, city): (usize, &tandem_day::City)| (city.title, sum.city(CityId(index)));
         let arrangement = study::arrangement(case.arrangement);
         JsonCase {
             arrangement: arrangement.map_or_else(String::new, |it| it.name.to_owned()),
@@ -156,7 +163,7 @@ fn json(study: &Study) -> Json {
             surprises: format!("{:?}", case.weather),
             hired_per_mille: case.hired_per_mille,
             busy_percent_max: case.busy_percent_max,
-            days: days.iter().map(tandem_sim::day::figures::Figures::total).collect(),
+            days: days.iter().map(tandem_day::figures::Figures::total).collect(),
             cities: CITIES.iter().enumerate().map(city).collect(),
             half_hours: HalfHour::all().map(|at| (tables::utc(at), sum.half_hour(at))).collect(),
         }

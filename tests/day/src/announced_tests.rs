@@ -73,7 +73,7 @@ fn places_are_true_and_never_rise() {
 // Goal: who hangs up after the announced time counts as too late, and who hangs up before it does not count.
 #[test]
 fn callers_who_hang_up_do_not_flatter() {
-    let served = Fate::Answered(crate::day::CityId(0));
+    let served = Fate::Answered(crate::CityId(0));
     let all = [
         (Some(2), 60, served),
         (Some(2), 120, served),

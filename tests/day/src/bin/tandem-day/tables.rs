@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write as _};
 
-use tandem_sim::day::{
+use tandem_day::{
     BEGINS_UTC, CITIES, CityId, HALF_HOUR, HalfHour,
     arrangement::{Arrangement, Lines},
     figures::{Counts, Figures},

@@ -24,7 +24,7 @@
 //! (common random numbers). Every number is made of integers and of IEEE additions, multiplications,
 //! divisions and square roots in a fixed order ([`draw`]), so that a seed is the same day on every machine.
 //!
-//! Not here: threads, files, tables and pictures (`chaos/src/day`); SIP, audio, and the time that a log takes to
+//! Not here: threads, files, tables and pictures (`src/bin/tandem-day`); SIP, audio, and the time that a log takes to
 //! commit (one round trip to a quorum, below 0.2 s between such cities).
 
 pub mod announced;

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use tandem_sim::day::{
+use tandem_day::{
     CITIES, CityId, Habits, HalfHour,
     arrangement::Arrangement,
     calls::rates,
@@ -14,7 +14,7 @@ use super::{
     study::{Case, ONE, Study, Weather},
     tables::utc,
 };
-use crate::report::plot::{Plot, WIDTH, escape};
+use tandem_chaos::report::plot::{Plot, WIDTH, escape};
 
 const STYLE: &str = include_str!("style.css");
 /// Colours of the arrangements, in order.
@@ -232,7 +232,7 @@ fn staff(study: &Study) -> String {
             let row = sum.cells.get(index).and_then(|row| row.get(at.0));
             row.copied().unwrap_or_default()
         };
-        let half_hour_ms = tandem_sim::day::HALF_HOUR.0 as f64;
+        let half_hour_ms = tandem_day::HALF_HOUR.0 as f64;
         let agents = steps(|at| cell(at).staffed_ms as f64 / half_hour_ms / days);
         let expected = rates(&center, city, CityId(index));
         let load = steps(|at| expected.get(at.0).unwrap_or(&0.0) * handling_ms / half_hour_ms);
