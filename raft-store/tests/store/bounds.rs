@@ -4,16 +4,15 @@ use std::fs;
 use std::path::Path;
 
 use futures_util::FutureExt;
-use openraft::storage::{IOFlushed, RaftLogStorage, RaftSnapshotBuilder, RaftStateMachine};
+use openraft::storage::{IOFlushed, RaftLogStorage};
 use tandem_raft_store::faults::Faults;
-use tandem_raft_store::limits::{GROUP_BYTES, LOG_CACHE_ENTRIES, QUEUE_BYTES, READ_HOLD_MS};
+use tandem_raft_store::limits::{GROUP_BYTES, QUEUE_BYTES, READ_HOLD_MS};
 use tandem_raft_store::{Entry, NoObserver, Options, Pace, Start, Store};
 use tandem_seed::Dice;
 
 use crate::kit::child::{Assignment, say, start};
 use crate::kit::{
-    Closing, Command, Table, TestStore, append, apply, apply_log, commands, create, identity,
-    resume,
+    Closing, Command, Table, TestStore, append, apply, commands, create, identity, resume,
 };
 
 fn bytes_below(dir: &Path) -> u64 {

@@ -25,7 +25,7 @@ struct Node {
     _closing: Closing,
 }
 
-pub(crate) struct Cluster {
+struct Cluster {
     root: TempDir,
     net: Arc<Net>,
     nodes: BTreeMap<NodeId, Node>,
@@ -57,7 +57,7 @@ fn record(node: NodeId) -> NodeRecord {
 
 impl Cluster {
     /// Starts nodes; the first `voters` of them form the cluster.
-    pub(crate) async fn start(count: u64, voters: u64) -> Self {
+    async fn start(count: u64, voters: u64) -> Self {
         let root = tempfile::tempdir().expect("a directory");
         let mut cluster = Self { root, net: Arc::default(), nodes: BTreeMap::new(), written: 0 };
         for node in 1..=count {
@@ -100,7 +100,7 @@ impl Cluster {
     }
 
     /// Stops every node.
-    pub(crate) async fn end(mut self) {
+    async fn end(mut self) {
         let nodes: Vec<NodeId> = self.nodes.keys().copied().collect();
         for node in nodes {
             self.stop_node(node).await;
@@ -113,7 +113,7 @@ impl Cluster {
     }
 
     /// The node that leads and knows it.
-    pub(crate) async fn leader(&self) -> NodeId {
+    async fn leader(&self) -> NodeId {
         let mut leader = None;
         wait_until("there is a leader", async || {
             leader = self.nodes.iter().find_map(|(id, node)| {
@@ -140,7 +140,7 @@ impl Cluster {
         self.written += 1;
     }
 
-    pub(crate) async fn write_many(&mut self, count: u64) {
+    async fn write_many(&mut self, count: u64) {
         for _ in 0..count {
             let (key, value) = (format!("key-{}", self.written % 40), "v".repeat(200));
             let value = format!("{value}-{}", self.written);
@@ -149,7 +149,7 @@ impl Cluster {
     }
 
     /// Waits until these nodes applied the same last entry, and compares their digests.
-    pub(crate) async fn agree(&self, nodes: &[NodeId]) {
+    async fn agree(&self, nodes: &[NodeId]) {
         wait_until("the nodes applied the same entries", async || {
             let positions: BTreeSet<_> = nodes
                 .iter()
@@ -170,12 +170,6 @@ impl Cluster {
         for node in nodes {
             assert_eq!(self.nodes[node].handle.fatal(), None, "node {node}");
         }
-    }
-
-    /// A node's Raft and store.
-    pub(crate) fn parts(&self, node: NodeId) -> (TestRaft, StoreHandle<Table>) {
-        let node = &self.nodes[&node];
-        (node.raft.clone(), node.handle.clone())
     }
 
     fn term(&self, node: NodeId) -> u64 {

@@ -5,8 +5,6 @@
 //! not for promises about it. Detours are left in, because real networks have them: packets from
 //! Paris to Zurich took 108 ms in 2011, those from Milan 11.
 
-use super::model::{LinkSettings, Network, NetworkError, Party};
-
 /// A matrix of measured round trips.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Preset {
@@ -68,32 +66,12 @@ const REGIONS_2017: Preset = Preset {
     ],
 };
 
-/// A preset that is not there, or does not know a site.
+/// No preset has the name that was asked for.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
-pub enum PresetError {
-    /// No preset has that name.
-    #[error("no preset {name:?}; there are {known}")]
-    Unknown {
-        /// Which was meant.
-        name: String,
-        /// Which there are.
-        known: String,
-    },
-    /// A site is not one of its places.
-    #[error(
-        "preset {preset} has no place {site:?}: name the site after one of {places}, or set its links one by one"
-    )]
-    UnknownPlace {
-        /// The preset.
-        preset: &'static str,
-        /// The site.
-        site: String,
-        /// The places it has.
-        places: String,
-    },
-    /// The network refused the delays.
-    #[error(transparent)]
-    Network(#[from] NetworkError),
+#[error("no preset {name:?}; there are {known}")]
+pub struct PresetError {
+    name: String,
+    known: String,
 }
 
 impl Preset {
@@ -104,7 +82,7 @@ impl Preset {
     pub fn named(name: &str) -> Result<&'static Self, PresetError> {
         PRESETS.iter().find(|preset| preset.name == name).ok_or_else(|| {
             let known: Vec<&str> = PRESETS.iter().map(|preset| preset.name).collect();
-            PresetError::Unknown { name: name.to_owned(), known: known.join(", ") }
+            PresetError { name: name.to_owned(), known: known.join(", ") }
         })
     }
 
@@ -117,50 +95,11 @@ impl Preset {
         let hundredths_ms = self.upper_triangle.get(low)?.get(high.checked_sub(low + 1)?)?;
         Some(u64::from(*hundredths_ms) * 10)
     }
-
-    /// Gives every link between two sites half of their round trip as its delay, each way. Links
-    /// within a site, and whatever else the links do, stay.
-    ///
-    /// # Errors
-    /// A site is not one of the places. Then nothing has changed.
-    pub fn apply(&self, network: &mut Network) -> Result<(), PresetError> {
-        let mut sites: Vec<String> = network.endpoints().iter().map(|it| it.site.clone()).collect();
-        sites.sort();
-        sites.dedup();
-        if let Some(site) = sites.iter().find(|site| !self.places.contains(&site.as_str())) {
-            return Err(PresetError::UnknownPlace {
-                preset: self.name,
-                site: site.clone(),
-                places: self.places.join(", "),
-            });
-        }
-        for from in &sites {
-            for to in &sites {
-                let Some(round_trip_us) = self.round_trip_us(from, to) else { continue };
-                let party = |site: &String| Party::Site(site.clone());
-                network.update(&party(from), &party(to), |settings| {
-                    Ok(LinkSettings { delay_us: round_trip_us / 2, ..settings.clone() })
-                })?;
-            }
-        }
-        Ok(())
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wan::model::{Endpoint, HostIndex};
-
-    fn network(sites: &[&str]) -> Network {
-        let endpoint = |(index, site): (usize, &&str)| Endpoint {
-            name: format!("host-{index}"),
-            site: (*site).to_owned(),
-            addresses: format!("10.0.0.{index}").parse().unwrap(),
-            host: HostIndex(index),
-        };
-        Network::new(sites.iter().enumerate().map(endpoint).collect(), 1).unwrap()
-    }
 
     /// Every matrix is whole: a figure for each pair, the same both ways, none for a place and itself.
     #[test]
@@ -195,22 +134,6 @@ mod tests {
             let preset = Preset::named(preset).unwrap();
             assert_eq!(preset.round_trip_us(one, other), Some(round_trip_us), "{one} {other}");
         }
-    }
-
-    /// Links between sites get half a round trip, those within a site stay; a strange site changes
-    /// nothing.
-    #[test]
-    fn sites_get_their_delays() {
-        let preset = Preset::named("cities-2011").unwrap();
-        let mut good = network(&["paris", "milan", "paris"]);
-        preset.apply(&mut good).unwrap();
-        for (from, to, link) in good.links() {
-            let expected = if from.site == to.site { 0 } else { 10_805 };
-            assert_eq!(link.settings().delay_us, expected, "{} {}", from.name, to.name);
-        }
-        let mut strange = network(&["paris", "milan", "atlantis"]);
-        assert!(preset.apply(&mut strange).unwrap_err().to_string().contains("atlantis"));
-        assert!(strange.links().all(|(_, _, link)| *link.settings() == LinkSettings::default()));
         assert!(Preset::named("nowhere").is_err());
     }
 }

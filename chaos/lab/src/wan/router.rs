@@ -15,9 +15,9 @@ use super::limits::{
     IN_FLIGHT_BYTES_MAX, IN_FLIGHT_PACKETS_MAX, PACKET_BYTES_MAX, READ_BATCH, WRITE_BATCH,
 };
 use super::model::{
-    DropReason, LinkCounters, LinkSettings, Network, NetworkError, Party, Passage, SettingsError,
+    DropReason, HostIndex, LinkCounters, LinkSettings, Network, NetworkError, Party, Passage,
+    SettingsError,
 };
-use super::presets::{Preset, PresetError};
 
 /// The end of a sleep that is slept by itself, see [`approach`].
 const LAST_STEP: Duration = Duration::from_millis(1);
@@ -46,7 +46,7 @@ struct Running {
 }
 
 impl Router {
-    /// Starts a router over the hosts' devices, in the order of [`HostIndex`](super::HostIndex). A device is anything
+    /// Starts a router over the hosts' devices, in the order of [`HostIndex`]. A device is anything
     /// that gives one IP packet at each read and takes one at each write, and does not block.
     ///
     /// # Errors
@@ -112,14 +112,6 @@ impl Router {
         change: impl Fn(&LinkSettings) -> Result<LinkSettings, SettingsError>,
     ) -> Result<(), NetworkError> {
         self.network().update_pair(one, other, change)
-    }
-
-    /// Gives the links between sites the delays of a preset.
-    ///
-    /// # Errors
-    /// A site is not one of its places. Then nothing has changed.
-    pub fn apply_preset(&self, preset: &Preset) -> Result<(), PresetError> {
-        preset.apply(&mut self.network())
     }
 
     /// Cuts a party off from everybody else, both ways. When this returns, nothing crosses its

@@ -187,8 +187,6 @@ pub struct PhoneConfig {
     /// Calls at once; more get 486.
     pub lines: usize,
     pub audio: AudioConfig,
-    /// Write what each call heard to this folder, one file a call, named by its call key.
-    pub wav_folder: Option<PathBuf>,
 }
 
 impl PhoneConfig {
@@ -212,7 +210,6 @@ impl PhoneConfig {
             policy: AnswerPolicy::answer_after(1_000),
             lines: 2,
             audio: AudioConfig::default(),
-            wav_folder: None,
         }
     }
 

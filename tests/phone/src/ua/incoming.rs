@@ -135,7 +135,6 @@ impl Core {
         let address = self.endpoints.get(&flow.endpoint)?.address;
         let state = self.phones.get(&phone)?;
         let (label, contact) = (state.config.label.clone(), state.contact(address));
-        let wav_folder = state.config.wav_folder.clone();
         let local_tag = self.dice.token();
         let Some(dialog) = Dialog::of_request(&request, &local_tag, flow) else {
             self.refuse(&key, &request, Refusal::new(400, "Contact Or Record-Route Unusable"));
@@ -158,7 +157,6 @@ impl Core {
         let mut leg = Leg::new(id, self.now, new);
         leg.dialog = Some(dialog);
         leg.peer_source = Some(flow.remote);
-        leg.wav = wav_folder.map(|folder| folder.join(format!("{}.wav", leg.report.call)));
         leg.first_invite = Some(request.message.clone());
         let trying = Message::response(&request, 100, "Trying", None);
         self.transactions.respond(self.now, &key, &trying);

@@ -128,12 +128,6 @@ impl Network {
         Ok(Self { endpoints, by_prefix, links, stray: StrayCounters::default() })
     }
 
-    /// The endpoints, in the order they were given.
-    #[must_use]
-    pub fn endpoints(&self) -> &[Endpoint] {
-        &self.endpoints
-    }
-
     /// Decides about a packet that the host sends now. None if it does not arrive; the counters
     /// know why.
     pub fn offer(&mut self, now_us: u64, from: HostIndex, packet: &[u8]) -> Option<Passage> {

@@ -1,5 +1,7 @@
 //! What a link does to packets.
 
+use serde::{Deserialize, Serialize};
+
 use crate::wan::limits::{
     DELAY_US_MAX, FILTERS_MAX, QUEUE_BYTES_MAX, RATE_BITS_PER_S_MAX, RATE_BITS_PER_S_MIN,
 };
@@ -110,7 +112,8 @@ pub struct Filter {
 pub struct Protocol(pub u8);
 
 /// A share of packets from 0 (none) to 1 (all).
-#[derive(Clone, Copy, Debug, Default, PartialEq, PartialOrd)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, PartialOrd, Serialize, Deserialize)]
+#[serde(try_from = "f64", into = "f64")]
 pub struct Share(f64);
 
 /// Settings that a link cannot have. Nothing was changed.
@@ -213,15 +216,25 @@ impl Share {
     }
 }
 
+impl TryFrom<f64> for Share {
+    type Error = SettingsError;
+
+    fn try_from(share: f64) -> Result<Self, SettingsError> {
+        Self::new(share)
+    }
+}
+
+impl From<Share> for f64 {
+    fn from(share: Share) -> f64 {
+        share.0
+    }
+}
+
 impl Protocol {
-    /// ICMP.
-    pub const ICMP: Self = Self(1);
     /// TCP.
     pub const TCP: Self = Self(6);
     /// UDP.
     pub const UDP: Self = Self(17);
-    /// ICMPv6.
-    pub const ICMPV6: Self = Self(58);
 }
 
 #[cfg(test)]
