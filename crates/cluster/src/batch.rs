@@ -32,7 +32,7 @@ pub struct Batch {
     pub group: GroupId,
     /// The leader's stamp: its last applied time plus its own monotonic elapsed time.
     pub time: ClusterTime,
-    /// In the order in which they apply.
+    /// The commands, in the order in which they apply.
     pub envelopes: Vec<Envelope>,
 }
 
@@ -170,11 +170,7 @@ pub enum BatchError {
     Damaged(String),
     /// Larger than the limits.
     #[error("a batch of {commands} commands and {bytes} bytes is over the limits")]
-    TooLarge {
-        commands: usize,
-        /// How many bytes.
-        bytes: usize,
-    },
+    TooLarge { commands: usize, bytes: usize },
 }
 
 impl Batch {

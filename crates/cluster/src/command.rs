@@ -51,12 +51,7 @@ pub enum Command {
     /// Registers a node and grants it a new epoch.
     RegisterNode(RegisterNode),
     /// Ends a node's epoch, which starts the takeover of its legs.
-    NodeLost {
-        node: NodeId,
-        epoch: Epoch,
-        /// How it is known.
-        evidence: Evidence,
-    },
+    NodeLost { node: NodeId, epoch: Epoch, evidence: Evidence },
     /// A node ends its own epoch in an orderly stop.
     StopNode,
     /// Takes a node out of the cluster; its number is never used again.
@@ -65,9 +60,8 @@ pub enum Command {
     RaiseMachineVersion { to: u16 },
     /// The proposer's digest after this log index.
     ReportDigest {
-        /// After which index.
+        /// The index of the entry after which the digest was taken.
         index: u64,
-        /// What it was.
         digest: Digest,
     },
     /// Reserves leg ids for the proposer.
@@ -78,7 +72,7 @@ pub enum Command {
     ContinueWork,
     /// A command to the queue by an operator or application.
     Queue(tandem_routing::command::Command),
-    /// A caller is at the door: contact and leg in one.
+    /// A call has come in. Creates its contact and its leg.
     AdmitCall(Box<AdmitCall>),
     /// An agent's phone rings.
     LegRinging(LegFact<Ringing>),
@@ -98,7 +92,7 @@ pub enum Command {
     RemoveBinding {
         tenant: TenantId,
         phone: PhoneId,
-        /// Which; empty: all of them.
+        /// The binding to remove; empty means all of the phone's bindings.
         contact_uri: String,
     },
     /// An agent's phone that was in doubt showed a sign of life.
@@ -107,7 +101,6 @@ pub enum Command {
     PutCredential {
         tenant: TenantId,
         agent: Name,
-        /// For which realm.
         realm: String,
         /// The sealed digests.
         sealed: Sealed,
@@ -122,16 +115,12 @@ pub enum Command {
     /// A waiting caller pressed a key. What it means is said by their queue.
     LegPressed(LegFact<char>),
     /// Says whether a node takes new work. An operator empties it before maintenance.
-    SetDuty {
-        node: NodeId,
-        /// What it is to do.
-        duty: DutySpec,
-    },
+    SetDuty { node: NodeId, duty: DutySpec },
     /// A node that an operator empties gives one of its legs to another one.
     HandOverLeg(LegFact<()>),
     /// Holds, consults or transfers for a contact's agent.
     Converse { contact: ContactId, ask: Ask },
-    /// The same from the agent's phone.
+    /// An agent's phone asks to hold, consult or transfer.
     LegAsks(LegFact<Box<PhoneAsks>>),
     /// An agent's phone calls a third party.
     AdmitSecondCall(Box<SecondCall>),
@@ -157,7 +146,7 @@ pub enum Command {
     Announce { tenant: TenantId, prompt: Option<Name> },
 }
 
-/// See [`Command::AdmitNode`].
+/// A node that is let into the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdmitNode {
     pub node: NodeId,
@@ -171,11 +160,10 @@ pub struct AdmitNode {
     pub cluster_address: Endpoint,
 }
 
-/// See [`Command::RegisterNode`].
+/// What a starting node tells the cluster about itself.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegisterNode {
     pub node: NodeId,
-    /// On which disk.
     pub disk: DiskId,
     /// Which start of the process; the same one gets the same epoch.
     pub boot: BootId,
@@ -193,7 +181,7 @@ pub struct RegisterNode {
     pub leg_ids: u32,
 }
 
-/// See [`Command::SetDuty`] and [`Duty`](crate::node::Duty).
+/// The [`Duty`](crate::node::Duty) that an operator gives a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DutySpec {
     /// It takes new work.
@@ -215,15 +203,15 @@ pub enum Evidence {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LegFact<T> {
     pub leg: LegId,
-    /// Under which ownership.
+    /// The leg's epoch, as the proposer knows it.
     pub epoch: LegEpoch,
     pub fact: T,
 }
 
-/// See [`Command::AdmitCall`].
+/// An incoming call, with the leg that its node has prepared.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdmitCall {
-    /// From the proposer's reserved block.
+    /// The id comes from the proposer's reserved block.
     pub leg: LegId,
     /// What was called.
     pub called: Name,
@@ -237,14 +225,14 @@ pub struct AdmitCall {
     pub media: MediaRecord,
 }
 
-/// See [`Command::LegRinging`].
+/// A phone has begun to ring.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ringing {
     /// The early dialog, with the phone's tag.
     pub dialog: DialogRecord,
 }
 
-/// See [`Command::LegAnswered`].
+/// A phone has been answered.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Answered {
     pub offer: OfferNumber,
@@ -255,7 +243,7 @@ pub struct Answered {
     pub media: MediaRecord,
 }
 
-/// See [`Command::LegReport`]. What is absent stays as it was.
+/// The new records of an established leg. What is absent stays as it was.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Report {
     /// The dialog with new blocks, target or remote CSeq.
@@ -286,16 +274,16 @@ pub enum LegEnd {
     HeardNobody,
 }
 
-/// See [`Command::PutBinding`].
+/// A phone's registration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PutBinding {
     pub tenant: TenantId,
     pub phone: PhoneId,
-    /// Where it is.
+    /// Where the phone is reached.
     pub target: PhoneTarget,
-    /// Of the REGISTER.
+    /// The Call-ID of the REGISTER.
     pub call_id: String,
-    /// Of the REGISTER.
+    /// The CSeq of the REGISTER.
     pub cseq: u32,
     /// The replicated lifetime.
     pub lifetime: Millis,
@@ -321,10 +309,7 @@ pub enum Reply {
         first: LegId,
     },
     /// A caller is in the queue.
-    CallAdmitted {
-        /// The contact.
-        contact: ContactId,
-    },
+    CallAdmitted { contact: ContactId },
     /// The queue's reply.
     Queue(QueueReply),
     /// The phone was answered after the offer had gone to somebody else: the leg is ended.
@@ -350,29 +335,33 @@ pub enum Rejection {
     Queue(QueueRejection),
     /// A later epoch of the node exists, or this one was declared over.
     #[error(
-        "{node} {epoch} is over (the log knows {current}): this process was taken for dead and its \
-         work was taken over; it registers anew"
+        "the cluster took {node} for dead in {epoch} and gave its work to other nodes (the latest is {current}); the \
+         node registers again by itself"
     )]
     Fenced {
         /// The node whose epoch has ended.
         node: NodeId,
-        /// Which one proposed.
+        /// The epoch in which the command was proposed.
         epoch: Epoch,
-        /// What the log knows.
+        /// The node's latest epoch.
         current: Epoch,
     },
     /// The reply to this number is forgotten: whether it applied can no longer be told from it.
-    #[error("command {sequence} is older than the remembered window (below {ack_below})")]
+    #[error(
+        "command {sequence} was repeated too late: the cluster keeps replies only from command {ack_below} on, so it \
+         is unknown whether it was carried out"
+    )]
     TooOld {
-        /// The number.
         sequence: u64,
         /// Where the window begins.
         ack_below: u64,
     },
     /// Too many commands of one node are unacknowledged.
-    #[error("command {sequence} is beyond the window of {WINDOW_MAX} from {ack_below}")]
+    #[error(
+        "command {sequence} was not carried out, because its node has {WINDOW_MAX} unacknowledged commands from \
+         {ack_below} on; try again"
+    )]
     WindowExceeded {
-        /// The number.
         sequence: u64,
         /// Where the window begins.
         ack_below: u64,
@@ -385,12 +374,10 @@ pub enum Rejection {
     NodeMustBeMember(NodeId),
     /// The number belongs to another disk.
     #[error(
-        "{node} belongs to {expected}, not to {given}: a node that lost its disk must come back \
-         under a new number, because the old one has promised things that this disk does not know \
-         (tandem cluster replace)"
+        "{node} was admitted with {expected}, but now has {given}; a node that lost its data directory must join \
+         under a new number (tandem cluster replace)"
     )]
     DiskMustMatch {
-        /// The number.
         node: NodeId,
         /// The disk it was admitted with.
         expected: DiskId,
@@ -404,39 +391,47 @@ pub enum Rejection {
     )]
     NameMustBeFree(Name),
     /// A node that runs cannot be removed.
-    #[error("{0} must be stopped before it is removed")]
+    #[error("{0} is still running; stop it, then remove it")]
     NodeMustBeStopped(NodeId),
     /// Some node does not support the version.
-    #[error("machine version {to} is not supported by every node yet: {node} supports {supports}")]
+    #[error(
+        "the cluster cannot go to machine version {to}, because {node} supports only {supports}; upgrade that node, \
+         or remove it"
+    )]
     VersionMustBeSupported {
-        /// What was asked.
+        /// The version that was asked for.
         to: u16,
-        /// Who cannot.
+        /// A node that does not support it.
         node: NodeId,
-        /// What it can.
+        /// The highest version that this node supports.
         supports: u16,
     },
     /// The leg has another owner or epoch: the proposer must stop acting for it.
-    #[error("{leg} is not owned by the proposer under epoch {epoch:?}")]
+    #[error(
+        "{leg} has ended or has another owner than in {epoch:?}, so this report about it is ignored"
+    )]
     LegMustBeOwned {
         leg: LegId,
-        /// Under which ownership it proposed.
+        /// The leg's epoch, as the proposer knew it.
         epoch: LegEpoch,
     },
     /// The leg is not in the phase that the fact belongs to.
-    #[error("{leg} is not in the phase that this fact belongs to")]
+    #[error("{leg} has been answered or ended meanwhile, so this report about it is ignored")]
     LegPhaseMustFit { leg: LegId },
     /// No such agent.
-    #[error("there is no such agent")]
+    #[error("there is no such agent; `tandem agent list` shows the agents")]
     AgentMustExist,
     /// An older REGISTER came after a newer one.
-    #[error("the registration is older than the one in force")]
+    #[error("this REGISTER is ignored, because the phone has sent a newer one")]
     BindingMustBeNewer,
     /// A limit of the cluster.
-    #[error("there are {limit} {what} already, the most that one cluster holds (docs/limits.md)")]
+    #[error(
+        "there are {limit} {what} already, the most that one cluster holds; see \"Limits\" in the manual"
+    )]
     LimitReached { what: String, limit: u64 },
-    /// A field is out of range.
-    #[error("{0}")]
+    /// A field is out of range. The text is stored with the reply and counts in the digest, so an existing one must
+    /// never change: nodes of two releases would diverge. Reword it in `explain_malformed`.
+    #[error("{}", explain_malformed(.0))]
     Malformed(String),
     /// The command met a bug of Tandem; it was undone on every node alike.
     #[error(
@@ -449,23 +444,23 @@ pub enum Rejection {
     },
     /// The node's state differed from the majority's (R7).
     #[error(
-        "{node} may not come back: its state differed from the majority's after log entry {index}; \
-         keep its data directory for an investigation, remove the node, and let it join anew under a \
-         new number with an empty data directory"
+        "{node} may not come back, because its state differed from the majority's after log entry {index}; keep its \
+         data directory for an investigation, remove the node, and let it join under a new number with an empty data \
+         directory"
     )]
     NodeMustBeTrusted {
         node: NodeId,
-        /// After which entry.
+        /// The index of the entry after which the digests differed.
         index: u64,
     },
     /// The node was removed (D1).
     #[error(
-        "{0} was removed from this cluster, for ever: let this machine join anew under a new number \
-         with an empty data directory"
+        "{0} was removed from this cluster and cannot return; let this machine join under a new number with an empty \
+         data directory"
     )]
     NodeMustNotBeRemoved(NodeId),
     /// The disk belongs to another number (D1).
-    #[error("this disk belongs to {0} already: a node joins with an empty data directory")]
+    #[error("this data directory belongs to {0} already; give the joining node an empty one")]
     DiskMustBeNew(NodeId),
     /// The node's program is older than the cluster's rules.
     #[error(
@@ -474,9 +469,9 @@ pub enum Rejection {
     )]
     NodeMustSupportVersion {
         node: NodeId,
-        /// What its program can.
+        /// The highest version that its program supports.
         supports: u16,
-        /// What is in force.
+        /// The version in force.
         in_force: u16,
     },
     /// The relay's name is taken.
@@ -495,7 +490,8 @@ pub enum Rejection {
     /// A copy of a registration that comes late, or one of a node whose copy of the log is behind: it has
     /// had another epoch in the meantime.
     #[error(
-        "{node} has had its life {epoch} since this registration was made; it registers again with that"
+        "this registration of {node} is out of date, because the node has had {epoch} since; it registers again by \
+         itself"
     )]
     LifeMustBeTheLast {
         node: NodeId,
@@ -504,24 +500,23 @@ pub enum Rejection {
     },
     /// Not every member knows the command yet.
     #[error(
-        "this command needs machine version {needs}, and {in_force} is in force: it works once every \
-         node of the cluster runs a program that knows it"
+        "this command needs machine version {needs}, but the cluster is at version {in_force}; upgrade every node, \
+         then try again"
     )]
     VersionMustBeInForce {
-        /// Which version knows the command.
+        /// The first version that knows the command.
         needs: u16,
-        /// Which one is in force.
         in_force: u16,
     },
     /// The changes were made for another version of the configuration.
     #[error(
-        "the configuration has changed since it was planned for: version {base} was planned for, version \
-         {current} is in force; nothing was changed; plan again"
+        "somebody changed the configuration after this plan was made (from version {base} to {current}), so nothing \
+         was changed; plan again"
     )]
     ConfigurationMustBeCurrent {
-        /// What it was made for.
+        /// The version that the changes were planned for.
         base: u64,
-        /// What is in force.
+        /// The version in force.
         current: u64,
     },
     /// The queue refused one of the changes, so none was carried out.
@@ -533,23 +528,27 @@ pub enum Rejection {
     },
     /// Stored rows still follow the last raise of the machine version.
     #[error(
-        "machine version {to} has to wait: stored rows are still being converted to that of version \
-         {in_force}; the leader asks again by itself"
+        "the cluster cannot go to machine version {to} yet, because it is still converting its rows to version \
+         {in_force}; the leader tries again by itself"
     )]
     RowsMustBeConverted {
-        /// What was asked.
+        /// The version that was asked for.
         to: u16,
-        /// What is in force.
+        /// The version in force.
         in_force: u16,
     },
     /// Every other node is down, or is being emptied as well.
-    #[error("no other node takes calls now: this one keeps its own until one does")]
+    #[error(
+        "no other node takes calls now, so this node keeps its calls; start another node, or end its draining"
+    )]
     AnotherNodeMustServe,
     #[error(transparent)]
     Conversation(Refusal),
     #[error("nobody is signed in at this phone: dial *52 first")]
     PhoneMustHaveAgent,
-    #[error("trunk {0} carries as many calls as its calls_max allows")]
+    #[error(
+        "trunk {0} carries as many calls as its calls_max allows; try later, or raise that setting"
+    )]
     TrunkMustHaveRoom(Name),
     #[error(transparent)]
     Prompt(#[from] PromptRejection),
@@ -557,4 +556,26 @@ pub enum Rejection {
         "{user} names the prompt {prompt}, which the cluster does not have: add it with `tandem prompt put`"
     )]
     PromptMustExist { prompt: String, user: String },
+}
+
+fn explain_malformed(stored: &str) -> String {
+    match stored {
+        "the queue's reply" => {
+            "the queue gave an unexpected reply; this is a bug in Tandem".to_owned()
+        }
+        "a stored reply" => "the stored reply to this command cannot be read".to_owned(),
+        _ => stored.replace(" (docs/limits.md)", "; see \"Limits\" in the manual"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: a stored text that names a file of the repository is shown with the title of that page.
+    #[test]
+    fn stored_texts_are_shown_without_paths() {
+        let stored = Rejection::Malformed("the password is too long (docs/limits.md)".into());
+        assert_eq!(stored.to_string(), "the password is too long; see \"Limits\" in the manual");
+    }
 }

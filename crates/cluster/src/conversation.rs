@@ -1,5 +1,5 @@
 //! Conversations: what an agent does with a caller besides talking. They hold the caller, consult a third party, join
-//! all three, or transfer the caller (DESIGN section 3, `docs/operating/transfers.md`).
+//! all three, or transfer the caller (`docs/operating/transfers.md`).
 //!
 //! A contact gets a row here with its agent's first request. `apply/conversations` changes the row, and `hearing`
 //! derives from it whom each leg hears.
@@ -60,7 +60,7 @@ pub struct Return {
     pub until: ClusterTime,
 }
 
-/// See [`Return`].
+/// How far the return of a caller has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ReturnStep {
     /// The caller's INVITE is to get a 302.
@@ -71,14 +71,14 @@ pub enum ReturnStep {
     Accepted,
 }
 
-/// See [`Command::LegReturns`](crate::command::Command::LegReturns).
+/// The owner of a caller's leg reports on one attempt to return the caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReturnReport {
     pub attempt: Ordinal,
     pub news: ReturnNews,
 }
 
-/// See [`ReturnReport`]. Appended to, never reordered.
+/// What became of a return. Appended to, never reordered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ReturnNews {
     /// The carrier has accepted the REFER.
@@ -113,7 +113,7 @@ pub enum Party {
     Answered(LegId),
 }
 
-/// See [`Third`].
+/// Why the agent called the third party.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Purpose {
     /// The agent talks with them, and the caller hears music.
@@ -124,7 +124,7 @@ pub enum Purpose {
     Transfer,
 }
 
-/// See [`Conversation::done`].
+/// The numbers of the last requests from the agent's phone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Done {
     /// The agent's leg, to which the numbers belong.
@@ -227,7 +227,7 @@ pub enum AskId {
 /// An agent's phone has made a second call, to consult.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SecondCall {
-    /// From the proposer's reserved block.
+    /// The id comes from the proposer's reserved block.
     pub leg: LegId,
     pub agent: AgentId,
     pub target: Target,
@@ -245,7 +245,7 @@ pub enum Refusal {
         "the contact is not a call in which an agent talks; `tandem contact list` shows its state"
     )]
     NoConversation,
-    #[error("only the agent who has the caller may do this, not their colleague")]
+    #[error("a consulted colleague cannot do this; ask the agent who has the caller")]
     NotTheirCaller,
     #[error(
         "the agent has called a third party already; return to the caller first (`tandem contact resume`)"
@@ -259,20 +259,24 @@ pub enum Refusal {
     ColleagueIsBusy(Name),
     #[error("agent {0} has no registered phone; `tandem agent list` shows who has")]
     ColleagueHasNoPhone(Name),
-    #[error("this is no agent, queue or number of the center, and no phone number")]
+    #[error(
+        "the target is neither an agent, a queue or a number of the center, nor a phone number; check its spelling"
+    )]
     UnknownTarget,
     #[error(
         "callers of queue {0} may not be transferred to this number; allow its prefix with \
          `tandem queue set {0} --outside-number PREFIX`"
     )]
     NumberIsNotAllowed(Name),
-    #[error("no running node has a trunk for outgoing calls (docs/operating/transfers.md)")]
+    #[error(
+        "no running node has a trunk for outgoing calls; allow them on a trunk with `tandem trunk put --outbound`"
+    )]
     NoTrunk,
     #[error("the carrier is transferring the caller, and cannot be stopped; wait for the result")]
     CarrierTransfers,
     #[error(
-        "a waiting caller can be transferred only to an outside number, only before the call is answered, and only \
-         if their trunk's returns_by is redirect or both (docs/operating/trunks.md)"
+        "this caller is still waiting, and can be transferred only to an outside number, before the call is answered, \
+         and if their trunk's returns_by is redirect or both; see \"Trunks\" in the manual"
     )]
     NoRedirect,
     #[error(

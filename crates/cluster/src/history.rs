@@ -55,7 +55,7 @@ fn whole<T: for<'a> Deserialize<'a>>(body: &[u8]) -> Option<T> {
     }
 }
 
-/// As format 1 had it.
+/// An ended contact as format 1 stored it.
 #[derive(Deserialize)]
 struct EndedContactV1 {
     contact: ContactV1,

@@ -35,9 +35,9 @@ pub enum LegRole {
     Caller,
     /// An agent's: we invite their phone.
     Agent {
-        /// Whose phone.
+        /// The agent whose phone it is.
         agent: AgentId,
-        /// For which offer.
+        /// The offer that the phone rings for.
         offer: OfferNumber,
     },
     /// An outside party whom an agent consults or transfers to: we invite them through a trunk.
@@ -62,7 +62,7 @@ pub enum LegPhase {
     },
 }
 
-/// See [`LegPhase::Ending`].
+/// The phase that a leg was in when it began to end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EndingFrom {
     /// An INVITE that has no final answer as far as the log knows.
@@ -107,13 +107,13 @@ pub enum Control {
     Held,
     /// It was taken over and has not answered its new owner yet.
     Recovering {
-        /// Since when.
+        /// When the leg came into this state.
         since: ClusterTime,
     },
     /// A caller's, whose agent's phone knows the conversation no more: they may have hung up as well
     /// while nobody heard it, and are being asked.
     Deserted {
-        /// Since when.
+        /// When the leg came into this state.
         since: ClusterTime,
     },
 }
@@ -338,7 +338,7 @@ pub struct Invitation {
 /// One SIP dialog of a call.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leg {
-    /// Its name for ever.
+    /// The leg's id, which never changes.
     pub id: LegId,
     /// Owner of the contact.
     pub tenant: TenantId,

@@ -33,7 +33,7 @@ impl Machine {
         key
     }
 
-    /// See [`Machine::middle`].
+    /// Joins the two halves that were loaded apart, before and behind [`Machine::middle`].
     #[must_use]
     pub fn join(queue: Self, mut rest: Self) -> Self {
         rest.digest.add(queue.digest.0);
@@ -64,7 +64,7 @@ impl Machine {
 pub struct Loading(Machine);
 
 impl Loading {
-    /// Without rows yet.
+    /// Begins with an empty machine.
     #[must_use]
     pub fn new(group: GroupId) -> Self {
         Self(Machine::new(group))

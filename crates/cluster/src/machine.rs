@@ -57,7 +57,7 @@ pub struct Applied {
     pub effects: Vec<Effect>,
     /// What happened in the queue, in order.
     pub events: Vec<Event>,
-    /// The same for consumers: rows of the feed, to append to the history.
+    /// The events as consumers read them: rows of the feed, to append to the history.
     pub feed: Vec<RowChange>,
 }
 
@@ -70,15 +70,14 @@ pub enum Effect {
     EpochEnded { node: NodeId, epoch: Epoch },
     /// The node should report this digest.
     DigestDue {
-        /// After which entry.
+        /// The index of the entry after which the digest was taken.
         index: u64,
-        /// The digest.
         digest: Digest,
     },
     /// A node's digest differed from the majority's: it must leave service.
     Diverged {
         node: NodeId,
-        /// After which entry.
+        /// The index of the entry after which the digest was taken.
         index: u64,
     },
     /// A command panicked and was undone: an alarm.
@@ -146,7 +145,7 @@ tables! {
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,
-        /// Those to commands of the running entry, which become rows at its end.
+        /// The replies to the running entry's commands. They become rows at its end.
         pub(crate) replied: Vec<ReplyRow>,
         pub(crate) index: Index,
         pub(crate) digest: Digest,
@@ -154,11 +153,11 @@ tables! {
         pub(crate) takeover_left: usize,
         pub(crate) effects: Vec<Effect>,
         pub(crate) history: Vec<EndedContact>,
-        /// Rows of the history too.
+        /// The visits that ended in the running entry, as rows of the history.
         pub(crate) ended_visits: Vec<RowChange>,
         /// Records of the feed that the running entry has made.
         pub(crate) feed: Draft,
-        /// Where those of the running command are made.
+        /// A buffer for the running command's records of the feed.
         pub(crate) feed_spare: Draft,
         hooks: Hooks,
     }

@@ -80,11 +80,11 @@ pub enum Verdict {
 /// Whether a node takes new work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Duty {
-    /// As always.
+    /// The node takes new work.
     Serving,
     /// An operator empties it, before maintenance.
     Draining {
-        /// Since when.
+        /// When the node began to drain.
         since: ClusterTime,
     },
 }
@@ -247,7 +247,7 @@ pub struct OutboundTrunk {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Window {
     pub node: NodeId,
-    /// In which epoch.
+    /// The node's epoch that this row belongs to.
     pub epoch: Epoch,
     /// The proposer needs no reply below this any more.
     pub ack_below: u64,
@@ -256,9 +256,9 @@ pub struct Window {
 /// The remembered replies to commands that a node numbered one after the other, and that one entry brought.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplyRow {
-    /// Whose commands.
+    /// The node that proposed the commands.
     pub node: NodeId,
-    /// In which epoch.
+    /// The node's epoch that this row belongs to.
     pub epoch: Epoch,
     /// The last of them.
     pub last: u64,

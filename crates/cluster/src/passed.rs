@@ -50,7 +50,7 @@ pub enum PassedIn {
     Bye,
 }
 
-/// See [`Command::PassHeaders`](crate::command::Command::PassHeaders).
+/// Headers that a leg's peer sent for the contact's other legs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Passes {
     pub message: PassedIn,
@@ -62,9 +62,9 @@ pub struct Passes {
 pub struct Passed {
     pub contact: ContactId,
     pub tenant: TenantId,
-    /// From the caller's INVITE.
+    /// The headers of the caller's INVITE.
     pub invite: Vec<PassedHeader>,
-    /// From the latest answer, with its leg.
+    /// The headers of the latest answer, and the leg that it came on.
     pub answer: Option<(LegId, Vec<PassedHeader>)>,
     /// From the BYE of the leg that ended last.
     pub bye: Option<(LegId, Vec<PassedHeader>)>,

@@ -1,4 +1,4 @@
-//! Who sits at which phone, agents' PINs, and feature codes (DESIGN section 3).
+//! Who sits at which phone, agents' PINs, and feature codes.
 //!
 //! Every agent has a phone of their own, with their name and id; it needs no row here. A shared phone has a [`Seat`] while
 //! an agent sits at it.
@@ -74,7 +74,7 @@ pub enum PhoneCommand {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Code {
     Ready,
-    /// With the digit of a reason.
+    /// The agent pauses. The digit names the reason.
     NotReady(Option<char>),
     /// The proposer has checked the agent's PIN, unless this is their own phone.
     SignIn(AgentId),

@@ -22,7 +22,7 @@ use crate::{
     visit::{Doing, HeardSoFar, Visit},
 };
 
-/// See the module.
+/// What the owner of a caller's leg must do for the caller's visit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VisitView {
     /// What the caller hears while their leg's goal is [`Goal::Treat`](crate::view::Goal::Treat).
@@ -31,7 +31,7 @@ pub struct VisitView {
     pub listens: Listens,
     /// True while digits are typed that a lost key would falsify.
     pub is_typing: bool,
-    /// See [`Visit::may_type_secret`].
+    /// True while digits of a secret step may still come.
     pub may_type_secret: bool,
     /// The secret digits that the owner must have: of which step, and how many.
     pub secrets: Vec<(String, u8)>,
@@ -45,7 +45,7 @@ pub struct VisitView {
 pub enum Listens {
     To(Vec<char>),
     ToAll,
-    /// To all, in a step that collects open digits.
+    /// Every key counts, in a step that collects open digits.
     ToDigits,
     /// To all, but the digits of this step stay with the owner, behind the `typed` that the log has counted.
     ToSecret {
@@ -89,15 +89,19 @@ impl Machine {
             (Doing::Flow, Phase::TypingSecret) => {
                 Listens::ToSecret { step: walk.step.clone(), typed: walk.typed_count() }
             }
-            (Doing::Waiting(_), _) => {
-                Listens::To(treatment.iter().flat_map(|it| it.exit_keys.keys()).copied().collect())
-            }
+            (Doing::Waiting(_), _) => Listens::To(
+                treatment
+                    .iter()
+                    .flat_map(|treatment| treatment.exit_keys.keys())
+                    .copied()
+                    .collect(),
+            ),
             _ => Listens::To(Vec::new()),
         };
         let is_in_line = matches!(visit.doing, Doing::Waiting(_) | Doing::Talking);
         let then = if is_in_line { self.music(visit, treatment) } else { Then::Silence };
         let (pieces, lead_ms) =
-            visit.speech.as_ref().map(|it| self.pieces(visit, it)).unwrap_or_default();
+            visit.speech.as_ref().map(|speech| self.pieces(visit, speech)).unwrap_or_default();
         Some(Box::new(VisitView {
             play: Play { serial: visit.serial, start: Start::AfterLast, pieces, lead_ms, then },
             heard: visit.heard,
@@ -116,12 +120,13 @@ impl Machine {
     /// What the queue of a live contact does for its callers.
     pub(crate) fn treatment_of(&self, contact: ContactId) -> Option<&Treatment> {
         let queue = self.queue.queues().get(&self.queue.contacts().get(&contact)?.queue)?;
-        self.queue.treatment(queue).map(|it| &**it)
+        self.queue.treatment(queue).map(|treatment| &**treatment)
     }
 
     fn music(&self, visit: &Visit, treatment: Option<&Treatment>) -> Then {
         let sound = |name: &String| self.sound(visit.tenant, &visit.walk.known.language, name);
-        let music: Vec<_> = treatment.iter().flat_map(|it| &it.music).filter_map(sound).collect();
+        let music: Vec<_> =
+            treatment.iter().flat_map(|treatment| &treatment.music).filter_map(sound).collect();
         if music.is_empty() { Then::Tune } else { Then::Music(music) }
     }
 
@@ -144,8 +149,10 @@ impl Machine {
     }
 
     fn question(&self, visit: &Visit) -> Option<Question> {
-        let walk = Some(&visit.walk)
-            .filter(|it| visit.doing == Doing::Flow && it.phase == Phase::Asking)?;
+        let walk = &visit.walk;
+        if visit.doing != Doing::Flow || walk.phase != Phase::Asking {
+            return None;
+        }
         let step = self.queue.flow_named(visit.tenant, &walk.flow)?.step(&walk.step)?;
         let Action::Ask(ask) = &step.action else { return None };
         Some(Question {

@@ -29,7 +29,7 @@ impl Machine {
         // One configuration is one tenant's.
         let Some(tenant) = changes.iter().find_map(names_prompts) else { return Ok(()) };
         let missing =
-            self.queue.prompts_named(tenant).find(|(it, ..)| !self.has_prompt(tenant, it));
+            self.queue.prompts_named(tenant).find(|(prompt, ..)| !self.has_prompt(tenant, prompt));
         missing.map_or(Ok(()), |(prompt, kind, user)| {
             let (prompt, user) = (prompt.to_owned(), format!("{} {user}", kind.word()));
             Err(Rejection::PromptMustExist { prompt, user })

@@ -10,7 +10,7 @@ use crate::{
     view::Bridge,
 };
 
-/// See the module.
+/// What the owner of a leg puts into the leg's SIP messages.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct SipView {
     /// What a phone that rings displays.
@@ -38,7 +38,9 @@ impl Leg {
     #[must_use]
     pub fn is_unanswered_caller(&self) -> bool {
         let dialog = (self.role == LegRole::Caller).then(|| self.dialog()).flatten();
-        dialog.is_some_and(|it| (it.initiator, it.stage) == (End::Peer, DialogStage::Early))
+        dialog.is_some_and(|dialog| {
+            (dialog.initiator, dialog.stage) == (End::Peer, DialogStage::Early)
+        })
     }
 }
 

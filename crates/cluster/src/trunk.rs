@@ -53,14 +53,14 @@ impl Debug for TrunkInvite {
     }
 }
 
-/// See [`Command::LegDials`](crate::command::Command::LegDials).
+/// The INVITE that an owner is about to send, and its trunk.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Dials {
     pub trunk: Name,
     pub invite: TrunkInvite,
 }
 
-/// See [`Command::AdmitTrunkCall`](crate::command::Command::AdmitTrunkCall).
+/// An incoming call with its trunk and the headers to pass on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdmitTrunkCall {
     pub call: AdmitCall,
@@ -122,12 +122,12 @@ pub fn password_context(trunk: &Name) -> Vec<u8> {
 /// A trunk as operators see it.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct TrunkStatus {
-    /// In both directions, at all nodes.
+    /// The trunk's calls in both directions, at all nodes.
     pub calls: usize,
     pub has_password: bool,
     /// The node that should register it.
     pub registrar: Option<NodeId>,
-    /// From running nodes, by their ids.
+    /// The reports of running nodes, in the order of their ids.
     pub reports: Vec<TrunkReport>,
 }
 

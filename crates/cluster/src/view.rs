@@ -74,7 +74,7 @@ impl Goal {
     }
 }
 
-/// See [`Goal::Ring`].
+/// What an owner needs to make a phone ring.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ring {
     /// What the INVITE says.
@@ -89,7 +89,7 @@ pub struct Ring {
     pub caller_relay: Option<RelayRecord>,
 }
 
-/// See [`Goal::Talk`].
+/// What an owner needs to connect a leg's audio.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Bridge {
     /// The other side's leg.
@@ -162,7 +162,10 @@ impl Machine {
         };
         let is_wanted = self.queue.contacts().contains(&leg.contact)
             || self.rings_for_flow(leg.contact, leg.id).is_some();
-        let Some(invitation) = leg.invitation.clone().filter(|_| is_wanted) else { return gone };
+        if !is_wanted {
+            return gone;
+        }
+        let Some(invitation) = leg.invitation.clone() else { return gone };
         let caller = self.callers_leg(leg.contact);
         let media = caller.and_then(Leg::media);
         Goal::Ring(Box::new(Ring {

@@ -1,4 +1,4 @@
-//! Visits: what a caller hears and presses besides their agent (DESIGN section 5, `docs/operating/call-flows.md`).
+//! Visits: what a caller hears and presses besides their agent (`docs/operating/call-flows.md`).
 //!
 //! A caller gets a row here in a call flow, and in a queue that says more than the tune. In a flow they have a leg and a
 //! contact's id, but no contact yet. The row stays until both the leg and the contact are over, and then goes to the
@@ -28,7 +28,7 @@ use crate::{
 /// The prompt that an announcement by phone becomes.
 pub const ANNOUNCEMENT_PROMPT: &str = "announcement";
 
-/// See the module.
+/// One caller's way through flows, announcements and the rating.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Visit {
     pub contact: ContactId,
@@ -43,18 +43,18 @@ pub struct Visit {
     pub walk: Walk,
     /// Since when the caller is in their flow.
     pub in_flow_since: Option<ClusterTime>,
-    /// Of the latest playing.
+    /// Rises with each playback, so that a late report is ignored.
     pub serial: u32,
-    /// That playing, until its end is reported.
+    /// The current playback, until its end is reported.
     pub speech: Option<Speech>,
     /// When the log goes on by itself.
     pub until: Option<ClusterTime>,
     pub heard: HeardSoFar,
-    /// From a secret step until the owner says that no more of its digits come.
+    /// True from a secret step on, until the owner says that no more of its digits come.
     pub may_type_secret: bool,
     /// When the announcement for everybody that they have heard was switched on.
     pub announcement: Option<ClusterTime>,
-    /// With the time since `began`.
+    /// What happened to the caller, each with the time since `began`.
     pub trail: Vec<(Millis, Mark)>,
     /// The id under which the caller went on after this contact.
     pub continued_as: Option<ContactId>,
@@ -67,7 +67,7 @@ pub enum Doing {
     Announcement,
     Flow,
     Waiting(Waiting),
-    /// With an agent or an outside party.
+    /// Talks with an agent or an outside party.
     Talking,
     /// A flow calls an outside number for them.
     Calling {
@@ -90,7 +90,7 @@ pub enum Doing {
     },
 }
 
-/// See [`Doing::Waiting`].
+/// What a waiting caller has been told, and when the next announcement is due.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Waiting {
     pub queue: QueueId,
@@ -100,10 +100,10 @@ pub struct Waiting {
     pub rounds: u32,
 }
 
-/// See [`Doing::Recording`].
+/// How much a caller has recorded so far.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recording {
-    /// Of a voicemail; `None`: it is the announcement for everybody.
+    /// The voicemail's queue; `None` when the caller records the announcement for everybody.
     pub queue: Option<String>,
     pub parts: u32,
     pub length: Millis,
@@ -122,7 +122,7 @@ pub struct HeardSoFar {
     pub signals_keys: bool,
 }
 
-/// See [`Command::LegVisits`](crate::command::Command::LegVisits).
+/// The owner of a caller's leg reports one thing that happened in the visit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VisitReport {
     /// The counts with this report. One that the log has had is a repetition.
@@ -139,7 +139,7 @@ pub enum News {
     /// A secret digit comes as [`HIDDEN`](tandem_flow::walk::HIDDEN).
     Key(char),
     Recorded(Audio),
-    /// Of the `ask` step with this count; `None`: the program gave none.
+    /// The answer to the `ask` step with this count; `None` when the program gave none.
     Answer {
         ask: u16,
         answer: Option<Answer>,
@@ -194,14 +194,14 @@ pub struct VisitInterval {
     pub counts: Counts,
 }
 
-/// See [`VisitInterval`]. Appended to, never reordered.
+/// What is counted: a step, or the ratings of an agent. Appended to, never reordered.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Subject {
     Step { flow: String, step: String },
     Rating { queue: Name, agent: Name },
 }
 
-/// See [`VisitInterval`].
+/// The figures of one subject in one interval.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Counts {
     /// Callers who came to the step, or were asked for a rating.
@@ -216,7 +216,7 @@ pub struct Counts {
 }
 
 macro_rules! rows {
-    ($($row:ident: $key:ty = |$it:ident| $of:expr, |$id:pat_param, $to:ident| $write:expr;)+) => {$(
+    ($($row:ident: $key:ty = |$this:ident| $of:expr, |$id:pat_param, $to:ident| $write:expr;)+) => {$(
         impl Row for $row {
             type Key = $key;
             type RowMap<V: Clone + Debug> = Ordered<$key, V>;
@@ -224,7 +224,7 @@ macro_rules! rows {
             const VERSION: u8 = 1;
 
             fn key(&self) -> $key {
-                let $it = self;
+                let $this = self;
                 $of
             }
             fn tenant(&self) -> TenantId {
@@ -238,11 +238,11 @@ macro_rules! rows {
 }
 
 rows! {
-    Visit: ContactId = |it| it.contact, |id, to| to.extend(contact_bytes(*id));
-    RecordedPart: (ContactId, u32) = |it| (it.contact, it.part),
+    Visit: ContactId = |row| row.contact, |id, to| to.extend(contact_bytes(*id));
+    RecordedPart: (ContactId, u32) = |row| (row.contact, row.part),
         |(id, part), to| to.extend(contact_bytes(*id).into_iter().chain(part.to_be_bytes()));
-    Announcement: TenantId = |it| it.tenant, |_, to| to.extend_from_slice(&[]);
-    VisitInterval: (ClusterTime, TenantId, Subject) = |it| (it.start, it.tenant, it.subject.clone()),
+    Announcement: TenantId = |row| row.tenant, |_, to| to.extend_from_slice(&[]);
+    VisitInterval: (ClusterTime, TenantId, Subject) = |row| (row.start, row.tenant, row.subject.clone()),
         |(start, _, subject), to| {
             let (kind, one, other) = match subject {
                 Subject::Step { flow, step } => (0, flow.as_str(), step.as_str()),
@@ -257,7 +257,7 @@ rows! {
 pub struct EndedVisit {
     pub ended: ClusterTime,
     pub visit: Visit,
-    /// Its voicemail.
+    /// The voicemail that the caller left.
     pub message: Option<Audio>,
 }
 
@@ -286,9 +286,7 @@ impl EndedVisit {
     /// Reads a stored row; `None` if it is of a format that this program does not know, or damaged.
     #[must_use]
     pub fn read(value: &[u8]) -> Option<Self> {
-        match postcard::take_from_bytes(
-            value.split_first().filter(|(it, _)| **it == Self::FORMAT)?.1,
-        ) {
+        match postcard::take_from_bytes(value.strip_prefix(&[Self::FORMAT])?) {
             Ok((row, [])) => Some(row),
             _ => None,
         }
@@ -301,7 +299,7 @@ impl Visit {
     pub fn rating(&self) -> Option<u8> {
         self.trail
             .iter()
-            .find_map(|(_, mark)| if let Mark::Rated(it) = mark { Some(*it) } else { None })
+            .find_map(|(_, mark)| if let Mark::Rated(rating) = mark { Some(*rating) } else { None })
     }
 }
 

@@ -27,7 +27,7 @@ struct Way<'a> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Taken {
     ByKeys,
-    /// Also by a caller who presses nothing.
+    /// Even a caller who presses nothing may take this way.
     Anyway,
 }
 
@@ -98,13 +98,19 @@ impl Flow {
             Action::List(_) if step.otherwise.is_none() => {
                 "say where callers go who are not on the list, as otherwise = \"menu\""
             }
-            Action::Collect(it) if it.digits_min > it.digits_max => {
-                return Some(("digits_min", "digits_min is above digits_max"));
+            Action::Collect(collect) if collect.digits_min > collect.digits_max => {
+                return Some((
+                    "digits_min",
+                    "digits_min is above digits_max; lower the one or raise the other",
+                ));
             }
             Action::Collect(Collect { secrecy: Secrecy::Secret, .. })
                 if !self.reached_from(at).iter().any(asks) =>
             {
-                return Some(("secret", "only an ask step gets secret digits, and none follows"));
+                return Some((
+                    "secret",
+                    "no ask step follows that could use the secret digits; add one, or remove secret",
+                ));
             }
             _ => return None,
         };
@@ -122,7 +128,9 @@ impl Flow {
                 .collect(),
             Action::Ask(ask) if !ask.answers.is_empty() => {
                 let answers = ask.answers.iter();
-                answers.map(|(it, to)| entry("answers", it.clone(), to, Taken::Anyway)).collect()
+                answers
+                    .map(|(answer, to)| entry("answers", answer.clone(), to, Taken::Anyway))
+                    .collect()
             }
             Action::Collect(_) => next(Taken::ByKeys).into_iter().collect(),
             Action::Say(_)

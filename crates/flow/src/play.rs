@@ -79,6 +79,6 @@ pub enum Then {
     Silence,
     /// The tune that relays synthesise.
     Tune,
-    /// These, round and round.
+    /// These sounds play in a loop.
     Music(Vec<SoundId>),
 }

@@ -23,7 +23,7 @@ pub enum Mark {
         flow: String,
         step: String,
     },
-    /// These began to play.
+    /// These phrases began to play.
     Heard(Vec<Phrase>),
     Pressed(char),
     Typed(Personal),
@@ -58,7 +58,7 @@ impl Mark {
         let Self::Heard(phrases) = self else { return None };
         phrases
             .iter()
-            .find_map(|it| if let Phrase::Place(place) = it { Some(*place) } else { None })
+            .find_map(|phrase| if let Phrase::Place(place) = phrase { Some(*place) } else { None })
     }
 }
 

@@ -24,7 +24,7 @@ pub trait World {
     fn is_listed(&self, list: &str) -> bool;
 }
 
-/// See the module.
+/// Where one caller stands in a flow, and what is known of them.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Walk {
     pub flow: String,
@@ -72,13 +72,13 @@ pub enum Phase {
 /// What happens to a caller in a flow.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Input {
-    /// After [`Order::Yield`].
+    /// The flow starts, or goes on after [`Order::Yield`].
     GoOn,
     /// The speech has ended, with its wait for keys.
     Played,
     /// Secret digits come as [`HIDDEN`].
     Key(char),
-    /// `None`: none came in time.
+    /// The program's answer; `None` when none came in time.
     Answer(Option<Answer>),
     /// Keys may be lost: the relay was replaced, for example.
     KeysLost,
@@ -104,7 +104,7 @@ pub enum Order {
     Ask(Ask),
     /// Enough silent steps for one log entry.
     Yield,
-    /// `None`: the number's queue.
+    /// Put the caller into this queue; `None` means the number's queue.
     Queue(Option<String>),
     Transfer {
         to: String,
@@ -125,7 +125,7 @@ pub struct Speech {
     pub end: SpeechEnd,
 }
 
-/// See [`Speech`]. Appended to, never reordered.
+/// What follows the phrases of a speech. Appended to, never reordered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SpeechEnd {
     /// Whatever comes next, without a gap.
@@ -200,8 +200,8 @@ impl Walk {
     pub fn fate(&self, flow: &Flow) -> Fate {
         let Some(step) = flow.step(&self.step) else { return Fate::Leaves };
         let fits = match (self.phase, &step.action) {
-            (Phase::Typing, Action::Collect(it)) => it.secrecy == Secrecy::Open,
-            (Phase::TypingSecret, Action::Collect(it)) => it.secrecy == Secrecy::Secret,
+            (Phase::Typing, Action::Collect(collect)) => collect.secrecy == Secrecy::Open,
+            (Phase::TypingSecret, Action::Collect(collect)) => collect.secrecy == Secrecy::Secret,
             (Phase::Entering | Phase::Away, _)
             | (Phase::Saying, Action::Say(_))
             | (Phase::Choosing, Action::Menu { .. })
@@ -255,12 +255,16 @@ impl Run<'_> {
     fn take(&mut self, input: Input) -> Option<Order> {
         let flow = self.flow;
         let here = self.walk.step.clone();
-        let step = flow.step(&here).filter(|_| self.walk.fate(flow) == Fate::GoesOn);
-        let Some(step) = step.filter(|_| self.walk.phase != Phase::Entering) else {
-            // A question whose step has changed is over, and the next one needs a key of its own.
-            self.walk.asks =
-                self.walk.asks.saturating_add((self.walk.phase == Phase::Asking).into());
-            return Some(self.enter(Some(&here)));
+        let goes_on = self.walk.phase != Phase::Entering && self.walk.fate(flow) == Fate::GoesOn;
+        let step = match flow.step(&here) {
+            Some(step) if goes_on => step,
+            _ => {
+                // A question whose step has changed is over, and the next one needs a key of its own.
+                if self.walk.phase == Phase::Asking {
+                    self.walk.asks = self.walk.asks.saturating_add(1);
+                }
+                return Some(self.enter(Some(&here)));
+            }
         };
         if matches!(input, Input::Key(_) | Input::Played)
             && std::mem::take(&mut self.walk.awaits_hash)
@@ -284,10 +288,10 @@ impl Run<'_> {
                 }
             }
             (Phase::Choosing, _, Input::Played) => self.again(step, Mark::NoInput),
-            (Phase::Typing | Phase::TypingSecret, Action::Collect(it), input) => {
-                self.typing(step, it, &input)?
+            (Phase::Typing | Phase::TypingSecret, Action::Collect(collect), input) => {
+                self.typing(step, collect, &input)?
             }
-            (Phase::Interrupted, Action::Collect(it), Input::Played) => self.resume(it),
+            (Phase::Interrupted, Action::Collect(collect), Input::Played) => self.resume(collect),
             (Phase::Asking, Action::Ask(ask), Input::Answer(answer)) => {
                 self.answered(step, ask, answer)
             }
@@ -382,7 +386,7 @@ impl Run<'_> {
             self.walk.known.note(&name, value);
         }
         let known = answer.as_ref().and_then(|answer| ask.answers.get(answer));
-        self.marks.push(Mark::Answered(answer.filter(|_| known.is_some())));
+        self.marks.push(Mark::Answered(if known.is_some() { answer } else { None }));
         match known {
             Some(to) => self.enter(Some(to)),
             None if ask.answers.is_empty() => self.enter(self.flow.after(step)),
@@ -420,10 +424,12 @@ impl Run<'_> {
         self.walk.tries = 0;
         for silent in 0..=SILENT_STEPS_MAX {
             let Some(name) = next else { break };
-            let Some(step) = flow.step(name).filter(|_| self.walk.steps_taken < STEPS_TAKEN_MAX)
-            else {
-                self.marks.push(Mark::SentToQueue);
-                break;
+            let step = match flow.step(name) {
+                Some(step) if self.walk.steps_taken < STEPS_TAKEN_MAX => step,
+                _ => {
+                    self.marks.push(Mark::SentToQueue);
+                    break;
+                }
             };
             self.walk.step = step.name.clone();
             self.walk.phase = Phase::Entering;
@@ -463,11 +469,11 @@ impl Run<'_> {
                 self.walk.phase = Phase::Choosing;
                 listen(phrases, *timeout_ms)
             }
-            Action::Collect(it) => {
-                self.walk.phase = phase_of(it);
+            Action::Collect(collect) => {
+                self.walk.phase = phase_of(collect);
                 self.walk.known.attributes.remove(&step.name);
                 self.walk.secrets.retain(|(name, _)| *name != step.name);
-                listen(phrases, it.timeout_ms)
+                listen(phrases, collect.timeout_ms)
             }
             Action::Ask(ask) => {
                 self.walk.phase = Phase::Asking;

@@ -148,9 +148,11 @@ impl Machine {
         if self.return_of(id).is_some() {
             return Err(Refusal::CarrierTransfers);
         }
+        if self.callers_leg(id).is_none() {
+            return Err(Refusal::NoConversation);
+        }
         let contact = self.queue.contacts().get(&id).filter(|row| row.channel == Channel::Voice);
-        let leg = self.agents_leg(id).filter(|_| self.callers_leg(id).is_some());
-        match (contact, leg) {
+        match (contact, self.agents_leg(id)) {
             (Some(contact), Some(Leg { role: LegRole::Agent { agent, .. }, owner, .. })) => {
                 let (tenant, queue) = (contact.tenant, contact.queue);
                 Ok(Call { contact: id, tenant, queue, agent: *agent, owner: *owner })

@@ -35,7 +35,7 @@ impl Machine {
                 return Err(Rejection::LegPhaseMustFit { leg: leg.id });
             }
         };
-        let third = self.third_of(leg.contact).filter(|_| self.rings_as_third(leg));
+        let third = if self.rings_as_third(leg) { self.third_of(leg.contact) } else { None };
         self.update_leg(leg.id, |row| {
             renew(&mut row.records, &answered.dialog);
             row.records.set_media(&answered.media);

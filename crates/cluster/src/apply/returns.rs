@@ -50,7 +50,8 @@ impl Machine {
         else {
             return Err(Refusal::NoConversation);
         };
-        let own = number.expose().parse().ok().and_then(|it: Name| self.queue.numbers().get(&it));
+        let own =
+            number.expose().parse().ok().and_then(|number: Name| self.queue.numbers().get(&number));
         if !matches!(self.returns_by(leg), ReturnsBy::Redirect | ReturnsBy::Both)
             || !leg.is_unanswered_caller()
             || own.is_some_and(|own| own.tenant == contact.tenant)
@@ -78,7 +79,8 @@ impl Machine {
         if self.callers_leg(id).is_none_or(|leg| leg.id != fact.leg) {
             return Ok(Reply::Done);
         }
-        let current = self.return_of(id).filter(|it| it.attempt == fact.fact.attempt).cloned();
+        let current =
+            self.return_of(id).filter(|current| current.attempt == fact.fact.attempt).cloned();
         match (fact.fact.news, current) {
             // Also after the log has given up: the caller is with somebody else now.
             (ReturnNews::Succeeded, _) => self.returned(id, events),
@@ -99,8 +101,11 @@ impl Machine {
     }
 
     fn outside_ring_time(&self, id: ContactId) -> Millis {
-        let queue =
-            self.queue.contacts().get(&id).and_then(|it| self.queue.queues().get(&it.queue));
+        let queue = self
+            .queue
+            .contacts()
+            .get(&id)
+            .and_then(|contact| self.queue.queues().get(&contact.queue));
         queue.map_or(Millis(0), |queue| queue.rules.callback.ring)
     }
 

@@ -144,7 +144,9 @@ impl Machine {
         if let Some(before) = before.filter(|before| self.bindings_of(*before).is_empty()) {
             self.queue.set_device(before, DeviceState::Unregistered, events);
         }
-        if let Some(agent) = agent.filter(|_| self.bindings_at(phone).next().is_some()) {
+        if let Some(agent) = agent
+            && self.bindings_at(phone).next().is_some()
+        {
             self.queue.set_device(agent, DeviceState::Registered, events);
         }
     }

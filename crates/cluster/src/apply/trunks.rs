@@ -172,8 +172,10 @@ impl Machine {
         if texts.iter().any(|text| text.len() > DIALOG_TEXT_LEN_MAX) {
             return Err(Rejection::Malformed("the INVITE's URIs are over the limits".into()));
         }
-        let is_inviting = self.owned(proposer, fact)?.phase == LegPhase::Inviting;
-        let Some(row) = self.trunk_legs.get(&fact.leg).filter(|_| is_inviting).cloned() else {
+        if self.owned(proposer, fact)?.phase != LegPhase::Inviting {
+            return Err(Rejection::LegPhaseMustFit { leg: fact.leg });
+        }
+        let Some(row) = self.trunk_legs.get(&fact.leg).cloned() else {
             return Err(Rejection::LegPhaseMustFit { leg: fact.leg });
         };
         let has_room = self.queue.trunk_named(trunk).is_some_and(|trunk| self.has_room(trunk));

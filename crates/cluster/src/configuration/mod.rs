@@ -80,10 +80,10 @@ impl fmt::Debug for Document {
     }
 }
 
-/// See [`crate::command::Command::ApplyConfiguration`].
+/// Changes of the configuration that apply together or not at all.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApplyConfiguration {
-    /// Whose configuration.
+    /// The tenant whose configuration changes.
     pub tenant: TenantId,
     /// The version that the changes were made for; refused when another one is in force.
     pub base: u64,

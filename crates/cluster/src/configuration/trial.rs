@@ -54,9 +54,9 @@ pub struct Impact {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct QueueImpact {
     pub name: Name,
-    /// As it is.
+    /// The queue before the changes.
     pub before: Standing,
-    /// As it would be.
+    /// The queue after the changes.
     pub after: Standing,
     /// Contacts of it that are stranded.
     pub stranded: u32,
@@ -211,7 +211,7 @@ fn queues(
 fn standings(state: &State) -> BTreeMap<QueueId, Standing> {
     let mut agents: BTreeMap<QueueId, u32> = BTreeMap::new();
     let newcomers = Newcomers::of(state);
-    for agent in state.agents().iter().filter(|agent| is_at_work(agent)) {
+    for agent in state.agents().iter().filter(|agent| agent.is_at_work()) {
         let helps = |queue: &&QueueId| newcomers.may_come_to(state, agent, **queue);
         for queue in agent.queues.iter().filter(helps) {
             *agents.entry(*queue).or_default() += 1;
@@ -220,7 +220,11 @@ fn standings(state: &State) -> BTreeMap<QueueId, Standing> {
     let standing = |queue: &Queue| Standing {
         waiting: state.queue_len(queue.id),
         agents: agents.get(&queue.id).copied().unwrap_or(0),
-        expected_wait: state.expected_wait(queue).filter(|_| agents.contains_key(&queue.id)),
+        expected_wait: if agents.contains_key(&queue.id) {
+            state.expected_wait(queue)
+        } else {
+            None
+        },
     };
     state.queues().iter().map(|queue| (queue.id, standing(queue))).collect()
 }
@@ -235,10 +239,6 @@ fn stranded(before: &State, after: &State) -> Vec<ContactId> {
     before.contacts().iter().filter(is_stranded).map(|contact| contact.id).collect()
 }
 
-fn is_at_work(agent: &Agent) -> bool {
-    agent.is_at_work()
-}
-
 /// Whether somebody at work could serve a contact; looked at once for all that ask the same.
 struct Served<'a> {
     state: &'a State,
@@ -249,7 +249,7 @@ struct Served<'a> {
 impl<'a> Served<'a> {
     fn of(state: &'a State) -> Self {
         let mut by_queue: BTreeMap<QueueId, Vec<&Agent>> = BTreeMap::new();
-        for agent in state.agents().iter().filter(|agent| is_at_work(agent)) {
+        for agent in state.agents().iter().filter(|agent| agent.is_at_work()) {
             for queue in agent.queues.iter() {
                 by_queue.entry(*queue).or_default().push(agent);
             }

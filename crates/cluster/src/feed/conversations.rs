@@ -104,7 +104,9 @@ impl<'a> Noting<'a> {
             if let (Some(third), None) = (talk.consults, consultation(after)) {
                 self.consultation(talk, third, ConsultationStep::Ended);
             }
-            if let Some((_, since)) = hold(before).filter(|_| hold(before) != hold(after)) {
+            if let Some((_, since)) = hold(before)
+                && hold(before) != hold(after)
+            {
                 let ((contact, queue, agent), lasted) = (self.names(talk), self.now().since(since));
                 self.push(talk.row.tenant, What::HoldEnded { contact, queue, agent, lasted });
             }

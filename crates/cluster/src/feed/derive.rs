@@ -90,7 +90,7 @@ impl<'a> Noting<'a> {
 
     pub(super) fn push(&mut self, tenant: TenantId, what: What) {
         let named = tenant != TenantId::CLUSTER && tenant != TenantId::DEFAULT;
-        let row = self.machine.queue.tenants().get(&tenant).filter(|_| named);
+        let row = if named { self.machine.queue.tenants().get(&tenant) } else { None };
         let tenant_name = row.map(|row| row.name.clone());
         self.draft.push(&Record { tenant, tenant_name, what });
     }
@@ -234,10 +234,11 @@ impl<'a> Noting<'a> {
         let mut images = images.filter(|(key, _)| **key == id).filter_map(|(_, before)| before);
         let comes = |event: &Event| *event == Event::ContactEnqueued(id);
         let before = images.find(|row| row.queue == from);
-        let before = before.filter(|_| !self.events.iter().take(at).any(comes));
         let (in_queue, position, came_as) = match before {
-            Some(row) => (self.now().since(row.entered), self.position(row), row.came_as),
-            None => {
+            Some(row) if !self.events.iter().take(at).any(comes) => {
+                (self.now().since(row.entered), self.position(row), row.came_as)
+            }
+            _ => {
                 let came_as = self.came_as(live, from);
                 (Millis(0), came_as, came_as)
             }
@@ -280,7 +281,10 @@ impl<'a> Noting<'a> {
 
     /// By which rule a queue did not take a contact that came.
     fn why_on_arrival(&self, queue: QueueId) -> OverflowCause {
-        let Some(row) = self.queue_row(queue).filter(|_| self.knows_causes()) else {
+        if !self.knows_causes() {
+            return OverflowCause::Arrival;
+        }
+        let Some(row) = self.queue_row(queue) else {
             return OverflowCause::Arrival;
         };
         let queue = &self.machine.queue;

@@ -25,9 +25,8 @@ pub enum Begin {
 /// node was restored from a snapshot and never had them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "lost: events from {wanted} on are not kept here any more; what this node has begins at {begins}: \
-     another node may have more; else begin there, or at the oldest (--from oldest), and \
-     know that something is missing",
+    "lost: events from {wanted} on are no longer kept at this node, whose oldest is {begins}; ask another node, \
+     or accept the gap and read on with --from oldest",
     wanted = .wanted.index,
     begins = .begins.index,
 )]

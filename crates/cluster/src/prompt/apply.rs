@@ -49,7 +49,8 @@ impl Machine {
         if audio.0.is_empty() || audio.0.len() > PROMPT_AT_ONCE_BYTES_MAX {
             return Err(PromptRejection::LengthMustFit { bytes: audio.0.len() as u64 }.into());
         }
-        let name = name.parse().map_err(|it: NameError| Rejection::Malformed(it.to_string()))?;
+        let name =
+            name.parse().map_err(|error: NameError| Rejection::Malformed(error.to_string()))?;
         let prompt = Prompt { tenant, name, language, sound: sound_id(&audio.0) };
         self.check_prompt(&prompt)?;
         PromptCommand::uploads(&audio).try_for_each(|part| self.prompt_command(&part).map(drop))?;
@@ -176,7 +177,8 @@ impl Machine {
             let orphans: Vec<_> = orphans.map(Row::key).collect();
             orphans.iter().for_each(|key| self.drop_prompt(key));
             let announcing = self.announcements.iter().map(|row| row.tenant);
-            let gone: Vec<TenantId> = announcing.filter(|it| !self.has_tenant(*it)).collect();
+            let gone: Vec<TenantId> =
+                announcing.filter(|tenant| !self.has_tenant(*tenant)).collect();
             gone.into_iter().for_each(|tenant| self.set_announcement(tenant, None));
         }
     }

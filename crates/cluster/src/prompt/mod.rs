@@ -32,7 +32,7 @@ use crate::{
 /// The machine version that knows prompts.
 pub const PROMPTS_SINCE: u16 = 6;
 
-/// See [`Command::Prompt`](crate::command::Command::Prompt).
+/// A command that stores, names or removes a prompt.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PromptCommand {
     /// The next part of a sound that has so many bytes in all. One that is there already changes nothing.
@@ -68,19 +68,20 @@ pub enum Languages {
     Only(Option<Language>),
 }
 
-/// See [`Rejection::Prompt`](crate::command::Rejection::Prompt).
+/// Why a command about prompts was not carried out.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum PromptRejection {
-    #[error("the tenant has been removed")]
+    #[error("the tenant has been removed; `tandem tenant list` shows the tenants")]
     TenantMustExist,
     #[error(
-        "no such prompt {0} is stored, and the first set stays: `tandem prompt list --stored` shows what can go"
+        "no prompt {0} is stored, and built-in prompts cannot be removed; `tandem prompt list --stored` shows those \
+         that can"
     )]
     PromptMustExist(Name),
-    #[error("prompt {name} is needed by {user}: change that first")]
+    #[error("prompt {name} is needed by {user}; change that to another prompt first")]
     PromptMustBeUnused { name: Name, user: String },
     #[error(
-        "the audio has {bytes} samples; a prompt has at least one and lasts at most {} minutes",
+        "the audio is empty or too long ({bytes} samples); give a recording of at most {} minutes",
         PROMPT_MS_MAX / 60_000
     )]
     LengthMustFit { bytes: u64 },
@@ -92,7 +93,7 @@ pub enum PromptRejection {
     StoreMustHaveRoom { bytes: u64, free: u64 },
     #[error("a part of the audio is missing, or its upload has expired: put the prompt again")]
     UploadMustBeWhole,
-    #[error("the audio is not what its content id says: it was damaged on its way")]
+    #[error("the audio was damaged during the upload; put the prompt again")]
     ContentMustMatch,
 }
 
@@ -146,7 +147,7 @@ impl Sound {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Part {
     pub sound: SoundId,
-    /// From 0.
+    /// Parts are numbered from 0.
     pub number: u32,
     pub audio: Audio,
 }

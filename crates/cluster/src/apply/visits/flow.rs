@@ -64,12 +64,12 @@ impl Machine {
 
     /// Begins such a visit, once its leg is there.
     pub(crate) fn begin_visit(&mut self, mut visit: Visit, events: &mut Vec<Event>) {
-        match self.unheard_announcement(&mut visit).filter(|_| !self.comes_to_announce(&visit)) {
-            Some(phrase) => {
+        match self.unheard_announcement(&mut visit) {
+            Some(phrase) if !self.comes_to_announce(&visit) => {
                 visit.doing = Doing::Announcement;
                 self.speak(&mut visit, Speech { phrases: vec![phrase], end: SpeechEnd::GoesOn });
             }
-            None => self.follow_number(&mut visit, events),
+            _ => self.follow_number(&mut visit, events),
         }
         self.put_visit(visit);
     }
@@ -77,8 +77,9 @@ impl Machine {
     /// True when a new caller's flow leads them straight to an `announce` step: they need not hear the old announcement.
     fn comes_to_announce(&self, visit: &Visit) -> bool {
         let Visit { tenant, called, caller, .. } = visit;
-        let name = self.queue.numbers().get(called).and_then(|it| self.queue.flow_of_number(it));
-        let Some(flow) = name.and_then(|it| self.queue.flow_named(*tenant, it)) else {
+        let name =
+            self.queue.numbers().get(called).and_then(|number| self.queue.flow_of_number(number));
+        let Some(flow) = name.and_then(|name| self.queue.flow_named(*tenant, name)) else {
             return false;
         };
         flow.leads_to_announce(&Caller { state: &self.queue, tenant: *tenant, number: caller })
@@ -95,7 +96,8 @@ impl Machine {
     }
 
     fn enter_flow_of_number(&mut self, visit: &mut Visit) -> bool {
-        let number = self.queue.numbers().get(&visit.called).filter(|it| it.tenant == visit.tenant);
+        let number =
+            self.queue.numbers().get(&visit.called).filter(|number| number.tenant == visit.tenant);
         let flow = number.and_then(|number| self.queue.flow_of_number(number)).map(str::to_owned);
         flow.is_some_and(|flow| self.enter_flow(visit, &flow))
     }
@@ -202,7 +204,8 @@ impl Machine {
     /// A queue has ended a caller's wait. True when their flow takes them back.
     pub(super) fn sent_away(&mut self, contact: ContactId, events: &mut Vec<Event>) -> bool {
         let visit = self.line_of(contact).and_then(|leg| self.visit_of(leg));
-        let Some(mut visit) = visit.filter(|it| self.has_way_out_of_queue(it)).cloned() else {
+        let Some(mut visit) = visit.filter(|visit| self.has_way_out_of_queue(visit)).cloned()
+        else {
             return false;
         };
         self.go_on_without_contact(&mut visit, Doing::Gone);
@@ -214,7 +217,7 @@ impl Machine {
 
     fn transfer(&mut self, visit: &mut Visit, to: &str, ring: Millis, events: &mut Vec<Event>) {
         let own = to.parse().ok().and_then(|to| self.queue.numbers().get(&to));
-        if let Some(own) = own.filter(|it| it.tenant == visit.tenant) {
+        if let Some(own) = own.filter(|number| number.tenant == visit.tenant) {
             visit.called = own.number.clone();
             self.mark(visit, Mark::Transferred);
             return match self.enter_flow_of_number(visit) {

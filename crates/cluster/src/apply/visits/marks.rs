@@ -13,8 +13,8 @@ use crate::{
 
 /// The way in and the latest marks tell most. The last queue and place are needed if the caller's agent is cut off.
 fn forget_a_mark(trail: &mut Vec<(Millis, Mark)>) {
-    let queued = trail.iter().rposition(|(_, it)| matches!(it, Mark::Queued { .. }));
-    let place = trail.iter().rposition(|(_, it)| it.place().is_some());
+    let queued = trail.iter().rposition(|(_, mark)| matches!(mark, Mark::Queued { .. }));
+    let place = trail.iter().rposition(|(_, mark)| mark.place().is_some());
     if let Some(at) = (TRAIL_MAX / 2..trail.len()).find(|at| ![queued, place].contains(&Some(*at)))
     {
         trail.remove(at);
@@ -83,10 +83,10 @@ impl Machine {
         for _ in 0..2 {
             let is_full = self.visit_intervals.len() >= VISIT_INTERVALS_MAX;
             let oldest = self.visit_intervals.iter().next();
-            if let Some(old) =
-                oldest.filter(|it| is_full || it.start.0 + INTERVALS_KEPT_MS < now).map(Row::key)
+            if let Some(oldest) = oldest
+                && (is_full || oldest.start.0 + INTERVALS_KEPT_MS < now)
             {
-                self.visit_intervals.remove(&old);
+                self.visit_intervals.remove(&oldest.key());
             }
         }
         let (start, tenant, subject) = key;
@@ -118,7 +118,8 @@ impl Machine {
     }
 
     pub(super) fn tell_feed(&mut self, tenant: TenantId, what: What) {
-        let row = self.queue.tenants().get(&tenant).filter(|_| tenant != TenantId::DEFAULT);
+        let row =
+            if tenant == TenantId::DEFAULT { None } else { self.queue.tenants().get(&tenant) };
         self.feed.push(&Record { tenant, tenant_name: row.map(|row| row.name.clone()), what });
     }
 }

@@ -103,26 +103,29 @@ impl Machine {
     ) -> Outcome {
         let VisitReport { so_far, news } = &fact.fact;
         let visit = self.visit_of(self.owned(proposer, fact)?);
-        let Some(mut visit) = visit.filter(|it| so_far.reports > it.heard.reports).cloned() else {
+        let Some(mut visit) = visit.filter(|visit| so_far.reports > visit.heard.reports).cloned()
+        else {
             return Ok(Reply::Done);
         };
         visit.heard = *so_far;
-        let it = &mut visit;
-        match (news, &it.doing) {
-            (News::Played { serial }, _) if *serial == it.serial && it.speech.is_some() => {
-                self.played(it, events);
+        match (news, &visit.doing) {
+            (News::Played { serial }, _) if *serial == visit.serial && visit.speech.is_some() => {
+                self.played(&mut visit, events);
             }
-            (News::Key(key), Doing::Flow) => self.walk_on(it, Input::Key(*key), events),
-            (News::Key(key), Doing::Waiting(_)) => self.leave_by_key(it, *key, events),
-            (News::Key(key), Doing::Rating { .. }) => self.rate(it, Some(*key)),
-            (News::Recorded(audio), Doing::Recording(_)) => self.record(it, audio, events),
-            (News::Answer { ask, answer }, Doing::Flow) if *ask == it.walk.asks => {
-                self.walk_on(it, Input::Answer(answer.clone()), events);
+            (News::Key(key), Doing::Flow) => self.walk_on(&mut visit, Input::Key(*key), events),
+            (News::Key(key), Doing::Waiting(_)) => self.leave_by_key(&mut visit, *key, events),
+            (News::Key(key), Doing::Rating { .. }) => self.rate(&mut visit, Some(*key)),
+            (News::Recorded(audio), Doing::Recording(_)) => self.record(&mut visit, audio, events),
+            (News::Answer { ask, answer }, Doing::Flow) if *ask == visit.walk.asks => {
+                self.walk_on(&mut visit, Input::Answer(answer.clone()), events);
             }
-            (News::KeysLost, Doing::Flow) => self.walk_on(it, Input::KeysLost, events),
-            (News::SecretsLost, Doing::Flow) => self.walk_on(it, Input::SecretsLost, events),
+            (News::KeysLost, Doing::Flow) => self.walk_on(&mut visit, Input::KeysLost, events),
+            (News::SecretsLost, Doing::Flow) => {
+                self.walk_on(&mut visit, Input::SecretsLost, events)
+            }
             (News::SecretIsOver, doing) => {
-                it.may_type_secret = *doing == Doing::Flow && it.walk.phase == Phase::TypingSecret;
+                visit.may_type_secret =
+                    *doing == Doing::Flow && visit.walk.phase == Phase::TypingSecret;
             }
             // The visit has moved on meanwhile.
             _ => {}
@@ -150,17 +153,16 @@ impl Machine {
     /// A visit's time has come. Where a report was due, the log goes on without it (F1).
     pub(crate) fn visit_due(&mut self, contact: ContactId, events: &mut Vec<Event>) {
         let Some(mut visit) = self.visits.get(&contact).cloned() else { return };
-        let it = &mut visit;
-        it.until = None;
-        match (&it.doing, it.walk.phase) {
-            (Doing::Flow, Phase::Entering) => self.walk_on(it, Input::GoOn, events),
-            (Doing::Flow, Phase::Asking) => self.walk_on(it, Input::Answer(None), events),
+        visit.until = None;
+        match (&visit.doing, visit.walk.phase) {
+            (Doing::Flow, Phase::Entering) => self.walk_on(&mut visit, Input::GoOn, events),
+            (Doing::Flow, Phase::Asking) => self.walk_on(&mut visit, Input::Answer(None), events),
             // Further digits may wait at the relay: "1000" must not become "10".
-            (Doing::Flow, Phase::Typing | Phase::TypingSecret) if it.walk.typed_count() > 0 => {
-                self.walk_on(it, Input::KeysLost, events);
+            (Doing::Flow, Phase::Typing | Phase::TypingSecret) if visit.walk.typed_count() > 0 => {
+                self.walk_on(&mut visit, Input::KeysLost, events);
             }
-            (&Doing::Calling { leg, .. }, _) => self.not_reached(it, leg, events),
-            _ => self.played(it, events),
+            (&Doing::Calling { leg, .. }, _) => self.not_reached(&mut visit, leg, events),
+            _ => self.played(&mut visit, events),
         }
         self.put_visit(visit);
     }
@@ -208,28 +210,27 @@ impl Machine {
     }
 
     fn caller_left(&mut self, mut visit: Visit, events: &mut Vec<Event>) {
-        let it = &mut visit;
-        match it.doing {
-            Doing::Recording(_) => self.keep_recording_of_leaver(it, events),
+        match visit.doing {
+            Doing::Recording(_) => self.keep_recording_of_leaver(&mut visit, events),
             Doing::Calling { leg, .. } => {
                 self.end_leg(leg, EndCause::PeerHungUp);
-                self.mark(it, Mark::CallerHungUp);
+                self.mark(&mut visit, Mark::CallerHungUp);
             }
             Doing::Announcement | Doing::Flow | Doing::Rating { .. } => {
-                self.mark(it, Mark::CallerHungUp);
+                self.mark(&mut visit, Mark::CallerHungUp);
             }
             _ => {}
         }
-        if !matches!(it.doing, Doing::Message { .. }) {
-            it.doing = Doing::Gone;
+        if !matches!(visit.doing, Doing::Message { .. }) {
+            visit.doing = Doing::Gone;
         }
-        (it.speech, it.until) = (None, None);
-        if self.queue.contacts().contains(&it.contact) {
+        (visit.speech, visit.until) = (None, None);
+        if self.queue.contacts().contains(&visit.contact) {
             return self.put_visit(visit);
         }
-        self.remove_visit(it.contact);
-        let message = Some(self.take_recording(it.contact)).filter(|audio| !audio.0.is_empty());
-        let key = EndedVisit::key(self.group, it.contact);
+        self.remove_visit(visit.contact);
+        let message = Some(self.take_recording(visit.contact)).filter(|audio| !audio.0.is_empty());
+        let key = EndedVisit::key(self.group, visit.contact);
         let value = Some(EndedVisit { ended: self.now(), visit, message }.stored());
         self.ended_visits.push(RowChange { key, value, was: Was::Present });
     }

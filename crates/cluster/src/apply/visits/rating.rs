@@ -20,7 +20,7 @@ impl Machine {
     /// True when the caller of a contact that has ended is asked.
     pub(super) fn ask_for_rating(&mut self, contact: &Contact) -> bool {
         let ContactState::Connected { agent, .. } = contact.state else { return false };
-        let wants = |row: &&_| self.queue.treatment(row).is_some_and(|it| it.rating);
+        let wants = |row: &&_| self.queue.treatment(row).is_some_and(|treatment| treatment.rating);
         let queue = self.queue.queues().get(&contact.queue).filter(wants);
         let Some((queue, agent)) = queue.zip(self.queue.agents().get(&agent)) else { return false };
         let Some(mut visit) = self.visit_for(contact) else { return false };

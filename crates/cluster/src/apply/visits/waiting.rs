@@ -40,7 +40,9 @@ impl Waiting {
 /// The place that a caller was told last, since they came to this queue.
 fn last_place(visit: &Visit, queued: &Mark) -> Option<u32> {
     let marks = visit.trail.iter().rev().map(|(_, mark)| mark);
-    marks.take_while(|it| !matches!(it, Mark::Queued { .. }) || *it == queued).find_map(Mark::place)
+    marks
+        .take_while(|mark| !matches!(mark, Mark::Queued { .. }) || *mark == queued)
+        .find_map(Mark::place)
 }
 
 impl Machine {
@@ -60,11 +62,15 @@ impl Machine {
         let name = self.queue.queues().get(&queue).map(|row| row.name.to_string());
         let mark = Mark::Queued { queue: name.unwrap_or_default() };
         // A caller whose agent was cut off has been greeted.
-        let latest = visit.trail.iter().rfind(|(_, it)| matches!(it, Mark::Queued { .. }));
-        let is_back = visit.doing == Doing::Talking && latest.is_some_and(|(_, it)| *it == mark);
-        let place_told = place_told.or_else(|| last_place(visit, &mark).filter(|_| is_back));
-        let treatment = self.treatment_of(visit.contact).filter(|_| !is_back);
-        let phrases = treatment.map(|it| prompts(&it.greeting)).unwrap_or_default();
+        let latest = visit.trail.iter().rfind(|(_, mark)| matches!(mark, Mark::Queued { .. }));
+        let is_back =
+            visit.doing == Doing::Talking && latest.is_some_and(|(_, queued)| *queued == mark);
+        let (place_told, phrases) = if is_back {
+            (place_told.or_else(|| last_place(visit, &mark)), Vec::new())
+        } else {
+            let greeting = self.treatment_of(visit.contact).map(|treatment| &treatment.greeting);
+            (place_told, greeting.map(|names| prompts(names)).unwrap_or_default())
+        };
         self.mark(visit, mark);
         visit.doing =
             Doing::Waiting(Waiting { queue, announce_at: self.now(), place_told, rounds: 0 });
@@ -80,7 +86,7 @@ impl Machine {
     pub(super) fn wait_on(&mut self, visit: &mut Visit) {
         let (Doing::Waiting(mut waiting), now) = (visit.doing.clone(), self.now()) else { return };
         let mut phrases: Vec<Phrase> = self.unheard_announcement(visit).into_iter().collect();
-        let treatment = self.treatment_of(visit.contact).filter(|it| it.repeats());
+        let treatment = self.treatment_of(visit.contact).filter(|treatment| treatment.repeats());
         if let Some((treatment, contact)) = treatment.zip(self.queue.contacts().get(&visit.contact))
         {
             let is_due = waiting.announce_at <= now && phrases.is_empty();
@@ -129,8 +135,10 @@ impl Machine {
 
     pub(super) fn leave_by_key(&mut self, visit: &mut Visit, key: char, events: &mut Vec<Event>) {
         let contact = visit.contact;
-        let flow = self.treatment_of(contact).and_then(|it| it.exit_keys.get(&key)).cloned();
-        let Some(flow) = flow.filter(|it| self.queue.flow_named(visit.tenant, it).is_some()) else {
+        let flow =
+            self.treatment_of(contact).and_then(|treatment| treatment.exit_keys.get(&key)).cloned();
+        let Some(flow) = flow.filter(|name| self.queue.flow_named(visit.tenant, name).is_some())
+        else {
             return;
         };
         self.mark(visit, Mark::Pressed(key));
@@ -152,13 +160,13 @@ impl Machine {
     /// The announcement for everybody, if it is on and new to this caller, who is then to hear it.
     pub(super) fn unheard_announcement(&self, visit: &mut Visit) -> Option<Phrase> {
         let row =
-            self.announcement(visit.tenant).filter(|it| visit.announcement != Some(it.since))?;
+            self.announcement(visit.tenant).filter(|row| visit.announcement != Some(row.since))?;
         visit.announcement = Some(row.since);
         Some(Phrase::Prompt(row.prompt.to_string()))
     }
 
     pub(crate) fn announce(&mut self, tenant: TenantId, prompt: Option<&Name>) -> Outcome {
-        if let Some(prompt) = prompt.filter(|it| !self.has_prompt(tenant, it.as_str())) {
+        if let Some(prompt) = prompt.filter(|name| !self.has_prompt(tenant, name.as_str())) {
             let (prompt, user) = (prompt.to_string(), "the announcement".to_owned());
             return Err(Rejection::PromptMustExist { prompt, user });
         }
@@ -192,7 +200,7 @@ impl Machine {
         let Some((_, from)) = row.telling else { return };
         let mut contacts = self.queue.contacts().iter_from(&from);
         let these = contacts.by_ref().take(ANNOUNCED_PER_ENTRY_MAX);
-        let waiting = these.filter(|it| it.tenant == tenant && it.is_waiting());
+        let waiting = these.filter(|contact| contact.tenant == tenant && contact.is_waiting());
         let visits: Vec<Visit> = waiting.filter_map(|contact| self.visit_for(contact)).collect();
         let telling = contacts.next().map(|next| (self.now() + Millis(1), next.id));
         drop(contacts);
