@@ -29,6 +29,7 @@ pub mod records;
 pub mod refounding;
 pub mod seal;
 pub mod signalling;
+pub mod test_call;
 pub mod trunk;
 pub mod view;
 pub mod visit;

@@ -379,7 +379,11 @@ impl Machine {
     }
 
     /// Runs one command; a panic inside it is undone and becomes a rejection.
-    fn apply_contained(&mut self, envelope: &Envelope, events: &mut Vec<Event>) -> Outcome {
+    pub(crate) fn apply_contained(
+        &mut self,
+        envelope: &Envelope,
+        events: &mut Vec<Event>,
+    ) -> Outcome {
         self.queue.begin_command();
         let (event_count, effect_count) = (events.len(), self.effects.len());
         let (history_count, feed_mark) = (self.history.len(), self.feed.mark());

@@ -3,6 +3,8 @@
 use tandem_cluster::{
     command::{Command, LegEnd, LegFact},
     ids::{ContactId, LegEpoch, LegId},
+    leg::Endpoint,
+    test_call::TestCall,
     visit::{EndedVisit, HeardSoFar, News, VisitReport},
 };
 use tandem_proto::api::v1::{self as api, test_flow_request::When};
@@ -17,8 +19,9 @@ use tonic::{Code, Status};
 
 use super::{
     fixture::{Log, name},
-    flow_statistics, flows,
-    rehearsal::Script,
+    flow_statistics,
+    flow_test::FlowTest,
+    flows,
     story::feed_end,
     survey::{at_once, looks},
     visits::Visited,
@@ -87,14 +90,28 @@ fn center() -> Log {
     for tenant in ["acme", "bolt"] {
         log.queue(QueueCommand::PutTenant { name: name(tenant), quotas: Quotas::default() });
     }
-    plan(&log, "acme", CENTER).commands.into_iter().for_each(|command| log.queue(command));
+    configure(&mut log, CENTER);
     log
 }
 
 fn play(log: &Log, tenant: &str, asked: &api::TestFlowRequest) -> Result<api::FlowTest, Status> {
-    let script = Script::asked(asked, &NumberPlan::default(), UtcMillis(MONDAY + 10 * HOUR))?;
-    let rows = log.machine.queue().rows_with_lists(log.tenant(tenant), &script.caller);
-    script.play(&rows.into_state(), log.tenant(tenant), &Prompts::default(), None)
+    let test = FlowTest::asked(asked, &NumberPlan::default(), UtcMillis(MONDAY + 10 * HOUR))?;
+    let (tenant, real) = (log.tenant(tenant), &log.machine);
+    let rows = real.queue().rows_with_lists(tenant, &test.script.caller);
+    test.play(TestCall::prepare(real, tenant), rows, Prompts::default())
+}
+
+/// Checks where a test call of acme ends, and that its trail has these words; `|` stands between two marks.
+#[track_caller]
+fn expect(log: &Log, asked: &api::TestFlowRequest, end: &str, words: &str) {
+    let played = play(log, "acme", asked).expect("played");
+    let told: Vec<&str> = played.trail.iter().map(|mark| mark.text.as_str()).collect();
+    assert_eq!(format!("{} {}", played.end, played.to), end, "{told:#?}");
+    assert!(told.join("|").contains(words), "{words}: {told:#?}");
+}
+
+fn configure(log: &mut Log, text: &str) {
+    plan(log, "acme", text).commands.into_iter().for_each(|command| log.queue(command));
 }
 
 fn call(number: &str, keys: &str) -> api::TestFlowRequest {
@@ -122,17 +139,19 @@ fn calls_are_played_as_text() {
         (call("100", ""), "queued support", "presses nothing|hears no-input, welcome (en)"),
         (call("100", ",2"), "queued support", "hears please-hold (fr); fr lacks please-hold"),
         (call("100", "29"), "voicemail support", "presses 9|step message of flow leave"),
-        (call("100", "26"), "queued support", "presses 6|keeps the place"),
+        (call("100", "26"), "queued support", "presses 6|gets no callback, because"),
         (call("100", "3"), "queued day", "is transferred to 200|number 200 has no flow"),
         (at(When::Open(false), call("100", "4")), "queued support", "day is closed|takes the way"),
-        (at(When::AtUtcMs(MONDAY + 18 * HOUR), call("200", "")), "hung-up-on ", "hears closed"),
+        (
+            at(When::AtUtcMs(MONDAY + 18 * HOUR), call("200", "")),
+            "refused ",
+            "is refused: queue day",
+        ),
+        (at(When::Open(false), call("100", "3")), "hung-up-on ", "day is closed|hears closed"),
         (at(week_before, call("200", "")), "queued day", "hears the tune"),
         (call("100", "11000#42#"), "queued support", "gives no answer here|takes the way"),
     ] {
-        let played = play(&log, "acme", &asked).expect("played");
-        let told: Vec<&str> = played.trail.iter().map(|mark| mark.text.as_str()).collect();
-        assert_eq!(format!("{} {}", played.end, played.to), end, "{told:#?}");
-        assert!(told.join("|").contains(words), "{words}: {told:#?}");
+        expect(&log, &asked, end, words);
     }
     let asked =
         api::TestFlowRequest { answers: vec!["gold".to_owned()], ..call("100", "11000#4711#5") };
@@ -145,6 +164,72 @@ fn calls_are_played_as_text() {
     assert_eq!(code("bolt", call("100", "")), Code::NotFound);
 }
 
+// Goal: a test follows the overflow rules as a real call does, which passes over a rule whose target is closed. Rules
+// about staffing do not apply to a test.
+#[test]
+fn a_test_overflows_as_a_real_call() {
+    let mut log = center();
+    configure(
+        &mut log,
+        r#"
+        [[queue]]
+        name = "first"
+        hours.calendar = "office"
+        overflow = [{ closed = true, to = "day" }, { closed = true, to = "support" }]
+        [[queue]]
+        name = "empty"
+        overflow = [{ unstaffed = true, to = "support" }]
+        [[number]]
+        number = "300"
+        queue = "first"
+        [[number]]
+        number = "400"
+        queue = "empty""#,
+    );
+    let at_night = api::TestFlowRequest { when: Some(When::AtUtcMs(MONDAY)), ..call("300", "") };
+    expect(&log, &at_night, "queued support", "queue first is closed|waits in queue support");
+    expect(&log, &call("400", ""), "queued empty", "hears the tune");
+    log.queue(QueueCommand::AnchorWall { utc: UtcMillis(MONDAY) });
+    log.call("300");
+    let state = log.machine.queue();
+    let real = state.contacts().iter().next().expect("a caller").queue;
+    assert_eq!(state.queues().get(&real).expect("a queue").name, name("support"));
+}
+
+// Goal: transfers and callbacks need a trunk in a test too, recordings are made, the longest script ends, and the real
+// state stays as it was.
+#[test]
+fn a_test_dials_and_records_on_its_copy() {
+    let mut log = center();
+    configure(
+        &mut log,
+        r#"
+        [[number]]
+        number = "300"
+        queue = "support"
+        flow = "more"
+        [[flow]]
+        name = "more"
+        step = [
+            { name = "menu", menu = "welcome", keys = { 1 = "out", 2 = "record", 3 = "menu" }, otherwise = "end" },
+            { name = "out", transfer = "+441632960009", otherwise = "end" },
+            { name = "record", announce = "record" },
+            { name = "end", hang_up = true },
+        ]"#,
+    );
+    let callback = api::TestFlowRequest { caller: "+441632960001".to_owned(), ..call("100", "26") };
+    expect(&log, &call("300", "1"), "hung-up-on ", "no running node has a trunk");
+    expect(&log, &callback, "queued support", "presses 6|gets no callback: ");
+    let trunk = Some(Endpoint { address: "192.0.2.9".to_owned(), port: 5_060 });
+    log.apply(Command::SetOutboundTrunk { trunk }).expect("set");
+    let before: Vec<_> = log.machine.stored_rows().collect();
+    expect(&log, &call("300", "1"), "transferred +441632960009", "is transferred to +44");
+    expect(&log, &callback, "queued support", "presses 6|keeps the place");
+    expect(&log, &call("300", "2"), "announcement ", "for everybody|hears announcement-on");
+    expect(&log, &call("300", &"3".repeat(500)), "queued support", "cannot go on here");
+    assert!(log.machine.stored_rows().eq(before));
+}
+
 // Goal: a test goes by the lists that real calls go by, and says why a silent step fails.
 #[test]
 fn a_test_knows_the_lists() {
@@ -154,7 +239,7 @@ fn a_test_knows_the_lists() {
         { name = 'known', list = 'gold', otherwise = 'end' },
         { name = 'wait', queue = 'support' },
         { name = 'end', hang_up = true }]";
-    plan(&log, "acme", text).commands.into_iter().for_each(|command| log.queue(command));
+    configure(&mut log, text);
     let add = ["+441632960000", "+441632960001"]
         .map(|it| (CallerNumber::new(it), Matches::Exactly))
         .into();

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use tandem_cluster::{command::Command, visit::Visit};
+use tandem_cluster::{command::Command, test_call::TestCall, visit::Visit};
 use tandem_flow::{
     graph::{Flow, Step},
     walk::{Fate, Phase},
@@ -21,10 +21,10 @@ use tonic::{Request, Response, Status};
 use super::{
     Api,
     configuration::{aside, refused as no_plan, sources},
+    flow_test::FlowTest,
     name,
     queues::put,
     read::View,
-    rehearsal::Script,
     survey::{Cursor, Look},
     tenancy::refused,
 };
@@ -64,23 +64,23 @@ impl Flows for Api {
     ) -> Result<Response<api::FlowTest>, Status> {
         let asked = Self::admit(request)?;
         let now = self.utc()?;
-        let script = Script::asked(&asked, &self.numbers, now)?;
+        let test = FlowTest::asked(&asked, &self.numbers, now)?;
         let sources = sources(asked.documents)?;
         let copy = |View { machine, tenant, .. }: View<'_>| {
-            let announcement = machine.announcement(tenant).map(|row| row.prompt.clone());
-            let rows = machine.queue().rows_with_lists(tenant, &script.caller);
-            Ok((tenant, rows, Prompts::of(machine, tenant), announcement))
+            let rows = machine.queue().rows_with_lists(tenant, &test.script.caller);
+            Ok((tenant, rows, Prompts::of(machine, tenant), TestCall::prepare(machine, tenant)))
         };
-        let (as_of, (tenant, rows, prompts, announcement)) =
+        let (as_of, (tenant, mut rows, prompts, call)) =
             self.look(&asked.tenant, api::Consistency::Linearizable.into(), copy).await?;
         let played = aside(move || {
-            let mut state = rows.into_state();
             if !sources.is_empty() {
+                let state = rows.into_state();
                 let tried =
                     configuration::plan_and_try(&state, &prompts, tenant, &sources, Prune::No, now);
-                (_, state) = tried.map_err(|why| no_plan(&why))?;
+                let (_, planned) = tried.map_err(|why| no_plan(&why))?;
+                rows = planned.rows_with_lists(tenant, &test.script.caller);
             }
-            script.play(&state, tenant, &prompts, announcement.as_ref())
+            test.play(call, rows, prompts)
         });
         Ok(Response::new(api::FlowTest { as_of: Some(as_of), ..played.await?? }))
     }

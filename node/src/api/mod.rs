@@ -17,6 +17,7 @@ mod explain;
 #[cfg(test)]
 mod fixture;
 mod flow_statistics;
+mod flow_test;
 #[cfg(test)]
 mod flow_tests;
 mod flows;
@@ -30,7 +31,6 @@ pub(crate) mod quorum;
 pub(crate) mod read;
 mod rebalance;
 mod records;
-mod rehearsal;
 mod retire;
 mod secrets;
 mod settings;

@@ -1,14 +1,18 @@
 //! Rows of a state at one moment, to try a change on. Decisions wait while they are copied, so only what a trial needs is,
 //! and what follows from it is made afterwards.
 
+use std::sync::Arc;
+
 use super::{State, common::Common};
 use crate::{
+    entity::{Calendar, WallAnchor},
     ids::{QueueId, TenantId},
     index::Index,
     limits::EXPECTED_FROM_MS,
     name::{CallerNumber, Name},
+    rules::Trigger,
     table::{Row, Table},
-    time::ClusterTime,
+    time::{ClusterTime, UtcMillis},
 };
 
 /// Who is here and how they stand, without indexes.
@@ -79,6 +83,41 @@ impl Rows {
     pub fn into_state(mut self) -> State {
         self.0.rebuild();
         self.0
+    }
+
+    /// The same configuration without callers and agents, for a test call. `is_open` fixes each calendar as open or
+    /// closed. Only the overflow rules for closed queues stay, so every queue counts as staffed and not full.
+    #[must_use]
+    pub fn into_idle_state(self, is_open: impl Fn(&Calendar) -> bool) -> State {
+        let mut state = State {
+            agents: Table::default(),
+            contacts: Table::default(),
+            offers: Table::default(),
+            reservations: Table::default(),
+            colleagues: Table::default(),
+            plans: Table::default(),
+            work: Table::default(),
+            ..self.0
+        };
+        state.counters.wall = Some(WallAnchor { at: state.now(), utc: UtcMillis(0) });
+        for row in state.calendars.clone().iter() {
+            // A calendar without hours is closed before `until`, and open from then on.
+            let until = UtcMillis(if is_open(row) { 0 } else { u64::MAX });
+            state.calendars.insert(Calendar {
+                open: Vec::new(),
+                until,
+                closes: None,
+                ..row.clone()
+            });
+        }
+        for id in state.queues.iter().map(Row::key).collect::<Vec<_>>() {
+            state.queues.update(&id, |row| {
+                Arc::make_mut(&mut row.rules).overflow.retain(|rule| rule.when == Trigger::Closed);
+            });
+        }
+        state.commit();
+        state.rebuild();
+        state
     }
 }
 

@@ -283,7 +283,7 @@ impl Machine {
 
     // --- rows ---------------------------------------------------------------------------------------
 
-    pub(super) fn put_visit(&mut self, visit: Visit) {
+    pub(crate) fn put_visit(&mut self, visit: Visit) {
         match self.visits.get(&visit.contact) {
             Some(before) if *before == visit => return,
             Some(before) => self.index.remove_visit(before),

@@ -112,8 +112,9 @@ impl Machine {
         waiting: &mut Waiting,
     ) -> Vec<Phrase> {
         let outlook = self.queue.outlook(contact, waiting.place_told);
-        let callback_key =
-            || self.callback_key(self.legs.get(&visit.leg)?).filter(|_| self.can_call_out());
+        let callback_key = || {
+            if self.can_call_out() { self.callback_key(self.legs.get(&visit.leg)?) } else { None }
+        };
         let mut phrases = Vec::new();
         for part in &treatment.announced {
             phrases.extend(match part {
