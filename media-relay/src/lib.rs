@@ -13,25 +13,20 @@ pub mod clock;
 pub mod config;
 pub mod control;
 pub mod counters;
-pub mod identity;
-pub mod journal;
 pub mod limits;
 pub mod link;
-pub mod manual;
 pub mod media;
 pub mod ports;
 pub mod process;
 pub mod relay;
-pub mod repeats;
 pub mod sockets;
 pub mod sounds;
 pub mod telemetry;
-pub mod text;
 pub mod tls;
 pub mod watchdog;
 pub mod witness;
 
-pub use config::{LogFormat, RelayConfig, Settings, TlsConfig};
+pub use config::{LogFormat, RelayConfig, Settings};
 pub use relay::{EndReason, Relay, StartError};
 
 /// gRPC stubs, generated: the relay's own service and the attestations that it gives.

@@ -31,10 +31,6 @@ pub const LET_GO_MAX: Duration = Duration::from_millis(250);
 /// At the limit: the session is refused.
 pub const PORT_TRIES_MAX: usize = 16;
 
-/// Bytes in one segment of a TCP connection between nodes, relays and operators. Every path bears
-/// packets of 1,280 bytes (RFC 8200 section 5); 60 of them are headers. A tunnel that swallows longer
-/// ones without a word would stop a connection for ever: the kernel sends the same one again.
-pub const SEGMENT_BYTES_MAX: u32 = 1_220;
 /// Sessions in one call.
 pub const SESSIONS_PER_CALL_MAX: usize = 256;
 /// Calls that one connection may have open at once.
@@ -48,8 +44,6 @@ pub const EVENTS_QUEUED_MAX: usize = 4_096;
 pub const LISTENERS_MAX: usize = 64;
 /// Time that one call may take.
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(10);
-/// Time for a TLS handshake of a caller.
-pub const TLS_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Samples of one sound (10 minutes).
 pub const SOUND_BYTES_MAX: usize = 4_800_000;

@@ -4,12 +4,11 @@ use std::{io::Write, path::PathBuf, pin::Pin, process::ExitCode};
 
 use anyhow::Context;
 use clap::{CommandFactory, Parser};
-use tandem_media_relay::{
-    EndReason, LogFormat, Relay, config,
+use tandem_common::{
     journal::Journal,
     manual::{self, Shell},
-    watchdog::Watchdog,
 };
+use tandem_media_relay::{EndReason, LogFormat, Relay, config, watchdog::Watchdog};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 

@@ -43,10 +43,11 @@ use crate::{
     process::{DataDir, DataDirError},
     sounds::SoundStore,
     stubs::relay_server::RelayServer,
-    telemetry::{self, relay::Probe},
+    telemetry::Probe,
     tls::{TlsError, TlsMaterial},
     witness::Witness,
 };
+use tandem_common::telemetry;
 
 /// What the parts of a relay know of the whole.
 pub struct Vitals {
@@ -175,7 +176,7 @@ impl Relay {
             .enable_all()
             .build()
             .map(Background::new)?;
-        runtime.handle().spawn(crate::repeats::tell());
+        runtime.handle().spawn(tandem_common::repeats::tell());
         let listener = listen(runtime.handle(), config.control)?;
         let control = listener.local_addr()?;
         let (plane, workers) = MediaPlane::start(PlaneSetup {
@@ -465,7 +466,7 @@ async fn serve(
 fn listen(runtime: &runtime::Handle, address: SocketAddr) -> Result<TcpListener, StartError> {
     let bind = || {
         let _inside = runtime.enter();
-        TcpListener::from_std(crate::sockets::listen_stream(address)?)
+        TcpListener::from_std(tandem_common::tcp::listen_stream(address)?)
     };
     bind().map_err(|error| StartError::ControlPort { address, error })
 }

@@ -1,51 +1,33 @@
-//! Certificates and keys of this relay, and the TLS settings made from them: ring as the only
-//! provider, named everywhere, so that no process default can be ambiguous.
-//!
-//! What does not live here: what a certificate allows ([`crate::identity`]).
+//! Certificates and keys of this relay, and the TLS settings made from them.
 
-use std::{
-    fs, io,
-    path::{Path, PathBuf},
-    sync::Arc,
-};
+use std::{path::PathBuf, sync::Arc};
 
 use quinn::crypto::rustls::{NoInitialCipherSuite, QuicClientConfig, QuicServerConfig};
 use rustls::{
     RootCertStore,
     client::WebPkiServerVerifier,
     crypto::CryptoProvider,
-    pki_types::{CertificateDer, PrivateKeyDer, UnixTime, pem::PemObject},
-    server::{VerifierBuilderError, WebPkiClientVerifier},
+    pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
+    server::WebPkiClientVerifier,
+};
+use tandem_common::{
+    config::TlsConfig,
+    identity::{IdentityError, PeerIdentity, Role},
+    tls::{
+        FileError, TLS_HANDSHAKE_TIMEOUT, certificates, check_signature, provider, read, roots,
+        unusable,
+    },
 };
 use tandem_rtp::{ids::RelayId, link::ALPN};
 use thiserror::Error;
 use tonic::transport::{Certificate, ClientTlsConfig, Identity, ServerTlsConfig};
 
-use crate::{
-    config::TlsConfig,
-    identity::{IdentityError, PeerIdentity, Role},
-    limits::TLS_HANDSHAKE_TIMEOUT,
-};
-
-/// Why the TLS files cannot be used.
+/// Why a relay cannot use its TLS files.
 #[derive(Debug, Error)]
 pub enum TlsError {
-    /// A file cannot be read.
-    #[error("{path} cannot be read: {error}; check [tls] and the file's permissions")]
-    Unreadable {
-        path: PathBuf,
-        /// What the system said.
-        error: io::Error,
-    },
-    /// A file does not hold what it should.
-    #[error("{path} holds no usable {what}: {error}; write it anew as PEM")]
-    Unusable {
-        path: PathBuf,
-        /// Certificate or key.
-        what: &'static str,
-        /// What the parser said.
-        error: String,
-    },
+    /// A file is missing, damaged, or not of this cluster.
+    #[error(transparent)]
+    File(#[from] FileError),
     /// The certificate is not this relay's, or its time is over.
     #[error("{path}: {error}")]
     NotThisRelay {
@@ -54,24 +36,9 @@ pub enum TlsError {
         /// What it lacks.
         error: IdentityError,
     },
-    /// Nobody of the cluster would take it.
-    #[error(
-        "{path} is not signed by the authority in {ca} ({error}): nobody of this cluster would speak with this process; issue it with `tandem cluster certs`, or correct [tls]"
-    )]
-    NotSigned {
-        /// The certificate's file.
-        path: PathBuf,
-        /// The authority's.
-        ca: PathBuf,
-        /// What the check said.
-        error: rustls::Error,
-    },
     /// Certificate and key do not belong together, or TLS refuses them.
     #[error("TLS refuses certificate and key of the relay: {0}; make a new pair")]
     Refused(#[from] rustls::Error),
-    /// The authority cannot be used.
-    #[error("TLS refuses the certificate authority: {0}; give the cluster's own in [tls] ca")]
-    Authority(#[from] VerifierBuilderError),
     /// QUIC needs a cipher suite that TLS lacks.
     #[error("TLS has no cipher suite for QUIC: {0}; this build is broken")]
     Quic(#[from] NoInitialCipherSuite),
@@ -107,14 +74,9 @@ impl TlsMaterial {
                 identity.require_in_force().map(|()| identity)
             })
             .map_err(|error| TlsError::NotThisRelay { path: cert_path.clone(), error })?;
-        let mut roots = RootCertStore::empty();
-        for root in certificates(&config.ca, &ca_pem)? {
-            roots.add(root).map_err(|error| unusable(&config.ca, "authority", error))?;
-        }
-        #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let (roots, cert_path) = (Arc::new(roots), cert_path.clone());
-        require_signed(&roots, &provider, &chain, (&cert_path, &config.ca))?;
+        check_signature(&config.ca, cert_path)?;
+        let (roots, provider) = (roots(&config.ca, &ca_pem)?, provider());
+        let cert_path = cert_path.clone();
         Ok(Self { ca_pem, cert_pem, key_pem, roots, chain, key, provider, own, cert_path })
     }
 
@@ -159,7 +121,8 @@ impl TlsMaterial {
             Arc::clone(&self.roots),
             Arc::clone(&self.provider),
         )
-        .build()?;
+        .build()
+        .map_err(FileError::from)?;
         let mut config = rustls::ServerConfig::builder_with_provider(Arc::clone(&self.provider))
             .with_protocol_versions(&[&rustls::version::TLS13])?
             .with_client_cert_verifier(verifier)
@@ -174,7 +137,8 @@ impl TlsMaterial {
             Arc::clone(&self.roots),
             Arc::clone(&self.provider),
         )
-        .build()?;
+        .build()
+        .map_err(FileError::from)?;
         let mut config = rustls::ClientConfig::builder_with_provider(Arc::clone(&self.provider))
             .with_protocol_versions(&[&rustls::version::TLS13])?
             .with_webpki_verifier(verifier)
@@ -188,52 +152,4 @@ impl TlsMaterial {
     pub(crate) fn stable_secret(&self) -> &[u8] {
         self.key.secret_der()
     }
-}
-
-/// Refuses a certificate that the authority has not signed.
-///
-/// # Errors
-/// [`TlsError`] names both files.
-pub fn check_signature(ca: &Path, cert: &Path) -> Result<(), TlsError> {
-    let mut roots = RootCertStore::empty();
-    for root in certificates(ca, &read(ca)?)? {
-        roots.add(root).map_err(|error| unusable(ca, "authority", error))?;
-    }
-    #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let chain = certificates(cert, &read(cert)?)?;
-    require_signed(&Arc::new(roots), &provider, &chain, (cert, ca))
-}
-
-fn require_signed(
-    roots: &Arc<RootCertStore>,
-    provider: &Arc<CryptoProvider>,
-    chain: &[CertificateDer<'static>],
-    (path, ca): (&Path, &Path),
-) -> Result<(), TlsError> {
-    let verifier =
-        WebPkiClientVerifier::builder_with_provider(Arc::clone(roots), Arc::clone(provider))
-            .build()?;
-    let Some((own, others)) = chain.split_first() else { return Ok(()) };
-    let checked = verifier.verify_client_cert(own, others, UnixTime::now());
-    let not_signed =
-        |error| TlsError::NotSigned { path: path.to_owned(), ca: ca.to_owned(), error };
-    checked.map(|_| ()).map_err(not_signed)
-}
-
-fn read(path: &Path) -> Result<Vec<u8>, TlsError> {
-    fs::read(path).map_err(|error| TlsError::Unreadable { path: path.to_owned(), error })
-}
-
-fn certificates(path: &Path, pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
-    let chain = chain.map_err(|error| unusable(path, "certificate", error))?;
-    if chain.is_empty() {
-        return Err(unusable(path, "certificate", "the file has none"));
-    }
-    Ok(chain)
-}
-
-fn unusable(path: &Path, what: &'static str, error: impl ToString) -> TlsError {
-    TlsError::Unusable { path: path.to_owned(), what, error: error.to_string() }
 }

@@ -30,7 +30,7 @@ pub(crate) fn read(file: &Path) -> io::Result<String> {
     if read as u64 > BYTES_MAX {
         return Err(io::Error::other("it is larger than 64 MiB"));
     }
-    tandem_media_relay::text::decode(&bytes)
+    tandem_common::text::decode(&bytes)
 }
 
 /// A line with something in it.

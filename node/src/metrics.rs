@@ -1,6 +1,6 @@
 //! Every metric of a node, once. `docs/metrics.md` is generated from here.
 
-use tandem_media_relay::{
+use tandem_common::{
     declare,
     telemetry::{Group, PROCESS},
 };

@@ -25,8 +25,8 @@ use crate::{
         liveness::RegistrationWatch,
         transport::{Peers, Purpose},
     },
-    config::{Config, StartRelay},
     exit::Exit,
+    node_config::{Config, StartRelay},
     rpc::relay_client::RelayClient,
     ticks,
 };

@@ -11,7 +11,8 @@ use std::{
 use socket2::SockRef;
 use tandem_callcontrol::settings::{Network, Rates, Settings, Trunk};
 use tandem_cluster::{leg::Endpoint, node::RelayRecord, seal::ClusterKey};
-use tandem_media_relay::{identity::Role, sockets, tls::TlsMaterial};
+use tandem_common::identity::Role;
+use tandem_media_relay::{sockets, tls::TlsMaterial};
 use tandem_sip::{auth::Algorithm, dialog::session_timer::SessionTimerPolicy, identity::Trust};
 use tokio::{
     net::TcpListener,
@@ -28,11 +29,12 @@ use crate::{
         tasks::{outbound_trunk, registration},
         transport::{MESSAGE_BYTES_MAX, Peers},
     },
-    config::{self, Config, DigestAlgorithm, SipConfig, StartRelay, TrunkIdentity},
     edge::{Driver, Sockets},
     exit::{Exit, port_error},
     incoming::incoming,
-    keys, relay,
+    keys,
+    node_config::{self, Config, DigestAlgorithm, SipConfig, StartRelay, TrunkIdentity},
+    relay,
     rpc::{
         agents_server::AgentsServer, attestation_server::AttestationServer,
         calendars_server::CalendarsServer, callers_server::CallersServer,
@@ -70,7 +72,7 @@ pub fn run_with<F>(file: &Path, beside: impl FnOnce(Arc<Membership>) -> F) -> Re
 where
     F: Future<Output = ()> + Send + 'static,
 {
-    let config = config::load(file).map_err(|error| Exit::Config(error.to_string()))?;
+    let config = node_config::load(file).map_err(|error| Exit::Config(error.to_string()))?;
     telemetry::log::start(&config.log)?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
@@ -87,7 +89,7 @@ where
 /// # Errors
 /// The [`Exit`] that the node would end with.
 pub fn check(file: &Path) -> Result<(), Exit> {
-    let config = config::load(file).map_err(|error| Exit::Config(error.to_string()))?;
+    let config = node_config::load(file).map_err(|error| Exit::Config(error.to_string()))?;
     let tls = Tls::of_node(&config.tls, &config.node.name)
         .map_err(|error| Exit::Security(error.to_string()))?;
     server(&tls)?;
@@ -110,7 +112,7 @@ where
     F: Future<Output = ()> + Send + 'static,
 {
     let mut stop = Stop::listen()?;
-    tokio::spawn(tandem_media_relay::repeats::tell());
+    tokio::spawn(tandem_common::repeats::tell());
     let security = |error: crate::tls::TlsError| Exit::Security(error.to_string());
     let tls = Tls::of_node(&config.tls, &config.node.name).map_err(security)?;
     tokio::spawn(tls.clone().watch_end(config.tls.cert.clone()));
@@ -339,7 +341,7 @@ impl Stop {
 
 /// Call control's settings.
 fn settings(config: &Config, key: &ClusterKey) -> Result<Settings, Exit> {
-    let invalid = |error: config::InvalidSetting| Exit::Config(error.to_string());
+    let invalid = |error: node_config::InvalidSetting| Exit::Config(error.to_string());
     let endpoint = |at: SocketAddr| Endpoint { address: at.ip().to_string(), port: at.port() };
     let sip = &config.sip;
     let udp = *sip.udp.first().ok_or_else(|| Exit::Config("[sip] udp has no socket".into()))?;
@@ -386,7 +388,7 @@ fn session_timer(sip: &SipConfig) -> Option<SessionTimerPolicy> {
 }
 
 fn trunks(sip: &SipConfig) -> Result<Vec<Trunk>, Exit> {
-    let trunk = |trunk: &config::TrunkConfig| {
+    let trunk = |trunk: &node_config::TrunkConfig| {
         let networks: Result<Arc<[Network]>, _> =
             trunk.addresses.iter().map(|network| network.parse()).collect();
         Ok(Trunk {

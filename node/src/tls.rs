@@ -1,6 +1,6 @@
 //! TLS of a node: one authority, roles in certificates, ring as the only provider.
 //!
-//! The roles and how they stand in certificates are in `tandem_media_relay::identity`; making
+//! The roles and how they stand in certificates are in `tandem_common::identity`; making
 //! certificates is in `cli::certs`.
 
 use std::{
@@ -11,11 +11,10 @@ use std::{
 
 use parking_lot::Mutex;
 use rustls::pki_types::{CertificateDer, pem::PemObject};
-use tandem_media_relay::{
+use tandem_common::{
     config::TlsConfig,
     identity::{IdentityError, PeerIdentity, Role},
-    limits::TLS_HANDSHAKE_TIMEOUT,
-    tls::check_signature,
+    tls::{TLS_HANDSHAKE_TIMEOUT, check_signature},
 };
 use tonic::{
     Request, Status,

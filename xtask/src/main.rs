@@ -140,7 +140,7 @@ pub(crate) const PROGRAMS: &[&str] = &["build", "--workspace", "--bins"];
 /// The node as a coming version would be, to which tests upgrade a cluster. It is built from the copy with
 /// planted bugs, because a test of the alerts needs one.
 pub(crate) const NEXT_PROGRAM: &[&str] =
-    &["build", "--workspace", "--bin", "tandem-next", "--features", "tandem-node/planted"];
+    &["build", "--workspace", "--bin", "tandem-next", "--features", "tandem-cli/planted"];
 
 fn demo(consent: Consent, rest: &[&str]) -> Result<(), Failure> {
     setup::run(consent, setup::For::Programs)?;
@@ -174,7 +174,7 @@ fn bench_store(consent: Consent, rest: &[&str]) -> Result<(), Failure> {
     setup::run(consent, setup::For::Peer)?;
     run::step("build the programs as for production");
     let programs = ["--bin", "tandem", "--bin", "tandem-relay"];
-    let packages = ["--package", "tandem-node", "--package", "tandem-media-relay"];
+    let packages = ["--package", "tandem-cli", "--package", "tandem-media-relay"];
     run::cargo(&[&["build", "--release"][..], &packages, &programs].concat())?;
     bench(&["--bench", "store"], rest)
 }

@@ -161,7 +161,7 @@ fn plan(options: &Options, folder: &RunFolder) -> Result<Plan> {
     for program in ["tandem", "tandem-relay"] {
         ensure!(
             programs.join(program).is_file(),
-            "{program} is not in {}; build it with `cargo build -p tandem-node -p \
+            "{program} is not in {}; build it with `cargo build -p tandem-cli -p \
              tandem-media-relay`, or name its folder with --programs",
             programs.display()
         );

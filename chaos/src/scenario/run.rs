@@ -482,7 +482,7 @@ pub(super) fn check_programs(folder: &Path) -> Result<()> {
     for program in ["tandem", "tandem-relay"] {
         if !folder.join(program).is_file() {
             bail!(
-                "{program} is not in {}; build it with `cargo build -p tandem-node -p \
+                "{program} is not in {}; build it with `cargo build -p tandem-cli -p \
                  tandem-media-relay`, or name its folder with --programs",
                 folder.display()
             );

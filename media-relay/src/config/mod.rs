@@ -5,18 +5,17 @@
 //! ([`load`](self::load::load)). The node embeds the two structs in its own configuration.
 
 mod load;
-mod telemetry;
 
 use std::{net::IpAddr, net::SocketAddr, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
+use tandem_common::config::{TelemetryConfig, TlsConfig};
 use tandem_rtp::{ids::RelayId, limits::CLUSTER_ID_LEN_MAX};
 use thiserror::Error;
 
 use crate::limits::{LINK_FLOWS_CONFIGURABLE_MAX, SESSIONS_CONFIGURABLE_MAX, WORKERS_MAX};
 
-pub use load::{ConfigError, UnknownKey, check_keys, load, nearest, parse, without_passwords};
-pub use telemetry::{Listen, NodeSite, TelemetryConfig};
+pub use load::{ConfigError, load, parse};
 
 /// The table `[relay]`.
 ///
@@ -84,23 +83,6 @@ pub struct RelayConfig {
     pub log_format: LogFormat,
 }
 
-/// The table `[tls]`. Paths that are not absolute are looked up beside the file.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
-pub struct TlsConfig {
-    /// Certificate of the cluster's authority, PEM.
-    pub ca: PathBuf,
-    /// Certificate chain of this process, PEM.
-    pub cert: PathBuf,
-    /// Private key of `cert`, PEM.
-    pub key: PathBuf,
-    /// Certificate chain of the relay, where `cert` is the node's; with `relay_key`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub relay_cert: Option<PathBuf>,
-    /// Private key of `relay_cert`, PEM.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub relay_key: Option<PathBuf>,
-}
-
 /// Form of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -125,6 +107,13 @@ pub struct Settings {
     /// `[node]`, where the file is a node's.
     #[serde(default)]
     pub node: Option<NodeSite>,
+}
+
+/// What a relay reads of its node's table `[node]`.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
+pub struct NodeSite {
+    /// The label `site` of the relay's metrics.
+    pub site: Option<String>,
 }
 
 /// An inclusive range of ports that begins even and holds whole pairs.
@@ -258,11 +247,6 @@ impl RelayConfig {
             count => count as usize,
         }
     }
-}
-
-impl TlsConfig {
-    /// Every key of the table, for the check of unknown ones.
-    pub const KEYS: &'static [&'static str] = &["ca", "cert", "key", "relay_cert", "relay_key"];
 }
 
 impl PortRange {

@@ -27,7 +27,6 @@ use tokio_stream::Stream;
 use tonic::{Request, Response, Status, service::Interceptor};
 
 use crate::{
-    identity::{PeerIdentity, Role},
     limits::SESSIONS_PER_CALL_MAX,
     link::endpoint_proto,
     media::{MediaPlane, PutRefused, Removed},
@@ -38,6 +37,7 @@ use crate::{
 };
 use convert::{leg_from, leg_to};
 use events::EventStream;
+use tandem_common::identity::{PeerIdentity, Role};
 
 /// Lets only nodes in.
 #[derive(Clone)]

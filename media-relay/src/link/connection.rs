@@ -14,10 +14,10 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use super::{LinkIdentity, LinkPeer};
 use crate::{
-    identity::{IdentityError, PeerIdentity, Role},
     limits::{LINK_HANDSHAKE_TIMEOUT, LINK_PING_INTERVAL},
     media::{GROUP, MediaPlane},
 };
+use tandem_common::identity::{IdentityError, PeerIdentity, Role};
 
 /// Nothing is wrong.
 pub(super) const CLOSE_DONE: VarInt = VarInt::from_u32(0);

@@ -12,7 +12,6 @@ use sha2::Sha256;
 
 use super::{LinkStartError, congestion::FixedWindow, connection};
 use crate::{
-    identity::Role,
     limits::{
         LINK_HANDSHAKES_MAX, LINK_IDLE_TIMEOUT, LINK_KEEP_ALIVE, LINK_RECEIVE_BUFFER,
         LINK_SEND_BUFFER, LINK_SOCKET_BUFFER,
@@ -20,6 +19,7 @@ use crate::{
     sockets::bind_link,
     tls::TlsMaterial,
 };
+use tandem_common::identity::Role;
 
 /// The port.
 pub(super) struct LinkEndpoint {

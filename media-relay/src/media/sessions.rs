@@ -186,7 +186,7 @@ impl MediaPlane {
         drop(state);
         if was_there {
             self.counters.lost_of_ended.add(statistics.lost);
-            crate::telemetry::relay::leg_ended(&statistics);
+            crate::telemetry::leg_ended(&statistics);
         }
         if let Some(worker) = self.workers.get(slot.worker) {
             worker.remove(slot, wait);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tandem_media_relay::identity::Role;
+use tandem_common::identity::Role;
 use tandem_proto::relay::v1::{
     Direction, Latching, LegRef, PutOutcome, PutSessionsRequest, RelayEvent, RetireRequest,
     relay_event::Event,

@@ -3,7 +3,8 @@
 use std::{net::SocketAddr, sync::atomic::Ordering, time::Duration};
 
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
-use tandem_media_relay::{Relay, Settings, identity::Role};
+use tandem_common::identity::Role;
+use tandem_media_relay::{Relay, Settings};
 use tandem_rtp::{
     continuity::TimeCheck,
     ids::RelayId,

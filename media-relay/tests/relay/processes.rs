@@ -8,7 +8,8 @@ use std::{
 };
 
 use rustix::process::{Pid, Signal, kill_process};
-use tandem_media_relay::{identity::Role, process::PidFile};
+use tandem_common::identity::Role;
+use tandem_media_relay::process::PidFile;
 use tandem_proto::relay::v1::{PutOutcome, RetireRequest, relay_event};
 use tandem_rtp::{
     continuity::{ContinuityJudge, TimeCheck},

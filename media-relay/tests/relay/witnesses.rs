@@ -9,10 +9,8 @@ use std::{
     },
 };
 
-use tandem_media_relay::{
-    identity::{PeerIdentity, Role},
-    stubs::attestation_server::{Attestation, AttestationServer},
-};
+use tandem_common::identity::{PeerIdentity, Role};
+use tandem_media_relay::stubs::attestation_server::{Attestation, AttestationServer};
 use tandem_proto::{
     cluster::v1::{NodeExitedReply, NodeExitedRequest},
     relay::v1::{Endpoint, WitnessRequest},

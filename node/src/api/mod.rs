@@ -1,61 +1,33 @@
 //! The API for operators and applications: gRPC with mutual TLS on its own port.
 //!
 //! Any node answers any call: readings come from its own copy of the state (with how old that is,
-//! or after a proof that it is current), changes go to the leader. One file per service; what they
-//! share is in `read` and `change`.
+//! or after a proof that it is current), changes go to the leader. Each folder holds the services of one
+//! subject. All of them use `read`, `change`, `paging` and `tenancy`.
 
-mod agents;
-mod calendars;
-mod callers;
+mod center;
 mod change;
-mod cluster;
-mod configuration;
+pub mod cluster;
 mod contacts;
-mod conversations;
 mod events;
-mod explain;
-#[cfg(test)]
-mod fixture;
-mod flow_statistics;
-mod flow_test;
-#[cfg(test)]
-mod flow_tests;
 mod flows;
-mod foresight;
-#[cfg(test)]
-mod long_lists;
-mod phones;
-mod prompts;
-mod queues;
-pub(crate) mod quorum;
+pub(crate) mod paging;
 pub(crate) mod read;
-mod rebalance;
-mod records;
-mod retire;
-mod secrets;
-mod settings;
-mod sites;
-mod skills;
+pub mod settings;
 mod statistics;
-mod story;
-pub(crate) mod survey;
+mod telephony;
 mod tenancy;
-mod tenants;
 #[cfg(test)]
-mod tenants_apart;
-mod trunks;
-mod visits;
-pub(crate) mod wire;
+mod tests;
 
-pub(crate) use callers::entry;
-pub(crate) use configuration::{DOCUMENTS_BYTES_MAX, DOCUMENTS_MESSAGE_BYTES_MAX};
-pub(crate) use prompts::PROMPT_MESSAGE_BYTES_MAX;
+pub use center::callers::entry;
+pub use flows::prompts::PROMPT_MESSAGE_BYTES_MAX;
+pub use settings::documents::{DOCUMENTS_BYTES_MAX, DOCUMENTS_MESSAGE_BYTES_MAX};
 
 use std::{sync::Arc, time::Duration};
 
 use tandem_callcontrol::settings::Settings;
 use tandem_cluster::{machine::Machine, seal::ClusterKey};
-use tandem_media_relay::identity::Role;
+use tandem_common::identity::Role;
 use tandem_proto::api::v1::{AsOf, Consistency};
 use tandem_routing::name::Name;
 use tandem_sip::numbering::NumberPlan;

@@ -20,7 +20,7 @@ use tandem_routing::{
     time::{ClusterTime, Millis},
 };
 
-use super::wire;
+use super::settings::wire;
 
 /// The state with the time at which it is looked at.
 #[derive(Debug, Clone, Copy)]

@@ -17,9 +17,11 @@ use tandem_routing::{
 use tonic::{Request, Response, Status};
 
 use super::{
-    Api, flow_statistics, name,
+    Api,
+    flows::statistics,
+    name,
+    paging::{Cursor, Look, Page},
     read::View,
-    survey::{Cursor, Look, Page},
     tenancy::refused,
 };
 use crate::rpc::statistics_server::Statistics;
@@ -77,7 +79,7 @@ impl Statistics for Api {
         request: Request<api::SumsRequest>,
     ) -> Result<Response<api::StepSumsReply>, Status> {
         let asked = Self::admit(request)?;
-        let sums = flow_statistics::steps(&asked);
+        let sums = statistics::steps(&asked);
         let (as_of, steps) = self.survey(&asked.tenant, asked.consistency, sums).await?;
         Ok(Response::new(api::StepSumsReply { as_of: Some(as_of), steps }))
     }
@@ -87,7 +89,7 @@ impl Statistics for Api {
         request: Request<api::SumsRequest>,
     ) -> Result<Response<api::RatingSumsReply>, Status> {
         let asked = Self::admit(request)?;
-        let sums = flow_statistics::ratings(&asked);
+        let sums = statistics::ratings(&asked);
         let (as_of, found) = self.survey(&asked.tenant, asked.consistency, sums).await?;
         Ok(Response::new(api::RatingSumsReply { as_of: Some(as_of), ..found }))
     }

@@ -20,7 +20,7 @@ use tandem_flow::{trail::Personal, walk::Answer};
 use tokio::{net::TcpStream, sync::Semaphore};
 use tokio_rustls::TlsConnector;
 
-use crate::{config::Config, exit::Exit, metrics::ASKS};
+use crate::{exit::Exit, metrics::ASKS, node_config::Config};
 
 /// Requests of one node at once. Further ones wait within their step's time.
 const AT_ONCE_MAX: usize = 256;

@@ -104,7 +104,7 @@ impl Meter {
     }
 
     fn sees_messages(&self) -> bool {
-        tandem_media_relay::telemetry::is_counting() || self.observed.traces.is_on()
+        tandem_common::telemetry::is_counting() || self.observed.traces.is_on()
     }
 
     pub(super) fn input(&mut self, input: &Input) {

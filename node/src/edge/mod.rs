@@ -51,7 +51,7 @@ impl Sockets {
     ///
     /// # Errors
     /// The error names the setting.
-    pub fn bind(config: &crate::config::Config) -> Result<Self, crate::exit::Exit> {
+    pub fn bind(config: &crate::node_config::Config) -> Result<Self, crate::exit::Exit> {
         Ok(Self {
             asker: ask::Asker::new(config)?,
             udp: UdpEdge::bind(&config.sip.udp)?,

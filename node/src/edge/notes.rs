@@ -7,7 +7,7 @@ use tandem_cluster::{
     ids::LegId,
     leg::{Endpoint, LegRole},
 };
-use tandem_media_relay::journal;
+use tandem_common::journal;
 use tandem_routing::name::Name;
 
 use super::repeated::Repeated;

@@ -1,6 +1,6 @@
 //! Metrics of the replicated state: queues, sites, agents, trunks, members.
 //!
-//! The state is read in short looks, because decisions wait for each (`api/survey.rs`). Only a node that is current serves
+//! The state is read in short looks, because decisions wait for each (`api/paging.rs`). Only a node that is current serves
 //! these series: the figures of one that is cut off would stand beside the true ones and could not be told from them.
 
 use std::{collections::BTreeMap, time::Duration};
@@ -10,7 +10,7 @@ use tandem_cluster::{
     node::{NodeState, Verdict},
     trunk::{Health, Registration},
 };
-use tandem_media_relay::{
+use tandem_common::{
     config::TelemetryConfig,
     telemetry::{Metric, Page},
 };
@@ -27,8 +27,8 @@ use tandem_routing::{
 use super::{own::Position, totals::Totals};
 use crate::{
     api::{
+        paging::{Cursor, Look},
         read::{Counts, end_reason},
-        survey::{Cursor, Look},
     },
     cluster::{consensus::Core, liveness::Moment},
     metrics as m,

@@ -1,11 +1,11 @@
 //! The log on standard error.
 
-use tandem_media_relay::journal::Journal;
+use tandem_common::journal::Journal;
 use tracing_subscriber::EnvFilter;
 
 use crate::{
-    config::{LogConfig, LogFormat},
     exit::Exit,
+    node_config::{LogConfig, LogFormat},
 };
 
 /// Reads a filter: the settings' own, or `TANDEM_LOG`.

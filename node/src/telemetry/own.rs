@@ -3,13 +3,13 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use openraft::type_config::async_runtime::watch::WatchReceiver;
-use tandem_media_relay::telemetry::Page;
+use tandem_common::telemetry::Page;
 use tandem_raft_store::LogId;
 
 use crate::{
     cluster::{consensus::Core, status::followers, transport::micros},
-    config::Config,
     metrics as m,
+    node_config::Config,
 };
 
 /// Makes the series exist that alerts ask for before they have counted anything: a rate sees no step from nothing to 1.

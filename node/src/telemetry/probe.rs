@@ -7,7 +7,7 @@ use std::{
 
 use ::metrics::Label;
 use parking_lot::Mutex;
-use tandem_media_relay::{
+use tandem_common::{
     config::TelemetryConfig,
     telemetry::{CERTIFICATE_EXPIRY, Health, Page, Port, Source, StartError},
 };
@@ -19,9 +19,9 @@ use crate::{
         server::Membership,
         status::takes_calls::{self, Answer, Takes},
     },
-    config::Config,
     exit::Exit,
     metrics,
+    node_config::Config,
 };
 
 /// How long the node's threads may take to answer.

@@ -1,6 +1,7 @@
 //! `docs/metrics.md`, from the declarations.
 
-use tandem_media_relay::telemetry::{Group, Kind, Metric, Scope, relay};
+use tandem_common::telemetry::{Group, Kind, Metric, Scope};
+use tandem_media_relay::telemetry;
 
 use crate::metrics;
 

@@ -3,7 +3,7 @@
 use std::{fs, path::PathBuf};
 
 use clap::{Parser, error::ErrorKind};
-use tandem_node::cli::Arguments;
+use tandem_cli::Arguments;
 
 use super::files;
 

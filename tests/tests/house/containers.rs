@@ -7,8 +7,9 @@ use std::{
 };
 
 use clap::Parser;
+use tandem_cli as cli;
 use tandem_media_relay::limits::FILES_RESERVED;
-use tandem_node::{cli, config::StartRelay};
+use tandem_node::node_config::StartRelay;
 
 use super::root;
 
@@ -54,7 +55,7 @@ fn members(kind: &str) -> Vec<toml::Table> {
         assert!(output.status.success(), "{output:?}");
         let file = folder.path().join("node/node.toml");
         assert_eq!(tandem_node::run::check(&file), Ok(()), "{kind} {number}");
-        let node = tandem_node::config::load(&file).unwrap();
+        let node = tandem_node::node_config::load(&file).unwrap();
         assert_eq!(node.node.start_relay, StartRelay::Supervisor);
         assert!(node.node.backup_dir().starts_with("/var/lib/tandem"), "only there it may write");
 

@@ -9,8 +9,9 @@ use std::{
 };
 
 use clap::Parser;
+use tandem_cli as cli;
 use tandem_media_relay::limits::FILES_RESERVED;
-use tandem_node::{cli, cluster::consensus::Elections, config::StartRelay, exit::Exit};
+use tandem_node::{cluster::consensus::Elections, exit::Exit, node_config::StartRelay};
 
 use super::{files, root};
 
@@ -157,8 +158,8 @@ fn the_relay_outlives_the_node() {
     assert_eq!(settings.relay.orphan_exit_ms, 0, "systemd ends it, not its own clock");
 }
 
-fn production() -> tandem_node::config::Config {
-    tandem_node::config::load(&systemd().join("node.toml")).unwrap()
+fn production() -> tandem_node::node_config::Config {
+    tandem_node::node_config::load(&systemd().join("node.toml")).unwrap()
 }
 
 // Goal: the units and the settings that are installed with them speak of the same folders and limits.
@@ -203,7 +204,7 @@ fn settings_files() -> Vec<PathBuf> {
 
 /// A settings file with its certificates and keys taken from `made`.
 fn with_certificates(file: &Path, made: &Path) -> String {
-    let settings = tandem_node::config::parse(&fs::read_to_string(file).unwrap()).unwrap();
+    let settings = tandem_node::node_config::parse(&fs::read_to_string(file).unwrap()).unwrap();
     let name = &settings.node.name;
     let mut text = fs::read_to_string(file).unwrap();
     for (path, from) in [
@@ -227,7 +228,7 @@ fn with_certificates(file: &Path, made: &Path) -> String {
 fn settings_are_accepted() {
     let folder = tempfile::tempdir().unwrap();
     let made = folder.path().join("made");
-    let name = |file: &PathBuf| tandem_node::config::load(file).unwrap().node.name;
+    let name = |file: &PathBuf| tandem_node::node_config::load(file).unwrap().node.name;
     let names: BTreeSet<String> = settings_files().iter().map(name).collect();
     let mut arguments = vec!["tandem", "cluster", "certs", "--output", "json", "--dir"];
     arguments.push(made.to_str().unwrap());
@@ -254,7 +255,7 @@ fn settings_are_accepted() {
 #[test]
 fn times_hang_together() {
     for file in settings_files() {
-        let times = tandem_node::config::load(&file).unwrap().cluster;
+        let times = tandem_node::node_config::load(&file).unwrap().cluster;
         let farthest = Duration::from_secs(1);
         let elections = Elections::new(&times, Some(farthest));
         let least = 2 * elections.max_ms + times.lease_ms / 5;

@@ -45,7 +45,7 @@ fn described(page: &str) -> Keys {
 // in the wrong section would be found.
 #[test]
 fn settings_are_described() {
-    let known: Keys = tandem_node::config::TABLES
+    let known: Keys = tandem_node::node_config::TABLES
         .iter()
         .flat_map(|(table, keys)| keys.iter().map(|key| ((*table).to_owned(), (*key).to_owned())))
         .collect();
@@ -63,7 +63,7 @@ fn examples_of_settings_are_accepted() {
         let (_, text) = *sections(&page).iter().find(|(found, _)| *found == title).unwrap();
         text.split("```toml\n").nth(1).unwrap().split("```").next().unwrap().to_owned()
     };
-    tandem_node::config::parse(&example("Example: a node with its relay")).unwrap();
+    tandem_node::node_config::parse(&example("Example: a node with its relay")).unwrap();
     tandem_media_relay::config::parse(&example("Example: a relay on its own")).unwrap();
 }
 

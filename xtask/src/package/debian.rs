@@ -43,7 +43,7 @@ const PACKAGES: [Package; 2] = [
     Package {
         name: "tandem-node",
         program: "tandem",
-        built_of: "tandem-node",
+        built_of: "tandem-cli",
         command: "tandem node",
         completions: &["completions"],
         manual: &["manual", "--to"],

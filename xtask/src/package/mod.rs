@@ -18,7 +18,7 @@ use crate::{
 
 /// The programs, and the crates that they are built of.
 const PROGRAMS: [(&str, &str); 2] =
-    [("tandem", "tandem-node"), ("tandem-relay", "tandem-media-relay")];
+    [("tandem", "tandem-cli"), ("tandem-relay", "tandem-media-relay")];
 
 /// `cargo xtask package`.
 pub(crate) fn debian(consent: Consent, words: &[&str]) -> Result<(), Failure> {

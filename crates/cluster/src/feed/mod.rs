@@ -6,8 +6,8 @@
 //! previous entry with records and counts all records since the cluster began, so `reader` can detect any
 //! gap.
 //!
-//! The node has the stream to consumers (`node/src/api/events.rs`), retention, and the output formats
-//! (`node/src/cli`).
+//! The node has the stream to consumers (`node/src/api/events/mod.rs`), retention, and the output formats
+//! (`node/cli`).
 
 mod conversations;
 mod derive;

@@ -3,7 +3,7 @@
 use std::{fs, path::Path};
 
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, KeyUsagePurpose};
-use tandem_media_relay::{TlsConfig, identity::Role};
+use tandem_common::{config::TlsConfig, identity::Role};
 
 pub(crate) struct Authority {
     issuer: Issuer<'static, KeyPair>,

@@ -7,9 +7,9 @@ use std::{
     sync::atomic::{AtomicU32, Ordering},
 };
 
+use tandem_common::identity::Role;
 use tandem_media_relay::{
-    LogFormat, Relay, RelayConfig, Settings, identity::Role, process::PidFile,
-    stubs::relay_client::RelayClient,
+    LogFormat, Relay, RelayConfig, Settings, process::PidFile, stubs::relay_client::RelayClient,
 };
 use tandem_proto::relay::v1::{
     Codec, DescribeReply, DescribeRequest, Direction, Endpoint, EventsRequest, LegRef,

@@ -28,7 +28,7 @@ use crate::{
         replica::{Clock, Observed, Raft, Replica, WallClocks},
         transport::{Member, Peers, Purpose, RoundTrips, SnapshotTransfers, named_leader},
     },
-    config::ClusterConfig,
+    node_config::ClusterConfig,
     rpc::peer_client::PeerClient,
 };
 

@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use crate::config::ClusterConfig;
+use crate::node_config::ClusterConfig;
 
 /// The election timeout is at least this many round trips. A heartbeat's answer may take three quarters of it
 /// ([`heartbeat_answer_ms`]), which is one and a half round trips.

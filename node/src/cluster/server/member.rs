@@ -38,8 +38,8 @@ use crate::{
             Claim, Member, Network, Peers, RoundTrips, SnapshotTransfers, set_back, wrong_disk,
         },
     },
-    config::Config,
     exit::Exit,
+    node_config::Config,
 };
 
 /// This process's place in a cluster, if it has one.
@@ -449,7 +449,7 @@ async fn keep_clock(core: Arc<Core>) {
 }
 
 fn raft_config(
-    timing: &crate::config::ClusterConfig,
+    timing: &crate::node_config::ClusterConfig,
     elections: Elections,
 ) -> Result<openraft::Config, Exit> {
     openraft::Config {

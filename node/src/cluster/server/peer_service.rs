@@ -7,7 +7,7 @@ use tandem_cluster::{
     command::{Command, Envelope, Evidence},
     ids::{Epoch, NodeId},
 };
-use tandem_media_relay::identity::Role;
+use tandem_common::identity::Role;
 use tandem_proto::cluster::v1 as wire;
 use tandem_raft_store::format::records::decode_node;
 use tandem_routing::time::{ClusterTime, UtcMillis};

@@ -5,7 +5,7 @@ use std::{pin::Pin, sync::Arc};
 use futures_util::{Stream, StreamExt};
 use openraft::type_config::async_runtime::watch::WatchReceiver;
 use tandem_cluster::ids::{DiskId, NodeId};
-use tandem_media_relay::identity::Role;
+use tandem_common::identity::Role;
 use tandem_proto::cluster::v1 as wire;
 use tandem_raft_store::{SnapshotError, SnapshotFile, format::snapshot::decode_info};
 use tonic::{Request, Response, Status, Streaming};

@@ -8,12 +8,12 @@ use tandem_cluster::{
 use tandem_raft_store::{self as store, NodeRecord};
 use tonic::Status;
 
-use crate::config::Config;
+use crate::node_config::Config;
 
 /// The command data that admits this node.
 pub(super) fn admission(config: &Config, disk: DiskId) -> Result<AdmitNode, Status> {
     let node = &config.node;
-    let invalid = |error: crate::config::InvalidSetting| Status::internal(error.to_string());
+    let invalid = |error: crate::node_config::InvalidSetting| Status::internal(error.to_string());
     Ok(AdmitNode {
         node: NodeId(node.id),
         name: node.checked_name().map_err(invalid)?,

@@ -11,7 +11,7 @@ use tandem_cluster::{
 use tandem_raft_store::{self as store, Identity, LogId, StoppedStore};
 
 use super::records::{admission, node_record};
-use crate::{cluster::replica::Replica, config::Config, entropy::random_u128};
+use crate::{cluster::replica::Replica, entropy::random_u128, node_config::Config};
 
 /// Creates the data directory of a node that begins a new cluster with this state. Returns the cluster, and where
 /// its log begins. Calls of a later state of the old cluster are hung up.

@@ -5,7 +5,7 @@ use tandem_raft_store::{
     self as store, DirectoryState, Identity, IdentityStage, format::identity::IdentityRecord,
 };
 
-use crate::{config::NodeConfig, exit::Exit};
+use crate::{exit::Exit, node_config::NodeConfig};
 
 /// The cluster of a directory that is reserved for a node and belongs to none yet.
 pub(super) const RESERVED: store::ClusterId = store::ClusterId(0);

@@ -8,7 +8,7 @@ use tandem_proto::cluster::v1 as wire;
 use tandem_routing::entity::SiteState;
 use tonic::{Code, Status};
 
-use crate::{cluster::consensus::Core, config::Config, relay};
+use crate::{cluster::consensus::Core, node_config::Config, relay};
 
 /// How long another node may take to answer, on top of the round trip. `tandem cluster status` waits for it.
 const ANSWERS_WITHIN: Duration = Duration::from_millis(600);

@@ -8,7 +8,7 @@ use tandem_cluster::{
     leg::LegRole,
     node::{Node, NodeState},
 };
-use tandem_media_relay::telemetry::quality;
+use tandem_common::telemetry::quality;
 use tandem_proto::{
     api::v1::{LegMedia, TraceReply, TraceStep},
     cluster::v1 as wire,

@@ -13,7 +13,7 @@ use tandem_cluster::{
     machine::MACHINE_VERSION,
     node::{NodeState, RelayRecord, SipEndpoint},
 };
-use tandem_media_relay::journal;
+use tandem_common::journal;
 use tandem_proto::cluster::v1::LeaseRequest;
 use tokio::{sync::watch, task::JoinHandle};
 
@@ -24,8 +24,8 @@ use crate::{
         members::leadership,
         replica::{Replica, system_utc},
     },
-    config::Config,
     exit::Exit,
+    node_config::Config,
     ticks,
 };
 

@@ -7,7 +7,7 @@ use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use socket2::SockRef;
 use tandem_cluster::ids::NodeId;
-use tandem_media_relay::identity::Role;
+use tandem_common::identity::Role;
 use tokio::net::TcpStream;
 use tonic::transport::{Channel, Endpoint, Error, Uri};
 use tower::service_fn;

@@ -3,7 +3,7 @@
 use std::fs;
 
 use clap::{CommandFactory, Parser, error::ErrorKind};
-use tandem_node::cli::Arguments;
+use tandem_cli::Arguments;
 
 use super::{Release, script};
 
@@ -85,7 +85,7 @@ fn settings_files_are_read() {
                 panic!("the relay refuses {name}: {error}");
             }
             if name.starts_with("node-")
-                && let Err(error) = tandem_node::config::load(&path)
+                && let Err(error) = tandem_node::node_config::load(&path)
             {
                 panic!("the node refuses {name}: {error}");
             }

@@ -1,0 +1,431 @@
+//! `tandem agent`.
+
+use std::path::{Path, PathBuf};
+
+use clap::{Args, Subcommand};
+use tandem_proto::api::v1::{
+    Agent, AgentStateReply, ExtendWrapUpRequest, ListAgentsReply, ListAgentsRequest, LogInRequest,
+    LogOutRequest, PutAgentRequest, ReleaseRequest, RemoveAgentRequest, SetNotReadyRequest,
+    SetPasswordRequest, SetPinRequest, SetReadyRequest, preview_change_request::Change,
+};
+use tandem_routing::settings::{AgentEntry, Kind, agent::DISPLAY_NAME};
+
+use super::{
+    CliError, Connection, PAGE, Reading, agent_sheet,
+    connect::{Session, block_on},
+    options::{Put, Set},
+    output::{self, duration, or_dash},
+    settings::{self, done, tell_removed},
+    warnings,
+};
+use tandem_node::{api::settings::wire::Wire, lines, rpc::agents_client::AgentsClient};
+
+#[derive(Debug, Args)]
+pub(super) struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+    #[command(flatten)]
+    connection: Connection,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Agents and what they are doing.
+    #[command(after_help = "Examples:\n  tandem agent list\n  tandem agent list amy --output json")]
+    List {
+        /// Only this agent.
+        #[arg(default_value = "")]
+        name: String,
+        #[command(flatten)]
+        reading: Reading,
+    },
+    /// Create an agent, or replace their settings. What is not given gets its default.
+    #[command(
+        after_help = "Examples:\n  printf %s \"$SECRET\" | tandem agent put amy --site lon --skill spanish=7 --skill billing=3 --queue sales --tier sales=2:1 --password-file -\n  tandem agent put amy --site lon --queue sales --abroad acme:sales --abroad-skill acme:expert=3\n  tandem agent put amy --site lon --queue support --capacity chat=3 --interruptible-by chat=voice   (three chats; a call may interrupt them)"
+    )]
+    Put {
+        /// Name; also the user of their phone.
+        name: String,
+        /// File with the password of their phone, "-" for standard input; unchanged when not given.
+        #[arg(long, value_name = "FILE")]
+        password_file: Option<PathBuf>,
+        #[command(flatten)]
+        settings: Put<AgentEntry>,
+    },
+    /// Change some settings of an agent; the others stay.
+    #[command(
+        after_help = "Examples:\n  tandem agent set amy --skill +french=5 --queue -sales\n  tandem agent set amy --skill -french --display-name 'Amy Pond'\n  tandem agent set amy --reset queue --queue support\n\nAn option that may be repeated adds or replaces one item; with - in front of its value it takes one out."
+    )]
+    Set {
+        /// Name of the agent.
+        name: String,
+        #[command(flatten)]
+        settings: Set<AgentEntry>,
+    },
+    /// All settings of an agent.
+    #[command(after_help = "Example:\n  tandem agent show amy")]
+    Show {
+        /// Name of the agent.
+        name: String,
+        #[command(flatten)]
+        reading: Reading,
+    },
+    /// Create and change agents from a spreadsheet: all of them, or none. Shows what would change, and asks before.
+    #[command(
+        after_help = "Examples:\n  tandem agent import agents.csv\n  tandem agent import staff.csv --ignore-column desk --yes\n\nA file, with its columns in any order:\n  name,display_name,site,queues,skills\n  amy,Amy Pond,lon,sales support,english=7 french=3\n\nSettings without a column stay as they are; an empty cell gives the default."
+    )]
+    Import(agent_sheet::Arguments),
+    /// Print all agents as CSV, as `import` takes them. Passwords are not in it.
+    #[command(after_help = "Example:\n  tandem agent export > agents.csv")]
+    Export {
+        #[command(flatten)]
+        reading: Reading,
+    },
+    /// Give an agent's phone another password; nothing else of them changes.
+    #[command(
+        after_help = "Example:\n  printf %s \"$SECRET\" | tandem agent password amy --file -"
+    )]
+    Password {
+        /// Name of the agent.
+        name: String,
+        /// File with the password, "-" for standard input.
+        #[arg(long)]
+        file: PathBuf,
+    },
+    /// Set the PIN with which an agent signs in at a shared phone; they need a --number too (preview).
+    #[command(after_help = "Example:\n  printf %s \"$PIN\" | tandem agent pin amy --file -")]
+    Pin {
+        /// Name of the agent.
+        name: String,
+        /// File with 4 to 12 digits, "-" for standard input.
+        #[arg(long)]
+        file: PathBuf,
+    },
+    /// Remove an agent who is logged out.
+    #[command(after_help = "Example:\n  tandem agent remove amy")]
+    Remove {
+        /// Name of the agent.
+        name: String,
+    },
+    /// Log an agent in: ready at once, or not ready with a reason.
+    #[command(
+        after_help = "Examples:\n  tandem agent login amy\n  tandem agent login amy --not-ready training"
+    )]
+    Login {
+        /// Name of the agent.
+        name: String,
+        /// Log in as not ready, for this reason.
+        #[arg(long, value_name = "REASON")]
+        not_ready: Option<String>,
+    },
+    /// Log an agent out, after the contact that they have.
+    #[command(after_help = "Example:\n  tandem agent logout amy")]
+    Logout {
+        /// Name of the agent.
+        name: String,
+    },
+    /// Make an agent ready; ends after-contact work.
+    #[command(after_help = "Example:\n  tandem agent ready amy")]
+    Ready {
+        /// Name of the agent.
+        name: String,
+    },
+    /// Make an agent not ready, after the contact that they have.
+    #[command(after_help = "Example:\n  tandem agent not-ready amy --reason break")]
+    NotReady {
+        /// Name of the agent.
+        name: String,
+        /// The center's reason.
+        #[arg(long, default_value = "")]
+        reason: String,
+    },
+    /// Give an agent more time for after-contact work, up to what the queue allows.
+    #[command(after_help = "Example:\n  tandem agent extend amy --by 60")]
+    Extend {
+        /// Name of the agent.
+        name: String,
+        /// How much more, in seconds.
+        #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=86400))]
+        by: u64,
+    },
+    /// Set an agent free from whatever they are in: the last resort when a phone or a person does not
+    /// answer any more. An offer is withdrawn, a conversation ends.
+    #[command(
+        after_help = "Examples:\n  tandem agent release amy\n  tandem agent release amy --not-ready broken-phone"
+    )]
+    Release {
+        /// Name of the agent.
+        name: String,
+        /// Leave them not ready, for this reason; ready when not given.
+        #[arg(long, value_name = "REASON")]
+        not_ready: Option<String>,
+    },
+}
+
+pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
+    let form = arguments.connection.output;
+    let session = Session::new(&arguments.connection)?;
+    block_on(async {
+        match arguments.command {
+            Command::List { name, reading } => {
+                let mut request = ListAgentsRequest {
+                    consistency: reading.consistency.into(),
+                    name,
+                    tenant: session.tenant(),
+                    page_size: PAGE,
+                    ..ListAgentsRequest::default()
+                };
+                let mut whole = ListAgentsReply::default();
+                loop {
+                    let page = session
+                        .look(|channel| {
+                            let request = request.clone();
+                            async { AgentsClient::new(channel).list(request).await }
+                        })
+                        .await?;
+                    whole.as_of = whole.as_of.or(page.as_of);
+                    whole.agents.extend(page.agents);
+                    request.page_token = page.next_page_token;
+                    if request.page_token.is_empty() {
+                        break;
+                    }
+                }
+                output::print(form, &whole, table)
+            }
+            Command::Set { name, settings } => settings::set(&session, form, name, &settings).await,
+            Command::Show { name, reading } => {
+                settings::show(&session, form, (Kind::Agent, name), reading).await
+            }
+            Command::Import(arguments) => agent_sheet::import(&session, form, arguments).await,
+            Command::Export { reading } => agent_sheet::export(&session, reading.consistency).await,
+            Command::Put { name, password_file, settings } => {
+                let (values, settings) = settings::to_put(&session, &settings).await?;
+                let request = PutAgentRequest {
+                    name,
+                    settings,
+                    password: password_file.map(password).transpose()?.unwrap_or_default(),
+                    idempotency_key: session.key(),
+                    tenant: session.tenant(),
+                    ..Wire::of_values(values)
+                };
+                let tried = PutAgentRequest { password: String::new(), ..request.clone() };
+                let changes = warnings::warn(&session, Change::PutAgent(tried)).await?;
+                let reply = session
+                    .change(|channel| {
+                        let request = request.clone();
+                        async { AgentsClient::new(channel).put(request).await }
+                    })
+                    .await?;
+                tell_removed::<AgentEntry>(&changes);
+                output::print(form, &reply, done)
+            }
+            Command::Password { name, file } => {
+                let (password, idempotency_key) = (password(file)?, session.key());
+                let tenant = session.tenant();
+                let request = SetPasswordRequest { name, password, idempotency_key, tenant };
+                let reply = session
+                    .change(|channel| {
+                        let request = request.clone();
+                        async { AgentsClient::new(channel).set_password(request).await }
+                    })
+                    .await?;
+                output::print(form, &reply, |_| "done".to_owned())
+            }
+            Command::Pin { name, file } => {
+                let (pin, idempotency_key) = (secret("PIN", &file)?, session.key());
+                let request =
+                    SetPinRequest { name, pin, idempotency_key, tenant: session.tenant() };
+                let reply = session
+                    .change(|channel| {
+                        let request = request.clone();
+                        async { AgentsClient::new(channel).set_pin(request).await }
+                    })
+                    .await?;
+                output::print(form, &reply, |_| "done".to_owned())
+            }
+            Command::Remove { name } => {
+                let request = RemoveAgentRequest {
+                    name,
+                    idempotency_key: session.key(),
+                    tenant: session.tenant(),
+                };
+                warnings::warn(&session, Change::RemoveAgent(request.clone())).await?;
+                let reply = session
+                    .change(|channel| {
+                        let request = request.clone();
+                        async { AgentsClient::new(channel).remove(request).await }
+                    })
+                    .await?;
+                output::print(form, &reply, done)
+            }
+            change => {
+                if let Command::Logout { name } = &change {
+                    let request = LogOutRequest {
+                        name: name.clone(),
+                        idempotency_key: String::new(),
+                        tenant: session.tenant(),
+                    };
+                    warnings::warn(&session, Change::LogOut(request)).await?;
+                }
+                let reply = set_state(&session, change).await?;
+                output::print(form, &reply, state)
+            }
+        }
+    })
+}
+
+async fn set_state(session: &Session, change: Command) -> Result<AgentStateReply, CliError> {
+    let change = &change;
+    session
+        .change(|channel| async move {
+            let mut client = AgentsClient::new(channel);
+            let (idempotency_key, tenant) = (session.key(), session.tenant());
+            match change {
+                Command::Login { name, not_ready } => {
+                    let request = LogInRequest {
+                        name: name.clone(),
+                        ready: not_ready.is_none(),
+                        reason: not_ready.clone().unwrap_or_default(),
+                        idempotency_key,
+                        tenant,
+                    };
+                    client.log_in(request).await
+                }
+                Command::Logout { name } => {
+                    let name = name.clone();
+                    client.log_out(LogOutRequest { name, idempotency_key, tenant }).await
+                }
+                Command::NotReady { name, reason } => {
+                    let (name, reason) = (name.clone(), reason.clone());
+                    let request = SetNotReadyRequest { name, reason, idempotency_key, tenant };
+                    client.set_not_ready(request).await
+                }
+                Command::Ready { name } => {
+                    let name = name.clone();
+                    client.set_ready(SetReadyRequest { name, idempotency_key, tenant }).await
+                }
+                Command::Extend { name, by } => {
+                    let (name, by_ms) = (name.clone(), by.saturating_mul(1_000));
+                    let request = ExtendWrapUpRequest { name, by_ms, idempotency_key, tenant };
+                    client.extend_wrap_up(request).await
+                }
+                Command::Release { name, not_ready } => {
+                    let request = ReleaseRequest {
+                        name: name.clone(),
+                        ready: not_ready.is_none(),
+                        reason: not_ready.clone().unwrap_or_default(),
+                        idempotency_key,
+                        tenant,
+                    };
+                    client.release(request).await
+                }
+                Command::List { .. }
+                | Command::Put { .. }
+                | Command::Set { .. }
+                | Command::Show { .. }
+                | Command::Import(_)
+                | Command::Export { .. }
+                | Command::Password { .. }
+                | Command::Pin { .. }
+                | Command::Remove { .. } => Err(tonic::Status::internal("not a change of state")),
+            }
+        })
+        .await
+}
+
+pub(super) fn password(file: PathBuf) -> Result<String, CliError> {
+    secret("password", &file)
+}
+
+/// Reads a secret without the line break behind it.
+fn secret(what: &str, file: &Path) -> Result<String, CliError> {
+    let text = lines::read(file).map_err(|error| {
+        CliError::Local(format!("the {what} file {} cannot be read: {error}", file.display()))
+    })?;
+    let secret = text.trim_end_matches(['\r', '\n']);
+    if secret.is_empty() {
+        return Err(CliError::Local(format!("the {what} is empty")));
+    }
+    Ok(secret.to_owned())
+}
+
+fn state(reply: &AgentStateReply) -> String {
+    if reply.after_contact {
+        "done; takes effect when their contact has ended".to_owned()
+    } else {
+        "done".to_owned()
+    }
+}
+
+/// Queues that an agent serves; other tenants' with the tenant.
+fn served(agent: &Agent) -> String {
+    let abroad = agent.abroad.iter().flat_map(|(tenant, service)| {
+        service.queues.iter().map(move |queue| format!("{tenant}:{queue}"))
+    });
+    agent.queues.iter().cloned().chain(abroad).collect::<Vec<_>>().join(" ")
+}
+
+/// What an agent has and is offered: the call first.
+fn contacts(agent: &Agent) -> String {
+    let written = agent.at_hand.iter().map(|item| item.contact.clone());
+    let all = std::iter::once(agent.contact.clone()).chain(written);
+    all.filter(|contact| !contact.is_empty()).collect::<Vec<_>>().join(" ")
+}
+
+/// How many contacts of each channel an agent has, and of how many.
+fn takes(agent: &Agent) -> String {
+    let calls = u32::from(matches!(agent.work.as_str(), "offered" | "busy"));
+    let mut capacity: Vec<_> = agent.capacity.iter().collect();
+    capacity.sort();
+    let load = capacity.into_iter().map(|(channel, most)| {
+        let written = agent.at_hand.iter().filter(|item| item.channel == *channel).count();
+        let has = if channel == "voice" { calls as usize } else { written };
+        format!("{channel} {has}/{most}")
+    });
+    load.collect::<Vec<_>>().join(", ")
+}
+
+fn table(reply: &ListAgentsReply) -> String {
+    let head = [
+        "agent",
+        "site",
+        "login",
+        "work",
+        "for",
+        "phone",
+        "contacts",
+        "takes",
+        "skills",
+        "queues",
+        "display name",
+    ];
+    let rows = reply.agents.iter().map(|agent| {
+        let state = |state: &str, reason: &str| match reason {
+            "" => state.to_owned(),
+            reason => format!("{state} ({reason})"),
+        };
+        let mut work = state(&agent.work, &agent.reason);
+        if let Some(since) = agent.on_hold_ms {
+            work = format!("{work}, caller on hold {}", duration(since));
+        }
+        if !agent.then.is_empty() {
+            work = format!("{work}, then {}", state(&agent.then, &agent.then_reason));
+        }
+        let skills: Vec<String> =
+            agent.skills.iter().map(|(skill, level)| format!("{skill}={level}")).collect();
+        [
+            agent.name.clone(),
+            agent.site.clone(),
+            agent.login.clone(),
+            work,
+            duration(agent.in_state_ms),
+            agent.device.clone(),
+            or_dash(&contacts(agent)),
+            or_dash(&takes(agent)),
+            or_dash(&skills.join(" ")),
+            or_dash(&served(agent)),
+            agent.settings.get(DISPLAY_NAME.key).cloned().unwrap_or_default(),
+        ]
+    });
+    output::table_without_empty_end(head, rows)
+}

@@ -1,0 +1,85 @@
+//! `tandem announcement`.
+
+use std::path::Path;
+
+use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
+use tandem_cluster::visit::ANNOUNCEMENT_PROMPT;
+use tandem_proto::api::v1::{AnnounceRequest, ShowAnnouncementRequest};
+
+use super::{
+    CliError, Connection, Reading,
+    connect::{Session, block_on},
+    output::{self, duration},
+    prompt,
+};
+use tandem_node::rpc::flows_client::FlowsClient;
+
+const AUDIO_ENDINGS: [&str; 4] = ["wav", "flac", "mp3", "ogg"];
+
+#[derive(Debug, Args)]
+pub(super) struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+    #[command(flatten)]
+    connection: Connection,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Switch it on: new callers hear it first, and waiting callers hear it once.
+    #[command(
+        after_help = "Examples:\n  tandem announcement on disruption\n  tandem announcement on storm.wav"
+    )]
+    On {
+        /// A prompt's name, or an audio file, which is stored as the prompt "announcement".
+        #[arg(value_name = "PROMPT|FILE", value_parser = NonEmptyStringValueParser::new())]
+        what: String,
+    },
+    /// Switch it off.
+    #[command(after_help = "Example:\n  tandem announcement off")]
+    Off,
+    /// Whether it is on, with which prompt, and for how long.
+    #[command(after_help = "Example:\n  tandem announcement show")]
+    Show {
+        #[command(flatten)]
+        reading: Reading,
+    },
+}
+
+pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
+    let form = arguments.connection.output;
+    let session = Session::new(&arguments.connection)?;
+    let tenant = session.tenant();
+    let prompt = match arguments.command {
+        Command::On { what } if names_a_file(&what) => {
+            block_on(prompt::put_as(&session, what.into(), ANNOUNCEMENT_PROMPT))?;
+            ANNOUNCEMENT_PROMPT.to_owned()
+        }
+        Command::On { what } => what,
+        Command::Off => String::new(),
+        Command::Show { reading } => {
+            let request =
+                ShowAnnouncementRequest { consistency: reading.consistency.into(), tenant };
+            let reply = block_on(session.look(|channel| {
+                let request = request.clone();
+                async { FlowsClient::new(channel).show_announcement(request).await }
+            }))?;
+            return output::print(form, &reply, |reply| match reply.prompt.as_str() {
+                "" => "off".to_owned(),
+                prompt => format!("on for {}, with prompt {prompt}", duration(reply.on_for_ms)),
+            });
+        }
+    };
+    let request = AnnounceRequest { tenant, prompt, idempotency_key: session.key() };
+    let reply = block_on(session.change(|channel| {
+        let request = request.clone();
+        async { FlowsClient::new(channel).announce(request).await }
+    }))?;
+    output::print(form, &reply, |_| "done".to_owned())
+}
+
+/// By how it is written, so that a stray file never takes the place of a prompt.
+fn names_a_file(text: &str) -> bool {
+    let ending = Path::new(text).extension().unwrap_or_default();
+    text.contains('/') || AUDIO_ENDINGS.iter().any(|it| ending.eq_ignore_ascii_case(it))
+}

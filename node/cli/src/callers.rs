@@ -1,0 +1,333 @@
+//! `tandem callers`: lists of callers. Numbers are printed by `show` and `export` alone.
+
+use std::path::{Path, PathBuf};
+
+use clap::{Args, Subcommand};
+use tandem_proto::api::v1::{
+    ChangeCallersReply, ChangeCallersRequest, CheckCallersReply, ListCallerListsReply,
+    ListCallerListsRequest, ShowCallersReply, ShowCallersRequest,
+};
+use tandem_routing::limits::LIST_CHANGES_MAX;
+use tonic::{Code, Response};
+
+use super::{
+    CliError, Connection, Reading,
+    caller_files::{Entry, by_list, check, one_a_line},
+    connect::{Session, block_on},
+    output::{self, or_dash},
+};
+use tandem_node::{lines, rpc::callers_client::CallersClient};
+
+/// Callers that are asked for at a time.
+const PAGE: u32 = 10_000;
+/// Callers that are changed at a time: with each go two forms at most in which they were stored before.
+const PART: usize = LIST_CHANGES_MAX / 3;
+
+#[derive(Debug, Args)]
+pub(super) struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+    #[command(flatten)]
+    connection: Connection,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Put callers into a list; a list exists as long as somebody is in it. With '*' at the end: all whose
+    /// numbers begin so.
+    #[command(
+        after_help = "Examples:\n  tandem callers add annoying +442079460089 '+4499*'\n  tandem callers add members --file members.txt      (one a line)"
+    )]
+    Add(Change),
+    /// Take callers out of a list.
+    #[command(after_help = "Example:\n  tandem callers remove annoying '+4499*'")]
+    Remove(Change),
+    /// The callers of a list, in clear: personal data.
+    #[command(after_help = "Example:\n  tandem callers show annoying")]
+    Show {
+        /// Which list.
+        list: String,
+        /// At most so many.
+        #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+        limit: u32,
+        /// Only behind this one: the last one of the page before.
+        #[arg(long, value_name = "CALLER", default_value = "")]
+        after: String,
+        #[command(flatten)]
+        reading: Reading,
+    },
+    /// Print all lists in clear, for `import`: what `tandem config export` leaves out. Personal data.
+    #[command(after_help = "Example:\n  tandem callers export > callers.txt")]
+    Export {
+        #[command(flatten)]
+        reading: Reading,
+    },
+    /// Put callers into the lists that a file names, one a line: LIST CALLER. Who is in them already stays.
+    #[command(after_help = "Example:\n  tandem callers import callers.txt")]
+    Import {
+        /// What `export` printed, or "-" for standard input.
+        file: PathBuf,
+    },
+    /// Lists, how many are in them, and the numbers that go by them.
+    #[command(after_help = "Example:\n  tandem callers list")]
+    List {
+        #[command(flatten)]
+        reading: Reading,
+    },
+}
+
+#[derive(Debug, Args)]
+struct Change {
+    /// Which list.
+    list: String,
+    /// Callers' numbers as they show them.
+    #[arg(required_unless_present = "file")]
+    callers: Vec<String>,
+    /// A file with one caller a line, "-" for standard input, so that no number stays in the shell's history.
+    #[arg(long, value_name = "FILE")]
+    file: Option<PathBuf>,
+}
+
+impl Change {
+    /// The list, and everybody who is named.
+    fn read(self) -> Result<(String, Vec<Entry>), CliError> {
+        let named = self.callers.into_iter();
+        let mut entries: Vec<Entry> = named.map(|caller| Entry { line: None, caller }).collect();
+        if let Some(file) = &self.file {
+            entries.extend(one_a_line(&read_file(file)?)?);
+        }
+        if entries.is_empty() {
+            return Err(CliError::Local("no caller is named".to_owned()));
+        }
+        for (at, Entry { line, caller }) in entries.iter().enumerate() {
+            check(&place(*line, at), caller)?;
+        }
+        Ok((self.list, entries))
+    }
+}
+
+fn read_file(file: &Path) -> Result<String, CliError> {
+    let unreadable =
+        |error| CliError::Local(format!("the file {} cannot be read: {error}", file.display()));
+    lines::read(file).map_err(unreadable)
+}
+
+/// What becomes of the callers that are named.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Direction {
+    Add,
+    Remove,
+}
+
+/// Changes lists, in parts that one command may have; none of them unless the cluster would take all.
+async fn change_lists(
+    session: &Session,
+    direction: Direction,
+    lists: &[(String, Vec<Entry>)],
+) -> Result<(), CliError> {
+    let parts = lists.iter().flat_map(|(list, all)| all.chunks(PART).map(move |part| (list, part)));
+    let request = |(at, (list, part)): (usize, (&String, &[Entry]))| {
+        let callers: Vec<String> = part.iter().map(|entry| entry.caller.clone()).collect();
+        let (add, remove) = match direction {
+            Direction::Add => (callers, Vec::new()),
+            Direction::Remove => (Vec::new(), callers),
+        };
+        // Each part has an idempotency key of its own.
+        let (idempotency_key, tenant) = (format!("{}/{at}", session.key()), session.tenant());
+        ChangeCallersRequest { list: list.clone(), add, remove, idempotency_key, tenant }
+    };
+    let requests: Vec<ChangeCallersRequest> = parts.clone().enumerate().map(request).collect();
+    let parts: Vec<&[Entry]> = parts.map(|(_, part)| part).collect();
+    let (mut new, mut before) = (0, 0);
+    for (request, part) in requests.iter().zip(&parts) {
+        let checked = try_out(session, request).await?;
+        if !checked.problem.is_empty() {
+            let at = checked.problem_at as usize;
+            let place = place(part.get(at).and_then(|entry| entry.line), before + at);
+            let text = format!("{place} {}; nothing was changed", checked.problem);
+            return Err(CliError::Refused(text));
+        }
+        (new, before) = (new + checked.new, before + part.len());
+        if new > checked.room {
+            return Err(CliError::Refused(format!(
+                "all lists together have room for {} more callers, and these are more: take others out first, or name \
+                 how numbers begin ('+4499*'); nothing was changed",
+                checked.room
+            )));
+        }
+    }
+    let (mut as_shown, mut done) = (Vec::new(), 0);
+    for (request, part) in requests.iter().zip(&parts) {
+        let reply = carry_out(session, request, done).await?;
+        as_shown.extend(reply.as_shown.iter().filter_map(|at| part.get(*at as usize)));
+        done += part.len();
+    }
+    warn_as_shown(&as_shown);
+    Ok(())
+}
+
+/// Where a caller was named: in a line of a file, or at this place (from 0) of the command.
+fn place(line: Option<usize>, at: usize) -> String {
+    line.map_or(format!("entry {}", at + 1), |line| format!("line {line}"))
+}
+
+async fn try_out(
+    session: &Session,
+    request: &ChangeCallersRequest,
+) -> Result<CheckCallersReply, CliError> {
+    let ask = |channel| async {
+        match CallersClient::new(channel).check(request.clone()).await {
+            // A node of an earlier release tells by the change itself.
+            Err(status) if status.code() == Code::Unimplemented => {
+                Ok(Response::new(CheckCallersReply::default()))
+            }
+            answer => answer,
+        }
+    };
+    session.look(ask).await
+}
+
+fn warn_as_shown(entries: &[&Entry]) {
+    if entries.is_empty() {
+        return;
+    }
+    let lines: Vec<String> = entries
+        .iter()
+        .filter_map(|entry| entry.line)
+        .take(5)
+        .map(|line| line.to_string())
+        .collect();
+    let place =
+        if lines.is_empty() { String::new() } else { format!(" (line {} …)", lines.join(", ")) };
+    output::say(&format!(
+        "{} of them do not begin with +{place}: they match only callers who are shown in this very form. Write +44…, or \
+         set [sip] country and add them again",
+        entries.len()
+    ));
+}
+
+pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
+    let form = arguments.connection.output;
+    let session = Session::new(&arguments.connection)?;
+    let tenant = session.tenant();
+    let changed = async |direction, lists: Vec<(String, Vec<Entry>)>| {
+        change_lists(&session, direction, &lists).await?;
+        output::print(form, &ChangeCallersReply::default(), |_| "done".to_owned())
+    };
+    block_on(async {
+        match arguments.command {
+            Command::Add(change) => changed(Direction::Add, vec![change.read()?]).await,
+            Command::Remove(change) => changed(Direction::Remove, vec![change.read()?]).await,
+            Command::Show { list, limit, after, reading } => {
+                let consistency = reading.consistency.into();
+                let request = ShowCallersRequest { consistency, list, after, limit, tenant };
+                let reply = session
+                    .look(|channel| {
+                        let request = request.clone();
+                        async { CallersClient::new(channel).show(request).await }
+                    })
+                    .await?;
+                output::print(form, &reply, show)
+            }
+            Command::Export { reading } => {
+                let text = export(&session, reading.consistency.into()).await?;
+                output::print(form, &text, |text| text.callers.join("\n"))
+            }
+            Command::Import { file } => {
+                changed(Direction::Add, by_list(&read_file(&file)?)?.into_iter().collect()).await
+            }
+            Command::List { reading } => {
+                let request =
+                    ListCallerListsRequest { consistency: reading.consistency.into(), tenant };
+                let reply = session
+                    .look(|channel| {
+                        let request = request.clone();
+                        async { CallersClient::new(channel).list(request).await }
+                    })
+                    .await?;
+                output::print(form, &reply, table)
+            }
+        }
+    })
+}
+
+/// All callers of all lists, as `LIST CALLER`.
+async fn export(session: &Session, consistency: i32) -> Result<ShowCallersReply, CliError> {
+    let request = ListCallerListsRequest { consistency, tenant: session.tenant() };
+    let lists = session
+        .look(|channel| {
+            let request = request.clone();
+            async { CallersClient::new(channel).list(request).await }
+        })
+        .await?;
+    let mut callers = Vec::new();
+    for list in lists.lists.into_iter().filter(|list| list.callers > 0) {
+        let mut after = String::new();
+        loop {
+            let request = ShowCallersRequest {
+                consistency,
+                list: list.name.clone(),
+                after: after.clone(),
+                limit: PAGE,
+                tenant: session.tenant(),
+            };
+            let page = session
+                .look(|channel| {
+                    let request = request.clone();
+                    async { CallersClient::new(channel).show(request).await }
+                })
+                .await?;
+            callers.extend(page.callers.iter().map(|caller| format!("{} {caller}", list.name)));
+            match page.callers.last().filter(|_| page.more) {
+                Some(last) => after.clone_from(last),
+                None => break,
+            }
+        }
+    }
+    Ok(ShowCallersReply { callers, ..ShowCallersReply::default() })
+}
+
+async fn carry_out(
+    session: &Session,
+    request: &ChangeCallersRequest,
+    done: usize,
+) -> Result<ChangeCallersReply, CliError> {
+    let changed = session
+        .change(|channel| {
+            let request = request.clone();
+            async { CallersClient::new(channel).change(request).await }
+        })
+        .await;
+    if changed.is_err() && done > 0 {
+        output::say(&format!("the first {done} callers are changed: repeat the whole command"));
+    }
+    changed
+}
+
+fn show(reply: &ShowCallersReply) -> String {
+    let mut text = reply.callers.join("\n");
+    if reply.more {
+        output::say("there are more: raise --limit, or go on with --after");
+    }
+    text.push('\n');
+    text
+}
+
+fn table(reply: &ListCallerListsReply) -> String {
+    for list in reply.lists.iter().filter(|list| list.outdated > 0) {
+        output::say(&format!(
+            "warning: {} callers of list {} match nobody: they were added before [sip] country was set. To bring them \
+             into today's form: tandem callers export | tandem callers import -",
+            list.outdated, list.name
+        ));
+    }
+    let rows = reply.lists.iter().map(|list| {
+        [
+            list.name.clone(),
+            list.callers.to_string(),
+            list.prefixes.to_string(),
+            or_dash(&list.numbers.join(" ")),
+        ]
+    });
+    output::table(["list", "callers", "of them prefixes", "numbers"], rows)
+}

@@ -1,0 +1,487 @@
+//! `tandem cluster`.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use tandem_proto::api::v1::{
+    BackupRequest, Consistency, Fitness, InitRequest, Node, RemoveNodeRequest, Role, SetRoleReply,
+    SetRoleRequest, StatusReply, StatusRequest, TransferLeaderRequest,
+};
+
+use super::{
+    CliError, Connection, Reading, certs,
+    connect::{Session, block_on},
+    draining, joining,
+    members::{OfMember, Removal, confirm_removal, preview},
+    output::{self, duration, or_dash},
+    stopped,
+};
+use tandem_node::{
+    api::cluster::quorum::{self, Change},
+    rpc::cluster_client::ClusterClient,
+};
+
+/// A newcomer may have a long log to catch up with, and a backup much to copy.
+pub(super) const CATCH_UP: Duration = Duration::from_secs(330);
+/// How often a long command checks its progress.
+const LOOK_EVERY: Duration = Duration::from_secs(2);
+
+#[derive(Debug, Args)]
+pub(super) struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+    #[command(flatten)]
+    connection: Connection,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    Certs(certs::Arguments),
+    /// Found a cluster on a running node whose disk is new.
+    #[command(
+        after_help = "Example:\n  tandem cluster init --node 192.0.2.10:7200\n\nRun it once for each cluster: a new node is taken in with `join`, and `init` there founds a second cluster."
+    )]
+    Init,
+    /// Let another running node, whose disk is new, join.
+    #[command(
+        after_help = "Examples:\n  tandem cluster join 192.0.2.20:7100 --node 192.0.2.10:7200\n  tandem cluster join 192.0.2.20:7100 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster join 192.0.2.20:7100 --learner   (`tandem cluster promote` lets it vote later)\n\nThe address is the newcomer's [cluster] listen; --node names a member."
+    )]
+    Join(joining::Join),
+    /// Let another running node, whose disk is new, take the place of one that is lost or stopped for ever.
+    #[command(
+        after_help = "Examples:\n  tandem cluster replace 3 192.0.2.30:7100 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster replace 3 192.0.2.30:7100             (shows the same, and asks)\n\nRemoves the one and lets the other join; it may have the same name, and has a number of its own. It votes if the other did. May be repeated."
+    )]
+    Replace(joining::Replace),
+    /// Let a member vote that does not.
+    #[command(
+        after_help = "Examples:\n  tandem cluster promote 4 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster promote 4\n\nIt votes once it has caught up."
+    )]
+    Promote(OfMember),
+    /// Take a member's vote away; it serves calls as before.
+    #[command(
+        after_help = "Examples:\n  tandem cluster demote 4 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster demote 4\n\nRefused when the others would have no quorum without it, and for the leader: transfer leadership first (`tandem cluster transfer`)."
+    )]
+    Demote(OfMember),
+    /// Remove a node that is lost or stopped, for ever.
+    #[command(
+        after_help = "Examples:\n  tandem cluster remove 3 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster remove 3             (shows the same, and asks)\n\nIts number and its disk are never taken again; a new machine, or the same one with an empty data directory, joins under a new number."
+    )]
+    Remove(Removal),
+    /// Show the nodes, the leader, and the totals of the queues.
+    #[command(
+        after_help = "Examples:\n  tandem cluster status\n  tandem cluster status --consistency local   (works also on a node that is cut off)\n  tandem cluster status --output json"
+    )]
+    Status {
+        #[command(flatten)]
+        reading: Reading,
+    },
+    /// Copy what a node has to its folder for backups, while it runs, and check the copy.
+    #[command(
+        after_help = "Examples:\n  tandem cluster backup\n  tandem cluster backup monday --node 192.0.2.10:7200\n\nAny node has the whole state. The folder is on that node's host ([node] backup_dir): copy it to another place."
+    )]
+    Backup {
+        /// Name of the folder [default: the time of day].
+        #[arg(value_name = "NAME", default_value = "", hide_default_value = true)]
+        name: String,
+    },
+    /// What a stopped node's data directory holds, or a backup. Changes nothing.
+    #[command(
+        after_help = "Example:\n  tandem cluster inspect /var/lib/tandem/node\n\nReads and checks everything: damage is named with its place. Of several directories of one cluster, the one with the highest last term and index has most."
+    )]
+    Inspect(offline::Inspect),
+    /// Go on when a majority of the nodes is lost for good: a new cluster with what one node has.
+    #[command(
+        after_help = "Example:\n  mv -T /var/lib/tandem/node /var/lib/tandem/node.old\n  tandem cluster recover --from /var/lib/tandem/node.old --config /etc/tandem/node.toml\n\nShows first what is there and what is lost by it. docs/operating/lost-majority.md goes through it step by step."
+    )]
+    Recover(offline::Recover),
+    /// Begin a new cluster with a backup.
+    #[command(
+        after_help = "Example:\n  tandem cluster restore --from /mnt/backups/monday --config /etc/tandem/node.toml\n\ndocs/operating/backup-and-restore.md goes through it step by step."
+    )]
+    Restore(offline::Restore),
+    /// Move a node's calls to other nodes and relays, without a gap in audio, before it or its relay is stopped.
+    #[command(
+        after_help = "Examples:\n  tandem cluster drain 1 --wait   (until no call is left there)\n  tandem cluster serve 1          (it takes calls again; so does its next start)"
+    )]
+    Drain(draining::Drain),
+    /// Let a node that was drained take calls again.
+    #[command(after_help = "Example:\n  tandem cluster serve 1")]
+    Serve {
+        /// Number of the node.
+        #[arg(value_name = "NODE")]
+        number: u64,
+    },
+    /// Hand leadership to another node, without a pause in service.
+    #[command(
+        after_help = "Example:\n  tandem cluster transfer 2\n\nWhere the nodes' settings prefer another leader ([cluster] leader_priority), that one leads again after half a minute."
+    )]
+    Transfer {
+        /// Number of the node that shall lead.
+        #[arg(value_name = "NODE")]
+        to: u64,
+    },
+}
+
+pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
+    let connection = arguments.connection;
+    let form = connection.output;
+    match &arguments.command {
+        Command::Certs(arguments) => return certs::run(arguments),
+        Command::Inspect(arguments) => return offline::inspect(arguments, form),
+        Command::Recover(arguments) => return offline::recover(arguments, form),
+        Command::Restore(arguments) => return offline::restore(arguments, form),
+        _ => {}
+    }
+    let mut session = Session::new(&connection)?;
+    if matches!(arguments.command, Command::Promote(_) | Command::Backup { .. }) {
+        session.allow(CATCH_UP);
+    }
+    block_on(async {
+        match arguments.command {
+            Command::Certs(_) | Command::Inspect(_) | Command::Recover(_) | Command::Restore(_) => {
+                Ok(())
+            }
+            Command::Init => {
+                refuse_second_cluster(&session).await?;
+                let reply = session
+                    .change_once(|channel| async {
+                        ClusterClient::new(channel).init(InitRequest {}).await
+                    })
+                    .await?;
+                output::print(form, &reply, |reply| {
+                    format!("founded {} on node {}", reply.cluster, reply.node)
+                })
+            }
+            Command::Backup { name } => {
+                let request = BackupRequest { name };
+                let reply = session
+                    .change_once(|channel| {
+                        let request = request.clone();
+                        async { ClusterClient::new(channel).backup(request).await }
+                    })
+                    .await?;
+                if reply.behind {
+                    return Err(CliError::Unavailable(format!(
+                        "node {} hears no majority, or lags behind it: its backup in {} ends at entry {}, and what was \
+                         decided since is missing; take one from another node (--node)",
+                        reply.node, reply.directory, reply.index
+                    )));
+                }
+                output::print(form, &reply, |reply| {
+                    format!(
+                        "node {} has a checked backup up to entry {} in {}",
+                        reply.node, reply.index, reply.directory
+                    )
+                })
+            }
+            Command::Drain(asked) => draining::drain(&session, form, asked).await,
+            Command::Serve { number } => draining::serve(&session, form, number).await,
+            Command::Join(asked) => joining::join(&session, form, asked).await,
+            Command::Replace(asked) => joining::replace(&session, form, asked).await,
+            Command::Promote(OfMember { number, dry_run: false }) => {
+                let promoting = set_role(&session, number, Role::Voter);
+                let voters = with_progress(&session, promoting).await?;
+                output::print(form, &voters, |reply| {
+                    format!("node {} votes; {} nodes vote", reply.node, reply.voters)
+                })
+            }
+            Command::Demote(OfMember { number, dry_run: false }) => {
+                let reply = set_role(&session, number, Role::Learner).await?;
+                output::print(form, &reply, |reply| {
+                    format!("node {} does not vote; {} nodes vote", reply.node, reply.voters)
+                })
+            }
+            Command::Promote(of) => preview(&session, form, Change::Promote, of.number).await,
+            Command::Demote(of) => preview(&session, form, Change::Demote, of.number).await,
+            Command::Remove(Removal { of: OfMember { number, dry_run: true }, .. }) => {
+                preview(&session, form, Change::Remove, number).await
+            }
+            Command::Remove(Removal { of: OfMember { number, .. }, yes }) => {
+                if !yes {
+                    confirm_removal(&session, number).await?;
+                }
+                let request = RemoveNodeRequest { node: number };
+                let reply = session
+                    .change(
+                        |channel| async move { ClusterClient::new(channel).remove(request).await },
+                    )
+                    .await?;
+                output::print(form, &reply, |reply| {
+                    format!("node {} is removed; {} nodes vote", reply.node, reply.voters)
+                })
+            }
+            Command::Status { reading } => {
+                let mut reply = look(&session, reading.consistency.into()).await?;
+                // A node with a new disk knows no cluster, so ask the others.
+                while reply.cluster.is_empty() && session.skip_first() {
+                    match look(&session, reading.consistency.into()).await {
+                        Ok(other) => reply = other,
+                        Err(error) => {
+                            output::say(&format!("the other nodes do not answer: {error}"));
+                            break;
+                        }
+                    }
+                }
+                output::print(form, &reply, status)
+            }
+            Command::Transfer { to } => {
+                let request = TransferLeaderRequest { to };
+                let reply = session
+                    .change(|channel| async move {
+                        ClusterClient::new(channel).transfer_leader(request).await
+                    })
+                    .await?;
+                output::print(form, &reply, |reply| format!("node {} leads", reply.leader))
+            }
+        }
+    })
+}
+
+/// A node that lost its disk looks like the very first node. Refuses `init` when another of the named nodes already
+/// has a cluster.
+async fn refuse_second_cluster(session: &Session) -> Result<(), CliError> {
+    let mut others = session.clone();
+    while others.skip_first() {
+        // A node that does not answer at once may not be running yet, as when the first cluster is founded.
+        let request = StatusRequest { consistency: Consistency::Local.into() };
+        let known = others
+            .look_once(|channel| async move { ClusterClient::new(channel).status(request).await });
+        let Ok(known) = known.await else { continue };
+        if !known.cluster.is_empty() {
+            let first = session.nodes().first().map_or("", String::as_str);
+            return Err(CliError::Refused(format!(
+                "{} is a member of {}: let it take the new node in (tandem cluster join, with the new node's [cluster] \
+                 address). To found a second cluster nevertheless, name only its node: --node {first}",
+                others.nodes().first().map_or("", String::as_str),
+                known.cluster
+            )));
+        }
+    }
+    Ok(())
+}
+
+pub(super) async fn look(session: &Session, consistency: i32) -> Result<StatusReply, CliError> {
+    let request = StatusRequest { consistency };
+    let reply =
+        session.look(|channel| async move { ClusterClient::new(channel).status(request).await });
+    reply.await.map(with_states)
+}
+
+/// Fills in each node's `state` in the reply of an older node, which sends it only as `life`.
+pub(super) fn with_states(mut reply: StatusReply) -> StatusReply {
+    for node in reply.nodes.iter_mut().filter(|node| node.state.is_empty()) {
+        node.state = node.life.clone();
+    }
+    reply
+}
+
+async fn set_role(session: &Session, node: u64, role: Role) -> Result<SetRoleReply, CliError> {
+    let request = SetRoleRequest { node, role: role.into() };
+    session
+        .change(|channel| async move { ClusterClient::new(channel).set_role(request).await })
+        .await
+}
+
+/// Reports the progress of members that catch up, until the work is done.
+pub(super) async fn with_progress<T>(session: &Session, work: impl Future<Output = T>) -> T {
+    let mut work = std::pin::pin!(work);
+    let mut said = Vec::new();
+    loop {
+        let looked = async {
+            tokio::time::sleep(LOOK_EVERY).await;
+            look(session, Consistency::Linearizable.into()).await
+        };
+        let status = tokio::select! {
+            done = &mut work => return done,
+            status = looked => status,
+        };
+        // Ignore a failed status call: the work reports its own errors.
+        let Ok(status) = status else { continue };
+        let now: Vec<String> =
+            status.nodes.iter().filter_map(|node| behind(node, status.last_log_index)).collect();
+        if now != said {
+            now.iter().for_each(|text| output::say(text));
+            said = now;
+        }
+    }
+}
+
+/// How far a member is that has not caught up.
+fn behind(node: &Node, last: u64) -> Option<String> {
+    const MIB: u64 = 1 << 20;
+    if node.role != "learner" {
+        return None;
+    }
+    match node.copy {
+        Some(copy) if copy.sent_bytes < copy.total_bytes => Some(format!(
+            "node {}: {} of {} MiB of the state are sent",
+            node.id,
+            copy.sent_bytes / MIB,
+            copy.total_bytes.div_ceil(MIB)
+        )),
+        Some(_) => Some(format!("node {}: the state is there and is read in", node.id)),
+        None => (node.matched < last)
+            .then(|| format!("node {}: entry {} of {last}", node.id, node.matched)),
+    }
+}
+
+fn tenths(us: u64) -> String {
+    format!("{}.{} ms", us / 1_000, us / 100 % 10)
+}
+
+/// How long a sync of a node's disk takes, and the room there.
+fn disk(said: &Fitness) -> String {
+    match said.free_bytes {
+        _ if said.total_bytes == 0 => tenths(said.sync_us),
+        free => format!("{}, {} MiB free", tenths(said.sync_us), free >> 20),
+    }
+}
+
+/// Whether callers who arrive at a node are taken in, and why not.
+fn takes_calls(node: &Node) -> String {
+    let why = match node.takes_calls_why.as_str() {
+        "no-lease" => "hears no majority",
+        "site-closed" => "site closed",
+        "site-drained" => "served by other sites",
+        "draining" => "looked after by other nodes",
+        "no-relay" => "its relay does not answer",
+        "full" => "full",
+        "not-up" => "not up",
+        "no-answer" => "does not answer",
+        "older-program" => "its program is older",
+        // Of a newer program.
+        other => other,
+    };
+    match (node.takes_calls.as_str(), why) {
+        (takes, "") => or_dash(takes),
+        (takes, why) => format!("{takes}: {why}"),
+    }
+}
+
+/// What an upgrade waits for: new rules begin when every node's program knows them.
+fn upgrade(reply: &StatusReply) -> String {
+    let members = || reply.nodes.iter().filter(|node| node.state != "removed");
+    let newest = members().map(|node| node.supports).max().unwrap_or_default();
+    if newest <= reply.machine_version {
+        return String::new();
+    }
+    let behind = members().filter(|node| node.supports < newest);
+    let behind: Vec<String> = behind.map(|node| node.name.clone()).collect();
+    format!(
+        "an upgrade is under way: rules of version {newest} begin when all nodes have them{}\n",
+        match behind.as_slice() {
+            [] => String::new(),
+            _ => format!("; still without: {}", behind.join(", ")),
+        }
+    )
+}
+
+fn status(reply: &StatusReply) -> String {
+    if reply.cluster.is_empty() {
+        return "this node's disk is new: it is no member of a cluster yet. If there is a cluster, let one of its \
+                members take this node in (tandem cluster join); only the very first node founds one (tandem \
+                cluster init)"
+            .to_owned();
+    }
+    let as_of = reply.as_of.unwrap_or_default();
+    let totals = reply.totals.unwrap_or_default();
+    let nodes = reply.nodes.iter().map(|node| {
+        [
+            node.id.to_string(),
+            node.name.clone(),
+            node.site.clone(),
+            node.state.clone(),
+            node.role.clone(),
+            takes_calls(node),
+            node.epoch.to_string(),
+            node.legs.to_string(),
+            node.fitness.as_ref().map_or_else(|| "-".to_owned(), disk),
+            if node.round_trip_us == 0 { "-".to_owned() } else { tenths(node.round_trip_us) },
+            or_dash(&node.relay),
+            or_dash(&node.api_address),
+        ]
+    });
+    let head = [
+        "node",
+        "name",
+        "site",
+        "state",
+        "role",
+        "takes calls",
+        "epoch",
+        "legs",
+        "disk",
+        "round trip",
+        "relay",
+        "api",
+    ];
+    let leader = match as_of.leader {
+        0 => "no leader is known".to_owned(),
+        leader => format!("node {leader} leads"),
+    };
+    format!(
+        "{}\n{leader}, term {}, log at {}, digest {} (as of node {}, index {}, a leader heard {} ms \
+         ago)\n{}\n{}\n{}\n\nwaiting {} (unconfirmed {})  ringing {}  talking {}  longest wait {}  agents \
+         ready {} of {}",
+        reply.cluster,
+        reply.term,
+        reply.last_log_index,
+        reply.digest,
+        as_of.node,
+        as_of.index,
+        as_of.silent_ms,
+        reply.quorum.as_ref().map(quorum::text).unwrap_or_default(),
+        upgrade(reply),
+        output::table(head, nodes),
+        totals.waiting,
+        totals.unconfirmed,
+        totals.offered,
+        totals.connected,
+        duration(totals.longest_wait_ms),
+        totals.agents_ready,
+        totals.agents_logged_in,
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use tandem_proto::api::v1::Copy;
+
+    use super::*;
+
+    // Goal: the table shows a node's state under STATE, also when an older node sent it as `life`.
+    #[test]
+    fn the_state_from_an_older_node_is_shown() {
+        let node = Node { life: "lost".into(), round_trip_us: 12_300, ..Node::default() };
+        let reply =
+            StatusReply { cluster: "c".into(), nodes: vec![node], ..StatusReply::default() };
+        let text = status(&with_states(reply));
+        let column = |word| text.lines().find_map(|line| line.find(word)).expect(word);
+        assert_eq!(column("STATE"), column("lost"), "{text}");
+        assert!(text.contains("ROUND TRIP") && text.contains("12.3 ms"), "{text}");
+    }
+
+    // Goal: a newcomer's progress is shown in MiB during a snapshot, and in entries after it.
+    #[test]
+    fn progress_is_told() {
+        let node = |role: &str, matched, copy: Option<(u64, u64)>| Node {
+            id: 4,
+            role: role.to_owned(),
+            matched,
+            copy: copy.map(|(sent_bytes, total_bytes)| Copy { sent_bytes, total_bytes }),
+            ..Node::default()
+        };
+        for (node, said) in [
+            (node("voter", 5, None), None),
+            (node("learner", 90, None), None),
+            (node("learner", 5, None), Some("node 4: entry 5 of 90")),
+            (
+                node("learner", 0, Some((3 << 20, (7 << 20) + 1))),
+                Some("node 4: 3 of 8 MiB of the state are sent"),
+            ),
+            (node("learner", 0, Some((9, 9))), Some("node 4: the state is there and is read in")),
+        ] {
+            assert_eq!(behind(&node, 90).as_deref(), said, "{node:?}");
+        }
+    }
+}

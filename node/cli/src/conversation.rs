@@ -1,0 +1,139 @@
+//! `tandem contact transfer`, `consult`, `join`, `hold` and `resume`.
+
+use clap::{Args, Subcommand};
+use tandem_proto::api::v1::{
+    Conversation, ConversationRequest, ThirdPartyRequest, third_party_request::Target as Named,
+};
+
+use super::{CliError, Form, connect::Session, output};
+use tandem_node::rpc::conversations_client::ConversationsClient;
+
+#[derive(Debug, Subcommand)]
+pub(super) enum Command {
+    /// Transfer a caller; without a target, to who is consulted. If nobody answers, the caller returns to the agent (preview).
+    #[command(
+        after_help = "Examples:\n  tandem contact transfer contact_0_123 --queue billing\n  tandem contact transfer contact_0_123 --number +442071838750\n  tandem contact transfer contact_0_123      (completes a consultation)"
+    )]
+    Transfer {
+        /// Its id.
+        id: String,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Hold a caller while their agent talks with somebody else (preview).
+    #[command(
+        after_help = "Example:\n  tandem contact consult contact_0_123 --agent bob\n\nThen: tandem contact transfer, join or resume.",
+        mut_group("target", |group| group.required(true))
+    )]
+    Consult {
+        /// Its id.
+        id: String,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Let the caller, their agent and who is consulted all hear each other (preview).
+    #[command(after_help = "Example:\n  tandem contact join contact_0_123")]
+    Join {
+        /// Its id.
+        id: String,
+    },
+    /// Put a caller on hold: they hear music (preview).
+    #[command(after_help = "Example:\n  tandem contact hold contact_0_123")]
+    Hold {
+        /// Its id.
+        id: String,
+    },
+    /// Return the agent to the caller: ends a hold or a consultation (preview).
+    #[command(after_help = "Example:\n  tandem contact resume contact_0_123")]
+    Resume {
+        /// Its id.
+        id: String,
+    },
+}
+
+#[derive(Debug, Args)]
+#[group(id = "target", multiple = false)]
+pub(super) struct Target {
+    /// A colleague.
+    #[arg(long)]
+    agent: Option<String>,
+    /// The next free agent of a queue.
+    #[arg(long)]
+    queue: Option<String>,
+    /// An agent's number, a number of the center, or an outside number that the queue's --outside-number allows.
+    #[arg(long)]
+    number: Option<String>,
+}
+
+impl Target {
+    fn named(&self) -> Option<Named> {
+        let (agent, queue) =
+            (self.agent.clone().map(Named::Agent), self.queue.clone().map(Named::Queue));
+        agent.or(queue).or(self.number.clone().map(Named::Number))
+    }
+}
+
+pub(super) async fn run(session: &Session, form: Form, command: &Command) -> Result<(), CliError> {
+    let plain = |id: &String| ConversationRequest {
+        id: id.clone(),
+        idempotency_key: session.key(),
+        tenant: session.tenant(),
+    };
+    let third = |id: &String, target: &Target| ThirdPartyRequest {
+        id: id.clone(),
+        target: target.named(),
+        idempotency_key: session.key(),
+        tenant: session.tenant(),
+    };
+    let reply = session
+        .change(|channel| async move {
+            let mut client = ConversationsClient::new(channel);
+            match command {
+                Command::Transfer { id, target } => client.transfer(third(id, target)).await,
+                Command::Consult { id, target } => client.consult(third(id, target)).await,
+                Command::Join { id } => client.join(plain(id)).await,
+                Command::Hold { id } => client.hold(plain(id)).await,
+                Command::Resume { id } => client.resume(plain(id)).await,
+            }
+        })
+        .await?;
+    output::print(form, &reply, |_| "done".to_owned())
+}
+
+/// `consulting bob (ringing)`; `None` without a third party.
+pub(super) fn third_party(conversation: &Conversation) -> Option<String> {
+    let whom = match conversation {
+        Conversation { outside: true, .. } => "an outside number".to_owned(),
+        Conversation { queue, .. } if !queue.is_empty() => format!("queue {queue}"),
+        Conversation { agent, .. } => agent.clone(),
+    };
+    let what = match conversation.state.as_str() {
+        "holding" => return None,
+        "three-way" => "three-way with",
+        "transferring" => "transferring to",
+        other => other,
+    };
+    Some(match conversation.party_state.as_str() {
+        "answered" => format!("{what} {whom}"),
+        state => format!("{what} {whom} ({state})"),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use crate::Arguments;
+
+    // Goal: a consultation needs one target, and a transfer takes one at most.
+    #[test]
+    fn targets_are_counted() {
+        let parses = |verb: &str, target: &str| {
+            let line = format!("tandem contact {verb} contact_0_1 {target}");
+            Arguments::try_parse_from(line.split_whitespace()).is_ok()
+        };
+        let targets = ["", "--number +4930123", "--agent bob --queue sales"];
+        assert_eq!(targets.map(|target| parses("consult", target)), [false, true, false]);
+        assert_eq!(targets.map(|target| parses("transfer", target)), [true, true, false]);
+    }
+}

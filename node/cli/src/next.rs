@@ -1,0 +1,10 @@
+//! The program `tandem` as a coming version would be: it supports the machine version after this one's, whose one
+//! change is in `cluster/replica/next_version.rs`. Tests upgrade a cluster to it node by node; nobody is given it.
+
+use std::process::ExitCode;
+
+use clap::Parser;
+
+fn main() -> ExitCode {
+    ExitCode::from(tandem_cli::run(tandem_cli::Arguments::parse()))
+}

@@ -1,0 +1,380 @@
+//! `tandem cluster inspect|recover|restore`: directories that no node works in.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use serde::Serialize;
+use tandem_cluster::{ids::NodeId, machine::Machine, node::Verdict, refounding::Calls};
+use tandem_raft_store::{
+    DirectoryState, IdentityStage, LogId, OpenError, StoppedStore,
+    format::identity::IdentityRecord, survey,
+};
+use tandem_routing::entity::{Contact, ContactState};
+
+use super::{
+    CliError, Form,
+    output::{self, duration},
+};
+use tandem_node::{
+    cluster::{replica::Replica, server::refound},
+    node_config::{self, Config},
+};
+
+#[derive(Debug, Args)]
+pub(super) struct Inspect {
+    /// Data directory of a node that is stopped, or a backup.
+    #[arg(value_name = "DIR")]
+    dir: PathBuf,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Founding {
+    /// Settings of the node that begins the new cluster; its data directory must be empty.
+    #[arg(long, value_name = "FILE")]
+    config: PathBuf,
+    /// Go on with a state that differed from the majority's.
+    #[arg(long)]
+    although_diverged: bool,
+    /// Carry it out without asking.
+    #[arg(long)]
+    yes: bool,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Recover {
+    /// Data directory that is left of the old cluster, moved away from where the node has it.
+    #[arg(long, value_name = "DIR")]
+    from: PathBuf,
+    #[command(flatten)]
+    founding: Founding,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Restore {
+    /// The backup.
+    #[arg(long, value_name = "DIR")]
+    from: PathBuf,
+    /// A data directory that is left of the old cluster, moved away from where the node has it: who was in a call then is
+    /// hung up. Without it they hear the relays' tune until they give up.
+    #[arg(long, value_name = "DIR")]
+    calls_of: Option<PathBuf>,
+    /// Call those who were promised a callback when the backup was taken. They may have been called since.
+    #[arg(long)]
+    keep_callbacks: bool,
+    #[command(flatten)]
+    founding: Founding,
+}
+
+const LOST_HISTORY: &str = "some finished contacts cannot be read";
+
+/// What a directory holds.
+#[derive(Debug, Serialize)]
+struct Contents {
+    directory: PathBuf,
+    /// `node` or `backup`.
+    kind: &'static str,
+    cluster: String,
+    node: u64,
+    disk: String,
+    written_by: String,
+    /// Term and index of the last entry: of several directories of one cluster, the highest has most.
+    last_term: u64,
+    last_index: u64,
+    /// Entries that were not yet in the rows.
+    replayed: u64,
+    /// After this entry the node's state differed from the majority's.
+    diverged_at: Option<u64>,
+    /// Why some finished contacts cannot be read.
+    unreadable_history: Option<String>,
+    members: Vec<Member>,
+    center: Center,
+}
+
+#[derive(Debug, Serialize)]
+struct Member {
+    node: u64,
+    name: String,
+    address: String,
+    votes: bool,
+}
+
+/// The state after the last entry.
+#[derive(Debug, Serialize)]
+struct Center {
+    /// When it was so, by the cluster's clock (RFC 3339).
+    as_of: Option<String>,
+    digest: String,
+    machine_version: u16,
+    sites: usize,
+    queues: usize,
+    agents: usize,
+    waiting: usize,
+    talking: usize,
+    callbacks: usize,
+    longest_wait_ms: u64,
+}
+
+impl Contents {
+    fn of(dir: &Path, stopped: &StoppedStore<Replica>) -> Self {
+        let identity = &stopped.identity;
+        let last: Option<LogId> = stopped.report.last.max(stopped.report.applied);
+        let voters: Vec<u64> = stopped.membership.voter_ids().collect();
+        let members = stopped.membership.nodes().map(|(node, record)| Member {
+            node: *node,
+            name: record.name().to_owned(),
+            address: record.raft_address().to_owned(),
+            votes: voters.contains(node),
+        });
+        Self {
+            directory: dir.to_owned(),
+            kind: match stopped.stage {
+                IdentityStage::Backup => "backup",
+                IdentityStage::Ready | IdentityStage::Preparing => "node",
+            },
+            cluster: format!("cluster_{}", identity.cluster),
+            node: identity.node,
+            disk: format!("disk_{}", identity.disk),
+            written_by: identity.created_by.clone(),
+            last_term: last.map_or(0, |last| last.leader_id.term),
+            last_index: last.map_or(0, |last| last.index),
+            replayed: stopped.replayed,
+            diverged_at: stopped.machine.0.nodes().get(&NodeId(identity.node)).and_then(|row| {
+                match row.verdict {
+                    Verdict::Diverged { index } => Some(index),
+                    Verdict::Trusted => None,
+                }
+            }),
+            unreadable_history: stopped.unreadable_history.clone(),
+            members: members.collect(),
+            center: Center::of(&stopped.machine.0),
+        }
+    }
+}
+
+impl Center {
+    fn of(machine: &Machine) -> Self {
+        let queue = machine.queue();
+        let count =
+            |is: &dyn Fn(&Contact) -> bool| queue.contacts().iter().filter(|row| is(row)).count();
+        let waits = queue.contacts().iter().filter(|row| row.is_waiting());
+        let utc = queue.utc().and_then(|utc| i64::try_from(utc.0).ok());
+        let utc = utc.and_then(|utc| jiff::Timestamp::from_second(utc / 1_000).ok());
+        Self {
+            as_of: utc.map(|utc| utc.to_string()),
+            digest: format!("{:032x}", machine.digest().0),
+            machine_version: machine.header().machine_version,
+            sites: queue.sites().len(),
+            queues: queue.queues().len(),
+            agents: queue.agents().len(),
+            waiting: count(&|row| row.is_waiting() && row.callback.is_none()),
+            talking: count(&|row| matches!(row.state, ContactState::Connected { .. })),
+            callbacks: count(&|row| row.callback.is_some()),
+            longest_wait_ms: waits.map(|row| machine.now().since(row.arrival).0).max().unwrap_or(0),
+        }
+    }
+}
+
+fn text(contents: &Contents) -> String {
+    let Contents { center, members, .. } = contents;
+    let members = members.iter().map(|member| {
+        let role = if member.votes { "voter" } else { "learner" };
+        [member.node.to_string(), member.name.clone(), role.to_owned(), member.address.clone()]
+    });
+    let verdict = contents.diverged_at.map(|index| {
+        format!(
+            "\nits state differed from the majority's after entry {index}: another node's is better"
+        )
+    });
+    let history = contents.unreadable_history.as_ref().map(|reason| {
+        format!(
+            "\n{LOST_HISTORY} ({reason}). Who waits and how the center is set up is all there, and so are the others"
+        )
+    });
+    format!(
+        "{} of node {}, {} (written by {})\n{}\nlog to term {}, index {} (entries replayed: {}), state of {}{}{}\n\n{}\n\n{} \
+         sites, {} queues, {} agents; waiting {}, talking {}, to be called back {}, longest wait {}",
+        if contents.kind == "backup" { "backup" } else { "data" },
+        contents.node,
+        contents.disk,
+        contents.written_by,
+        contents.cluster,
+        contents.last_term,
+        contents.last_index,
+        contents.replayed,
+        center.as_of.as_deref().unwrap_or("a time that nobody said"),
+        verdict.unwrap_or_default(),
+        history.unwrap_or_default(),
+        output::table(["node", "name", "role", "cluster address"], members),
+        center.sites,
+        center.queues,
+        center.agents,
+        center.waiting,
+        center.talking,
+        center.callbacks,
+        duration(center.longest_wait_ms),
+    )
+}
+
+fn open(dir: &Path) -> Result<StoppedStore<Replica>, CliError> {
+    output::say(&format!(
+        "reading and checking {}: no node may run on it meanwhile",
+        dir.display()
+    ));
+    StoppedStore::open(dir).map_err(|error| {
+        CliError::Local(match error {
+            OpenError::NoStore { dir } => format!(
+                "there is neither a node's data nor a backup in {}: correct the path (a backup is one folder below \
+                 backup_dir)",
+                dir.display()
+            ),
+            OpenError::Damaged(damage) => unusable(dir, &damage.finding()),
+            OpenError::Rows { source, .. } => {
+                unusable(dir, &format!("the state there cannot be loaded: {source} (if a newer Tandem wrote it, run that one)"))
+            }
+            other => other.to_string(),
+        })
+    })
+}
+
+/// What to do about a copy that cannot be used. A node that meets damage in its own directory says other things: its
+/// peers are there.
+fn unusable(dir: &Path, finding: &str) -> String {
+    let is_backup = matches!(
+        survey(dir),
+        Ok(DirectoryState::Node(IdentityRecord { stage: IdentityStage::Backup, .. }))
+    );
+    let then = if is_backup {
+        "this backup cannot be used: take another one"
+    } else {
+        "keep this directory, in which nothing was changed. While the cluster has its majority, this machine joins \
+         anew (docs/operating/replace-a-node.md); if it has none, go on with another node's directory, else with the \
+         newest backup (docs/operating/lost-majority.md)"
+    };
+    format!("{}: {finding}; {then}", dir.display())
+}
+
+pub(super) fn inspect(arguments: &Inspect, form: Form) -> Result<(), CliError> {
+    let stopped = open(&arguments.dir)?;
+    output::print(form, &Contents::of(&arguments.dir, &stopped), text)?;
+    match stopped.unreadable_history {
+        None => Ok(()),
+        Some(_) => Err(CliError::Local(format!(
+            "{}: {LOST_HISTORY}: prefer another copy, if there is one",
+            arguments.dir.display()
+        ))),
+    }
+}
+
+pub(super) fn recover(arguments: &Recover, form: Form) -> Result<(), CliError> {
+    let meaning = "What a majority had decided and this node had not heard is lost. The new cluster has an \
+        identity of its own: nodes of the old one are refused, also if they come back.";
+    let stage = IdentityStage::Ready;
+    found(&arguments.from, &arguments.founding, stage, Calls::Live, None, meaning, form)
+}
+
+pub(super) fn restore(arguments: &Restore, form: Form) -> Result<(), CliError> {
+    let (calls, callbacks) = match arguments.keep_callbacks {
+        true => (Calls::OverButCallbacks, "Those who were promised a callback are called"),
+        false => (
+            Calls::Over,
+            "Nobody is called back: they may have been called since (--keep-callbacks)",
+        ),
+    };
+    let meaning = format!(
+        "Everything after the backup is lost. Its calls are hung up. {callbacks}. The new cluster has an identity of its \
+         own: nodes of the old one are refused."
+    );
+    let (stage, calls_of) = (IdentityStage::Backup, arguments.calls_of.as_deref());
+    found(&arguments.from, &arguments.founding, stage, calls, calls_of, &meaning, form)
+}
+
+/// The new cluster's directory must be empty, or one in which a founding did not come to its end.
+fn check_free(dir: &Path) -> Result<(), CliError> {
+    match survey(dir).map_err(|error| CliError::Local(error.to_string()))? {
+        DirectoryState::Empty => Ok(()),
+        DirectoryState::Node(IdentityRecord { stage: IdentityStage::Preparing, .. }) => Ok(()),
+        DirectoryState::Node(_) | DirectoryState::Foreign { .. } => {
+            Err(CliError::Refused(format!(
+                "the data directory {0} is not empty: stop the node and move it aside (mv -T {0} {0}.old)",
+                dir.display()
+            )))
+        }
+    }
+}
+
+/// What came of it.
+#[derive(Debug, Serialize)]
+struct Founded {
+    cluster: String,
+    node: u64,
+    data_dir: PathBuf,
+    begins_at: u64,
+    /// Members of the old cluster, who may join again.
+    without_disk: Vec<u64>,
+}
+
+fn found(
+    from: &Path,
+    founding: &Founding,
+    stage: IdentityStage,
+    calls: Calls,
+    calls_of: Option<&Path>,
+    meaning: &str,
+    form: Form,
+) -> Result<(), CliError> {
+    let local = |error: &dyn std::fmt::Display| CliError::Local(error.to_string());
+    let config: Config = node_config::load(&founding.config).map_err(|error| local(&error))?;
+    check_free(&config.node.data_dir)?;
+    let stopped = open(from)?;
+    if stopped.stage != stage {
+        return Err(CliError::Refused(match stage {
+            IdentityStage::Backup => format!(
+                "{} is a node's own directory, not a backup: `tandem cluster recover` goes on with it",
+                from.display()
+            ),
+            _ => {
+                format!("{} is a backup: `tandem cluster restore` goes on with it", from.display())
+            }
+        }));
+    }
+    let contents = Contents::of(from, &stopped);
+    let (node, data_dir) = (config.node.id, config.node.data_dir.clone());
+    output::say(&format!(
+        "{}\n\nA new cluster begins with this state on node {node}, in {}. {meaning}",
+        text(&contents),
+        data_dir.display()
+    ));
+    if contents.diverged_at.is_some() && !founding.although_diverged {
+        return Err(CliError::Refused(
+            "this state differed from the majority's: take another node's directory; if there is none, add \
+             --although-diverged"
+                .into(),
+        ));
+    }
+    let later = calls_of.map(open).transpose()?.map(|later| later.take_machine().0.0);
+    if !founding.yes {
+        output::confirm()?;
+    }
+    let (cluster, begins) =
+        refound(stopped, &config, calls, later.as_ref()).map_err(CliError::Refused)?;
+    let others = contents.members.iter().map(|member| member.node).filter(|other| *other != node);
+    let founded = Founded {
+        cluster: cluster.to_string(),
+        node,
+        data_dir,
+        begins_at: begins.index,
+        without_disk: others.collect(),
+    };
+    output::print(form, &founded, |founded| {
+        let others: Vec<String> = founded.without_disk.iter().map(u64::to_string).collect();
+        let next = match others.is_empty() {
+            true => String::new(),
+            false => format!(
+                " Then let the others join (nodes {}; tandem cluster join), each with an empty data directory, or \
+                 remove them (tandem cluster remove).",
+                others.join(", ")
+            ),
+        };
+        format!("{} begins with node {}: start it.{next}", founded.cluster, founded.node)
+    })
+}

@@ -1,0 +1,504 @@
+//! `tandem stats`.
+
+use clap::Args;
+use jiff::{Timestamp, ZonedDateTime, civil};
+use tandem_proto::api::v1::{
+    AgentInterval, IntervalsReply, IntervalsRequest, QueueInterval, SiteInterval, SumsRequest,
+};
+use tandem_routing::limits::INTERVAL_MS;
+
+use super::{
+    CliError, Connection, Reading,
+    connect::{Session, block_on},
+    flow_stats::{self, Subject},
+    output::{self, duration, or_dash},
+};
+use tandem_node::rpc::statistics_client::StatisticsClient;
+
+/// Quarters of an hour that are asked for at a time; of all agents one.
+const PAGE_INTERVALS: u32 = 8;
+/// A quarter of an hour of as many agents as there may be.
+pub(super) const PAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
+
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Examples:\n  tandem stats --from 09:00 --to 10:00\n  tandem stats --from yesterday --to yesterday \
+                        --csv > yesterday.csv\n  tandem stats --agents --from '2026-12-24 08:00'"
+)]
+pub(super) struct Arguments {
+    /// Sums over all of the time, in place of the quarters of queues, sites and agents (preview).
+    #[arg(value_enum, conflicts_with_all = ["agents", "sites"])]
+    subject: Option<Subject>,
+    /// Only this flow, with `flows`.
+    #[arg(long, requires = "subject", conflicts_with_all = ["queue", "agent"])]
+    flow: Option<String>,
+    /// Only this queue, and no sites.
+    #[arg(long, default_value = "")]
+    queue: String,
+    /// Only this agent, and neither queues nor sites.
+    #[arg(long, default_value = "", conflicts_with = "queue")]
+    agent: String,
+    /// All agents, and neither queues nor sites.
+    #[arg(long, conflicts_with_all = ["queue", "agent"])]
+    agents: bool,
+    /// Only sites: what their agents did.
+    #[arg(long, conflicts_with_all = ["queue", "agent", "agents"])]
+    sites: bool,
+    /// How many quarters of an hour, the running one included; they are kept for two days.
+    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=192))]
+    last: u32,
+    /// Quarters from then on, by this computer's time zone: 09:00 (today), 2026-12-24, '2026-12-24 09:00', today,
+    /// yesterday.
+    #[arg(long, value_name = "TIME", value_parser = from, conflicts_with = "last")]
+    from: Option<Timestamp>,
+    /// Quarters that begin before then; a day counts to its end.
+    #[arg(long, value_name = "TIME", value_parser = to, conflicts_with = "last")]
+    to: Option<Timestamp>,
+    /// As comma-separated values, for a spreadsheet: times in seconds, shares in percent.
+    #[arg(long, conflicts_with = "output")]
+    csv: bool,
+    #[command(flatten)]
+    reading: Reading,
+    #[command(flatten)]
+    connection: Connection,
+}
+
+/// The beginning of what people name, and its end.
+fn moment(text: &str) -> Result<(Timestamp, Timestamp), String> {
+    let now = ZonedDateTime::now();
+    let date = match text.trim() {
+        "today" => Some(now.date()),
+        "yesterday" => now.date().yesterday().ok(),
+        text if text.contains(':') => None,
+        text => text.parse::<civil::Date>().ok(),
+    };
+    let zoned = |at: civil::DateTime| at.to_zoned_datetime(now.time_zone().clone()).ok();
+    let found = match date {
+        Some(date) => {
+            let next = date.tomorrow().ok();
+            let midnight = |date: civil::Date| zoned(date.to_datetime(civil::Time::midnight()));
+            midnight(date).zip(next.and_then(midnight))
+        }
+        None => {
+            let time = text.parse::<civil::Time>().ok().filter(|_| !text.contains('-'));
+            let at = time.map(|time| now.date().to_datetime(time));
+            let at = at.or_else(|| text.replace(' ', "T").parse::<civil::DateTime>().ok());
+            at.and_then(zoned).map(|at| (at.clone(), at))
+        }
+    };
+    let found = found.map(|(begin, end)| (begin.timestamp(), end.timestamp()));
+    found.ok_or_else(|| {
+        "write it as 09:00, 2026-12-24, '2026-12-24 09:00', today or yesterday".to_owned()
+    })
+}
+
+pub(super) fn from(text: &str) -> Result<Timestamp, String> {
+    moment(text).map(|(begin, _)| begin)
+}
+
+fn to(text: &str) -> Result<Timestamp, String> {
+    moment(text).map(|(_, end)| end)
+}
+
+pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
+    let form = arguments.connection.output;
+    let session = Session::new(&arguments.connection)?;
+    let of_agents = arguments.agents || !arguments.agent.is_empty();
+    let utc_ms = |at: Option<Timestamp>| {
+        at.map_or(0, |at| u64::try_from(at.as_millisecond()).unwrap_or_default())
+    };
+    if arguments.from.zip(arguments.to).is_some_and(|(from, to)| from >= to) {
+        return Err(CliError::Refused(
+            "--to is not after --from: there is nothing between".to_owned(),
+        ));
+    }
+    if !utc_ms(arguments.from).is_multiple_of(INTERVAL_MS) {
+        output::say(
+            "note: figures are kept by quarters of an hour, and these begin with the first one after --from",
+        );
+    }
+    if let Some(subject) = arguments.subject {
+        let request = SumsRequest {
+            consistency: arguments.reading.consistency.into(),
+            tenant: session.tenant(),
+            last: arguments.last,
+            from_utc_ms: utc_ms(arguments.from),
+            to_utc_ms: utc_ms(arguments.to),
+            flow: arguments.flow.unwrap_or_default(),
+            queue: arguments.queue,
+            agent: arguments.agent,
+        };
+        let form = (!arguments.csv).then_some(form);
+        return block_on(flow_stats::run(&session, subject, &request, form));
+    }
+    block_on(async {
+        let mut request = IntervalsRequest {
+            page_size: if arguments.agents { 1 } else { PAGE_INTERVALS },
+            page_token: String::new(),
+            consistency: arguments.reading.consistency.into(),
+            queue: arguments.queue,
+            last: arguments.last,
+            tenant: session.tenant(),
+            agent: arguments.agent,
+            agents: arguments.agents,
+            from_utc_ms: utc_ms(arguments.from),
+            to_utc_ms: utc_ms(arguments.to),
+        };
+        let mut reply = IntervalsReply::default();
+        loop {
+            let page = session
+                .look(|channel| {
+                    let request = request.clone();
+                    let client = StatisticsClient::new(channel);
+                    async {
+                        client.max_decoding_message_size(PAGE_BYTES_MAX).intervals(request).await
+                    }
+                })
+                .await?;
+            (reply.as_of, reply.interval_ms) = (reply.as_of.or(page.as_of), page.interval_ms);
+            reply.queues.extend(page.queues);
+            reply.sites.extend(page.sites);
+            reply.agents.extend(page.agents);
+            request.page_token = page.next_page_token;
+            if request.page_token.is_empty() {
+                break;
+            }
+        }
+        if arguments.sites {
+            reply.queues.clear();
+        }
+        if arguments.csv {
+            return match (of_agents, arguments.sites) {
+                (true, _) => output::csv(AGENT_COLUMNS, reply.agents.iter().map(agent_cells)),
+                (_, true) => output::csv(SITE_COLUMNS, reply.sites.iter().map(site_cells)),
+                _ => output::csv(QUEUE_COLUMNS, reply.queues.iter().map(queue_cells)),
+            };
+        }
+        output::print(form, &reply, if of_agents { agents } else { text })
+    })
+}
+
+/// When intervals began, as people read it.
+struct Began {
+    now_ms: u64,
+    today: civil::Date,
+}
+
+impl Began {
+    fn of(reply: &IntervalsReply) -> Self {
+        let now_ms = reply.as_of.map_or(0, |as_of| as_of.cluster_time_ms);
+        Self { now_ms, today: ZonedDateTime::now().date() }
+    }
+
+    fn tell(&self, utc_ms: u64, start_ms: u64) -> String {
+        match local(utc_ms) {
+            Some(at) if at.date() == self.today => at.strftime("%H:%M").to_string(),
+            Some(at) => at.strftime("%Y-%m-%d %H:%M").to_string(),
+            None => format!("{} ago", duration(self.now_ms.saturating_sub(start_ms))),
+        }
+    }
+}
+
+fn local(utc_ms: u64) -> Option<ZonedDateTime> {
+    let at = Timestamp::from_millisecond(i64::try_from(utc_ms).ok()?).ok()?;
+    (utc_ms > 0).then(|| at.to_zoned_datetime(jiff::tz::TimeZone::system()))
+}
+
+fn text(reply: &IntervalsReply) -> String {
+    let began = Began::of(reply);
+    let queues = reply.queues.iter().map(|row| {
+        [
+            began.tell(row.start_utc_ms, row.start_ms),
+            or_removed(&row.queue),
+            row.offered.to_string(),
+            format!("+{} -{}", row.overflowed_in, row.overflowed_out),
+            row.requeued.to_string(),
+            row.answered.to_string(),
+            row.abandoned.to_string(),
+            row.ended_waiting.to_string(),
+            format!("{} of {}", row.called_back, row.callbacks),
+            (row.refused_full + row.refused_closed + row.refused_away).to_string(),
+            percent(row.service_level_ppm),
+            percent(row.service_level_2_ppm),
+            time(row.speed_of_answer_ms),
+            duration(row.wait_max_ms),
+            time(row.handle_time_ms),
+            parts(row),
+            time(row.ring_time_ms),
+        ]
+    });
+    let head = [
+        "began",
+        "queue",
+        "offered",
+        "overflow",
+        "given back",
+        "answered",
+        "abandoned",
+        "sent away",
+        "called back",
+        "refused",
+        "SL",
+        "SL2",
+        "ASA",
+        "longest",
+        "AHT",
+        "= talk + hold + wrap-up",
+        "+ ringing",
+    ];
+    let mut tables = Vec::new();
+    if !reply.queues.is_empty() || reply.sites.is_empty() {
+        tables.push(output::table(head, queues));
+    }
+    if !reply.sites.is_empty() {
+        let sites = reply.sites.iter().map(|row| {
+            [
+                began.tell(row.start_utc_ms, row.start_ms),
+                or_removed(&row.site),
+                row.answered.to_string(),
+                row.from_elsewhere.to_string(),
+                percent(row.occupancy_ppm),
+                duration(row.talk_ms),
+                duration(row.wrap_up_ms),
+                duration(row.available_ms),
+            ]
+        });
+        let head = [
+            "began",
+            "site",
+            "answered",
+            "from elsewhere",
+            "occupancy",
+            "talk",
+            "wrap-up",
+            "ready",
+        ];
+        tables.push(output::table(head, sites));
+    }
+    tables.join("\n\n")
+}
+
+/// What was removed has figures still, and no name.
+fn or_removed(name: &str) -> String {
+    if name.is_empty() { "(removed)".to_owned() } else { name.to_owned() }
+}
+
+fn agents(reply: &IntervalsReply) -> String {
+    let began = Began::of(reply);
+    let rows = reply.agents.iter().map(|row| {
+        [
+            began.tell(row.start_utc_ms, row.start_ms),
+            or_removed(&row.agent),
+            or_dash(&row.site),
+            row.offers.to_string(),
+            row.answered.to_string(),
+            row.missed.to_string(),
+            percent(row.occupancy_ppm),
+            duration(row.talk_ms),
+            duration(row.wrap_up_ms),
+            duration(row.ringing_ms),
+            duration(row.available_ms),
+            duration(row.not_ready_ms),
+        ]
+    });
+    let head = [
+        "began",
+        "agent",
+        "site",
+        "offers",
+        "answered",
+        "missed",
+        "occupancy",
+        "talk",
+        "wrap-up",
+        "ringing",
+        "ready",
+        "not ready",
+    ];
+    output::table(head, rows)
+}
+
+const QUEUE_COLUMNS: [&str; 28] = [
+    "began",
+    "queue",
+    "offered",
+    "overflowed_in",
+    "overflowed_out",
+    "answered",
+    "answered_in_time",
+    "abandoned",
+    "abandoned_in_time",
+    "abandoned_short",
+    "sent_away",
+    "callbacks",
+    "called_back",
+    "refused_full",
+    "refused_closed",
+    "refused_away",
+    "service_level_percent",
+    "service_level_2_percent",
+    "speed_of_answer_s",
+    "longest_wait_s",
+    "handled",
+    "handle_time_s",
+    "talk_s",
+    "hold_s",
+    "wrap_up_s",
+    "ringing_s",
+    "offers_failed",
+    "given_back",
+];
+
+fn queue_cells(row: &QueueInterval) -> [String; 28] {
+    [
+        cell_of_time(row.start_utc_ms),
+        or_removed(&row.queue),
+        row.offered.to_string(),
+        row.overflowed_in.to_string(),
+        row.overflowed_out.to_string(),
+        row.answered.to_string(),
+        row.answered_in_time.to_string(),
+        row.abandoned.to_string(),
+        row.abandoned_in_time.to_string(),
+        row.abandoned_short.to_string(),
+        row.ended_waiting.to_string(),
+        row.callbacks.to_string(),
+        row.called_back.to_string(),
+        row.refused_full.to_string(),
+        row.refused_closed.to_string(),
+        row.refused_away.to_string(),
+        share(row.service_level_ppm),
+        share(row.service_level_2_ppm),
+        seconds(row.speed_of_answer_ms),
+        seconds(Some(row.wait_max_ms)),
+        row.handled.to_string(),
+        seconds(row.handle_time_ms),
+        seconds(Some(row.talk_ms)),
+        seconds(Some(row.hold_ms)),
+        seconds(Some(row.wrap_up_ms)),
+        seconds(Some(row.ringing_ms)),
+        row.offers_failed.to_string(),
+        row.requeued.to_string(),
+    ]
+}
+
+const SITE_COLUMNS: [&str; 10] = [
+    "began",
+    "site",
+    "answered",
+    "from_elsewhere",
+    "occupancy_percent",
+    "talk_s",
+    "wrap_up_s",
+    "ringing_s",
+    "ready_s",
+    "not_ready_s",
+];
+
+fn site_cells(row: &SiteInterval) -> [String; 10] {
+    [
+        cell_of_time(row.start_utc_ms),
+        or_removed(&row.site),
+        row.answered.to_string(),
+        row.from_elsewhere.to_string(),
+        share(row.occupancy_ppm),
+        seconds(Some(row.talk_ms)),
+        seconds(Some(row.wrap_up_ms)),
+        seconds(Some(row.ringing_ms)),
+        seconds(Some(row.available_ms)),
+        seconds(Some(row.not_ready_ms)),
+    ]
+}
+
+const AGENT_COLUMNS: [&str; 12] = [
+    "began",
+    "agent",
+    "site",
+    "offers",
+    "answered",
+    "missed",
+    "occupancy_percent",
+    "talk_s",
+    "wrap_up_s",
+    "ringing_s",
+    "ready_s",
+    "not_ready_s",
+];
+
+fn agent_cells(row: &AgentInterval) -> [String; 12] {
+    [
+        cell_of_time(row.start_utc_ms),
+        or_removed(&row.agent),
+        row.site.clone(),
+        row.offers.to_string(),
+        row.answered.to_string(),
+        row.missed.to_string(),
+        share(row.occupancy_ppm),
+        seconds(Some(row.talk_ms)),
+        seconds(Some(row.wrap_up_ms)),
+        seconds(Some(row.ringing_ms)),
+        seconds(Some(row.available_ms)),
+        seconds(Some(row.not_ready_ms)),
+    ]
+}
+
+fn cell_of_time(utc_ms: u64) -> String {
+    local(utc_ms).map(|at| at.strftime("%Y-%m-%d %H:%M").to_string()).unwrap_or_default()
+}
+
+/// Whole seconds: a spreadsheet takes a decimal point for what it is only in some countries.
+fn seconds(ms: Option<u64>) -> String {
+    ms.map(|ms| ((ms + 500) / 1_000).to_string()).unwrap_or_default()
+}
+
+fn share(ppm: Option<u64>) -> String {
+    ppm.map(|ppm| ((ppm + 5_000) / 10_000).to_string()).unwrap_or_default()
+}
+
+/// What the mean handling time is made of; `talk_ms` holds the time on hold.
+fn parts(row: &QueueInterval) -> String {
+    let mean = |sum: u64| time(sum.checked_div(row.handled));
+    let talk = mean(row.talk_ms.saturating_sub(row.hold_ms));
+    format!("{talk} + {} + {}", mean(row.hold_ms), mean(row.wrap_up_ms))
+}
+
+fn percent(ppm: Option<u64>) -> String {
+    ppm.map_or_else(|| "-".to_owned(), |ppm| format!("{}.{} %", ppm / 10_000, ppm / 1_000 % 10))
+}
+
+fn time(ms: Option<u64>) -> String {
+    ms.map_or_else(|| "-".to_owned(), duration)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: people name a time as they would say it; a day that ends a span is in it.
+    #[test]
+    fn times_are_read() {
+        let today = ZonedDateTime::now().date();
+        let of = |text: &str| {
+            let (begin, end) = moment(text).expect(text);
+            let zone = jiff::tz::TimeZone::system();
+            (
+                begin.to_zoned_datetime(zone.clone()).datetime(),
+                end.to_zoned_datetime(zone).datetime(),
+            )
+        };
+        let nine = today.at(9, 0, 0, 0);
+        assert_eq!(of("09:00"), (nine, nine));
+        let (begin, end) = of("2026-06-24");
+        assert_eq!(
+            (begin, end),
+            (civil::date(2026, 6, 24).at(0, 0, 0, 0), civil::date(2026, 6, 25).at(0, 0, 0, 0))
+        );
+        for text in ["2026-06-24 08:30", "2026-06-24T08:30", "2026-06-24 08:30:00"] {
+            assert_eq!(of(text).0, civil::date(2026, 6, 24).at(8, 30, 0, 0), "{text}");
+        }
+        assert_eq!(of("today").0.date(), today);
+        for text in ["9", "24.12.2026", "noon", "2026-13-01", "25:00"] {
+            assert!(moment(text).is_err(), "{text}");
+        }
+    }
+}

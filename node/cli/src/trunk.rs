@@ -1,0 +1,167 @@
+//! `tandem trunk`.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use tandem_proto::api::v1::{
+    ListTrunksReply, ListTrunksRequest, RemoveTrunkRequest, SetTrunkPasswordRequest, Trunk,
+};
+use tandem_routing::settings::{Kind, TrunkEntry, trunk};
+
+use super::{
+    CliError, Connection, Reading,
+    agent::password,
+    connect::{Session, block_on},
+    options::{Put, Set},
+    output::{self, or_dash},
+    settings::{self, done},
+};
+use tandem_node::rpc::trunks_client::TrunksClient;
+
+#[derive(Debug, Args)]
+pub(super) struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+    #[command(flatten)]
+    connection: Connection,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// The cluster's trunks with their calls, health and registration. Those in nodes' settings files are not among them.
+    #[command(after_help = "Example:\n  tandem trunk list")]
+    List {
+        #[command(flatten)]
+        reading: Reading,
+    },
+    /// Create a trunk, or replace its settings. What is not given gets its default.
+    #[command(
+        after_help = "Examples:\n  tandem trunk put carrier --host 192.0.2.1 --accept-from 192.0.2.0/24 --outbound\n  tandem trunk put backup --host sip.example.net --user 4930123 --register --outbound --order 2"
+    )]
+    Put {
+        /// Its name.
+        name: String,
+        #[command(flatten)]
+        settings: Put<TrunkEntry>,
+    },
+    /// Change some settings of a trunk; the others stay.
+    #[command(
+        after_help = "Examples:\n  tandem trunk set carrier --host 192.0.2.2 --host -192.0.2.1\n  tandem trunk set carrier --calls-max 120 --reset outbound\n\nAn option that may be repeated adds one item; with - in front of its value it takes one out."
+    )]
+    Set {
+        /// Its name.
+        name: String,
+        #[command(flatten)]
+        settings: Set<TrunkEntry>,
+    },
+    /// All settings of a trunk.
+    #[command(after_help = "Example:\n  tandem trunk show carrier")]
+    Show {
+        /// Its name.
+        name: String,
+        #[command(flatten)]
+        reading: Reading,
+    },
+    /// Set the password of a trunk's account at the carrier.
+    #[command(
+        after_help = "Example:\n  printf %s \"$SECRET\" | tandem trunk password carrier --file -"
+    )]
+    Password {
+        /// Its name.
+        name: String,
+        /// File with the password, "-" for standard input.
+        #[arg(long)]
+        file: PathBuf,
+    },
+    /// Remove a trunk with its password.
+    #[command(after_help = "Example:\n  tandem trunk remove carrier")]
+    Remove {
+        /// Its name.
+        name: String,
+    },
+}
+
+pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
+    let form = arguments.connection.output;
+    let session = Session::new(&arguments.connection)?;
+    block_on(async {
+        match arguments.command {
+            Command::List { reading } => {
+                let request = ListTrunksRequest { consistency: reading.consistency.into() };
+                let reply = session
+                    .look(|channel| async move { TrunksClient::new(channel).list(request).await })
+                    .await?;
+                output::print(form, &reply, table)
+            }
+            Command::Put { name, settings } => settings::put(&session, form, name, &settings).await,
+            Command::Set { name, settings } => settings::set(&session, form, name, &settings).await,
+            Command::Show { name, reading } => {
+                settings::show(&session, form, (Kind::Trunk, name), reading).await
+            }
+            Command::Password { name, file } => {
+                let (password, idempotency_key) = (password(file)?, session.key());
+                let request = SetTrunkPasswordRequest { name, password, idempotency_key };
+                let reply = session
+                    .change(|channel| {
+                        let request = request.clone();
+                        async { TrunksClient::new(channel).set_password(request).await }
+                    })
+                    .await?;
+                output::print(form, &reply, |_| "done".to_owned())
+            }
+            Command::Remove { name } => {
+                let request = RemoveTrunkRequest { name, idempotency_key: session.key() };
+                let reply = session
+                    .change(|channel| {
+                        let request = request.clone();
+                        async { TrunksClient::new(channel).remove(request).await }
+                    })
+                    .await?;
+                output::print(form, &reply, done)
+            }
+        }
+    })
+}
+
+fn table(reply: &ListTrunksReply) -> String {
+    let rows = reply.trunks.iter().map(|row| {
+        let cell = |setting| settings::cell(Kind::Trunk, &row.settings, setting);
+        [
+            row.name.clone(),
+            or_dash(&cell(&trunk::HOSTS)),
+            Some(cell(&trunk::SITES)).filter(|sites| !sites.is_empty()).unwrap_or("all".to_owned()),
+            match cell(&trunk::OUTBOUND).as_str() {
+                "" => "no".to_owned(),
+                _ => format!("order {}, share {}", cell(&trunk::ORDER), cell(&trunk::SHARE)),
+            },
+            format!("{} of {}", row.calls, cell(&trunk::CALLS_MAX)),
+            health(row),
+            registration(row),
+        ]
+    });
+    output::table(["trunk", "hosts", "sites", "outbound", "calls", "health", "registration"], rows)
+}
+
+fn health(trunk: &Trunk) -> String {
+    match (&trunk.reached_by[..], &trunk.unreached_by[..]) {
+        ([], []) => "unchecked".to_owned(),
+        (_, []) => "reachable".to_owned(),
+        ([], _) => "unreachable".to_owned(),
+        (_, nodes) => format!("unreachable from {}", nodes.join(", ")),
+    }
+}
+
+/// `refused (403) at lon-1`.
+fn registration(row: &Trunk) -> String {
+    let mut text = or_dash(&row.registration);
+    if row.registration_status > 0 {
+        text = format!("{text} ({})", row.registration_status);
+    }
+    if !row.registrar.is_empty() {
+        text = format!("{text} at {}", row.registrar);
+    }
+    if row.settings.contains_key(trunk::USER.key) && !row.has_password {
+        text.push_str(", no password");
+    }
+    text
+}

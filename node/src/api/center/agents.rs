@@ -1,0 +1,283 @@
+//! `Agents`: who they are, and their states.
+
+use std::time::Duration;
+
+use tandem_cluster::{
+    command::Command,
+    limits::IDEMPOTENCY_KEY_LEN_MAX,
+    phone::{PhoneCommand, pin_context},
+};
+use tandem_proto::api::v1::{
+    self as api, AgentStateReply, ExtendWrapUpRequest, ListAgentsReply, ListAgentsRequest,
+    LogInRequest, LogOutRequest, PutAgentRequest, PutReply, ReleaseRequest, RemoveAgentRequest,
+    SetNotReadyRequest, SetPasswordReply, SetPasswordRequest, SetPinRequest, SetReadyRequest,
+};
+use tandem_routing::{
+    command::{Command as QueueCommand, Readiness, Rejection as QueueRejection, Reply},
+    entity::{Agent, Channel, NoChannel},
+    ids::{AgentId, TenantId},
+    name::Name,
+    settings::AgentEntry,
+    time::Millis,
+};
+use tonic::{Request, Response, Status};
+
+use crate::{
+    api::{
+        Api,
+        center::queues::put,
+        name,
+        paging::{Found, Gathering, Look, Page, Seen},
+        read::View,
+        settings::{self, wire::Wire},
+        telephony::secrets::{check_password, check_pin},
+        tenancy::{phone_user, refused},
+    },
+    rpc::agents_server::Agents,
+};
+
+/// Makes the key of the second of the two commands that setting an agent with a password takes.
+const PASSWORD_KEY: &str = "/password";
+
+#[tonic::async_trait]
+impl Agents for Api {
+    async fn list(
+        &self,
+        request: Request<ListAgentsRequest>,
+    ) -> Result<Response<ListAgentsReply>, Status> {
+        let asked = Self::admit(request)?;
+        let only = if asked.name.is_empty() { None } else { Some(name("name", &asked.name)?) };
+        let page =
+            Page::asked(asked.page_size, &asked.page_token, |id| id.parse().ok().map(AgentId))?;
+        let (as_of, found) =
+            self.survey(&asked.tenant, asked.consistency, agents(only, page)).await?;
+        Ok(Response::new(ListAgentsReply {
+            as_of: Some(as_of),
+            agents: found.rows,
+            next_page_token: found.next.map(|id| id.0.to_string()).unwrap_or_default(),
+        }))
+    }
+
+    async fn put(&self, request: Request<PutAgentRequest>) -> Result<Response<PutReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        if !asked.password.is_empty() {
+            check_password(&asked.password)?;
+        }
+        if asked.idempotency_key.len() + PASSWORD_KEY.len() > IDEMPOTENCY_KEY_LEN_MAX {
+            return Err(Status::invalid_argument(format!(
+                "idempotency_key is longer than {} bytes",
+                IDEMPOTENCY_KEY_LEN_MAX - PASSWORD_KEY.len()
+            )));
+        }
+        let who = name("name", &asked.name)?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let command = put_command(tenant, &asked)?;
+        let reply = self.change(command, asked.idempotency_key.clone(), within).await?;
+        if !asked.password.is_empty() {
+            let user =
+                self.core()?.store.read(|replica, _| phone_user(&replica.0, tenant, &who))?;
+            let key = match asked.idempotency_key.as_str() {
+                "" => String::new(),
+                key => format!("{key}{PASSWORD_KEY}"),
+            };
+            self.put_password(tenant, &user, &who, &asked.password, key, within).await?;
+        }
+        Ok(put(reply))
+    }
+
+    async fn remove(
+        &self,
+        request: Request<RemoveAgentRequest>,
+    ) -> Result<Response<PutReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let agent = name("name", &asked.name)?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let command = QueueCommand::RemoveAgent { tenant, agent };
+        self.change(command, asked.idempotency_key, within).await.map(put)
+    }
+
+    async fn set_password(
+        &self,
+        request: Request<SetPasswordRequest>,
+    ) -> Result<Response<SetPasswordReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let agent = name("name", &asked.name)?;
+        check_password(&asked.password)?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let user = self.core()?.store.read(|replica, _| phone_user(&replica.0, tenant, &agent))?;
+        let key = asked.idempotency_key;
+        self.put_password(tenant, &user, &agent, &asked.password, key, within).await?;
+        Ok(Response::new(SetPasswordReply {}))
+    }
+
+    async fn set_pin(
+        &self,
+        request: Request<SetPinRequest>,
+    ) -> Result<Response<SetPasswordReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let agent = name("name", &asked.name)?;
+        check_pin(&asked.pin)?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let sealed = self.seal(&pin_context(tenant, &agent), asked.pin.as_bytes())?;
+        let command = Command::Phone(PhoneCommand::PutPin { tenant, agent, sealed });
+        self.propose(command, asked.idempotency_key, within).await?;
+        Ok(Response::new(SetPasswordReply {}))
+    }
+
+    async fn log_in(
+        &self,
+        request: Request<LogInRequest>,
+    ) -> Result<Response<AgentStateReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let as_state = if asked.ready {
+            Readiness::Ready
+        } else {
+            Readiness::NotReady(reason(&asked.reason)?)
+        };
+        let agent = name("name", &asked.name)?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let command = QueueCommand::LogIn { tenant, agent, as_state };
+        self.change(command, asked.idempotency_key, within).await.map(state)
+    }
+
+    async fn log_out(
+        &self,
+        request: Request<LogOutRequest>,
+    ) -> Result<Response<AgentStateReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let agent = name("name", &asked.name)?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let command = QueueCommand::LogOut { tenant, agent };
+        self.change(command, asked.idempotency_key, within).await.map(state)
+    }
+
+    async fn set_ready(
+        &self,
+        request: Request<SetReadyRequest>,
+    ) -> Result<Response<AgentStateReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let to = Readiness::Ready;
+        self.set_readiness(tenant, &asked.name, to, asked.idempotency_key, within).await
+    }
+
+    async fn set_not_ready(
+        &self,
+        request: Request<SetNotReadyRequest>,
+    ) -> Result<Response<AgentStateReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let to = Readiness::NotReady(reason(&asked.reason)?);
+        let tenant = self.tenant(&asked.tenant).await?;
+        self.set_readiness(tenant, &asked.name, to, asked.idempotency_key, within).await
+    }
+
+    async fn extend_wrap_up(
+        &self,
+        request: Request<ExtendWrapUpRequest>,
+    ) -> Result<Response<AgentStateReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let agent = name("name", &asked.name)?;
+        let by = Millis(asked.by_ms);
+        let tenant = self.tenant(&asked.tenant).await?;
+        let command = QueueCommand::ExtendWrapUp { tenant, agent, by };
+        self.change(command, asked.idempotency_key, within).await.map(state)
+    }
+
+    async fn release(
+        &self,
+        request: Request<ReleaseRequest>,
+    ) -> Result<Response<AgentStateReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let agent = name("name", &asked.name)?;
+        let to = if asked.ready {
+            Readiness::Ready
+        } else {
+            Readiness::NotReady(reason(&asked.reason)?)
+        };
+        let tenant = self.tenant(&asked.tenant).await?;
+        let command = QueueCommand::Release { tenant, agent, to };
+        self.change(command, asked.idempotency_key, within).await.map(state)
+    }
+}
+
+/// What sets an agent.
+pub(crate) fn put_command(
+    tenant: TenantId,
+    asked: &PutAgentRequest,
+) -> Result<QueueCommand, Status> {
+    let mut asked = asked.clone();
+    asked.beside.append(&mut asked.interruptible_by);
+    let plain = |AgentEntry { spec, rules, .. }| QueueCommand::ConfigureAgent {
+        tenant,
+        agent: spec,
+        rules,
+    };
+    settings::put_command(tenant, &asked.values(), &asked.settings, plain)
+}
+
+impl Api {
+    async fn set_readiness(
+        &self,
+        tenant: TenantId,
+        agent: &str,
+        to: Readiness,
+        idempotency_key: String,
+        within: Duration,
+    ) -> Result<Response<AgentStateReply>, Status> {
+        let agent = name("name", agent)?;
+        let command = QueueCommand::SetReadiness { tenant, agent, to };
+        self.change(command, idempotency_key, within).await.map(state)
+    }
+
+    /// Only digests of the password leave this function, sealed.
+    async fn put_password(
+        &self,
+        tenant: TenantId,
+        user: &Name,
+        agent: &Name,
+        password: &str,
+        idempotency_key: String,
+        within: Duration,
+    ) -> Result<(), Status> {
+        let sealed = self.seal_credential(user, password)?;
+        let command = Command::PutCredential {
+            tenant,
+            agent: agent.clone(),
+            realm: self.realm.clone(),
+            sealed,
+        };
+        self.propose(command, idempotency_key, within).await.map(|_| ())
+    }
+}
+
+/// A page of a tenant's agents, or one of them.
+pub(crate) fn agents(
+    only: Option<Name>,
+    page: Page<AgentId>,
+) -> impl FnMut(View<'_>, &Look) -> Seen<api::Agent, AgentId> {
+    let mut found = Gathering::new(page);
+    move |view, look| {
+        let state = view.machine.queue();
+        if let Some(name) = &only {
+            let agent = state.agent_named(view.tenant, name);
+            let agent =
+                agent.ok_or_else(|| refused(QueueRejection::AgentMustExist(name.clone())))?;
+            return Ok(Some(Found { rows: vec![view.agent(agent)], next: None }));
+        }
+        let show = |row: &Agent| (row.tenant == view.tenant).then(|| view.agent(row));
+        Ok(found.go_on(look, state.agents(), show))
+    }
+}
+
+/// A channel in a request.
+pub(crate) fn channel(text: &str) -> Result<Channel, Status> {
+    text.parse().map_err(|error: NoChannel| Status::invalid_argument(error.to_string()))
+}
+
+fn reason(text: &str) -> Result<Option<Name>, Status> {
+    if text.is_empty() { Ok(None) } else { name("reason", text).map(Some) }
+}
+
+fn state(reply: Reply) -> Response<AgentStateReply> {
+    Response::new(AgentStateReply { after_contact: reply == Reply::AfterContact })
+}

@@ -1,0 +1,295 @@
+//! `Callers`: lists of callers. Their numbers are personal data: shown in clear only to who asks for one list,
+//! and named in no error.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::ControlFlow,
+};
+
+use tandem_proto::api::v1 as api;
+use tandem_routing::{
+    command::{Command, ListSpec, Rejection},
+    entity::{ListedCaller, Matches},
+    limits::{LIST_CHANGES_MAX, LISTED_CALLERS_MAX, NUMBER_LEN_MAX},
+    name::{CallerNumber, Name},
+};
+use tandem_sip::numbering::{NumberError, NumberPlan, Scope};
+use tonic::{Request, Response, Status};
+
+use crate::{
+    api::{
+        Api, name,
+        paging::{Cursor, Look},
+        read::View,
+        tenancy::refused,
+    },
+    rpc::callers_server::Callers,
+};
+
+/// Callers in one answer, when nothing else is asked for.
+const LIMIT: usize = 1_000;
+/// Callers in one answer at most.
+const LIMIT_MAX: usize = 10_000;
+
+#[tonic::async_trait]
+impl Callers for Api {
+    async fn list(
+        &self,
+        request: Request<api::ListCallerListsRequest>,
+    ) -> Result<Response<api::ListCallerListsReply>, Status> {
+        let asked = Self::admit(request)?;
+        let (as_of, lists) =
+            self.survey(&asked.tenant, asked.consistency, lists(&self.numbers)).await?;
+        Ok(Response::new(api::ListCallerListsReply { as_of: Some(as_of), lists }))
+    }
+
+    async fn show(
+        &self,
+        request: Request<api::ShowCallersRequest>,
+    ) -> Result<Response<api::ShowCallersReply>, Status> {
+        let asked = Self::admit(request)?;
+        let list = name("list", &asked.list)?;
+        let after = match asked.after.as_str() {
+            "" => None,
+            after => Some(
+                as_stored(after)
+                    .map_or_else(|| entry(&self.numbers, after).map(|(caller, ..)| caller), Ok),
+            ),
+        };
+        let after = after.transpose();
+        let after = after.map_err(|error| Status::invalid_argument(format!("after {error}")))?;
+        let limit = match asked.limit as usize {
+            0 => LIMIT,
+            limit => limit.min(LIMIT_MAX),
+        };
+        let (as_of, shown) =
+            self.survey(&asked.tenant, asked.consistency, show(list, after, limit)).await?;
+        Ok(Response::new(api::ShowCallersReply { as_of: Some(as_of), ..shown }))
+    }
+
+    async fn change(
+        &self,
+        request: Request<api::ChangeCallersRequest>,
+    ) -> Result<Response<api::ChangeCallersReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let read = match self.read_change(&asked).await? {
+            Ok(read) => read,
+            Err((at, error)) => {
+                let (field, at) = match at.checked_sub(asked.add.len()) {
+                    None => ("add", at),
+                    Some(at) => ("remove", at),
+                };
+                return Err(Status::invalid_argument(format!("{field}: entry {} {error}", at + 1)));
+            }
+        };
+        let tenant = self.tenant(&asked.tenant).await?;
+        let command = Command::ChangeList { tenant, change: read.change };
+        Api::change(self, command, asked.idempotency_key, within).await?;
+        Ok(Response::new(api::ChangeCallersReply { as_shown: read.as_shown }))
+    }
+
+    async fn check(
+        &self,
+        request: Request<api::ChangeCallersRequest>,
+    ) -> Result<Response<api::CheckCallersReply>, Status> {
+        Ok(Response::new(match self.read_change(&Self::admit(request)?).await? {
+            Ok(Change { new, room, .. }) => api::CheckCallersReply { new, room, ..<_>::default() },
+            Err((at, error)) => api::CheckCallersReply {
+                problem: error.to_string(),
+                problem_at: u32::try_from(at).unwrap_or(u32::MAX),
+                ..<_>::default()
+            },
+        }))
+    }
+}
+
+/// A change of a list, as it was understood.
+struct Change {
+    change: ListSpec,
+    /// Places of added numbers that mean only callers who are shown so.
+    as_shown: Vec<u32>,
+    /// By how many callers the list grows.
+    new: u64,
+    /// How many more all lists take.
+    room: u64,
+}
+
+impl Api {
+    /// Reads the numbers of a request; or says which is none, counting those to add first.
+    async fn read_change(
+        &self,
+        asked: &api::ChangeCallersRequest,
+    ) -> Result<Result<Change, (usize, NumberError)>, Status> {
+        let list = name("list", &asked.list)?;
+        let texts = || asked.add.iter().chain(&asked.remove);
+        if texts().count() > LIST_CHANGES_MAX {
+            return Err(Status::invalid_argument(format!(
+                "a change has at most {LIST_CHANGES_MAX} callers: send a longer list in parts"
+            )));
+        }
+        let read: Vec<_> = texts().map(|text| entry(&self.numbers, text)).collect();
+        // Before the country was set, or by an earlier release, they were stored in other forms.
+        let earlier = |text: &String| {
+            let without_country = entry(&NumberPlan::default(), text).ok();
+            [without_country.map(|(caller, ..)| caller), as_stored(text)].into_iter().flatten()
+        };
+        let forms = read.iter().flatten().map(|(caller, ..)| caller.clone());
+        let forms: BTreeSet<CallerNumber> = forms.chain(texts().flat_map(earlier)).collect();
+        let (mut unseen, mut listed) = (forms.into_iter(), BTreeSet::new());
+        let find = |view: View<'_>, look: &Look| {
+            let all = view.machine.queue().listed();
+            for caller in unseen.by_ref() {
+                if all.contains(&(view.tenant, list.clone(), caller.clone())) {
+                    listed.insert(caller);
+                }
+                if look.is_over() {
+                    return Ok(None);
+                }
+            }
+            Ok(Some(LISTED_CALLERS_MAX.saturating_sub(all.len()) as u64))
+        };
+        let (_, room) = self.survey(&asked.tenant, 0, find).await?;
+        let (mut add, mut remove, mut as_shown) = (BTreeMap::new(), BTreeSet::new(), Vec::new());
+        for (at, (text, read)) in texts().zip(read).enumerate() {
+            let stored: Vec<_> = earlier(text).filter(|caller| listed.contains(caller)).collect();
+            match (read, at < asked.add.len()) {
+                (Ok((caller, matches, scope)), true) => {
+                    as_shown.extend(u32::try_from(at).ok().filter(|_| scope == Scope::AsShown));
+                    add.insert(caller, matches);
+                }
+                (Ok((caller, ..)), false) => remove.extend([caller]),
+                (Err(_), false) if !stored.is_empty() => {}
+                // It stays as it is, so that an export can be imported.
+                (Err(_), true) if !stored.is_empty() => continue,
+                (Err(error), _) => return Ok(Err((at, error))),
+            }
+            remove.extend(stored.into_iter().filter(|caller| !add.contains_key(caller)));
+        }
+        let new = add.keys().filter(|caller| !listed.contains(*caller)).count() as u64;
+        Ok(Ok(Change { change: ListSpec { list, add, remove }, as_shown, new, room }))
+    }
+}
+
+/// A caller as `show` tells them, who is not read anew: the settings may have changed since they were stored.
+fn as_stored(text: &str) -> Option<CallerNumber> {
+    let number = text.strip_suffix('*').unwrap_or(text);
+    let digits = number.strip_prefix('+').unwrap_or(number);
+    let is_plain = digits.bytes().all(|byte| byte.is_ascii_digit() || b"*#".contains(&byte));
+    (is_plain && !digits.is_empty()).then(|| CallerNumber::new(number))
+}
+
+/// A caller as people write them: `+442079460089`, or `+4420*` for all whose numbers begin so.
+pub(crate) fn entry(
+    plan: &NumberPlan,
+    text: &str,
+) -> Result<(CallerNumber, Matches, Scope), NumberError> {
+    let text = text.trim();
+    let (number, matches) = match text.strip_suffix('*') {
+        Some(start) => (start, Matches::Prefix),
+        None => (text, Matches::Exactly),
+    };
+    // As callers' numbers are read when they call.
+    let read = match matches {
+        Matches::Exactly => plan.read(number),
+        Matches::Prefix => plan.read_beginning(number),
+    };
+    let read = read?;
+    if read.number.expose().len() > NUMBER_LEN_MAX {
+        return Err(NumberError::NoNumber);
+    }
+    Ok((CallerNumber::new(read.number.expose()), matches, read.scope))
+}
+
+/// A page of a list's callers.
+pub(crate) fn show(
+    list: Name,
+    after: Option<CallerNumber>,
+    limit: usize,
+) -> impl FnMut(View<'_>, &Look) -> Result<Option<api::ShowCallersReply>, Status> {
+    let (mut cursor, mut page) = (None, api::ShowCallersReply::default());
+    move |view, look| {
+        let listed = view.machine.queue().listed();
+        let key = |caller| (view.tenant, list.clone(), caller);
+        let of_list = |row: &ListedCaller| row.tenant == view.tenant && row.list == list;
+        if !listed.iter_from(&key(CallerNumber::default())).next().is_some_and(of_list) {
+            return Err(refused(Rejection::ListMustExist(list.clone())));
+        }
+        let cursor =
+            cursor.get_or_insert_with(|| Cursor::At(key(after.clone().unwrap_or_default())));
+        let ended = cursor.go_on(look, listed, |row| {
+            if !of_list(row) || page.callers.len() == limit {
+                page.more = of_list(row);
+                return ControlFlow::Break(());
+            }
+            if after.as_ref() != Some(&row.caller) {
+                page.callers.push(written(row));
+            }
+            ControlFlow::Continue(())
+        });
+        Ok(ended.then(|| std::mem::take(&mut page)))
+    }
+}
+
+fn written(row: &ListedCaller) -> String {
+    let star = match row.matches {
+        Matches::Exactly => "",
+        Matches::Prefix => "*",
+    };
+    format!("{}{star}", row.caller.expose())
+}
+
+/// A tenant's lists, with the numbers that go by them.
+pub(crate) fn lists(
+    plan: &NumberPlan,
+) -> impl FnMut(View<'_>, &Look) -> Result<Option<Vec<api::CallerList>>, Status> {
+    let mut lists: BTreeMap<Name, api::CallerList> = BTreeMap::new();
+    let (mut callers, mut numbers) = (Cursor::Begin, Cursor::Begin);
+    move |view, look| {
+        let state = view.machine.queue();
+        let seen = callers.each(look, state.listed(), |row| {
+            if row.tenant == view.tenant {
+                let list = lists.entry(row.list.clone()).or_default();
+                list.callers += 1;
+                list.prefixes += u64::from(row.matches == Matches::Prefix);
+                let today = entry(plan, &written(row));
+                list.outdated += u64::from(today.is_ok_and(|(caller, ..)| caller != row.caller));
+            }
+        }) && numbers.each(look, state.numbers(), |number| {
+            // Also those that a number goes by, and that are empty now.
+            for (list, _) in number.lists.iter().filter(|_| number.tenant == view.tenant) {
+                let list = lists.entry(list.clone()).or_default();
+                let number = number.number.to_string();
+                if list.numbers.last() != Some(&number) {
+                    list.numbers.push(number);
+                }
+            }
+        });
+        let named = |(name, list): (Name, _)| api::CallerList { name: name.to_string(), ..list };
+        Ok(seen.then(|| std::mem::take(&mut lists).into_iter().map(named).collect()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: numbers are read as callers' numbers are; what is none is refused, and the refusal does not tell it.
+    #[test]
+    fn entries() {
+        let plan = NumberPlan::default();
+        for (text, number, matches) in [
+            ("+442079460089", "+442079460089", Matches::Exactly),
+            ("+44 (0)20 7946-0089", "+442079460089", Matches::Exactly),
+            ("+4499*", "+4499", Matches::Prefix),
+            ("0049 30 *", "004930", Matches::Prefix),
+        ] {
+            let (caller, how, _) = entry(&plan, text).expect(text);
+            assert_eq!((caller.expose(), how), (number, matches), "{text}");
+        }
+        let long = "9".repeat(NUMBER_LEN_MAX + 1);
+        for text in ["", "*", "+*", "alice", "+44 no number 12345678", "442079460089.0", &long] {
+            let refused = entry(&plan, text).expect_err(text).to_string();
+            assert!(text.len() < 3 || !refused.contains(text), "{refused}");
+        }
+    }
+}

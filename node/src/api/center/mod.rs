@@ -1,0 +1,12 @@
+//! What a center is made of: queues, agents, skills, sites, tenants, calendars and lists of callers.
+
+pub(crate) mod agents;
+pub(crate) mod calendars;
+pub(crate) mod callers;
+pub(crate) mod queues;
+pub(crate) mod rebalance;
+pub(crate) mod retire;
+pub(crate) mod sites;
+pub(crate) mod skills;
+pub(crate) mod tenants;
+pub(crate) mod warnings;

@@ -1,0 +1,305 @@
+//! `Queues`: queues, and the numbers that lead to them.
+
+use std::collections::BTreeMap;
+
+use tandem_proto::api::v1::{
+    self as api, Consistency, ListNumbersReply, ListNumbersRequest, ListQueuesReply,
+    ListQueuesRequest, Number, PutNumberRequest, PutQueueRequest, PutReply, QueueStatus,
+    RemoveNumberRequest, RemoveQueueRequest, RetirePreview, RetireQueueReply, RetireQueueRequest,
+};
+use tandem_routing::{
+    command::{Command, NumberRules, Rejection, Reply},
+    entity::{LoginState, Queue, Site},
+    ids::{QueueId, TenantId},
+    name::Name,
+    reach::Newcomers,
+    settings::{Entry, Kind, NumberEntry, QueueEntry},
+};
+use tandem_sip::numbering::NumberPlan;
+use tonic::{Request, Response, Status};
+
+use crate::{
+    api::{
+        Api,
+        center::retire,
+        name,
+        paging::{Cursor, Gathering, Look, Page, Seen},
+        read::{Counts, View},
+        settings::{
+            self,
+            wire::{self, Wire},
+        },
+        tenancy::refused,
+    },
+    rpc::queues_server::Queues,
+};
+
+#[tonic::async_trait]
+impl Queues for Api {
+    async fn list(
+        &self,
+        request: Request<ListQueuesRequest>,
+    ) -> Result<Response<ListQueuesReply>, Status> {
+        let asked = Self::admit(request)?;
+        let page =
+            Page::asked(asked.page_size, &asked.page_token, |id| id.parse().ok().map(QueueId))?;
+        let (as_of, found) = self.survey(&asked.tenant, asked.consistency, statuses(page)).await?;
+        Ok(Response::new(ListQueuesReply {
+            as_of: Some(as_of),
+            queues: found.rows,
+            next_page_token: found.next.map(|id| id.0.to_string()).unwrap_or_default(),
+        }))
+    }
+
+    async fn put(&self, request: Request<PutQueueRequest>) -> Result<Response<PutReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let command = put_command(tenant, asked.queue)?;
+        self.change(command, asked.idempotency_key, within).await.map(put)
+    }
+
+    async fn preview_change(
+        &self,
+        request: Request<api::PreviewChangeRequest>,
+    ) -> Result<Response<api::ChangePreview>, Status> {
+        self.foresee(Self::admit(request)?).await.map(Response::new)
+    }
+
+    async fn remove(
+        &self,
+        request: Request<RemoveQueueRequest>,
+    ) -> Result<Response<PutReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let queue = name("name", &asked.name)?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let command = Command::RemoveQueue { tenant, queue };
+        self.change(command, asked.idempotency_key, within).await.map(put)
+    }
+
+    async fn preview_retire(
+        &self,
+        request: Request<RetireQueueRequest>,
+    ) -> Result<Response<RetirePreview>, Status> {
+        let asked = Self::admit(request)?;
+        // What would be done now, as well as this node knows it.
+        let consistency = Consistency::Linearizable.into();
+        let preview = retire::preview(&asked);
+        let (as_of, preview) = self.survey(&asked.tenant, consistency, preview).await?;
+        Ok(Response::new(RetirePreview { as_of: Some(as_of), ..preview }))
+    }
+
+    async fn retire(
+        &self,
+        request: Request<RetireQueueRequest>,
+    ) -> Result<Response<RetireQueueReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let (queue, to) = retire::names(&asked)?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let command = Command::RetireQueue { tenant, queue, to };
+        self.change(command, asked.idempotency_key, within).await?;
+        Ok(Response::new(RetireQueueReply {}))
+    }
+
+    async fn list_numbers(
+        &self,
+        request: Request<ListNumbersRequest>,
+    ) -> Result<Response<ListNumbersReply>, Status> {
+        let asked = Self::admit(request)?;
+        let page = Page::asked(asked.page_size, &asked.page_token, |number| number.parse().ok())?;
+        let (as_of, found) = self.survey(&asked.tenant, asked.consistency, numbers(page)).await?;
+        Ok(Response::new(ListNumbersReply {
+            as_of: Some(as_of),
+            numbers: found.rows,
+            next_page_token: found.next.map(|number| number.to_string()).unwrap_or_default(),
+        }))
+    }
+
+    async fn put_number(
+        &self,
+        request: Request<PutNumberRequest>,
+    ) -> Result<Response<PutReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let command = number_command(self.tenant(&asked.tenant).await?, asked.number)?;
+        self.check_lists(&asked.tenant, &command).await?;
+        self.change(command, asked.idempotency_key, within).await.map(put)
+    }
+
+    async fn remove_number(
+        &self,
+        request: Request<RemoveNumberRequest>,
+    ) -> Result<Response<PutReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let number = called(&asked.number)?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let command = Command::RemoveNumber { tenant, number };
+        self.change(command, asked.idempotency_key, within).await.map(put)
+    }
+}
+
+/// What sets a queue.
+pub(crate) fn put_command(tenant: TenantId, queue: Option<api::Queue>) -> Result<Command, Status> {
+    let queue = queue.ok_or_else(|| Status::invalid_argument("queue is missing"))?;
+    let plain = |QueueEntry { spec, rules, .. }| Command::ConfigureQueue {
+        tenant,
+        queue: spec,
+        rules: Box::new(rules),
+    };
+    settings::put_command(tenant, &queue.values(), &queue.settings, plain)
+}
+
+impl Api {
+    /// A list that a number names for the first time is mostly a spelling mistake.
+    pub(crate) async fn check_lists(&self, tenant: &str, command: &Command) -> Result<(), Status> {
+        let consistency = Consistency::Linearizable.into();
+        match command {
+            Command::ConfigureNumber { rules, .. } if !rules.lists.is_empty() => {
+                self.look(tenant, consistency, |view| known_lists(view, rules)).await?;
+            }
+            Command::ChangeSettings { spec, .. } if spec.kind == Kind::Number => {
+                let check = |view: View<'_>| {
+                    // The log tells what else is wrong.
+                    let outcome = view.machine.queue().settings_outcome(view.tenant, spec).ok();
+                    match outcome.as_ref().and_then(|outcome| outcome.commands.first()) {
+                        Some(Command::ConfigureNumber { rules, .. }) => known_lists(view, rules),
+                        _ => Ok(()),
+                    }
+                };
+                self.look(tenant, consistency, check).await?;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+/// Refuses a list that nobody is in and no number goes by yet.
+fn known_lists(view: View<'_>, rules: &NumberRules) -> Result<(), Status> {
+    let state = view.machine.queue();
+    let used = |list: &Name| {
+        let mut own = state.numbers().iter().filter(|row| row.tenant == view.tenant);
+        own.any(|row| row.lists.iter().any(|(known, _)| known == list))
+    };
+    let known = |list: &Name| state.has_list(view.tenant, list) || used(list);
+    match rules.lists.iter().find(|(list, _)| !known(list)) {
+        Some((list, _)) => Err(refused(Rejection::ListMustExist(list.clone()))),
+        None => Ok(()),
+    }
+}
+
+/// What is called: a name, or a telephone number with its blanks and brackets.
+pub(crate) fn called(text: &str) -> Result<Name, Status> {
+    name("number", text).or_else(|refusal| match NumberPlan::default().read(text) {
+        Ok(read) => name("number", read.number.expose()),
+        Err(_) => Err(refusal),
+    })
+}
+
+/// What sets a called number.
+pub(crate) fn number_command(tenant: TenantId, number: Option<Number>) -> Result<Command, Status> {
+    let mut number = number.ok_or_else(|| Status::invalid_argument("number is missing"))?;
+    number.number = called(&number.number)?.to_string();
+    let plain =
+        |NumberEntry { spec, rules, .. }| Command::ConfigureNumber { tenant, number: spec, rules };
+    settings::put_command(tenant, &number.values(), &number.settings, plain)
+}
+
+/// A page of a tenant's numbers.
+pub(crate) fn numbers(page: Page<Name>) -> impl FnMut(View<'_>, &Look) -> Seen<Number, Name> {
+    let mut found = Gathering::new(page);
+    move |view, look| {
+        let show = |row: &tandem_routing::entity::Number| {
+            (row.tenant == view.tenant).then(|| {
+                let entry = NumberEntry::of(view.machine.queue(), row);
+                Number { settings: wire::texts(&entry.extras), ..Number::of_values(entry.values()) }
+            })
+        };
+        Ok(found.go_on(look, view.machine.queue().numbers(), show))
+    }
+}
+
+/// A page of a tenant's queues, with who waits and who works in them.
+pub(crate) fn statuses(
+    page: Page<QueueId>,
+) -> impl FnMut(View<'_>, &Look) -> Seen<QueueStatus, QueueId> {
+    let (mut gathering, mut queues) = (Gathering::new(page), None);
+    let (mut numbers, mut contacts, mut agents) = (Cursor::Begin, Cursor::Begin, Cursor::Begin);
+    let mut newcomers = Newcomers::default();
+    let mut counts: BTreeMap<QueueId, Counts> = BTreeMap::new();
+    let mut staff: BTreeMap<QueueId, Staff> = BTreeMap::new();
+    move |view, look| {
+        let state = view.machine.queue();
+        if queues.is_none() {
+            let show = |row: &Queue| (row.tenant == view.tenant).then(|| status(view, row));
+            queues = gathering.go_on(look, state.queues(), show);
+        }
+        let seen = queues.is_some()
+            && numbers.each(look, state.numbers(), |row| newcomers.come_by(state, row))
+            && contacts.each(look, state.contacts(), |row| {
+                counts.entry(row.queue).or_default().add(row, view.now);
+            })
+            && agents.each(look, state.agents(), |agent| {
+                let logged_in = agent.login != LoginState::LoggedOut;
+                let is_ready = state.is_available(agent);
+                let is_asked = state.sites().get(&agent.site).is_some_and(Site::may_get_contacts);
+                for queue in agent.queues.iter().filter(|_| logged_in) {
+                    let of_queue = staff.entry(*queue).or_default();
+                    let helps = newcomers.may_come_to(state, agent, *queue);
+                    of_queue.logged_in += 1;
+                    of_queue.able += u64::from(helps && is_asked);
+                    of_queue.ready += u64::from(is_ready && helps);
+                }
+            });
+        let Some(mut found) = queues.take_if(|_| seen) else { return Ok(None) };
+        for status in &mut found.rows {
+            let name = status.queue.as_ref().and_then(|queue| queue.name.parse::<Name>().ok());
+            let Some(row) = name.and_then(|name| state.queue_named(view.tenant, &name)) else {
+                continue;
+            };
+            let counts = counts.get(&row.id).copied().unwrap_or_default();
+            status.waiting = counts.waiting();
+            status.offered = counts.offered;
+            status.connected = counts.connected;
+            status.longest_wait_ms = counts.longest_wait_ms;
+            status.callbacks = counts.callbacks;
+            let staff = staff.get(&row.id).copied().unwrap_or_default();
+            (status.agents_logged_in, status.agents_ready) = (staff.logged_in, staff.ready);
+            if staff.able == 0 {
+                status.expected_wait_ms = None;
+            }
+        }
+        Ok(Some(found))
+    }
+}
+
+/// Who works for a queue.
+#[derive(Debug, Clone, Copy, Default)]
+struct Staff {
+    logged_in: u64,
+    /// Of them, who may take some of those who come.
+    able: u64,
+    /// Of them, who may take one now.
+    ready: u64,
+}
+
+/// What a queue's own row says of it.
+fn status(view: View<'_>, row: &Queue) -> QueueStatus {
+    let (state, retires_to) = retire::state(view, row);
+    let entry = QueueEntry::of(view.machine.queue(), row);
+    let settings = wire::texts(&entry.extras);
+    QueueStatus {
+        queue: Some(api::Queue { settings, ..Wire::of_values(entry.values()) }),
+        expected_wait_ms: view.machine.queue().expected_wait(row).map(|wait| wait.0),
+        state: state.to_owned(),
+        retires_to,
+        ..QueueStatus::default()
+    }
+}
+
+/// The reply to changed configuration.
+pub(crate) fn put(reply: Reply) -> Response<PutReply> {
+    let new_skills = match reply {
+        Reply::Put { new_skills } => new_skills.iter().map(ToString::to_string).collect(),
+        _ => Vec::new(),
+    };
+    Response::new(PutReply { new_skills })
+}

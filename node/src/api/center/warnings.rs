@@ -1,0 +1,122 @@
+//! What a person should know before a change: whom it leaves with nobody.
+
+use tandem_proto::api::v1::{self as api, preview_change_request::Change};
+use tandem_routing::{
+    command::Command,
+    ids::{GroupId, TenantId},
+    state::State,
+};
+use tonic::Status;
+
+use crate::{
+    api::{
+        Api,
+        center::{agents, calendars, queues, rebalance::stranded_queues, sites},
+        name,
+        read::View,
+        settings::{self, documents::aside},
+    },
+    center_config::warnings,
+};
+
+impl Api {
+    /// Tries a change on a copy of the state's rows.
+    pub(crate) async fn foresee(
+        &self,
+        asked: api::PreviewChangeRequest,
+    ) -> Result<api::ChangePreview, Status> {
+        let change = asked.change.ok_or_else(|| Status::invalid_argument("change is missing"))?;
+        let command = self.command_of(self.tenant(&asked.tenant).await?, change)?;
+        let consistency = api::Consistency::Linearizable.into();
+        let spec = settings::spec_of(&command);
+        let copy = |view: View<'_>| {
+            let state = view.machine.queue();
+            let outcome =
+                spec.as_ref().and_then(|spec| state.settings_outcome(view.tenant, spec).ok());
+            let changes = spec.as_ref().zip(outcome.as_ref()).and_then(|(spec, outcome)| {
+                Some(settings::differences(spec.kind, outcome.before.as_ref()?, &outcome.after))
+            });
+            let plain = match &command {
+                Command::ChangeSettings { .. } => outcome.map(|it| it.commands).unwrap_or_default(),
+                other => vec![other.clone()],
+            };
+            let can_call_out = view.machine.can_call_out();
+            let twins = plain.iter().flat_map(|command| self.other_spellings(view, command));
+            let vain =
+                plain.iter().filter_map(|command| warnings::vain_callbacks(command, can_call_out));
+            let (warnings, changes) = (twins.chain(vain).collect(), changes.unwrap_or_default());
+            let may_strand = !plain.iter().all(|command| strands_nobody(state, command));
+            let preview = api::ChangePreview { warnings, changes, ..<_>::default() };
+            Ok((view.tenant, may_strand.then(|| state.rows()), preview))
+        };
+        let (as_of, (tenant, rows, mut preview)) =
+            self.look(&asked.tenant, consistency, copy).await?;
+        preview.as_of = Some(as_of);
+        let Some(rows) = rows else { return Ok(preview) };
+        // It is tried where nobody waits for it.
+        let trial = move || {
+            let state = rows.into_state();
+            // What the log refuses it tells itself.
+            let found = state.foresee(GroupId(0), &command).unwrap_or_default();
+            let warnings = warnings::stranding(&state, tenant, &found);
+            (found.stranded, warnings)
+        };
+        let (stranded, warnings) = aside(trial).await?;
+        preview.warnings.splice(0..0, warnings);
+        let show = |view: View<'_>| Ok(stranded_queues(view, &stranded));
+        (_, preview.stranded_queues) = self.look(&asked.tenant, 0, show).await?;
+        Ok(preview)
+    }
+
+    /// The same called number may be there in another spelling, and lead elsewhere.
+    fn other_spellings(&self, view: View<'_>, command: &Command) -> Vec<String> {
+        let Command::ConfigureNumber { number, .. } = command else { return Vec::new() };
+        let Ok(read) = self.numbers.read(number.number.as_str()) else { return Vec::new() };
+        let spellings = self.numbers.spellings(&read.number).into_iter();
+        let names = spellings.chain([read.number.expose().to_owned()]);
+        let names = names.filter_map(|text| text.parse().ok()).filter(|it| *it != number.number);
+        let rows = names.filter_map(|name| view.machine.queue().numbers().get(&name));
+        let own = rows.filter(|row| row.tenant == view.tenant);
+        own.map(|row| (row, view.queue_name(row.queue)))
+            .filter(|(_, queue)| queue != number.queue.as_str())
+            .map(|(row, queue)| {
+                format!(
+                    "{} is there as {} too, which leads to {queue}: callers go by the spelling that their carrier \
+                     sends. Remove one of them (tandem queue remove-number)",
+                    number.number, row.number
+                )
+            })
+            .collect()
+    }
+
+    fn command_of(&self, tenant: TenantId, change: Change) -> Result<Command, Status> {
+        Ok(match change {
+            Change::SetSiteState(asked) => sites::state_command(&asked)?,
+            Change::SetSiteWeight(asked) => sites::weight_command(&asked)?,
+            Change::SetSiteCap(asked) => sites::cap_command(&asked)?,
+            Change::LogOut(asked) => Command::LogOut { tenant, agent: name("name", &asked.name)? },
+            Change::RemoveAgent(asked) => {
+                Command::RemoveAgent { tenant, agent: name("name", &asked.name)? }
+            }
+            Change::PutQueue(asked) => queues::put_command(tenant, asked.queue)?,
+            Change::PutAgent(asked) => agents::put_command(tenant, &asked)?,
+            Change::PutNumber(asked) => queues::number_command(tenant, asked.number)?,
+            Change::ChangeSettings(asked) => self.change_command(tenant, &asked)?,
+            Change::PutCalendar(asked) => {
+                calendars::put_command(tenant, &asked, &calendars::source(&asked)?, self.utc()?)?
+            }
+        })
+    }
+}
+
+/// A new agent or number strands nobody. Scripts put thousands, and a trial for each would grow with those before it.
+fn strands_nobody(state: &State, command: &Command) -> bool {
+    match command {
+        Command::ConfigureAgent { tenant, agent, .. } => {
+            state.agent_named(*tenant, &agent.name).is_none()
+        }
+        Command::ConfigureNumber { number, .. } => !state.numbers().contains(&number.number),
+        Command::PutTenant { .. } => true,
+        _ => false,
+    }
+}

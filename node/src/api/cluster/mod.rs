@@ -1,0 +1,381 @@
+//! `Cluster`: founding, joining, who is there, who leads.
+
+pub mod quorum;
+
+use std::{
+    collections::BTreeMap,
+    time::{Duration, Instant},
+};
+
+use openraft::type_config::async_runtime::watch::WatchReceiver;
+use tandem_callcontrol::limits::LEGS_MAX;
+use tandem_cluster::{
+    ids::NodeId,
+    leg::Transport,
+    machine::Machine,
+    node::{NodeState, Verdict},
+};
+use tandem_proto::{
+    api::v1::{
+        self as api, BackupReply, BackupRequest, InitReply, InitRequest, JoinReply, JoinRequest,
+        Node, QueueTotals, Quorum, RemoveNodeReply, RemoveNodeRequest, SetRoleReply,
+        SetRoleRequest, StatusReply, StatusRequest, TransferLeaderReply, TransferLeaderRequest,
+    },
+    cluster::v1::{self as wire, HandOverRequest},
+};
+use tandem_raft_store::OpenError;
+use tandem_routing::{entity::LoginState, name::Name};
+use tonic::{Request, Response, Status};
+
+use crate::{
+    api::{
+        Api,
+        cluster::quorum,
+        paging::{Cursor, Look},
+        read::{Counts, View},
+    },
+    cluster::{
+        consensus::Core,
+        members::{
+            draining, leadership, removal,
+            roles::{self, Role},
+        },
+        status::{
+            followers,
+            takes_calls::{self, Answer, Takes},
+        },
+        transport::{from_leader, micros},
+    },
+    rpc::cluster_server::Cluster,
+};
+
+/// How long a backup waits for what was decided before it.
+const CATCH_UP_MAX: Duration = Duration::from_secs(3);
+const CATCH_UP_PAUSE: Duration = Duration::from_millis(100);
+
+#[tonic::async_trait]
+impl Cluster for Api {
+    async fn init(&self, request: Request<InitRequest>) -> Result<Response<InitReply>, Status> {
+        Self::admit(request)?;
+        let cluster = self.membership.found().await?;
+        let node = self.membership.config().node.id;
+        Ok(Response::new(InitReply { cluster: cluster.to_string(), node }))
+    }
+
+    async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinReply>, Status> {
+        let asked = Self::admit(request)?;
+        let role = Role::from_api(asked.role)?;
+        let leaves = (asked.replaces > 0).then_some(NodeId(asked.replaces));
+        let (who, voters) = match asked.dry_run {
+            true => self.membership.preview_join(&asked.address, leaves).await?,
+            false => self.membership.admit(&asked.address, role, leaves).await?,
+        };
+        Ok(Response::new(JoinReply {
+            node: who.node.0,
+            name: who.name.to_string(),
+            voters,
+            site: who.site.to_string(),
+            region: who.region.to_string(),
+        }))
+    }
+
+    async fn set_role(
+        &self,
+        request: Request<SetRoleRequest>,
+    ) -> Result<Response<SetRoleReply>, Status> {
+        let asked = Self::admit(request)?;
+        let role = Role::from_api(asked.role)?;
+        let voters = roles::ask(&self.core()?, NodeId(asked.node), None, role).await?;
+        Ok(Response::new(SetRoleReply { node: asked.node, voters }))
+    }
+
+    async fn remove(
+        &self,
+        request: Request<RemoveNodeRequest>,
+    ) -> Result<Response<RemoveNodeReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let voters = removal::remove(&self.core()?, NodeId(asked.node), within).await?;
+        Ok(Response::new(RemoveNodeReply { node: asked.node, voters }))
+    }
+
+    async fn status(
+        &self,
+        request: Request<StatusRequest>,
+    ) -> Result<Response<StatusReply>, Status> {
+        let asked = Self::admit(request)?;
+        let version = env!("CARGO_PKG_VERSION").to_owned();
+        let Ok(core) = self.core() else {
+            // A new disk: that is a state, not an error.
+            return Ok(Response::new(StatusReply { version, ..StatusReply::default() }));
+        };
+        let (as_of, mut reply) = self
+            .read(asked.consistency, |machine| StatusReply {
+                digest: format!("{:032x}", machine.digest().0),
+                machine_version: u32::from(machine.header().machine_version),
+                nodes: nodes(machine),
+                ..StatusReply::default()
+            })
+            .await?;
+        let (_, (totals, legs)) = self.survey("", 0, totals()).await?;
+        reply.totals = Some(totals);
+        for node in &mut reply.nodes {
+            node.legs = legs.get(&NodeId(node.id)).copied().unwrap_or_default();
+        }
+        add_raft(&core, &mut reply);
+        let known = async {
+            match api::Consistency::try_from(asked.consistency) {
+                Ok(api::Consistency::Linearizable) => followers::ask(&core).await,
+                // A local read does not ask the leader.
+                _ => None,
+            }
+        };
+        let is_asked = |node: &&Node| node.state == "up" || node.id == core.member.node.0;
+        let asked = reply.nodes.iter().filter(is_asked).map(|node| NodeId(node.id)).collect();
+        // The log does not record which nodes take calls, so they are asked for every consistency.
+        let answers = takes_calls::ask(&core, self.membership.config(), asked);
+        let (known, answers) = tokio::join!(known, answers);
+        add_takes_calls(answers, &mut reply);
+        add_followers(known.unwrap_or_else(|| followers::known(&core)), &mut reply);
+        reply.quorum = Some(Quorum {
+            cut_off: !core.lease.is_held(),
+            changing: roles::is_half_done(&core),
+            ..quorum::of(&reply.nodes)
+        });
+        reply.elections = Some(api::Elections {
+            min_ms: core.elections.min_ms,
+            max_ms: core.elections.max_ms,
+            farthest_us: core.round_trips.farthest().map_or(0, micros),
+        });
+        Ok(Response::new(StatusReply {
+            cluster: core.member.cluster.to_string(),
+            as_of: Some(as_of),
+            version,
+            ..reply
+        }))
+    }
+
+    async fn transfer_leader(
+        &self,
+        request: Request<TransferLeaderRequest>,
+    ) -> Result<Response<TransferLeaderReply>, Status> {
+        let asked = Self::admit(request)?;
+        let core = self.core()?;
+        let leader = core.leader().ok_or_else(|| Status::unavailable("no leader is known now"))?;
+        let to = NodeId(asked.to);
+        let leader = if leader == core.member.node {
+            leadership::hand_over(&core, to).await?.0
+        } else {
+            let (mut client, disk) = core.peer(leader)?;
+            let message = HandOverRequest { to: to.0 };
+            let reply = client.hand_over(core.signed(leader, disk, message)).await;
+            reply.map_err(from_leader)?.into_inner().leader
+        };
+        Ok(Response::new(TransferLeaderReply { leader }))
+    }
+
+    async fn drain(
+        &self,
+        request: Request<api::DrainRequest>,
+    ) -> Result<Response<api::DrainReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let reply = draining::set(&self.core()?, NodeId(asked.node), asked.duty(), within).await?;
+        Ok(Response::new(reply))
+    }
+
+    async fn backup(
+        &self,
+        request: Request<BackupRequest>,
+    ) -> Result<Response<BackupReply>, Status> {
+        let asked = Self::admit(request)?;
+        let core = self.core()?;
+        let name = backup_name(&asked.name)?;
+        let directory = self.membership.config().node.backup_dir().join(&name);
+        if directory.exists() {
+            return Err(Status::already_exists(format!(
+                "there is a backup {name:?} already: give another name, or remove {}",
+                directory.display()
+            )));
+        }
+        // A node that is cut off still has a complete, older state.
+        let behind = !catches_up(&core).await;
+        let copied = core.store.backup(&directory).await;
+        let report = copied.map_err(|error| {
+            let why = match &error {
+                OpenError::Io { path, source, .. } => format!("{}: {source}", path.display()),
+                OpenError::Engine { path, message } => format!("{}: {message}", path.display()),
+                other => other.to_string(),
+            };
+            Status::failed_precondition(format!(
+                "the backup was not made, and the node goes on ({why}); check [node] backup_dir and the space there"
+            ))
+        })?;
+        tracing::info!(directory = %directory.display(), rows = report.rows, behind, "backed up");
+        Ok(Response::new(BackupReply {
+            node: core.member.node.0,
+            directory: directory.display().to_string(),
+            index: report.last.max(report.applied).map_or(0, |last| last.index),
+            rows: report.rows,
+            behind,
+        }))
+    }
+}
+
+/// Waits until this node has everything that was decided before; an election may be under way.
+async fn catches_up(core: &Core) -> bool {
+    let begun = Instant::now();
+    while core.linearize().await.is_err() {
+        if begun.elapsed() > CATCH_UP_MAX {
+            return false;
+        }
+        tokio::time::sleep(CATCH_UP_PAUSE).await;
+    }
+    true
+}
+
+/// The folder of a backup: a name, never a path that leaves the folder for backups.
+fn backup_name(asked: &str) -> Result<String, Status> {
+    if asked.is_empty() {
+        return Ok(jiff::Timestamp::now().strftime("%Y-%m-%dT%H-%M-%SZ").to_string());
+    }
+    match asked.parse::<Name>() {
+        Ok(name) if !asked.starts_with('.') => Ok(name.to_string()),
+        _ => Err(Status::invalid_argument(format!(
+            "{asked:?} is no name for a backup: use letters, digits, '-', '_', '+' and '.', not a '.' in front"
+        ))),
+    }
+}
+
+fn nodes(machine: &Machine) -> Vec<Node> {
+    let view = View::of_cluster(machine, machine.now());
+    let node = |row: &tandem_cluster::node::Node| Node {
+        id: row.id.0,
+        name: row.name.to_string(),
+        site: view.site_name(row.site),
+        region: machine
+            .queue()
+            .sites()
+            .get(&row.site)
+            .map(|site| site.region.to_string())
+            .unwrap_or_default(),
+        state: match (row.verdict, row.state) {
+            (_, NodeState::Removed { .. }) => "removed",
+            (Verdict::Diverged { .. }, _) => "diverged",
+            (_, NodeState::Admitted) => "admitted",
+            (_, NodeState::Up) => "up",
+            (_, NodeState::Lost { .. }) => "lost",
+            (_, NodeState::Stopped { .. }) => "stopped",
+        }
+        .to_owned(),
+        epoch: row.epoch.0,
+        cluster_address: row.cluster_address.to_string(),
+        // Unknown until the node first registers.
+        api_address: match row.state {
+            NodeState::Admitted => String::new(),
+            _ => row.api_address.to_string(),
+        },
+        sip: row
+            .sip
+            .iter()
+            .map(|sip| match sip.transport {
+                Transport::Udp => format!("udp {}", sip.at),
+                Transport::Tcp => format!("tcp {}", sip.at),
+            })
+            .collect(),
+        relay: row.relay.as_ref().map(|relay| relay.id.to_string()).unwrap_or_default(),
+        supports: u32::from(row.supports),
+        ..Node::default()
+    };
+    machine.nodes().iter().map(node).map(|node| Node { life: node.state.clone(), ..node }).collect()
+}
+
+/// The queue's totals, and how many legs each node has.
+type Totals = (QueueTotals, BTreeMap<NodeId, u64>);
+
+pub(crate) fn totals() -> impl FnMut(View<'_>, &Look) -> Result<Option<Totals>, Status> {
+    let (mut contacts, mut agents, mut legs) = (Cursor::Begin, Cursor::Begin, Cursor::Begin);
+    let (mut counts, mut ready, mut logged_in) = (Counts::default(), 0, 0);
+    let mut by_node: BTreeMap<NodeId, u64> = BTreeMap::new();
+    move |view, look| {
+        let state = view.machine.queue();
+        let seen = contacts.each(look, state.contacts(), |row| counts.add(row, view.now))
+            && agents.each(look, state.agents(), |agent| {
+                ready += u64::from(state.is_available(agent));
+                logged_in += u64::from(agent.login != LoginState::LoggedOut);
+            })
+            && legs.each(look, view.machine.legs(), |leg| {
+                *by_node.entry(leg.owner.node).or_default() += 1;
+            });
+        let totals = QueueTotals {
+            waiting: counts.waiting(),
+            unconfirmed: counts.unconfirmed,
+            offered: counts.offered,
+            connected: counts.connected,
+            agents_ready: ready,
+            agents_logged_in: logged_in,
+            longest_wait_ms: counts.longest_wait_ms,
+        };
+        Ok(seen.then(|| (totals, std::mem::take(&mut by_node))))
+    }
+}
+
+/// A node's health report, for the API.
+fn fitness(said: wire::Fitness) -> api::Fitness {
+    let wire::Fitness { sync_us, late_us, free_bytes, total_bytes, leader_priority: _ } = said;
+    api::Fitness { sync_us, late_us, free_bytes, total_bytes }
+}
+
+/// What the leader knows of the others.
+fn add_followers(known: Vec<wire::Follower>, reply: &mut StatusReply) {
+    let mut known: BTreeMap<u64, wire::Follower> =
+        known.into_iter().map(|follower| (follower.node, follower)).collect();
+    for node in &mut reply.nodes {
+        let Some(follower) = known.remove(&node.id) else { continue };
+        node.matched = follower.matched;
+        node.round_trip_us = follower.round_trip_us;
+        node.fitness = follower.fitness.map(fitness);
+        node.copy = follower
+            .copy
+            .map(|wire::Copy { sent_bytes, total_bytes }| api::Copy { sent_bytes, total_bytes });
+    }
+}
+
+/// Adds whether each node accepts callers.
+fn add_takes_calls(mut answers: BTreeMap<NodeId, Answer>, reply: &mut StatusReply) {
+    for node in &mut reply.nodes {
+        let answer = answers.remove(&NodeId(node.id));
+        let Answer { takes, why } = match answer.unwrap_or(Answer::new(Takes::No, "not-up")) {
+            Answer { takes: Takes::Yes, .. } if node.legs >= LEGS_MAX as u64 => {
+                Answer::new(Takes::No, "full")
+            }
+            answer => answer,
+        };
+        node.takes_calls = match takes {
+            Takes::Yes => "yes",
+            Takes::No => "no",
+            Takes::Unknown => "unknown",
+        }
+        .to_owned();
+        node.takes_calls_why = why.into_owned();
+    }
+}
+
+/// What Raft knows and the state does not: roles and term.
+fn add_raft(core: &Core, reply: &mut StatusReply) {
+    let metrics = core.raft.metrics();
+    let metrics = metrics.borrow_watched();
+    reply.term = metrics.current_term;
+    reply.last_log_index = metrics.last_log_index.unwrap_or_default();
+    let membership = metrics.membership_config.membership();
+    for node in &mut reply.nodes {
+        node.role = if metrics.current_leader == Some(node.id) {
+            "leader"
+        } else if membership.voter_ids().any(|voter| voter == node.id) {
+            "voter"
+        } else if membership.get_node(&node.id).is_some() {
+            "learner"
+        } else {
+            "none"
+        }
+        .to_owned();
+    }
+}

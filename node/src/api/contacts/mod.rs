@@ -1,0 +1,498 @@
+//! `Contacts`: who waits and who talks, in the order of their queue, and what became of the others.
+
+pub(crate) mod conversations;
+pub(crate) mod explain;
+pub(crate) mod story;
+pub(crate) mod visits;
+
+use std::collections::BTreeMap;
+
+use prost::Message;
+use tandem_cluster::{
+    history::EndedContact,
+    ids::{ContactId, GroupId, Ordinal},
+    machine::{Machine, history_key},
+};
+use tandem_proto::api::v1::{
+    AddContactReply, AddContactRequest, AnswerContactReply, AnswerContactRequest, AsOf,
+    CallBackReply, CallBackRequest, Callback, Contact, ContactPlacedReply, EndContactReply,
+    EndContactRequest, ExplainRequest, Explanation, ListContactsReply, ListContactsRequest,
+    PlaceContactRequest, SetPriorityRequest, ShowContactRequest, TraceReply, TraceRequest,
+    Voicemail,
+};
+use tandem_routing::{
+    command::{Answer, Command, Enqueue, Rejection as QueueRejection, Reply},
+    entity::{Channel, Contact as Row, EndReason, WaitKey},
+    ids::QueueId,
+    limits::NUMBER_LEN_MAX,
+    name::{CallerNumber, Name},
+    time::{ClusterTime, Millis},
+};
+use tandem_sip::numbering::NumberPlan;
+use tonic::{Request, Response, Status};
+
+use crate::{
+    api::{
+        Api,
+        center::agents::channel,
+        contacts::{
+            explain::{self, Subject},
+            story,
+            visits::Visited,
+        },
+        name, narrow,
+        paging::{Cursor, Found, Look, PAGE_BYTES_MAX, PAGE_ROWS_MAX, Page, Seen},
+        read::View,
+        tenancy::{no_contact, refused},
+    },
+    cluster::{consensus::Core, status::traces},
+    rpc::contacts_server::Contacts,
+};
+
+/// Contacts in one answer, when nothing else is asked for.
+const LIMIT: usize = 1_000;
+
+impl Api {
+    /// A contact, live or ended, with the time from its admission to its end or to now; `None` for an id without one.
+    async fn subject(
+        &self,
+        tenant: &str,
+        consistency: i32,
+        id: ContactId,
+    ) -> Result<(AsOf, Option<(Subject, (ClusterTime, ClusterTime))>), Status> {
+        let row = |view: View<'_>| Ok((live(view, id)?.cloned(), view.now));
+        let (as_of, (row, now)) = self.look(tenant, consistency, row).await?;
+        let (until, subject) = match row {
+            Some(row) => (now, Subject::Live(Box::new(row))),
+            None => {
+                let Some(ended) = find_ended(&*self.core()?, id).await? else {
+                    return Ok((as_of, None));
+                };
+                (ended.ended, Subject::Ended(Box::new(ended)))
+            }
+        };
+        let time = (subject.contact().admitted, until);
+        Ok((as_of, Some((subject, time))))
+    }
+}
+
+#[tonic::async_trait]
+impl Contacts for Api {
+    async fn list(
+        &self,
+        request: Request<ListContactsRequest>,
+    ) -> Result<Response<ListContactsReply>, Status> {
+        let asked = Self::admit(request)?;
+        let limit = match asked.limit as usize {
+            0 => LIMIT,
+            limit => limit.min(PAGE_ROWS_MAX),
+        };
+        let queue = if asked.queue.is_empty() { None } else { Some(name("queue", &asked.queue)?) };
+        let page = Page::asked(asked.limit, &asked.page_token, read_standing)?;
+        let list = contacts(Filter { queue, held_too_long: asked.held_too_long }, limit, page.from);
+        let (as_of, found) = self.survey(&asked.tenant, asked.consistency, list).await?;
+        Ok(Response::new(ListContactsReply {
+            as_of: Some(as_of),
+            contacts: found.rows,
+            more: found.next.is_some(),
+            next_page_token: found.next.map(write_standing).unwrap_or_default(),
+        }))
+    }
+
+    async fn show(
+        &self,
+        request: Request<ShowContactRequest>,
+    ) -> Result<Response<Contact>, Status> {
+        let asked = Self::admit(request)?;
+        let id = contact_id(&asked.id)?;
+        let (_, subject) = self.subject(&asked.tenant, asked.consistency, id).await?;
+        let visit = self.visit(&asked.tenant, id).await?;
+        let shown = |view: View<'_>| match &subject {
+            Some((subject, _)) => {
+                view.own_contact(subject.contact())?;
+                Ok(Contact { visit: visit.as_ref().map(Visited::shown), ..subject.shown(view) })
+            }
+            None => visit.as_ref().map(Visited::as_contact).ok_or_else(|| no_contact(id)),
+        };
+        Ok(Response::new(self.look(&asked.tenant, 0, shown).await?.1))
+    }
+
+    async fn get_voicemail(
+        &self,
+        request: Request<ShowContactRequest>,
+    ) -> Result<Response<Voicemail>, Status> {
+        let asked = Self::admit(request)?;
+        let id = contact_id(&asked.id)?;
+        self.voicemail(&asked.tenant, asked.consistency, id).await.map(Response::new)
+    }
+
+    async fn explain(
+        &self,
+        request: Request<ExplainRequest>,
+    ) -> Result<Response<Explanation>, Status> {
+        let asked = Self::admit(request)?;
+        let id = contact_id(&asked.id)?;
+        let only = if asked.agent.is_empty() { None } else { Some(name("agent", &asked.agent)?) };
+        let limit = match asked.limit as usize {
+            0 => explain::LIMIT,
+            limit => limit.min(explain::LIMIT_MAX),
+        };
+        let (as_of, subject) = self.subject(&asked.tenant, asked.consistency, id).await?;
+        let visit = self.visit(&asked.tenant, id).await?;
+        let (mut explanation, mut time) = match subject {
+            Some((subject, time)) => {
+                let explanation = explain::explanation(subject, only, limit);
+                (self.survey(&asked.tenant, 0, explanation).await?.1, time)
+            }
+            None => {
+                let visit = visit.as_ref().ok_or_else(|| no_contact(id))?;
+                (Explanation { contact: Some(visit.as_contact()), ..<_>::default() }, visit.time())
+            }
+        };
+        if let Some(visit) = visit {
+            // A flow comes before the contact, and a rating after it.
+            time = (time.0.min(visit.time().0), time.1.max(visit.time().1));
+            explanation.contact.get_or_insert_default().visit = Some(visit.shown());
+            explanation.trail = self.trail(&asked.tenant, visit).await?;
+        }
+        let story = story::of(&*self.core()?, id, time).await?;
+        Ok(Response::new(Explanation {
+            as_of: Some(as_of),
+            story: story.events,
+            story_is_cut: story.is_cut,
+            ..explanation
+        }))
+    }
+
+    async fn trace(&self, request: Request<TraceRequest>) -> Result<Response<TraceReply>, Status> {
+        let asked = Self::admit(request)?;
+        let id = contact_id(&asked.id)?;
+        let (as_of, subject) = self.subject(&asked.tenant, asked.consistency, id).await?;
+        let (subject, time) = subject.ok_or_else(|| no_contact(id))?;
+        let shown = |view: View<'_>| {
+            view.own_contact(subject.contact())?;
+            let contact = subject.shown(view);
+            let callback =
+                contact.callback.map(|callback| Callback { to: String::new(), ..callback });
+            // People pass traces on: not even the last digits.
+            Ok(Contact { caller: String::new(), callback, ..contact })
+        };
+        let (_, contact) = self.look(&asked.tenant, 0, shown).await?;
+        let core = self.core()?;
+        let legs = traces::everywhere(&core, id, core.clock.now().since(time.0).0);
+        let (mut reply, story) = tokio::join!(legs, story::of(&core, id, time));
+        let mut story = story?;
+        story.events.iter_mut().for_each(|event| event.caller.clear());
+        if story.is_cut {
+            reply.missing.push(
+                "the later entries of the log are missing: tandem events has them".to_owned(),
+            );
+        }
+        let (as_of, contact) = (Some(as_of), Some(contact));
+        Ok(Response::new(TraceReply { as_of, contact, events: story.events, ..reply }))
+    }
+
+    async fn end(
+        &self,
+        request: Request<EndContactRequest>,
+    ) -> Result<Response<EndContactReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let contact = contact_id(&asked.id)?;
+        self.must_be_own(&asked.tenant, contact).await?;
+        let reason = match asked.by.as_str() {
+            "" | "operator" => EndReason::Operator,
+            "customer" => EndReason::CallerHungUp,
+            "agent" => EndReason::AgentHungUp,
+            other => {
+                return Err(Status::invalid_argument(format!(
+                    "by: {other:?} is none of operator, customer, agent"
+                )));
+            }
+        };
+        if reason != EndReason::Operator {
+            self.must_be_written(contact)?;
+        }
+        let command = Command::End { contact, reason };
+        self.change(command, asked.idempotency_key, within).await?;
+        Ok(Response::new(EndContactReply {}))
+    }
+
+    async fn add(
+        &self,
+        request: Request<AddContactRequest>,
+    ) -> Result<Response<AddContactReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let called = name("to", &asked.to)?;
+        let channel = channel(&asked.channel)?.written().ok_or_else(|| {
+            Status::invalid_argument("a call comes by SIP; channel must be chat, email or task")
+        })?;
+        if asked.from.len() > NUMBER_LEN_MAX {
+            let text = format!("from is longer than {NUMBER_LEN_MAX} bytes");
+            return Err(Status::invalid_argument(text));
+        }
+        let tenant = self.tenant(&asked.tenant).await?;
+        let ingress = match asked.site.as_str() {
+            "" => self.own_site()?,
+            site => name("site", site)?,
+        };
+        // Another tenant's address is none here.
+        let owner =
+            |machine: &Machine| machine.queue().numbers().get(&called).map(|row| row.tenant);
+        if self.owner_of(owner).await?.is_some_and(|owner| owner != tenant) {
+            return Err(refused(QueueRejection::NumberMustExist(called)));
+        }
+        let caller = CallerNumber::new(&asked.from);
+        let enqueue = Enqueue { called, caller, ingress, waited: Millis(0) };
+        let command = Command::EnqueueWritten { enqueue, channel };
+        match self.change(command, asked.idempotency_key, within).await? {
+            Reply::Enqueued { contact, queue_len } => {
+                Ok(Response::new(AddContactReply { id: contact.to_string(), queue_len }))
+            }
+            other => Err(Status::internal(format!("an unexpected reply of the queue: {other:?}"))),
+        }
+    }
+
+    async fn accept(
+        &self,
+        request: Request<AnswerContactRequest>,
+    ) -> Result<Response<AnswerContactReply>, Status> {
+        self.answer(request, Answer::Accept).await
+    }
+
+    async fn decline(
+        &self,
+        request: Request<AnswerContactRequest>,
+    ) -> Result<Response<AnswerContactReply>, Status> {
+        self.answer(request, Answer::Decline).await
+    }
+
+    async fn give_back(
+        &self,
+        request: Request<AnswerContactRequest>,
+    ) -> Result<Response<AnswerContactReply>, Status> {
+        self.answer(request, Answer::GiveBack).await
+    }
+
+    async fn set_priority(
+        &self,
+        request: Request<SetPriorityRequest>,
+    ) -> Result<Response<ContactPlacedReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let contact = contact_id(&asked.id)?;
+        self.must_be_own(&asked.tenant, contact).await?;
+        let command =
+            Command::SetPriority { contact, priority: narrow("priority", asked.priority)? };
+        self.change(command, asked.idempotency_key, within).await?;
+        Ok(Response::new(ContactPlacedReply {}))
+    }
+
+    async fn place(
+        &self,
+        request: Request<PlaceContactRequest>,
+    ) -> Result<Response<ContactPlacedReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let contact = contact_id(&asked.id)?;
+        let before = if asked.before.is_empty() { None } else { Some(contact_id(&asked.before)?) };
+        for contact in [Some(contact), before].into_iter().flatten() {
+            self.must_be_own(&asked.tenant, contact).await?;
+        }
+        let command = Command::Place { contact, before };
+        self.change(command, asked.idempotency_key, within).await?;
+        Ok(Response::new(ContactPlacedReply {}))
+    }
+
+    async fn call_back(
+        &self,
+        request: Request<CallBackRequest>,
+    ) -> Result<Response<CallBackReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let contact = contact_id(&asked.id)?;
+        self.must_be_own(&asked.tenant, contact).await?;
+        // As it is written, which is how the trunk dials it.
+        let to = (!asked.to.is_empty()).then(|| NumberPlan::default().read(&asked.to)).transpose();
+        let to = to.map_err(|error| Status::invalid_argument(format!("to {error}")))?;
+        let to = to.map(|read| CallerNumber::new(read.number.expose()));
+        self.change(Command::CallBack { contact, to }, asked.idempotency_key, within).await?;
+        Ok(Response::new(CallBackReply {}))
+    }
+}
+
+impl Api {
+    async fn answer(
+        &self,
+        request: Request<AnswerContactRequest>,
+        answer: Answer,
+    ) -> Result<Response<AnswerContactReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let contact = contact_id(&asked.id)?;
+        let agent = name("agent", &asked.agent)?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let command = Command::AnswerWritten { tenant, agent, contact, answer };
+        self.change(command, asked.idempotency_key, within).await?;
+        Ok(Response::new(AnswerContactReply {}))
+    }
+
+    /// The site of this node.
+    fn own_site(&self) -> Result<Name, Status> {
+        let core = self.core()?;
+        let site = core.store.read(|replica, _| {
+            let node = replica.0.nodes().get(&core.member.node)?;
+            replica.0.queue().sites().get(&node.site).map(|site| site.name.clone())
+        });
+        site.ok_or_else(|| Status::unavailable("this node does not know its site yet: name one"))
+    }
+
+    /// Refuses what only an agent's phone can say of a call.
+    fn must_be_written(&self, id: ContactId) -> Result<(), Status> {
+        let channel = self.core()?.store.read(|replica, _| {
+            replica.0.queue().contacts().get(&id).map(|contact| contact.channel)
+        });
+        match channel {
+            Some(Channel::Voice) => Err(refused(QueueRejection::ContactMustBeWritten(id))),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Where a contact stands in the list: by its queue, and in its line.
+type Standing = (QueueId, WaitKey);
+
+/// Which contacts a list has.
+#[derive(Debug, Default)]
+pub(crate) struct Filter {
+    pub(crate) queue: Option<Name>,
+    pub(crate) held_too_long: bool,
+}
+
+/// A page of a tenant's live contacts, in the order of their queues.
+pub(crate) fn contacts(
+    filter: Filter,
+    limit: usize,
+    from: Option<Standing>,
+) -> impl FnMut(View<'_>, &Look) -> Seen<Contact, Standing> {
+    let mut cursor = Cursor::Begin;
+    // The first of those that are asked for, and one more.
+    let mut first: BTreeMap<Standing, ContactId> = BTreeMap::new();
+    let (mut rows, mut bytes) = (Vec::new(), 0);
+    move |view, look| {
+        let state = view.machine.queue();
+        let wanted = match &filter.queue {
+            None => None,
+            Some(name) => match state.queue_named(view.tenant, name) {
+                Some(queue) => Some(queue.id),
+                None => return Err(refused(QueueRejection::QueueMustExist(name.clone()))),
+            },
+        };
+        let all = cursor.each(look, state.contacts(), |row| {
+            let at = (row.queue, row.wait_key());
+            let is_own = row.tenant == view.tenant && wanted.is_none_or(|id| row.queue == id);
+            let is_wanted = is_own && (!filter.held_too_long || view.is_held_too_long(row));
+            if is_wanted && from.is_none_or(|from| at >= from) {
+                first.insert(at, row.id);
+                if first.len() > limit + 1 {
+                    first.pop_last();
+                }
+            }
+        });
+        if !all {
+            return Ok(None);
+        }
+        while rows.len() < limit {
+            let Some((at, id)) = first.pop_first() else { break };
+            // Who has left in the meantime is in no list.
+            let Some(row) = state.contacts().get(&id) else { continue };
+            let shown = view.contact(row);
+            bytes += shown.encoded_len() + 6;
+            if bytes > PAGE_BYTES_MAX && !rows.is_empty() {
+                first.insert(at, id);
+                break;
+            }
+            rows.push(shown);
+            if look.is_over() {
+                return Ok(None);
+            }
+        }
+        let next = first.first_key_value().map(|(at, _)| *at);
+        Ok(Some(Found { rows: std::mem::take(&mut rows), next }))
+    }
+}
+
+fn write_standing((queue, key): Standing) -> String {
+    let WaitKey { effective_arrival_ms, arrival, ordinal, group } = key;
+    format!("{}.{effective_arrival_ms}.{}.{}.{}", queue.0, arrival.0, ordinal.0, group.0)
+}
+
+fn read_standing(text: &str) -> Option<Standing> {
+    let mut parts = text.split('.');
+    let mut next = || parts.next();
+    let queue = QueueId(next()?.parse().ok()?);
+    let key = WaitKey {
+        effective_arrival_ms: next()?.parse().ok()?,
+        arrival: ClusterTime(next()?.parse().ok()?),
+        ordinal: Ordinal(next()?.parse().ok()?),
+        group: GroupId(next()?.parse().ok()?),
+    };
+    next().is_none().then_some((queue, key))
+}
+
+/// A live contact, if it is this tenant's; one of another is none.
+pub(crate) fn live(view: View<'_>, id: ContactId) -> Result<Option<&Row>, Status> {
+    view.machine.queue().contacts().get(&id).map(|row| view.own_contact(row)).transpose()
+}
+
+/// Looks a contact up in the history.
+pub(crate) async fn find_ended(core: &Core, id: ContactId) -> Result<Option<EndedContact>, Status> {
+    Ok(history_row(core, history_key, id).await?.and_then(|value| EndedContact::read(&value)))
+}
+
+/// A row of the history that is keyed by a contact's id.
+pub(crate) async fn history_row(
+    core: &Core,
+    key_of: fn(GroupId, ContactId) -> Vec<u8>,
+    id: ContactId,
+) -> Result<Option<Vec<u8>>, Status> {
+    let broken =
+        |error: tandem_raft_store::StoreError| Status::unavailable(format!("the history: {error}"));
+    core.store.settle_history().await.map_err(broken)?;
+    let key = key_of(id.group, id);
+    // Keys are in the order of ordinals: the row is the first behind its predecessor.
+    let Some(before) = id.ordinal.0.checked_sub(1) else { return Ok(None) };
+    let before = key_of(id.group, ContactId { ordinal: Ordinal(before), ..id });
+    let (store, behind) = (core.store.clone(), [&key[..], &[0]].concat());
+    let page = tokio::task::spawn_blocking(move || store.history_between(&before, &behind, 1))
+        .await
+        .map_err(|error| Status::internal(error.to_string()))?
+        .map_err(broken)?;
+    Ok(page.into_iter().find(|(found, _)| *found == key).map(|(_, value)| value))
+}
+
+/// Reads `contact_<group>_<ordinal>`.
+pub(crate) fn contact_id(text: &str) -> Result<ContactId, Status> {
+    let read = || {
+        let (group, ordinal) = text.strip_prefix("contact_")?.split_once('_')?;
+        Some(ContactId {
+            group: GroupId(group.parse().ok()?),
+            ordinal: Ordinal(ordinal.parse().ok()?),
+        })
+    };
+    read().ok_or_else(|| {
+        Status::invalid_argument(format!(
+            "{text:?} is no contact's id: they look like contact_0_123 (`tandem contact list`)"
+        ))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: an id is read back from its own text; anything else is refused.
+    #[test]
+    fn contact_ids_are_read_back() {
+        let id = ContactId { group: GroupId(0), ordinal: Ordinal(123) };
+        assert_eq!(contact_id(&id.to_string()).expect("an id"), id);
+        for bad in ["", "123", "contact_1", "contact_0_x", "leg_0_1"] {
+            assert!(contact_id(bad).is_err(), "{bad}");
+        }
+    }
+}

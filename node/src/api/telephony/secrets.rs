@@ -1,0 +1,48 @@
+//! Passwords and PINs. They are sealed here, before they are proposed, and no message repeats one.
+
+use std::ops::RangeInclusive;
+
+use tandem_callcontrol::{credential_context, credential_secret};
+use tandem_cluster::seal::{self, Sealed};
+use tandem_routing::name::Name;
+use tonic::Status;
+
+use crate::{api::Api, entropy::random_bytes};
+
+/// A password of a phone or a trunk.
+/// At the limit: refused.
+const PASSWORD_LEN_MAX: usize = 256;
+const PIN_DIGITS: RangeInclusive<usize> = 4..=12;
+
+impl Api {
+    pub(crate) fn seal(&self, context: &[u8], secret: &[u8]) -> Result<Sealed, Status> {
+        let sealed = seal::seal(&self.key, random_bytes(), context, secret);
+        sealed.map_err(|error| Status::internal(error.to_string()))
+    }
+
+    /// Of a phone's password only digests are kept.
+    pub(crate) fn seal_credential(&self, user: &Name, password: &str) -> Result<Sealed, Status> {
+        let secret = credential_secret(user.as_str(), &self.realm, password);
+        self.seal(&credential_context(user.as_str(), &self.realm), &secret)
+    }
+}
+
+pub(crate) fn check_password(password: &str) -> Result<(), Status> {
+    match password.len() {
+        0 => Err(Status::invalid_argument("password is empty")),
+        1..=PASSWORD_LEN_MAX => Ok(()),
+        _ => Err(Status::invalid_argument(format!(
+            "password is longer than {PASSWORD_LEN_MAX} bytes"
+        ))),
+    }
+}
+
+pub(crate) fn check_pin(pin: &str) -> Result<(), Status> {
+    if PIN_DIGITS.contains(&pin.len()) && pin.bytes().all(|key| key.is_ascii_digit()) {
+        return Ok(());
+    }
+    let (min, max) = (PIN_DIGITS.start(), PIN_DIGITS.end());
+    Err(Status::invalid_argument(format!(
+        "the PIN must be {min} to {max} digits; nothing was changed"
+    )))
+}

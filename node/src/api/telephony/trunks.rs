@@ -1,0 +1,93 @@
+//! `Trunks`: the cluster's connections to carriers.
+
+use tandem_cluster::{
+    command::Command,
+    ids::{NodeId, TenantId},
+    machine::Machine,
+    trunk::{Health, Registration, password_context},
+};
+use tandem_proto::api::v1 as api;
+use tandem_routing::{
+    command::{Command as QueueCommand, Rejection as QueueRejection},
+    settings::{Entry, Kind, TrunkEntry},
+    trunk::Trunk,
+};
+use tonic::{Request, Response, Status};
+
+use crate::{
+    api::{
+        Api, center::queues::put, name, settings, telephony::secrets::check_password,
+        tenancy::refused,
+    },
+    rpc::trunks_server::Trunks,
+};
+
+#[tonic::async_trait]
+impl Trunks for Api {
+    async fn list(
+        &self,
+        request: Request<api::ListTrunksRequest>,
+    ) -> Result<Response<api::ListTrunksReply>, Status> {
+        let asked = Self::admit(request)?;
+        let all =
+            |machine: &Machine| machine.queue().trunks().map(|row| show(machine, row)).collect();
+        let (as_of, trunks) = self.read(asked.consistency, all).await?;
+        Ok(Response::new(api::ListTrunksReply { as_of: Some(as_of), trunks }))
+    }
+
+    async fn remove(
+        &self,
+        request: Request<api::RemoveTrunkRequest>,
+    ) -> Result<Response<api::PutReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let command = QueueCommand::RemoveTrunk { trunk: name("name", &asked.name)? };
+        self.change(command, asked.idempotency_key, within).await.map(put)
+    }
+
+    async fn set_password(
+        &self,
+        request: Request<api::SetTrunkPasswordRequest>,
+    ) -> Result<Response<api::SetPasswordReply>, Status> {
+        let (asked, within) = Self::admit_change(request)?;
+        let trunk = name("name", &asked.name)?;
+        check_password(&asked.password)?;
+        let owner =
+            |machine: &Machine| machine.queue().trunk_named(&trunk).map(|_| TenantId::CLUSTER);
+        if self.owner_of(owner).await?.is_none() {
+            return Err(refused(QueueRejection::TrunkMustExist(trunk)));
+        }
+        // A challenge names the realm, so the password itself is needed, and not its digest.
+        let sealed = self.seal(&password_context(&trunk), asked.password.as_bytes())?;
+        self.propose(Command::PutTrunkPassword { trunk, sealed }, asked.idempotency_key, within)
+            .await?;
+        Ok(Response::new(api::SetPasswordReply {}))
+    }
+}
+
+fn show(machine: &Machine, trunk: &Trunk) -> api::Trunk {
+    let status = machine.trunk_status(&trunk.name);
+    let node = |id: NodeId| machine.nodes().get(&id).map(|row| row.name.to_string());
+    let nodes = |health| {
+        let reports = status.reports.iter().filter(|report| report.health == health);
+        reports.filter_map(|report| node(report.node)).collect()
+    };
+    let report = status.reports.iter().find(|report| Some(report.node) == status.registrar);
+    let (registration, registration_status) = match report.map(|report| report.registration) {
+        _ if trunk.register_s.is_none() => ("", 0),
+        None | Some(Registration::None) => ("pending", 0),
+        Some(Registration::Registered) => ("registered", 0),
+        Some(Registration::Refused { status }) => ("refused", status.into()),
+        Some(Registration::Unanswered) => ("unanswered", 0),
+    };
+    api::Trunk {
+        calls: status.calls as u64,
+        has_password: status.has_password,
+        registration: registration.to_owned(),
+        registration_status,
+        registrar: status.registrar.and_then(node).unwrap_or_default(),
+        reached_by: nodes(Health::Reachable),
+        unreached_by: nodes(Health::Unreachable),
+        name: trunk.name.to_string(),
+        settings: settings::shown(Kind::Trunk, TrunkEntry::of(machine.queue(), trunk).values()),
+    }
+}

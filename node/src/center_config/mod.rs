@@ -1,0 +1,440 @@
+//! The configuration of a center as documents: TOML read with all its problems, compared with what there is,
+//! and turned into one change of the replicated state.
+//!
+//! `tandem_routing::settings` defines what may stand in documents. `document`, `form` and `reader` read them, `current`
+//! gives the configuration of a state, `diff` leads from one configuration to another, `export` and `text` write, and
+//! `pack` compresses a document for the log. `notation` and `sheet` are the same settings as people type them.
+//!
+//! The log decides that versions follow each other and are applied as a whole: `tandem_cluster::configuration`. The API
+//! is in `api/settings/documents.rs`. A node's own settings file is `config`.
+
+mod abroad;
+mod current;
+mod diff;
+mod document;
+mod export;
+mod flow_warnings;
+mod flows;
+mod form;
+pub(crate) mod notation;
+mod pack;
+mod reader;
+#[cfg(test)]
+mod reference;
+pub(crate) mod sheet;
+mod source;
+pub(crate) mod text;
+pub(crate) mod warnings;
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tandem_cluster::{
+    configuration::{
+        Document,
+        trial::{Impact, trial},
+    },
+    ids::{GroupId, TenantId},
+};
+use tandem_flow::graph::Flow;
+use tandem_routing::{
+    command::{Command, Rejection},
+    limits::SITE_WEIGHT_MAX,
+    name::Name,
+    settings::{Kind, SiteEntry},
+    state::State,
+    time::UtcMillis,
+};
+
+pub use diff::{Action, FieldChange};
+pub use flows::Prompts;
+pub(crate) use pack::UNPACKED_BYTES_MAX;
+pub use source::{Place, Problem, Source};
+
+use current::Whole;
+use diff::{Difference, Step};
+use document::{Said, Syntax};
+use source::{At, Texts};
+
+/// Problems that are told at a time.
+const PROBLEMS_MAX: usize = 100;
+
+/// What becomes of calendars, queues, numbers, agents, phones, flows and trunks that no document speaks of.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Prune {
+    /// They stay as they are.
+    No,
+    /// They are removed.
+    Yes,
+}
+
+/// What documents would change.
+#[derive(Debug)]
+pub struct Plan {
+    /// In words.
+    pub changes: Vec<Change>,
+    /// The commands, in the order in which they are carried out.
+    pub commands: Vec<Command>,
+    /// For each command, where in the documents it comes from.
+    pub places: Vec<Option<Place>>,
+    /// What that does to those who wait.
+    pub impact: Impact,
+    /// The flows that change, as they will be. One that goes has no steps.
+    pub flows: BTreeMap<String, Flow>,
+    /// Skills that are named for the first time: perhaps a spelling mistake.
+    pub new_skills: BTreeSet<Name>,
+    /// What people should know beforehand.
+    pub warnings: Vec<Problem>,
+    /// Gives again what is configured now; `None` when it is too large to be kept.
+    pub before: Option<Document>,
+    /// Gives again what it leads to; `None` when it is too large to be kept.
+    pub after: Option<Document>,
+    /// What is changed, in a few words.
+    pub summary: String,
+}
+
+/// What becomes of one thing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Change {
+    /// `tenant`, `site`, `calendar`, `queue`, `number`, `agent`, `trunk`, `phone` or `flow`.
+    pub kind: &'static str,
+    pub name: Name,
+    /// New, changed or removed.
+    pub action: Action,
+    pub fields: Vec<FieldChange>,
+    /// Where in the documents; `None` for what is in none.
+    pub place: Option<Place>,
+}
+
+/// Why there is no plan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum NoPlan {
+    /// The documents must be corrected.
+    Documents(Vec<Problem>),
+    /// A rule forbids it now.
+    Refused(Vec<Problem>),
+}
+
+/// Plans what documents ask for on a state; changes nothing. `now` is what time it is for people: opening
+/// hours are compiled from then on.
+///
+/// # Errors
+/// Everything that must be corrected, each with its place.
+pub fn plan(
+    state: &State,
+    prompts: &Prompts,
+    tenant: TenantId,
+    sources: &[Source],
+    prune: Prune,
+    now: UtcMillis,
+) -> Result<Plan, NoPlan> {
+    plan_and_try(state, prompts, tenant, sources, prune, now).map(|(plan, _)| plan)
+}
+
+/// The same, with the state that the plan leads to.
+pub(crate) fn plan_and_try(
+    state: &State,
+    prompts: &Prompts,
+    tenant: TenantId,
+    sources: &[Source],
+    prune: Prune,
+    now: UtcMillis,
+) -> Result<(Plan, State), NoPlan> {
+    let current = Whole::of(state, tenant);
+    let texts = Texts::of(sources);
+    let mut said = document::read(&texts);
+    check_sites(&mut said, tenant, &current);
+    check_tenants(&mut said, tenant);
+    if said.syntax == Syntax::Sound {
+        said.check_references(&current, prune);
+        said.check_prompts(prompts);
+    }
+    if !said.problems.is_empty() {
+        return Err(NoPlan::Documents(told(&texts, said.problems)));
+    }
+    let mut target = said.over(&current, prune);
+    let not_yet = abroad::leave_out(state, tenant, &mut target);
+    let differences = diff::differences(&current, &target);
+    let steps = diff::steps(tenant, &current, &target, now);
+    let commands: Vec<Command> = steps.iter().map(|step| step.command.clone()).collect();
+    let twins = letter_case(state, &steps, &differences);
+    if !twins.is_empty() {
+        return Err(NoPlan::Refused(refusals(&said, &texts, &steps, &twins)));
+    }
+    let found = trial(state, GroupId(0), tenant, &commands)
+        .map_err(|refused| NoPlan::Refused(refusals(&said, &texts, &steps, &refused)))?;
+    let planned = flow_warnings::Planned { state: &found.after, tenant, target: &target, prompts };
+    let loops = planned.loops(&said, &texts, &differences);
+    if !loops.is_empty() {
+        return Err(NoPlan::Documents(loops));
+    }
+    let after = Whole::of(&found.after, tenant);
+    debug_assert_eq!(after, target, "the commands lead to what was asked for");
+    let of_step = |step: &Step| said.at(step.kind, &step.name);
+    let flows =
+        differences.iter().filter(|one| one.kind == Kind::Flow && one.action != Action::Add);
+    let flow_after = |one: &Difference| {
+        let flow = found.after.flow_named(tenant, one.name.as_str());
+        (one.name.to_string(), flow.map(|flow| Flow::clone(flow)).unwrap_or_default())
+    };
+    let mut plan = Plan {
+        flows: flows.map(flow_after).collect(),
+        summary: summary(&differences),
+        places: steps.iter().map(|step| texts.place(of_step(step)?)).collect(),
+        commands,
+        impact: found.impact,
+        new_skills: found.new_skills,
+        warnings: Vec::new(),
+        before: pack::pack(tenant, &export::text(tenant, &current)),
+        after: pack::pack(tenant, &export::text(tenant, &after)),
+        changes: Vec::new(),
+    };
+    plan.warnings = warnings::of(&said, &texts, &differences, &target, &plan);
+    plan.warnings.extend(warnings::empty_lists(&said, &texts, &differences, &target, |list| {
+        state.has_list(tenant, list)
+    }));
+    plan.warnings.extend(planned.warnings(&said, &texts, &differences));
+    plan.warnings.extend(abroad::warnings(&said, &texts, not_yet));
+    let stranding = warnings::stranding(&found.after, tenant, &state.consequences(&found.after));
+    plan.warnings.extend(stranding.into_iter().map(|message| Problem { place: None, message }));
+    let change = |difference: Difference| Change {
+        kind: difference.kind.word(),
+        place: said.at(difference.kind, &difference.name).and_then(|at| texts.place(at)),
+        name: difference.name,
+        action: difference.action,
+        fields: difference.fields,
+    };
+    plan.changes = differences.into_iter().map(change).collect();
+    Ok((plan, found.after))
+}
+
+/// The whole configuration of a tenant as one document; sites, tenants and trunks with the one that every cluster has.
+#[must_use]
+pub fn export(state: &State, tenant: TenantId) -> String {
+    export::text(tenant, &Whole::of(state, tenant))
+}
+
+/// A kept document as text; `None` when this program cannot read it.
+#[must_use]
+pub fn unpack(document: &Document) -> Option<String> {
+    pack::unpack(document)
+}
+
+/// What differs between two kept documents.
+#[must_use]
+pub fn compare(before: &str, after: &str) -> Vec<Change> {
+    let whole = |text: &str| {
+        let source = Source { name: String::new(), text: text.to_owned() };
+        document::read(&Texts::of(&[source])).over(&Whole::default(), Prune::Yes)
+    };
+    let change = |difference: Difference| Change {
+        kind: difference.kind.word(),
+        name: difference.name,
+        action: difference.action,
+        fields: difference.fields,
+        place: None,
+    };
+    diff::differences(&whole(before), &whole(after)).into_iter().map(change).collect()
+}
+
+/// New names that differ from an existing one only by letter case, unless that one is removed. Two new ones may: the
+/// export of an older cluster can have both.
+fn letter_case(
+    state: &State,
+    steps: &[Step],
+    differences: &[Difference],
+) -> Vec<(usize, Rejection)> {
+    let removed = differences.iter().filter(|one| one.action == Action::Remove);
+    let removed: BTreeSet<(&str, &Name)> =
+        removed.map(|one| (one.kind.word(), &one.name)).collect();
+    let stays = |rejection: &Rejection| match rejection {
+        Rejection::NameMustDiffer { what, existing, .. } => {
+            let is_known =
+                what != "skill" || state.skills().iter().any(|row| row.name == *existing);
+            is_known && !removed.contains(&(what.as_str(), existing))
+        }
+        _ => true,
+    };
+    let twin = |(at, step): (usize, &Step)| {
+        Some((at, state.check_letter_case(&step.command).err().filter(stays)?))
+    };
+    steps.iter().enumerate().filter_map(twin).take(PROBLEMS_MAX).collect()
+}
+
+/// A site that nobody knows has no region; sites are everybody's, and stand with the tenant that every
+/// cluster has.
+fn check_sites(said: &mut Said, tenant: TenantId, current: &Whole) {
+    for (name, site) in &said.sites {
+        if tenant != TenantId::DEFAULT {
+            let text = format!(
+                "site {name} is all tenants': configure it without --tenant, in a file of its own"
+            );
+            said.problems.push((site.at, text));
+            continue;
+        }
+        if site.entry.region.is_none() && !current.sites.contains_key(name) {
+            let text = format!("site {name} is new: say its region (a failure domain)");
+            said.problems.push((site.at, text));
+        }
+    }
+}
+
+/// What tenants and trunks there are, and what tenants may have, is not theirs to say.
+fn check_tenants(said: &mut Said, tenant: TenantId) {
+    if tenant == TenantId::DEFAULT {
+        return;
+    }
+    let tenants = said.tenants.iter().map(|(name, row)| ("tenant", name, row.at));
+    let trunks = said.trunks.iter().map(|(name, row)| ("trunk", name, row.at));
+    for (kind, name, at) in tenants.chain(trunks) {
+        let text = format!(
+            "{kind} {name} is not a tenant's to change: configure it without --tenant, in a file of its own"
+        );
+        said.problems.push((at, text));
+    }
+}
+
+impl Said {
+    /// Where a thing stands.
+    fn at(&self, kind: Kind, name: &Name) -> Option<At> {
+        match kind {
+            Kind::Tenant => self.tenants.get(name).map(|row| row.at),
+            Kind::Site => self.sites.get(name).map(|row| row.at),
+            Kind::Calendar => self.calendars.get(name).map(|row| row.at),
+            Kind::Queue => self.queues.get(name).map(|row| row.at),
+            Kind::Number => self.numbers.get(name).map(|row| row.at),
+            Kind::Agent => self.agents.get(name).map(|row| row.at),
+            Kind::Trunk => self.trunks.get(name).map(|row| row.at),
+            Kind::Phone => self.phones.get(name).map(|row| row.at),
+            Kind::Flow => self.flows.get(name).map(|row| row.at),
+        }
+    }
+
+    /// Where a key of a thing stands, whose name begins as this or is the beginning of it.
+    fn at_key(&self, kind: Kind, name: &Name, like: &str) -> Option<At> {
+        let keys = match kind {
+            Kind::Tenant => self.tenants.get(name).map(|row| &row.keys),
+            Kind::Site => self.sites.get(name).map(|row| &row.keys),
+            Kind::Calendar => self.calendars.get(name).map(|row| &row.keys),
+            Kind::Queue => self.queues.get(name).map(|row| &row.keys),
+            Kind::Number => self.numbers.get(name).map(|row| &row.keys),
+            Kind::Agent => self.agents.get(name).map(|row| &row.keys),
+            Kind::Trunk => self.trunks.get(name).map(|row| &row.keys),
+            Kind::Phone => self.phones.get(name).map(|row| &row.keys),
+            Kind::Flow => self.flows.get(name).map(|row| &row.keys),
+        };
+        let is_like = |key: &String| key.starts_with(like) || like.starts_with(key.as_str());
+        keys?.iter().find(|(key, _)| is_like(key)).map(|(_, at)| *at)
+    }
+
+    /// The configuration that is asked for, over the one there is.
+    fn over(&self, current: &Whole, prune: Prune) -> Whole {
+        let mut target = match prune {
+            Prune::No => current.clone(),
+            Prune::Yes => Whole {
+                tenants: current.tenants.clone(),
+                sites: current.sites.clone(),
+                ..Whole::default()
+            },
+        };
+        let tenants = self.tenants.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
+        target.tenants.extend(tenants);
+        let calendars = self.calendars.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
+        target.calendars.extend(calendars);
+        for (name, site) in &self.sites {
+            let known = current.sites.get(name);
+            let site = SiteEntry {
+                name: name.clone(),
+                region: site.entry.region.clone().or_else(|| known?.region.clone()),
+                weight: site.entry.weight.or_else(|| known?.weight).or(Some(SITE_WEIGHT_MAX)),
+                ..site.entry.clone()
+            };
+            target.sites.insert(name.clone(), site);
+        }
+        let queues = self.queues.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
+        target.queues.extend(queues);
+        let numbers = self.numbers.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
+        target.numbers.extend(numbers);
+        let agents = self.agents.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
+        target.agents.extend(agents);
+        let trunks = self.trunks.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
+        target.trunks.extend(trunks);
+        let phones = self.phones.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
+        target.phones.extend(phones);
+        let flows = self.flows.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
+        target.flows.extend(flows);
+        target
+    }
+}
+
+/// Problems in the order of their places, so many as people can bear.
+fn told(texts: &Texts<'_>, mut problems: Vec<(At, String)>) -> Vec<Problem> {
+    problems.sort();
+    problems.dedup();
+    let more = problems.len().saturating_sub(PROBLEMS_MAX);
+    problems.truncate(PROBLEMS_MAX);
+    let mut told: Vec<Problem> = problems
+        .into_iter()
+        .map(|(at, message)| Problem { place: texts.place(at), message })
+        .collect();
+    if more > 0 {
+        told.push(Problem { place: None, message: format!("and {more} more") });
+    }
+    told
+}
+
+/// What the core refuses, at the place that it is about.
+fn refusals(
+    said: &Said,
+    texts: &Texts<'_>,
+    steps: &[Step],
+    refused: &[(usize, Rejection)],
+) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for (index, rejection) in refused.iter().take(PROBLEMS_MAX) {
+        let Some(step) = steps.get(*index) else { continue };
+        let key = match rejection {
+            Rejection::OutOfRange { field, .. } => field,
+            Rejection::BadRequirement(_) => "requirement",
+            Rejection::QueueMustBeServed { .. } => "queues",
+            Rejection::AgentNumberMustBeFree { .. } => "number",
+            _ => "",
+        };
+        let at = Some(key).filter(|key| !key.is_empty());
+        let at = at.and_then(|key| said.at_key(step.kind, &step.name, key));
+        let at = at.or_else(|| said.at(step.kind, &step.name));
+        let message = format!("{} {}: {rejection}", step.kind.word(), step.name);
+        let problem = Problem { place: at.and_then(|at| texts.place(at)), message };
+        if !problems.contains(&problem) {
+            problems.push(problem);
+        }
+    }
+    problems
+}
+
+/// `2 queues, 14 agents changed; 1 number removed`.
+fn summary(differences: &[Difference]) -> String {
+    let mut counts: BTreeMap<(u8, Kind), usize> = BTreeMap::new();
+    let order = |action| match action {
+        Action::Add => 0,
+        Action::Change => 1,
+        Action::Remove => 2,
+    };
+    for one in differences {
+        *counts.entry((order(one.action), one.kind)).or_default() += 1;
+    }
+    let part = |action: u8, verb: &str| {
+        let things: Vec<String> = counts
+            .iter()
+            .filter(|((of, _), _)| *of == action)
+            .map(|((_, kind), count)| {
+                format!("{count} {}{}", kind.word(), if *count == 1 { "" } else { "s" })
+            })
+            .collect();
+        (!things.is_empty()).then(|| format!("{} {verb}", things.join(", ")))
+    };
+    let parts = [part(0, "new"), part(1, "changed"), part(2, "removed")];
+    parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
+}

@@ -1,0 +1,388 @@
+//! Agents as a spreadsheet: a row for each agent, a column for each option of `tandem agent set`.
+//!
+//! An import becomes a document with the agents who change. So it is planned, applied as a whole and taken back like
+//! any other document.
+
+use std::collections::BTreeMap;
+
+use tandem_common::config::nearest;
+use tandem_routing::{
+    name::Name,
+    settings::{AgentEntry, Change, Edit, Entry, Kind, Options, Shape, Value, Values, agent, edit},
+};
+
+use super::{
+    Prune, Source,
+    current::Whole,
+    document, export,
+    notation::{Notation, notations},
+    source::Texts,
+};
+use crate::lines::{self, Line};
+
+/// Lines that may stand above the header.
+const TITLE_LINES_MAX: usize = 20;
+/// Other titles of the column with the agents' names.
+const LOGIN_TITLES: [&str; 5] = ["agent", "login", "user", "username", "user_name"];
+
+/// What is wrong, and in which line.
+pub(crate) type Fault = (usize, String);
+
+/// What a sheet asks for.
+#[derive(Debug, Default)]
+pub(crate) struct Import {
+    /// The agents who are new or change.
+    pub(crate) document: String,
+    /// For the first line of each agent in the document, the line of the sheet.
+    lines: BTreeMap<usize, usize>,
+    pub(crate) unchanged: usize,
+}
+
+impl Import {
+    /// The line of the sheet that a line of the document comes from.
+    pub(crate) fn line_of(&self, line: usize) -> usize {
+        self.lines.range(..=line).next_back().map_or(0, |(_, line)| *line)
+    }
+}
+
+/// The configuration that a node has exported.
+#[derive(Debug)]
+pub(crate) struct Center(Whole);
+
+impl Center {
+    pub(crate) fn read(exported: String) -> Result<Self, String> {
+        let sources = [Source { name: String::new(), text: exported }];
+        let said = document::read(&Texts::of(&sources));
+        // An import would drop the settings that this program does not know.
+        if let Some((_, problem)) = said.problems.first() {
+            return Err(format!(
+                "this program cannot read the cluster's configuration ({problem}): use the version that the nodes run"
+            ));
+        }
+        Ok(Self(said.over(&Whole::default(), Prune::Yes)))
+    }
+
+    /// The header, and a row for each agent.
+    pub(crate) fn rows(&self) -> Vec<Vec<String>> {
+        let columns = notations(Kind::Agent);
+        let header = [agent::NAME.key.to_owned()].into_iter().chain(columns.iter().map(title));
+        let row = |agent: &AgentEntry| {
+            let values = agent.values();
+            let cells = columns.iter().map(|column| column.items(&values).join(" "));
+            [agent.name().to_string()].into_iter().chain(cells).collect()
+        };
+        [header.collect()].into_iter().chain(self.0.agents.values().map(row)).collect()
+    }
+
+    /// Lays a sheet over the agents. What has no column stays as it is; an empty cell gives the default.
+    pub(crate) fn import(&self, text: &str, ignored: &[String]) -> Result<Import, Vec<Fault>> {
+        let lines = lines::table(text);
+        let (columns, rows) = header(&lines, ignored)?;
+        let mut spellings = Spellings::of(&self.0);
+        let (mut import, mut faults) = (Import::default(), Vec::new());
+        let (mut seen, mut written) = (BTreeMap::new(), 0);
+        for row in rows {
+            let agent = match self.agent(&columns, row, &mut spellings) {
+                Ok(agent) => agent,
+                Err(fault) => {
+                    faults.push((row.number, fault));
+                    continue;
+                }
+            };
+            let name = agent.name();
+            // Twins that the cluster has may both be in the sheet.
+            let known = self.0.agents.get(name);
+            let key =
+                known.map_or_else(|| name.as_str().to_ascii_lowercase(), |_| name.to_string());
+            if let Some(first) = seen.insert(key, row.number) {
+                faults.push((row.number, format!("agent {name} is in line {first} too")));
+            } else if known == Some(&agent) {
+                import.unchanged += 1;
+            } else {
+                let mut text = String::new();
+                export::entry(&mut text, &agent);
+                import.lines.insert(written + 1, row.number);
+                written += text.lines().count();
+                import.document.push_str(&text);
+            }
+        }
+        if faults.is_empty() { Ok(import) } else { Err(faults) }
+    }
+
+    fn agent(
+        &self,
+        columns: &[Column],
+        row: &Line,
+        spellings: &mut Spellings,
+    ) -> Result<AgentEntry, String> {
+        let cell = |at: usize| row.cells.get(at).map_or("", |cell| typed(cell));
+        let is_untitled = |at: &usize| matches!(columns.get(*at), None | Some(Column::Untitled));
+        if let Some(at) = (0..row.cells.len()).filter(is_untitled).find(|at| !cell(*at).is_empty())
+        {
+            return Err(format!(
+                "column {} has a value and no title: name it, or put quotes around a cell that holds the separator",
+                at + 1
+            ));
+        }
+        let name =
+            columns.iter().position(|column| matches!(column, Column::Name)).map_or("", cell);
+        if name.is_empty() {
+            return Err("the name is missing".to_owned());
+        }
+        let name: Name = name.parse().map_err(|error| {
+            format!("{error}. It is the login of the agent's phone; a column display_name takes any name")
+        })?;
+        let known = self.0.agents.get(&name);
+        let mut values = known.map(Entry::values).unwrap_or_default();
+        values.insert(agent::NAME.key.to_owned(), name.as_str().into());
+        for column in columns {
+            clear(column, &mut values)?;
+        }
+        for (at, column) in columns.iter().enumerate() {
+            let (notation, items) = match column {
+                _ if cell(at).is_empty() => continue,
+                Column::Whole(notation) => (notation, items(notation, cell(at))),
+                Column::OneKey(notation, key) => (notation, vec![format!("{key}={}", cell(at))]),
+                Column::Name | Column::Ignored | Column::Untitled => continue,
+            };
+            for item in items {
+                let value = notation.read(&item).map_err(|cause| {
+                    format!("{item:?} in column {} cannot be read: {cause}", title(notation))
+                })?;
+                let value = spellings.correct(notation, value);
+                edit(
+                    Kind::Agent,
+                    &mut values,
+                    &Change { key: notation.key(), edit: Edit::Add(value) },
+                )?;
+            }
+        }
+        let mut agent =
+            AgentEntry::checked(&values).map_err(|fault| format!("agent {name}: {fault}"))?;
+        known.inspect(|known| agent.forget_left_queues(known));
+        Ok(agent)
+    }
+}
+
+enum Column {
+    Name,
+    Whole(Notation),
+    /// `skill:french`: the cells are the values of one key of a table.
+    OneKey(Notation, String),
+    Ignored,
+    Untitled,
+}
+
+fn title(notation: &Notation) -> String {
+    let setting = notation.setting;
+    let is_plain = matches!(setting.options, Options::One(_)) && notation.record.is_none();
+    if is_plain && !setting.key.ends_with("_ms") {
+        setting.key.to_owned()
+    } else {
+        notation.option.name.replace('-', "_")
+    }
+}
+
+/// `Display name`, `display-name` and `DISPLAY_NAME` are one title.
+fn plain(title: &str) -> String {
+    let words = title.split(|sign: char| sign.is_whitespace() || sign == '-' || sign == '_');
+    words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join("_").to_lowercase()
+}
+
+fn column(cell: &str, all: &[Notation]) -> Option<Column> {
+    let find = |text: &str| {
+        let text = plain(text);
+        let is_meant = |it: &&Notation| {
+            let names =
+                [Some(title(it)), Some(plain(it.option.name)), it.setting.former.map(plain)];
+            names.into_iter().flatten().any(|name| name == text)
+        };
+        all.iter().find(is_meant).copied()
+    };
+    if let Some((table, key)) = cell.split_once(':') {
+        let notation = find(table).filter(|it| {
+            it.option.form.contains('=') && matches!(it.setting.options, Options::One(_))
+        });
+        return Some(Column::OneKey(notation?, key.trim().to_owned()));
+    }
+    match plain(cell).as_str() {
+        "full_name" => find(agent::DISPLAY_NAME.key).map(Column::Whole),
+        title if title == agent::NAME.key || LOGIN_TITLES.contains(&title) => Some(Column::Name),
+        _ => find(cell).map(Column::Whole),
+    }
+}
+
+/// The columns, and the rows below their titles.
+fn header<'a>(
+    lines: &'a [Line],
+    ignored: &[String],
+) -> Result<(Vec<Column>, &'a [Line]), Vec<Fault>> {
+    let all = notations(Kind::Agent);
+    let known = |line: &Line| {
+        let columns: Vec<Column> =
+            line.cells.iter().filter_map(|cell| column(cell, &all)).collect();
+        columns.iter().any(|column| matches!(column, Column::Name)).then_some(columns.len())
+    };
+    // Of equals the first.
+    let candidates = lines.iter().enumerate().take(TITLE_LINES_MAX + 1).rev();
+    let found = candidates
+        .filter_map(|(at, line)| Some((known(line)?, at)))
+        .max_by_key(|(known, _)| *known);
+    let Some((header, rows)) = found.and_then(|(_, at)| lines.get(at..)?.split_first()) else {
+        let text =
+            "no line names the columns: begin with one like name,display_name,site,queues,skills";
+        return Err(vec![(lines.first().map_or(1, |line| line.number), text.to_owned())]);
+    };
+    let is_ignored = |at: usize, cell: &str| {
+        ignored.iter().any(|it| plain(it) == plain(cell) || *it == (at + 1).to_string())
+    };
+    let used = || header.cells.iter().enumerate().filter(|(at, cell)| !is_ignored(*at, cell));
+    let has_login = used().any(|(_, cell)| LOGIN_TITLES.contains(&plain(cell).as_str()));
+    let (mut columns, mut titles, mut faults) = (Vec::new(), Vec::new(), Vec::new());
+    for (at, cell) in header.cells.iter().enumerate() {
+        let found = match cell.as_str() {
+            _ if is_ignored(at, cell) => Some(Column::Ignored),
+            "" => Some(Column::Untitled),
+            // Beside a login, the name is the one that people read.
+            _ if has_login && plain(cell) == agent::NAME.key => {
+                column(agent::DISPLAY_NAME.key, &all)
+            }
+            _ => column(cell, &all),
+        };
+        let meaning = match &found {
+            None => {
+                faults.push((header.number, unknown(cell, &all)));
+                None
+            }
+            Some(Column::Name) => Some(agent::NAME.key.to_owned()),
+            Some(Column::Whole(notation)) => Some(title(notation)),
+            Some(Column::OneKey(notation, key)) => {
+                Some(format!("{}:{}", title(notation), key.to_lowercase()))
+            }
+            Some(Column::Ignored | Column::Untitled) => None,
+        };
+        if let Some(twice) = meaning.as_ref().filter(|_| titles.contains(&meaning)) {
+            faults.push((
+                header.number,
+                format!("two columns give {twice}: pass --ignore-column {}", at + 1),
+            ));
+        }
+        titles.push(meaning);
+        columns.push(found.unwrap_or(Column::Ignored));
+    }
+    if rows.is_empty() {
+        faults.push((header.number, "no agent stands below the columns' titles".to_owned()));
+    }
+    if faults.is_empty() { Ok((columns, rows)) } else { Err(faults) }
+}
+
+fn unknown(cell: &str, all: &[Notation]) -> String {
+    let titles: Vec<String> = all.iter().map(title).collect();
+    let titles: Vec<&str> = titles.iter().map(String::as_str).collect();
+    let advice = match nearest(&plain(cell), &titles) {
+        _ if plain(cell).contains("password") => {
+            "passwords are set by `tandem agent password`".to_owned()
+        }
+        Some(near) => format!("the nearest is {near}"),
+        None => format!(
+            "there are name, {}, and skill:NAME for the levels of one skill",
+            titles.join(", ")
+        ),
+    };
+    format!(
+        "column {cell:?} is no setting of an agent: {advice}. --ignore-column {cell:?} skips it"
+    )
+}
+
+/// Takes out of an agent's values what a column gives anew.
+fn clear(column: &Column, values: &mut Values) -> Result<(), String> {
+    let (notation, key) = match column {
+        Column::Whole(notation) => (notation, None),
+        Column::OneKey(notation, key) => (notation, Some(key)),
+        Column::Name | Column::Ignored | Column::Untitled => return Ok(()),
+    };
+    if !notation.is_repeated() {
+        return edit(Kind::Agent, values, &Change { key: notation.key(), edit: Edit::Reset });
+    }
+    let is_meant = |item: &String| {
+        key.is_none_or(|key| item.split('=').next().is_some_and(|it| it.eq_ignore_ascii_case(key)))
+    };
+    notation.items(values).into_iter().filter(is_meant).try_for_each(|item| {
+        let change =
+            Change { key: notation.key(), edit: Edit::Remove(notation.read_removal(&item)?) };
+        edit(Kind::Agent, values, &change)
+    })
+}
+
+/// A cell without the apostrophe that keeps a spreadsheet from taking it for a formula.
+fn typed(cell: &str) -> &str {
+    cell.strip_prefix('\'').filter(|rest| lines::is_formula(rest)).unwrap_or(cell)
+}
+
+/// The items of a cell: `sales, support`, `french = 5; spanish:7`.
+fn items(notation: &Notation, cell: &str) -> Vec<String> {
+    if !notation.is_repeated() {
+        return vec![cell.replace('\t', " ")];
+    }
+    let has_commas = notation.option.form.contains(',');
+    let mut text = cell.split_whitespace().collect::<Vec<_>>().join(" ");
+    for sign in ["=", ":", ","] {
+        text = text.replace(&format!(" {sign}"), sign).replace(&format!("{sign} "), sign);
+    }
+    if !notation.option.form.contains(':') {
+        text = text.replace(':', "=");
+    }
+    let items = text.split(|sign| matches!(sign, ' ' | ';' | '|') || sign == ',' && !has_commas);
+    items.filter(|item| !item.is_empty()).map(str::to_owned).collect()
+}
+
+/// How sites, queues and skills are spelled, by their small letters. Spreadsheets and people capitalize.
+struct Spellings(BTreeMap<(Option<Kind>, String), Vec<String>>);
+
+impl Spellings {
+    fn of(whole: &Whole) -> Self {
+        let sites = whole.sites.keys().map(|name| (Some(Kind::Site), name));
+        let queues = whole.queues.keys().map(|name| (Some(Kind::Queue), name));
+        let asked = whole.queues.values().flat_map(|queue| queue.requirements());
+        let asked = asked.chain(whole.numbers.values().map(|number| &number.spec.requirement));
+        let had = whole.agents.values().flat_map(|agent| agent.spec.skills.keys());
+        let skills = asked.flat_map(|asked| asked.skills()).chain(had).map(|name| (None, name));
+        let mut all: BTreeMap<_, Vec<String>> = BTreeMap::new();
+        for (kind, name) in sites.chain(queues).chain(skills) {
+            let known = all.entry((kind, name.as_str().to_ascii_lowercase())).or_default();
+            if !known.iter().any(|it| it == name.as_str()) {
+                known.push(name.to_string());
+            }
+        }
+        Self(all)
+    }
+
+    /// As the cluster spells it, or as the sheet spelled it first.
+    fn spelled(&mut self, kind: Option<Kind>, name: String) -> String {
+        let known =
+            self.0.entry((kind, name.to_ascii_lowercase())).or_insert_with(|| vec![name.clone()]);
+        match known.as_slice() {
+            [only] => only.clone(),
+            _ => name,
+        }
+    }
+
+    fn correct(&mut self, notation: &Notation, value: Value) -> Value {
+        let kind = match notation.setting.shape {
+            Shape::Name(kind @ Some(_)) | Shape::List(&Shape::Name(kind @ Some(_)), ..) => kind,
+            Shape::Map(&Shape::Name(kind @ Some(_)), ..) => kind,
+            _ if notation.setting.key == agent::SKILLS.key => None,
+            _ => return value,
+        };
+        match value {
+            Value::Text(name) => Value::Text(self.spelled(kind, name)),
+            Value::List(items) => {
+                Value::List(items.into_iter().map(|it| self.correct(notation, it)).collect())
+            }
+            Value::Table(pairs) => Value::Table(
+                pairs.into_iter().map(|(key, it)| (self.spelled(kind, key), it)).collect(),
+            ),
+            other => other,
+        }
+    }
+}
