@@ -64,19 +64,19 @@ impl Journal {
 }
 
 impl MakeWriter<'_> for Journal {
-    type Writer = Line;
+    type Writer = LogLine;
 
-    fn make_writer(&self) -> Line {
-        Line { prefix: "", is_news: true }
+    fn make_writer(&self) -> LogLine {
+        LogLine { prefix: "", is_news: true }
     }
 
-    fn make_writer_for(&self, meta: &Metadata<'_>) -> Line {
+    fn make_writer_for(&self, meta: &Metadata<'_>) -> LogLine {
         let prefix = match self.levels {
             Levels::Written => prefix(*meta.level()),
             Levels::Unwritten => "",
         };
         let is_ours = meta.target().starts_with("tandem");
-        Line { prefix, is_news: (is_ours || !is_stopping()) && repeats::is_news(meta) }
+        LogLine { prefix, is_news: (is_ours || !is_stopping()) && repeats::is_news(meta) }
     }
 }
 
@@ -91,12 +91,12 @@ fn prefix(level: Level) -> &'static str {
 
 /// One line.
 #[derive(Debug)]
-pub struct Line {
+pub struct LogLine {
     prefix: &'static str,
     is_news: bool,
 }
 
-impl Write for Line {
+impl Write for LogLine {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         if !self.is_news {
             return Ok(line.len());

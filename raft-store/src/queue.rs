@@ -95,7 +95,7 @@ impl Room {
 
 /// What both sides share.
 #[derive(Default)]
-struct Line {
+struct Shared {
     waiting: Mutex<Waiting>,
     bell: Condvar,
 }
@@ -112,7 +112,7 @@ struct Waiting {
 }
 
 /// Closes the line when the last of the senders goes.
-struct Senders(Arc<Line>);
+struct Senders(Arc<Shared>);
 
 impl Drop for Senders {
     fn drop(&mut self) {
@@ -122,7 +122,7 @@ impl Drop for Senders {
 }
 
 /// The writer's side.
-pub(crate) struct Receiver(Arc<Line>);
+pub(crate) struct Receiver(Arc<Shared>);
 
 impl Receiver {
     /// Takes what waits, up to the limits of a group; waits `rest` at most if there is nothing. The room in the queue
@@ -180,7 +180,7 @@ impl std::fmt::Debug for Queue {
 
 impl Queue {
     pub(crate) fn new(room: Arc<Semaphore>, halt: Arc<Halt>) -> (Self, Receiver) {
-        let line = Arc::new(Line::default());
+        let line = Arc::new(Shared::default());
         (Self { senders: Arc::new(Senders(Arc::clone(&line))), room, halt }, Receiver(line))
     }
 

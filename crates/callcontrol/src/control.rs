@@ -457,7 +457,7 @@ impl Core {
         let standing = leg.is_established();
         match kind {
             // A leg that is ending changes nothing any more.
-            TimerKind::Reinvite | TimerKind::Session | TimerKind::Audit if !standing => {}
+            TimerKind::Reinvite | TimerKind::Session | TimerKind::PeerProbe if !standing => {}
             TimerKind::Ok => self.ok_again(now, leg),
             TimerKind::Ring => self.rang_long_enough(now, leg),
             TimerKind::Unheard => self.give_up_unheard(now, leg),
@@ -465,8 +465,8 @@ impl Core {
             TimerKind::Media => self.sync_media(leg),
             TimerKind::Reinvite => self.reinvite_due(now, leg),
             TimerKind::Session => self.session_due(now, leg),
-            TimerKind::Audit => self.audit(now, leg),
-            TimerKind::Farewell => self.reconcile(now, leg),
+            TimerKind::PeerProbe => self.probe_peer(now, leg),
+            TimerKind::EndTone => self.reconcile(now, leg),
             TimerKind::Heard => self.confirm_if_heard(leg),
             TimerKind::Progress => self.progress_due(now, leg),
             TimerKind::Refused => self.note_refused_audio(leg),

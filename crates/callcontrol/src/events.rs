@@ -13,7 +13,7 @@ use crate::{
     CallControl,
     core::Core,
     io::{Note, Now, Output},
-    leg::{Ending, Leg, Stage, Way},
+    leg::{ConnectionState, Ending, Leg, Stage},
     limits::RETRY_AFTER_S,
 };
 
@@ -178,7 +178,8 @@ impl Core {
         client_tx: ClientTx,
         response: Option<&Response>,
     ) {
-        leg.sip.way = if response.is_some() { Way::Open } else { Way::Closed };
+        leg.sip.connection_state =
+            if response.is_some() { ConnectionState::Open } else { ConnectionState::Closed };
         let inviting = match &leg.stage {
             Stage::Inviting(invite) | Stage::Ending(Ending::Cancelling(invite)) => {
                 Some(invite.client_tx)
@@ -210,10 +211,10 @@ impl Core {
             }
             return;
         }
-        if leg.sip.audit.as_ref().is_some_and(|audit| audit.client_tx == client_tx) {
+        if leg.sip.probe.as_ref().is_some_and(|probe| probe.client_tx == client_tx) {
             let status = response.map(|response| response.status);
             if status.is_none_or(StatusCode::is_final) {
-                self.audit_answered(now, leg, status);
+                self.probe_answered(now, leg, status);
             }
             return;
         }

@@ -83,7 +83,7 @@ pub const TAKEOVER_GIVE_UP: Duration = Duration::from_secs(1_800);
 /// Pause before a re-INVITE that got no answer, or could not be sent, is tried again.
 pub const REINVITE_AGAIN: Duration = Duration::from_secs(15);
 /// Pause between two questions to a silent peer whether the call still stands.
-pub const AUDIT_EVERY: Duration = Duration::from_secs(15);
+pub const PEER_PROBE_EVERY: Duration = Duration::from_secs(15);
 /// Pause before a session that may not be refreshed now is looked at again.
 pub const REFRESH_AGAIN: Duration = Duration::from_secs(5);
 /// A refused refresh is tried again after this part of the session's interval: three more times before it would run out.
@@ -131,7 +131,7 @@ pub const PIN_TRIES_MAX: u32 = 5;
 pub const PIN_LOCK: Duration = Duration::from_secs(600);
 /// For how long a leg stays before we hang up: a caller who is promised a callback hears a tone, and a phone learns that its
 /// transfer has succeeded.
-pub const FAREWELL: Duration = Duration::from_secs(1);
+pub const END_TONE: Duration = Duration::from_secs(1);
 /// Retry-After of a 503, in seconds.
 pub const RETRY_AFTER_S: u32 = 5;
 /// Age of a digest nonce.

@@ -20,7 +20,7 @@ pub use crate::batch::{
 use crate::{
     binding::PhoneTarget,
     configuration::ApplyConfiguration,
-    conversation::{Ask, PhoneAsks, Refusal, ReturnReport, SecondCall},
+    conversation::{AgentRequest, PhoneAsks, Refusal, ReturnReport, SecondCall},
     ids::{
         AgentId, BootId, ClusterId, ContactId, DiskId, Epoch, LegEpoch, LegId, NodeId, OfferNumber,
         PhoneId, TenantId,
@@ -119,7 +119,7 @@ pub enum Command {
     /// A node that an operator empties gives one of its legs to another one.
     HandOverLeg(LegFact<()>),
     /// Holds, consults or transfers for a contact's agent.
-    Converse { contact: ContactId, ask: Ask },
+    Converse { contact: ContactId, ask: AgentRequest },
     /// An agent's phone asks to hold, consult or transfer.
     LegAsks(LegFact<Box<PhoneAsks>>),
     /// An agent's phone calls a third party.

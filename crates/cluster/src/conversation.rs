@@ -31,7 +31,7 @@ pub struct Conversation {
     pub tenant: TenantId,
     pub stage: Stage,
     /// The agent's last requests from their phone, so that a repeated one has no effect.
-    pub done: Done,
+    pub done: LastRequests,
 }
 
 /// What goes on in a conversation.
@@ -42,7 +42,7 @@ pub enum Stage {
     /// The caller is on hold by a command.
     Holding,
     /// The agent has called a third party.
-    Third(Third),
+    Third(ThirdParty),
     /// The caller talks with this outside party. The agent has left, and the contact has ended.
     Outside(LegId),
     /// The caller's carrier is to connect them to an outside number.
@@ -93,7 +93,7 @@ pub enum ReturnNews {
 
 /// A third party, and why they were called.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Third {
+pub struct ThirdParty {
     pub party: Party,
     pub purpose: Purpose,
     /// The leg on which the agent talks with them, if their phone made a call of its own for that.
@@ -126,7 +126,7 @@ pub enum Purpose {
 
 /// The numbers of the last requests from the agent's phone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Done {
+pub struct LastRequests {
     /// The agent's leg, to which the numbers belong.
     pub leg: LegId,
     pub key: u64,
@@ -138,7 +138,7 @@ pub struct Done {
 impl Conversation {
     /// The third party, while the agent has one.
     #[must_use]
-    pub fn third(&self) -> Option<Third> {
+    pub fn third(&self) -> Option<ThirdParty> {
         match self.stage {
             Stage::Third(third) => Some(third),
             Stage::Talking | Stage::Holding | Stage::Outside(_) | Stage::Returning(_) => None,
@@ -176,7 +176,7 @@ impl Row for Conversation {
 
 /// What an agent, or an operator for them, asks. Appended to, never reordered.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Ask {
+pub enum AgentRequest {
     /// Puts the caller on hold. A three-way call becomes a consultation.
     Hold,
     /// Returns to the caller: ends a hold, and hangs up on a third party.
@@ -211,13 +211,13 @@ pub enum Target {
 /// A request from an agent's phone.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PhoneAsks {
-    pub ask: Ask,
-    pub id: AskId,
+    pub ask: AgentRequest,
+    pub id: RequestId,
 }
 
 /// Names a request from a phone. Each kind rises within a leg.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum AskId {
+pub enum RequestId {
     /// The relay's number for the last key; 0 from a relay that does not number keys.
     Key(u64),
     /// The CSeq of a REFER.

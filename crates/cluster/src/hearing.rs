@@ -13,7 +13,7 @@
 //! the phone itself holds or resumes that call.
 
 use crate::{
-    conversation::{Party, Purpose, Stage, Third},
+    conversation::{Party, Purpose, Stage, ThirdParty},
     ids::{ContactId, LegId},
     leg::{Leg, LegPhase, LegRole, MediaDirection},
     machine::Machine,
@@ -83,7 +83,7 @@ impl Machine {
     }
 
     /// A party whose phone holds the call is left out, or the others would hear that phone's music.
-    fn three_way(&self, leg: &Leg, agent: Option<LegId>, third: Third) -> Goal {
+    fn three_way(&self, leg: &Leg, agent: Option<LegId>, third: ThirdParty) -> Goal {
         let caller = self.callers_leg(leg.contact).map(|leg| leg.id);
         let others =
             [caller, agent, third.party.leg()].into_iter().filter(|other| *other != Some(leg.id));
@@ -103,10 +103,12 @@ impl Machine {
         };
         match self.conversations.get(&contact).map_or(&Stage::Talking, |row| &row.stage) {
             Stage::Talking
-            | Stage::Third(Third { purpose: Purpose::Consult, second_call: Some(_), .. }) => {
-                by_phone()
+            | Stage::Third(ThirdParty {
+                purpose: Purpose::Consult, second_call: Some(_), ..
+            }) => by_phone(),
+            Stage::Outside(_) | Stage::Third(ThirdParty { purpose: Purpose::ThreeWay, .. }) => {
+                false
             }
-            Stage::Outside(_) | Stage::Third(Third { purpose: Purpose::ThreeWay, .. }) => false,
             Stage::Holding | Stage::Third(_) => true,
             Stage::Returning(_) => true,
         }

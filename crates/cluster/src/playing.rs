@@ -19,7 +19,7 @@ use crate::{
     ids::ContactId,
     leg::{Leg, LegPhase},
     machine::Machine,
-    visit::{Doing, HeardSoFar, Visit},
+    visit::{HeardSoFar, Visit, VisitState},
 };
 
 /// What the owner of a caller's leg must do for the caller's visit.
@@ -83,13 +83,13 @@ impl Machine {
     pub(crate) fn visit_view(&self, leg: &Leg) -> Option<Box<VisitView>> {
         let visit = self.visit_of(leg)?;
         let (walk, treatment) = (&visit.walk, self.treatment_of(visit.contact));
-        let listens = match (&visit.doing, walk.phase) {
-            (Doing::Flow, Phase::Choosing) | (Doing::Rating { .. }, _) => Listens::ToAll,
-            (Doing::Flow, Phase::Typing) => Listens::ToDigits,
-            (Doing::Flow, Phase::TypingSecret) => {
+        let listens = match (&visit.state, walk.phase) {
+            (VisitState::Flow, Phase::Choosing) | (VisitState::Rating { .. }, _) => Listens::ToAll,
+            (VisitState::Flow, Phase::Typing) => Listens::ToDigits,
+            (VisitState::Flow, Phase::TypingSecret) => {
                 Listens::ToSecret { step: walk.step.clone(), typed: walk.typed_count() }
             }
-            (Doing::Waiting(_), _) => Listens::To(
+            (VisitState::Waiting(_), _) => Listens::To(
                 treatment
                     .iter()
                     .flat_map(|treatment| treatment.exit_keys.keys())
@@ -98,7 +98,7 @@ impl Machine {
             ),
             _ => Listens::To(Vec::new()),
         };
-        let is_in_line = matches!(visit.doing, Doing::Waiting(_) | Doing::Talking);
+        let is_in_line = matches!(visit.state, VisitState::Waiting(_) | VisitState::Talking);
         let then = if is_in_line { self.music(visit, treatment) } else { Then::Silence };
         let (pieces, lead_ms) =
             visit.speech.as_ref().map(|speech| self.pieces(visit, speech)).unwrap_or_default();
@@ -111,8 +111,8 @@ impl Machine {
             secrets: walk.secrets_held(),
             question: self.question(visit),
             needs_answer: matches!(
-                visit.doing,
-                Doing::Flow | Doing::Recording(_) | Doing::Calling { .. }
+                visit.state,
+                VisitState::Flow | VisitState::Voicemail(_) | VisitState::Calling { .. }
             ),
         }))
     }
@@ -150,7 +150,7 @@ impl Machine {
 
     fn question(&self, visit: &Visit) -> Option<Question> {
         let walk = &visit.walk;
-        if visit.doing != Doing::Flow || walk.phase != Phase::Asking {
+        if visit.state != VisitState::Flow || walk.phase != Phase::Asking {
             return None;
         }
         let step = self.queue.flow_named(visit.tenant, &walk.flow)?.step(&walk.step)?;

@@ -9,12 +9,12 @@ use tandem_routing::{command::DeclineCause, settings::FLOWS_SINCE};
 
 use crate::{
     command::{Command, DutySpec, Evidence, LegEnd, Rejection},
-    conversation::{Ask, AskId, CONVERSATIONS_SINCE, ReturnNews, Target},
+    conversation::{AgentRequest, CONVERSATIONS_SINCE, RequestId, ReturnNews, Target},
     node::DUTY_SINCE,
     phone::{Code, PHONES_SINCE, PhoneCommand},
     prompt::{Languages, PROMPTS_SINCE, PromptCommand},
     trunk::{Health, Registration, TRUNKS_SINCE},
-    visit::News,
+    visit::VisitEvent,
 };
 
 impl Command {
@@ -67,7 +67,7 @@ impl Command {
             | Self::HandOverLeg(_) => DUTY_SINCE,
             Self::Converse { ask, .. } => ask.since(),
             Self::LegAsks(asks) => match asks.fact.id {
-                AskId::Key(_) | AskId::Refer(_) => asks.fact.ask.since(),
+                RequestId::Key(_) | RequestId::Refer(_) => asks.fact.ask.since(),
             },
             Self::AdmitSecondCall(call) => call.target.since(),
             Self::Phone(
@@ -104,13 +104,13 @@ impl Command {
                 | PromptCommand::Remove { languages: Languages::All | Languages::Only(_), .. },
             ) => PROMPTS_SINCE,
             Self::LegVisits(report) => match report.fact.news {
-                News::Played { .. }
-                | News::Key(_)
-                | News::Recorded(_)
-                | News::Answer { .. }
-                | News::KeysLost
-                | News::SecretsLost
-                | News::SecretIsOver => FLOWS_SINCE,
+                VisitEvent::Played { .. }
+                | VisitEvent::Key(_)
+                | VisitEvent::Recorded(_)
+                | VisitEvent::Answer { .. }
+                | VisitEvent::KeysLost
+                | VisitEvent::SecretsLost
+                | VisitEvent::SecretIsOver => FLOWS_SINCE,
             },
             Self::Announce { .. } => FLOWS_SINCE,
         }
@@ -131,7 +131,7 @@ impl Command {
     }
 }
 
-impl Ask {
+impl AgentRequest {
     fn since(&self) -> u16 {
         match self {
             Self::Hold | Self::Resume | Self::Join | Self::Complete | Self::Replace { .. } => {

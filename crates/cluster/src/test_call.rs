@@ -11,7 +11,7 @@ use tandem_flow::{
     play::Audio,
     speech::{Language, Phrase},
     trail::Mark,
-    walk::{Answer, HIDDEN, Known, Phase},
+    walk::{Answer, CallFacts, HIDDEN, Phase},
 };
 use tandem_routing::{
     command::Rejection as QueueRejection,
@@ -33,7 +33,7 @@ use crate::{
     machine::Machine,
     node::Header,
     playing::Listens,
-    visit::{Announcement, Doing, HeardSoFar, News, Visit, VisitReport},
+    visit::{Announcement, HeardSoFar, Visit, VisitEvent, VisitReport, VisitState},
 };
 
 /// Among the keys of a script: the caller lets one wait run out.
@@ -82,7 +82,7 @@ pub enum Ending {
 pub struct Played {
     pub happenings: Vec<Happening>,
     pub ending: Ending,
-    pub known: Known,
+    pub known: CallFacts,
     pub priority: u8,
     pub keys_left: String,
 }
@@ -209,25 +209,29 @@ impl Call {
                 self.happenings.push(Happening::Mark(Mark::Queued { queue }));
                 return self.wait().map(drop);
             };
-            match (&visit.doing, visit.walk.phase) {
-                (Doing::Flow, Phase::Entering) => {
+            match (&visit.state, visit.walk.phase) {
+                (VisitState::Flow, Phase::Entering) => {
                     self.apply(self.leg().owner, Command::ExpireDue)?;
                 }
-                (Doing::Flow, Phase::Asking) => self.answer(&visit)?,
-                (Doing::Flow | Doing::Announcement, _) => self.listen(&visit)?,
-                (Doing::Recording(recording), _) if !recording.has_voice => {
+                (VisitState::Flow, Phase::Asking) => self.answer(&visit)?,
+                (VisitState::Flow | VisitState::Announcement, _) => self.listen(&visit)?,
+                (VisitState::Voicemail(recording), _) if !recording.has_voice => {
                     // In μ-law, zero is the loudest sample.
-                    self.report(News::Recorded(Audio(vec![0; 8_000])))?;
+                    self.report(VisitEvent::Recorded(Audio(vec![0; 8_000])))?;
                 }
-                (Doing::Recording(_), _) => self.report(News::Played { serial: visit.serial })?,
-                (Doing::Calling { leg, .. }, _) => self.pick_up(*leg)?,
-                (Doing::Waiting(_), _) => {
+                (VisitState::Voicemail(_), _) => {
+                    self.report(VisitEvent::Played { serial: visit.serial })?
+                }
+                (VisitState::Calling { leg, .. }, _) => self.pick_up(*leg)?,
+                (VisitState::Waiting(_), _) => {
                     if !self.wait()? {
                         return Ok(());
                     }
                 }
-                (Doing::Talking | Doing::Farewell, _) => return Ok(()),
-                (Doing::Rating { .. } | Doing::Gone | Doing::Message { .. }, _) => break,
+                (VisitState::Talking | VisitState::Goodbye, _) => return Ok(()),
+                (VisitState::Rating { .. } | VisitState::Gone | VisitState::Message { .. }, _) => {
+                    break;
+                }
             }
         }
         Err(TestCallError::Unfinished)
@@ -243,11 +247,11 @@ impl Call {
             Some(_) => self.script.keys.pop_front(),
         };
         let key = match key {
-            None | Some(PAUSE) => return self.report(News::Played { serial: visit.serial }),
+            None | Some(PAUSE) => return self.report(VisitEvent::Played { serial: visit.serial }),
             Some('0'..='9') if matches!(listens, Some(Listens::ToSecret { .. })) => HIDDEN,
             Some(key) => key,
         };
-        self.report(News::Key(key))?;
+        self.report(VisitEvent::Key(key))?;
         // A `#` behind the last digit is pressed at once, and not at the next step that listens.
         let first = self.visit().and_then(|visit| visit.trail.first());
         if key != '#' && matches!(first, Some((_, Mark::Typed(_) | Mark::TypedSecret))) {
@@ -263,7 +267,7 @@ impl Call {
             self.note(format!("would ask {}{silence}", ask.url));
         }
         let answer = word.map(|word| Answer { answer: Some(word), ..Answer::default() });
-        self.report(News::Answer { ask: visit.walk.asks, answer })
+        self.report(VisitEvent::Answer { ask: visit.walk.asks, answer })
     }
 
     /// The outside number answers.
@@ -294,7 +298,7 @@ impl Call {
         if leaves {
             self.ending = Ending::HungUpOn;
             self.script.keys.pop_front();
-            self.report(News::Key(key))?;
+            self.report(VisitEvent::Key(key))?;
         }
         Ok(leaves)
     }
@@ -313,7 +317,7 @@ impl Call {
         Ok(())
     }
 
-    fn report(&mut self, news: News) -> Result<(), Rejection> {
+    fn report(&mut self, news: VisitEvent) -> Result<(), Rejection> {
         let heard = self.visit().map(|visit| visit.heard).unwrap_or_default();
         let so_far = HeardSoFar { reports: heard.reports + 1, ..heard };
         self.apply_fact(self.leg, VisitReport { so_far, news }, Command::LegVisits)
@@ -356,14 +360,14 @@ impl Call {
         let mut marks: Vec<Mark> = visit.trail.drain(..).map(|(_, mark)| mark).collect();
         self.machine.put_visit(visit.clone());
         // The place and the wait in an empty queue say nothing. `Treated` tells what is announced there.
-        if matches!(visit.doing, Doing::Waiting(waiting) if waiting.rounds > 0) {
+        if matches!(visit.state, VisitState::Waiting(waiting) if waiting.rounds > 0) {
             marks.pop_if(|mark| matches!(mark, Mark::Heard(_)));
         }
         // A caller without a step was sent to their number's queue. It took them, or they heard why not.
         let queued = marks.iter().position(|mark| matches!(mark, Mark::Queued { .. }));
         let arrival =
             queued.or_else(|| marks.iter().rposition(|mark| matches!(mark, Mark::Heard(_))));
-        let has_no_step = visit.walk.step.is_empty() && visit.doing != Doing::Announcement;
+        let has_no_step = visit.walk.step.is_empty() && visit.state != VisitState::Announcement;
         for (at, mark) in marks.into_iter().enumerate() {
             if has_no_step && arrival == Some(at) {
                 self.explain_queue_of_number();
@@ -394,7 +398,7 @@ impl Call {
             }
             (Mark::Heard(phrases), _) => {
                 self.happenings.push(Happening::Heard(phrases, visit.walk.known.language.clone()));
-                if matches!(&visit.doing, Doing::Recording(recording) if recording.queue.is_none())
+                if matches!(&visit.state, VisitState::Voicemail(recording) if recording.queue.is_none())
                 {
                     self.note("records the announcement for everybody".to_owned());
                 }
@@ -404,7 +408,7 @@ impl Call {
                 self.ending = Ending::Voicemail(queue);
             }
             (Mark::Transferred, Some(Action::Transfer { to, .. })) => {
-                if visit.doing == Doing::Talking {
+                if visit.state == VisitState::Talking {
                     self.ending = Ending::Transferred(to.clone());
                 } else if let Some(number) = state.numbers().get(&visit.called) {
                     self.number = number.clone();
@@ -465,12 +469,12 @@ impl Call {
         state.queues().get(&state.contacts().get(&self.leg().contact)?.queue)
     }
 
-    fn known(&self) -> Known {
+    fn known(&self) -> CallFacts {
         match self.visit() {
             Some(visit) => visit.walk.known.clone(),
-            None => Known {
+            None => CallFacts {
                 language: self.machine.queue.language_of_number(&self.number),
-                ..Known::default()
+                ..CallFacts::default()
             },
         }
     }

@@ -9,7 +9,7 @@ use tandem_routing::{name::Name, time::Millis};
 
 use crate::{
     binding::PhoneTarget,
-    conversation::{Done, Return},
+    conversation::{LastRequests, Return},
     ids::{LegId, NodeId, OfferNumber},
     leg::{
         Codec, EndCause, EndingFrom, Endpoint, Invitation, Leg, LegPhase, LegRole, MediaRecord,
@@ -19,7 +19,7 @@ use crate::{
     node::RelayRecord,
     playing::VisitView,
     signalling::SipView,
-    visit::Doing,
+    visit::VisitState,
 };
 
 /// A leg and what should be.
@@ -38,7 +38,7 @@ pub struct LegView {
     /// Where else this agent can be reached by the leg's owner: all of their phones ring.
     pub other_phones: Vec<PhoneTarget>,
     /// The last requests from this leg's phone that the log has acted on.
-    pub done: Done,
+    pub done: LastRequests,
     pub sip: SipView,
     pub visit: Option<Box<VisitView>>,
 }
@@ -189,8 +189,8 @@ impl Machine {
 
     fn caller_goal(&self, leg: &Leg) -> Goal {
         if !self.queue.contacts().contains(&leg.contact) {
-            return match self.visit_of(leg).map(|visit| &visit.doing) {
-                Some(Doing::Calling { .. }) => Goal::RingBack,
+            return match self.visit_of(leg).map(|visit| &visit.state) {
+                Some(VisitState::Calling { .. }) => Goal::RingBack,
                 Some(_) => Goal::Treat,
                 None => Goal::End { from: EndingFrom::Active, cause: EndCause::PeerHungUp },
             };

@@ -39,7 +39,7 @@ pub struct Visit {
     pub called: Name,
     pub ingress: Name,
     pub began: ClusterTime,
-    pub doing: Doing,
+    pub state: VisitState,
     pub walk: Walk,
     /// Since when the caller is in their flow.
     pub in_flow_since: Option<ClusterTime>,
@@ -62,7 +62,7 @@ pub struct Visit {
 
 /// What a caller does. Appended to, never reordered.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Doing {
+pub enum VisitState {
     /// Hears the announcement for everybody, before anything else.
     Announcement,
     Flow,
@@ -74,14 +74,14 @@ pub enum Doing {
         leg: LegId,
         ring: Millis,
     },
-    Recording(Recording),
+    Voicemail(VoicemailDraft),
     Rating {
         queue: Name,
         agent: Name,
         tries: u8,
     },
     /// Hears the last words before Tandem hangs up.
-    Farewell,
+    Goodbye,
     /// Is not on the line.
     Gone,
     /// Has left this voicemail, which is the contact now.
@@ -102,7 +102,7 @@ pub struct Waiting {
 
 /// How much a caller has recorded so far.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Recording {
+pub struct VoicemailDraft {
     /// The voicemail's queue; `None` when the caller records the announcement for everybody.
     pub queue: Option<String>,
     pub parts: u32,
@@ -127,12 +127,12 @@ pub struct HeardSoFar {
 pub struct VisitReport {
     /// The counts with this report. One that the log has had is a repetition.
     pub so_far: HeardSoFar,
-    pub news: News,
+    pub news: VisitEvent,
 }
 
 /// Appended to, never reordered.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum News {
+pub enum VisitEvent {
     Played {
         serial: u32,
     },
@@ -151,7 +151,7 @@ pub enum News {
     SecretIsOver,
 }
 
-impl Debug for News {
+impl Debug for VisitEvent {
     /// Without keys: they may be an account's number.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {

@@ -17,7 +17,7 @@ pub struct Flaw {
 }
 
 /// One way out of a step.
-struct Way<'a> {
+struct Exit<'a> {
     key: &'static str,
     entry: Option<String>,
     to: &'a str,
@@ -117,11 +117,11 @@ impl Flow {
         Some((step.action.word(), text))
     }
 
-    fn ways<'a>(&'a self, step: &'a Step) -> Vec<Way<'a>> {
-        let way = |key, to, taken| Way { key, entry: None, to, taken };
+    fn ways<'a>(&'a self, step: &'a Step) -> Vec<Exit<'a>> {
+        let way = |key, to, taken| Exit { key, entry: None, to, taken };
         let next = |taken| self.after(step).map(|to| way("next", to, taken));
-        let entry = |key, entry, to, taken| Way { key, entry: Some(entry), to, taken };
-        let mut ways: Vec<Way<'a>> = match &step.action {
+        let entry = |key, entry, to, taken| Exit { key, entry: Some(entry), to, taken };
+        let mut ways: Vec<Exit<'a>> = match &step.action {
             Action::Menu { keys, .. } => keys
                 .iter()
                 .map(|(key, to)| entry("keys", key.to_string(), to, Taken::ByKeys))
@@ -164,7 +164,7 @@ impl Flow {
         })
     }
 
-    fn reached_by(&self, start: usize, is_taken: impl Fn(&Way<'_>) -> bool) -> BTreeSet<usize> {
+    fn reached_by(&self, start: usize, is_taken: impl Fn(&Exit<'_>) -> bool) -> BTreeSet<usize> {
         let (mut reached, mut open) = (BTreeSet::new(), vec![start]);
         while let Some(step) = open.pop().and_then(|at| self.steps.get(at)) {
             let ways = self.ways(step).into_iter().filter(&is_taken);

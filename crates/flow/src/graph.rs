@@ -35,7 +35,7 @@ pub enum Action {
     /// Fails for callers who are not on this list.
     List(String),
     Set(Set),
-    Ask(Ask),
+    Ask(AskStep),
     Queue(String),
     Transfer {
         to: String,
@@ -76,7 +76,7 @@ pub struct Set {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Ask {
+pub struct AskStep {
     pub url: String,
     pub timeout_ms: u32,
     /// The step for each answer. Without any, every answer leads to the next step.

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    graph::{Action, Announce, Ask, Collect, Flow, Secrecy, Set, Step},
+    graph::{Action, Announce, AskStep, Collect, Flow, Secrecy, Set, Step},
     limits::{ATTRIBUTE_LEN_MAX, ATTRIBUTES_MAX, SILENT_STEPS_MAX, STEPS_TAKEN_MAX, TRIES_MAX},
     speech::{Language, Phrase, own},
     trail::{Mark, Personal},
@@ -30,7 +30,7 @@ pub struct Walk {
     pub flow: String,
     pub step: String,
     pub phase: Phase,
-    pub known: Known,
+    pub known: CallFacts,
     /// The digits of the current step so far.
     pub typed: Personal,
     /// The secret steps whose digits wait for an `ask`, in order, and how many each has.
@@ -45,7 +45,7 @@ pub struct Walk {
 
 /// What a flow has found out about a call.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Known {
+pub struct CallFacts {
     pub language: Language,
     pub requirement: Option<String>,
     pub priority: Option<u8>,
@@ -101,7 +101,7 @@ pub enum Order {
     /// Answer with [`Input::Played`].
     Speak(Speech),
     /// Answer with [`Input::Answer`].
-    Ask(Ask),
+    Ask(AskStep),
     /// Enough silent steps for one log entry.
     Yield,
     /// Put the caller into this queue; `None` means the number's queue.
@@ -141,7 +141,7 @@ pub enum SpeechEnd {
 
 /// What a change of their flow means for a caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Fate {
+pub enum ChangeEffect {
     GoesOn,
     /// Their step does something else now, and begins again.
     Repeats,
@@ -155,7 +155,7 @@ pub fn prompts<T: AsRef<str>>(names: &[T]) -> Vec<Phrase> {
     names.iter().map(|name| Phrase::Prompt(name.as_ref().to_owned())).collect()
 }
 
-impl Known {
+impl CallFacts {
     fn set(&mut self, set: &Set) {
         if let Some(language) = &set.language {
             self.language = language.clone();
@@ -197,8 +197,8 @@ impl Walk {
     }
 
     #[must_use]
-    pub fn fate(&self, flow: &Flow) -> Fate {
-        let Some(step) = flow.step(&self.step) else { return Fate::Leaves };
+    pub fn fate(&self, flow: &Flow) -> ChangeEffect {
+        let Some(step) = flow.step(&self.step) else { return ChangeEffect::Leaves };
         let fits = match (self.phase, &step.action) {
             (Phase::Typing, Action::Collect(collect)) => collect.secrecy == Secrecy::Open,
             (Phase::TypingSecret, Action::Collect(collect)) => collect.secrecy == Secrecy::Secret,
@@ -209,7 +209,7 @@ impl Walk {
             | (Phase::Asking, Action::Ask(_)) => true,
             _ => false,
         };
-        if fits { Fate::GoesOn } else { Fate::Repeats }
+        if fits { ChangeEffect::GoesOn } else { ChangeEffect::Repeats }
     }
 
     /// The secret digits that the call's node must have: of which step, and how many.
@@ -255,7 +255,8 @@ impl Run<'_> {
     fn take(&mut self, input: Input) -> Option<Order> {
         let flow = self.flow;
         let here = self.walk.step.clone();
-        let goes_on = self.walk.phase != Phase::Entering && self.walk.fate(flow) == Fate::GoesOn;
+        let goes_on =
+            self.walk.phase != Phase::Entering && self.walk.fate(flow) == ChangeEffect::GoesOn;
         let step = match flow.step(&here) {
             Some(step) if goes_on => step,
             _ => {
@@ -378,7 +379,7 @@ impl Run<'_> {
         listen(phrases, collect.timeout_ms)
     }
 
-    fn answered(&mut self, step: &Step, ask: &Ask, answer: Option<Answer>) -> Order {
+    fn answered(&mut self, step: &Step, ask: &AskStep, answer: Option<Answer>) -> Order {
         self.walk.asks = self.walk.asks.saturating_add(1);
         self.walk.secrets.clear();
         let Some(Answer { answer, attributes }) = answer else { return self.fail(step) };

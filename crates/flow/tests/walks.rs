@@ -1,11 +1,11 @@
 //! Flows by themselves: their checks, and callers' ways through them.
 
 use tandem_flow::{
-    graph::{Action, Ask, Collect, Flow, Secrecy, Set, Step},
+    graph::{Action, AskStep, Collect, Flow, Secrecy, Set, Step},
     limits::{SILENT_STEPS_MAX, STEPS_TAKEN_MAX},
     speech::Phrase,
     trail::Mark,
-    walk::{Answer, Fate, HIDDEN, Input, Order, Phase, Walk, World},
+    walk::{Answer, ChangeEffect, HIDDEN, Input, Order, Phase, Walk, World},
 };
 
 fn step(name: &str, action: Action) -> Step {
@@ -37,7 +37,10 @@ fn collect(name: &str, secrecy: Secrecy) -> Step {
 
 fn ask(name: &str, answers: &[(&str, &str)]) -> Step {
     let answers = answers.iter().map(|(it, to)| ((*it).to_owned(), (*to).to_owned())).collect();
-    step(name, Action::Ask(Ask { url: "https://crm.example".into(), timeout_ms: 1_000, answers }))
+    step(
+        name,
+        Action::Ask(AskStep { url: "https://crm.example".into(), timeout_ms: 1_000, answers }),
+    )
 }
 
 fn queue(name: &str) -> Step {
@@ -243,9 +246,13 @@ fn a_call_takes_a_bounded_number_of_steps() {
 #[test]
 fn a_flow_changes_under_its_caller() {
     for (changed, fate, order) in [
-        (vec![say("new"), menu("main", &[('1', "b")]), queue("b")], Fate::GoesOn, in_queue("b")),
-        (vec![queue("main")], Fate::Repeats, in_queue("main")),
-        (vec![queue("other")], Fate::Leaves, Order::Queue(None)),
+        (
+            vec![say("new"), menu("main", &[('1', "b")]), queue("b")],
+            ChangeEffect::GoesOn,
+            in_queue("b"),
+        ),
+        (vec![queue("main")], ChangeEffect::Repeats, in_queue("main")),
+        (vec![queue("other")], ChangeEffect::Leaves, Order::Queue(None)),
     ] {
         let mut caller = Caller::of(vec![menu("main", &[('1', "a")]), queue("a")]);
         caller.flow = Flow { steps: changed };

@@ -45,7 +45,7 @@ pub struct KeysDescription {
 
 /// How a press came.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Way {
+pub(crate) enum KeySource {
     Rtp,
     Signalling,
 }
@@ -59,7 +59,7 @@ pub(crate) struct Keys {
     kept: VecDeque<KeyPress>,
     last_cseq: Option<u32>,
     /// Recent presses that came one way only so far.
-    single: VecDeque<(Way, Digit, MonotonicTime)>,
+    single: VecDeque<(KeySource, Digit, MonotonicTime)>,
 }
 
 impl Keys {
@@ -83,7 +83,7 @@ impl Keys {
     }
 
     /// Notes a press that begins. True when it came the other way already.
-    pub(crate) fn is_twin(&mut self, now: MonotonicTime, way: Way, digit: Digit) -> bool {
+    pub(crate) fn is_twin(&mut self, now: MonotonicTime, way: KeySource, digit: Digit) -> bool {
         self.single.retain(|(_, _, at)| now.micros_since(*at) < KEY_TWINS_APART_US);
         let twin = self.single.iter().position(|(other, same, _)| *other != way && *same == digit);
         match twin {
@@ -95,7 +95,7 @@ impl Keys {
 
     /// Notes that a key is still held: phones signal a press when it ends.
     pub(crate) fn still_held(&mut self, now: MonotonicTime, digit: Digit) {
-        if let Some((Way::Rtp, held, at)) = self.single.back_mut()
+        if let Some((KeySource::Rtp, held, at)) = self.single.back_mut()
             && *held == digit
         {
             *at = now;

@@ -58,7 +58,7 @@ pub struct FieldChange {
 
 /// One command, and what it is about.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Step {
+pub(super) struct PlannedCommand {
     pub(super) command: Command,
     pub(super) kind: Kind,
     pub(super) name: Name,
@@ -209,7 +209,7 @@ pub(super) fn steps(
     current: &Whole,
     target: &Whole,
     now: UtcMillis,
-) -> Vec<Step> {
+) -> Vec<PlannedCommand> {
     let mut steps = Steps { tenant, current, target, steps: Vec::new() };
     let tighter = steps.tenants();
     steps.sites();
@@ -240,12 +240,12 @@ struct Steps<'a> {
     tenant: TenantId,
     current: &'a Whole,
     target: &'a Whole,
-    steps: Vec<Step>,
+    steps: Vec<PlannedCommand>,
 }
 
 impl Steps<'_> {
     fn push(&mut self, kind: Kind, name: &Name, command: Command) {
-        self.steps.push(Step { command, kind, name: name.clone() });
+        self.steps.push(PlannedCommand { command, kind, name: name.clone() });
     }
 
     fn configure_queue(&mut self, queue: &QueueEntry) {
@@ -259,7 +259,7 @@ impl Steps<'_> {
 
     /// Tenants that are new, and quotas that grow; those that shrink are returned, because there may be more
     /// on the way than there will be in the end.
-    fn tenants(&mut self) -> Vec<Step> {
+    fn tenants(&mut self) -> Vec<PlannedCommand> {
         let mut tighter = Vec::new();
         for (name, tenant) in &self.target.tenants {
             let known = self.current.tenants.get(name).map(|tenant| tenant.quotas);
@@ -273,7 +273,7 @@ impl Steps<'_> {
             }
             if meanwhile != tenant.quotas {
                 let (command, name) = (put(tenant.quotas), name.clone());
-                tighter.push(Step { command, kind: Kind::Tenant, name });
+                tighter.push(PlannedCommand { command, kind: Kind::Tenant, name });
             }
         }
         tighter

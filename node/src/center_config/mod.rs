@@ -54,7 +54,7 @@ pub(crate) use pack::UNPACKED_BYTES_MAX;
 pub use source::{Place, Problem, Source};
 
 use current::Whole;
-use diff::{Difference, Step};
+use diff::{Difference, PlannedCommand};
 use document::{Said, Syntax};
 use source::{At, Texts};
 
@@ -172,7 +172,7 @@ pub(crate) fn plan_and_try(
     }
     let after = Whole::of(&found.after, tenant);
     debug_assert_eq!(after, target, "the commands lead to what was asked for");
-    let of_step = |step: &Step| said.at(step.kind, &step.name);
+    let of_step = |step: &PlannedCommand| said.at(step.kind, &step.name);
     let flows =
         differences.iter().filter(|one| one.kind == Kind::Flow && one.action != Action::Add);
     let flow_after = |one: &Difference| {
@@ -243,7 +243,7 @@ pub fn compare(before: &str, after: &str) -> Vec<Change> {
 /// export of an older cluster can have both.
 fn letter_case(
     state: &State,
-    steps: &[Step],
+    steps: &[PlannedCommand],
     differences: &[Difference],
 ) -> Vec<(usize, Rejection)> {
     let removed = differences.iter().filter(|one| one.action == Action::Remove);
@@ -257,7 +257,7 @@ fn letter_case(
         }
         _ => true,
     };
-    let twin = |(at, step): (usize, &Step)| {
+    let twin = |(at, step): (usize, &PlannedCommand)| {
         Some((at, state.check_letter_case(&step.command).err().filter(stays)?))
     };
     steps.iter().enumerate().filter_map(twin).take(PROBLEMS_MAX).collect()
@@ -389,7 +389,7 @@ fn told(texts: &Texts<'_>, mut problems: Vec<(At, String)>) -> Vec<Problem> {
 fn refusals(
     said: &Said,
     texts: &Texts<'_>,
-    steps: &[Step],
+    steps: &[PlannedCommand],
     refused: &[(usize, Rejection)],
 ) -> Vec<Problem> {
     let mut problems = Vec::new();

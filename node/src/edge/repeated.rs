@@ -17,12 +17,12 @@ const SWEEP_EVERY: Duration = Duration::from_secs(1);
 /// Lines that were written lately.
 #[derive(Debug, Default)]
 pub(super) struct Repeated {
-    known: HashMap<String, Known>,
+    known: HashMap<String, LastWritten>,
     swept: Option<Instant>,
 }
 
 #[derive(Debug)]
-struct Known {
+struct LastWritten {
     written: Instant,
     since: u64,
 }
@@ -43,7 +43,7 @@ impl Repeated {
             known.written = now;
             return Some(since);
         }
-        self.known.insert(line, Known { written: now, since: 0 });
+        self.known.insert(line, LastWritten { written: now, since: 0 });
         Some(0)
     }
 

@@ -57,10 +57,11 @@ impl CallControl {
         source: &Flow,
         to_tag: &SipText,
     ) {
-        let Some(door) = self.core.door_of(source.remote.ip(), &request) else {
+        let Some(incoming) = self.core.incoming_trunk(source.remote.ip(), &request) else {
             return self.core.refuse_stranger(now, server_tx);
         };
-        let is_full = door.own.is_some_and(|(trunk, calls_max)| self.calls_of(trunk) >= calls_max);
+        let is_full =
+            incoming.own.is_some_and(|(trunk, calls_max)| self.calls_of(trunk) >= calls_max);
         if is_full || self.legs.len() >= LEGS_MAX {
             return self.core.refuse_busy(now, server_tx, "too many calls");
         }
@@ -69,7 +70,7 @@ impl CallControl {
             return core.refuse_busy(now, server_tx, "no lease, or the site is closed");
         }
         let Some(checked) = core.check_invite(now, server_tx, &request, to_tag) else { return };
-        let mut called = called(&request, &core.dialect(door.configured.as_ref()));
+        let mut called = called(&request, &core.dialect(incoming.configured.as_ref()));
         if called.is_empty() {
             return core.refuse_call(now, server_tx, StatusCode::NOT_FOUND, "no number");
         }
@@ -84,8 +85,8 @@ impl CallControl {
         let Some(id) = core.next_leg_id() else {
             return core.refuse_busy(now, server_tx, "no leg ids reserved");
         };
-        let caller = caller(&request, door.trust, &core.dialect(door.configured.as_ref()));
-        let passed = passing::of_invite(&request, door.trust);
+        let caller = caller(&request, incoming.trust, &core.dialect(incoming.configured.as_ref()));
+        let passed = passing::of_invite(&request, incoming.trust);
         let cancelled = Cancelled::No;
         let pending = Pending {
             server_tx,
@@ -97,9 +98,9 @@ impl CallControl {
             asking: None,
             cancelled,
         };
-        let trunk = door.own.map(|(trunk, _)| trunk);
+        let trunk = incoming.own.map(|(trunk, _)| trunk);
         let mut leg = core.incoming_leg(now, id, Kind::Caller(trunk), dialog, source, checked);
-        leg.trunk.name = door.configured;
+        leg.trunk.name = incoming.configured;
         core.sip.own_server_transaction(server_tx, leg.owner);
         self.insert(Leg { stage: Stage::Allocating(Box::new(pending)), ..leg });
         self.with_leg(id, |core, leg| core.sync_media(leg));

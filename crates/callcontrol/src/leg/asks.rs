@@ -3,7 +3,7 @@
 use std::{collections::VecDeque, time::Instant};
 
 use tandem_cluster::{
-    conversation::{Ask, AskId, PhoneAsks, Refusal, Target},
+    conversation::{AgentRequest, PhoneAsks, Refusal, RequestId, Target},
     leg::LegRole,
 };
 use tandem_routing::name::CallerNumber;
@@ -18,7 +18,7 @@ use crate::{
 
 /// What a leg's phone has asked for.
 #[derive(Debug, Default)]
-pub(crate) struct Asks {
+pub(crate) struct PhoneRequests {
     /// Requests that the log has not decided, oldest first.
     pub(crate) waiting: VecDeque<PhoneAsks>,
     pub(crate) referral: Option<Box<Referral>>,
@@ -45,7 +45,7 @@ impl Core {
         Target::Dialled { text: CallerNumber::new(dialled), number }
     }
 
-    pub(crate) fn ask(&mut self, now: Now, leg: &mut Leg, ask: Ask, id: AskId) {
+    pub(crate) fn ask(&mut self, now: Now, leg: &mut Leg, ask: AgentRequest, id: RequestId) {
         if leg.asks.waiting.len() >= ASKS_PER_LEG_MAX {
             return self.ask_failed(
                 now,
@@ -71,8 +71,8 @@ impl Core {
     ) {
         let Some(asked) = leg.asks.waiting.pop_front() else { return };
         match (result, asked.id) {
-            (Ok(()), AskId::Refer(_)) => self.transfer_began(now, leg),
-            (Ok(()), AskId::Key(_)) => {}
+            (Ok(()), RequestId::Refer(_)) => self.transfer_began(now, leg),
+            (Ok(()), RequestId::Key(_)) => {}
             (Err((status, why)), id) => self.ask_failed(now, leg, id, status, why),
         }
         if !leg.asks.waiting.is_empty() {
@@ -94,9 +94,16 @@ impl Core {
         self.settle_keys(leg);
     }
 
-    fn ask_failed(&mut self, now: Now, leg: &mut Leg, id: AskId, status: StatusCode, why: String) {
+    fn ask_failed(
+        &mut self,
+        now: Now,
+        leg: &mut Leg,
+        id: RequestId,
+        status: StatusCode,
+        why: String,
+    ) {
         self.note(Note::TransferRefused { leg: leg.id, why });
-        if let AskId::Refer(_) = id {
+        if let RequestId::Refer(_) = id {
             self.transfer_ended(now, leg, status);
         }
         self.play_refusal(now, leg);

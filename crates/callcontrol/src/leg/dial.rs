@@ -26,7 +26,7 @@ use crate::{
     derive,
     io::Now,
     limits::{TRUNK_INVITES_MAX, TRUNK_REACTS_WITHIN},
-    trunks::{Line, is_challenge, is_server_failure, numbers::written},
+    trunks::{TrunkState, is_challenge, is_server_failure, numbers::written},
 };
 
 /// What a leg needs for its trunk and for headers that pass.
@@ -48,14 +48,14 @@ pub(crate) struct TrunkSide {
 struct Dialling {
     /// The INVITE that is logged or sent.
     dials: Dials,
-    step: Step,
+    step: DialState,
     credentials: Headers,
     /// Addresses that failed. `None`: the whole trunk is full or refuses our credentials.
     failed: Vec<(Name, Option<SocketAddr>)>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Step {
+enum DialState {
     Logging,
     Logged,
 }
@@ -82,7 +82,7 @@ impl Leg {
     pub(crate) fn turn_to_invited(&mut self) -> bool {
         let invite = self.trunk_invite();
         match invite.and_then(|invite| Some((record::socket(&invite.peer)?, invite.transport))) {
-            Some(way) => (self.sip.peer, self.sip.transport) = way,
+            Some(route) => (self.sip.peer, self.sip.transport) = route,
             None => return self.trunk_name().is_none(),
         }
         true
@@ -90,14 +90,14 @@ impl Leg {
 }
 
 impl Core {
-    pub(crate) fn line_of(&self, leg: &Leg) -> Option<&Line> {
+    pub(crate) fn trunk_state(&self, leg: &Leg) -> Option<&TrunkState> {
         self.trunks.get(leg.trunk_name()?)
     }
 
     /// True when the leg's INVITE may be sent. For a configured trunk the log must have it first.
     pub(crate) fn may_invite(&mut self, now: Now, leg: &mut Leg) -> bool {
         match &leg.trunk.dialling {
-            Some(dialling) => dialling.step == Step::Logged,
+            Some(dialling) => dialling.step == DialState::Logged,
             None if leg.trunk_name().is_none() => true,
             None => {
                 if !self.dial_next(now, leg, Vec::new()) {
@@ -118,7 +118,7 @@ impl Core {
         let Some(dials) = self.next_invite(now, leg, &failed) else { return false };
         self.log_invite(
             leg,
-            Dialling { dials, step: Step::Logging, credentials: Headers::new(), failed },
+            Dialling { dials, step: DialState::Logging, credentials: Headers::new(), failed },
         );
         true
     }
@@ -163,7 +163,7 @@ impl Core {
     /// The log has the INVITE.
     pub(crate) fn dial_logged(&mut self, now: Now, leg: &mut Leg) {
         let Some(dialling) = &mut leg.trunk.dialling else { return };
-        dialling.step = Step::Logged;
+        dialling.step = DialState::Logged;
         // Otherwise the relay's reply sends it.
         let has_socket = leg.media.local.is_some() && leg.media.asking.is_none();
         if matches!(leg.stage, Stage::Preparing) && has_socket {
@@ -230,7 +230,10 @@ impl Core {
             {
                 dials.invite.cseq = cseq;
                 let credentials = credentials_of(&request);
-                self.log_invite(leg, Dialling { dials, step: Step::Logging, credentials, failed });
+                self.log_invite(
+                    leg,
+                    Dialling { dials, step: DialState::Logging, credentials, failed },
+                );
                 return true;
             }
             failed.push((trunk, None));
@@ -260,7 +263,7 @@ impl Core {
     /// True for a request that must be sent again if the carrier challenges it.
     pub(crate) fn may_be_challenged(&self, leg: &Leg, request: &Request) -> bool {
         matches!(request.method, Method::Invite | Method::Refer | Method::Bye)
-            && self.line_of(leg).is_some_and(Line::has_password)
+            && self.trunk_state(leg).is_some_and(TrunkState::has_password)
     }
 
     /// Sends a challenged request once more, with credentials. True when that request replaces the first.

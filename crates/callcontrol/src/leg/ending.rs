@@ -15,7 +15,7 @@ use super::{
 use crate::{
     core::{Core, NO_OWNER},
     io::{Note, Now},
-    limits::{FAREWELL, PRACKS_MAX},
+    limits::{END_TONE, PRACKS_MAX},
 };
 
 impl Core {
@@ -38,7 +38,7 @@ impl Core {
                 if leg.sip.ok.is_none()
                     && leg.is_judged()
                     && !leg.is_given_away()
-                    && self.has_said_farewell(now, leg, cause)
+                    && self.has_played_end_tone(now, leg, cause)
                 {
                     self.say_bye(now, leg, &[reason(cause)]);
                 }
@@ -52,8 +52,8 @@ impl Core {
 
     /// Plays a tone before we hang up on a caller who asked for a callback, so that it does not sound like a
     /// dropped call. A phone whose transfer has succeeded gets that time to hang up by itself. True when the time is over.
-    fn has_said_farewell(&mut self, now: Now, leg: &mut Leg, cause: EndCause) -> bool {
-        match leg.farewell {
+    fn has_played_end_tone(&mut self, now: Now, leg: &mut Leg, cause: EndCause) -> bool {
+        match leg.end_tone_until {
             _ if cause != EndCause::CallbackPromised
                 && !matches!(leg.asks.reported, Some((_, StatusCode::OK))) =>
             {
@@ -61,9 +61,9 @@ impl Core {
             }
             Some(until) => now.instant >= until,
             None => {
-                let until = now.instant + FAREWELL;
-                leg.farewell = Some(until);
-                self.set_timer(leg.id, TimerKind::Farewell, until);
+                let until = now.instant + END_TONE;
+                leg.end_tone_until = Some(until);
+                self.set_timer(leg.id, TimerKind::EndTone, until);
                 self.sync_media(leg);
                 false
             }

@@ -267,7 +267,7 @@ impl Core {
     /// Starts our pending exchange after the peer's has ended.
     fn go_on(&mut self, now: Now, leg: &mut Leg) {
         let again = leg.takeover.as_ref().is_some_and(|t| t.step == super::TakeoverStep::Again);
-        if again && leg.sip.wanted == Some(super::Why::Takeover) {
+        if again && leg.sip.wanted == Some(super::ReinviteReason::Takeover) {
             self.ask_peer(now, leg);
         } else {
             self.next_exchange(now, leg);

@@ -5,8 +5,8 @@
 //! acted on. Keys that are no command never reach the log.
 
 use tandem_cluster::{
-    conversation::{Ask, AskId},
-    visit::News,
+    conversation::{AgentRequest, RequestId},
+    visit::VisitEvent,
 };
 use tandem_sip::{
     message::{Request, StatusCode},
@@ -43,7 +43,7 @@ impl std::fmt::Debug for Keys {
 enum Typed<'a> {
     Nothing,
     Unfinished,
-    Command(Ask),
+    Command(AgentRequest),
     Transfer(&'a str),
     Consult(&'a str),
 }
@@ -52,10 +52,10 @@ fn read_command(typed: &str) -> Typed<'_> {
     let target = typed.get(2..).and_then(|rest| rest.strip_suffix('#'));
     match (typed.get(..2), target) {
         (None, _) if typed == "*" => Typed::Unfinished,
-        (Some("*0"), _) => Typed::Command(Ask::Resume),
-        (Some("*3"), _) => Typed::Command(Ask::Join),
-        (Some("*4"), _) => Typed::Command(Ask::Complete),
-        (Some("*7"), _) => Typed::Command(Ask::Hold),
+        (Some("*0"), _) => Typed::Command(AgentRequest::Resume),
+        (Some("*3"), _) => Typed::Command(AgentRequest::Join),
+        (Some("*4"), _) => Typed::Command(AgentRequest::Complete),
+        (Some("*7"), _) => Typed::Command(AgentRequest::Hold),
         (Some("*1"), Some(target)) => Typed::Transfer(target),
         (Some("*2"), Some(target)) => Typed::Consult(target),
         (Some("*1" | "*2"), None) if typed.len() < KEYS_PER_COMMAND_MAX => Typed::Unfinished,
@@ -122,7 +122,7 @@ impl Core {
         {
             self.tell(leg, Fact::Pressed(key));
         } else {
-            self.hear(leg, News::Key(key), number);
+            self.hear(leg, VisitEvent::Key(key), number);
         }
         self.settle_keys(leg);
     }
@@ -140,10 +140,10 @@ impl Core {
                 return self.set_timer(leg.id, TimerKind::Keys, now.instant + KEYS_APART_MAX);
             }
             Typed::Command(ask) => ask,
-            Typed::Transfer(target) => Ask::Transfer(self.target(target)),
-            Typed::Consult(target) => Ask::Consult(self.target(target)),
+            Typed::Transfer(target) => AgentRequest::Transfer(self.target(target)),
+            Typed::Consult(target) => AgentRequest::Consult(self.target(target)),
         };
-        self.ask(now, leg, ask, AskId::Key(number));
+        self.ask(now, leg, ask, RequestId::Key(number));
     }
 
     /// Drops a command that was not finished in time.
@@ -214,7 +214,7 @@ mod tests {
             ("*11000", Typed::Unfinished),
             ("*11000#", Typed::Transfer("1000")),
             ("*2#", Typed::Consult("")),
-            ("*7", Typed::Command(Ask::Hold)),
+            ("*7", Typed::Command(AgentRequest::Hold)),
             (&long, Typed::Nothing),
         ] {
             assert_eq!(read_command(typed), read, "{typed}");

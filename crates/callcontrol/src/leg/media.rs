@@ -11,7 +11,7 @@ use tandem_cluster::{
     leg::{Codec, EndCause, Endpoint, LegPhase, MediaDirection},
     node::RelayRecord,
     view::{Bridge, Goal},
-    visit::News,
+    visit::VisitEvent,
 };
 use tandem_routing::name::Name;
 use tandem_sip::{
@@ -22,7 +22,7 @@ use tandem_sip::{
 };
 
 use super::{
-    Flow, Kind, Leg, MediaSide, Ownership, Stage, TakeoverStep, TimerKind,
+    AudioState, Kind, Leg, MediaSide, Ownership, Stage, TakeoverStep, TimerKind,
     facts::Fact,
     record,
     stream::{StreamState, fresh_origin},
@@ -62,7 +62,7 @@ impl MediaSide {
             told: None,
             asking: None,
             failures: 0,
-            flow: Flow::Silent { since: now.instant },
+            audio: AudioState::Silent { since: now.instant },
             refused: None,
             unanswered: None,
             successor: None,
@@ -272,7 +272,7 @@ impl Core {
         leg.media.falls_silent(now);
         leg.media.told = None;
         leg.media.begin_stream(now, leg.epoch, &mut self.prng);
-        self.hear(leg, News::KeysLost, 0);
+        self.hear(leg, VisitEvent::KeysLost, 0);
         from
     }
 
@@ -291,27 +291,27 @@ impl Core {
         leg.media.hand_stream_over(now, leg.epoch, logged, &mut self.prng);
         self.sync_media(leg);
         self.media_changed(leg);
-        self.hear(leg, News::KeysLost, 0);
+        self.hear(leg, VisitEvent::KeysLost, 0);
     }
 
     pub(crate) fn media_event(&mut self, now: Now, leg: &mut Leg, event: &MediaEvent) {
         match *event {
             MediaEvent::Flowing { ref from } => {
                 self.note_source(leg, from.as_ref());
-                leg.media.flow = Flow::Flows;
+                leg.media.audio = AudioState::Receiving;
                 leg.media.refused = None;
                 leg.sip.silent_since = None;
-                self.clear_timer(leg.id, TimerKind::Audit);
+                self.clear_timer(leg.id, TimerKind::PeerProbe);
                 // Arriving audio proves that the caller is there, whatever their signalling does.
                 if leg.takeover.is_some() {
                     self.tell(leg, Fact::Confirmed);
                 }
             }
             MediaEvent::Stopped => {
-                if leg.media.flow == Flow::Flows {
-                    leg.media.flow = Flow::Stopped { since: now.instant };
+                if leg.media.audio == AudioState::Receiving {
+                    leg.media.audio = AudioState::Stopped { since: now.instant };
                 }
-                self.audit(now, leg);
+                self.probe_peer(now, leg);
             }
             MediaEvent::Gone => {
                 leg.media.falls_silent(now);
@@ -361,12 +361,12 @@ impl Core {
             Kind::Agent(_) | Kind::SecondCall | Kind::FeatureCode => None,
             Kind::Caller(trunk) => trunk,
             Kind::CalledBack(_) => {
-                self.settings.trunk_of(leg.sip.peer.ip()).map(|(trunk, _)| trunk)
+                self.settings.trunk_state(leg.sip.peer.ip()).map(|(trunk, _)| trunk)
             }
         };
         let trunk = trunk.and_then(|trunk| self.settings.trunks.get(trunk.0));
         let networks = trunk.map(|trunk| Arc::clone(&trunk.networks)).unwrap_or_default();
-        let networks = self.line_of(leg).map_or(networks, |line| Arc::clone(&line.networks));
+        let networks = self.trunk_state(leg).map_or(networks, |line| Arc::clone(&line.networks));
         SessionSpec { networks, ..wanted(leg) }
     }
 }

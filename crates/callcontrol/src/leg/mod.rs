@@ -4,7 +4,6 @@
 
 pub(crate) mod admission;
 pub(crate) mod asks;
-pub(crate) mod audit;
 pub(crate) mod dial;
 pub(crate) mod early;
 pub(crate) mod ending;
@@ -14,6 +13,7 @@ pub(crate) mod keys;
 pub(crate) mod media;
 pub(crate) mod passing;
 pub(crate) mod phone_calls;
+pub(crate) mod probe;
 pub(crate) mod progress;
 pub(crate) mod record;
 pub(crate) mod refer;
@@ -60,7 +60,7 @@ use crate::{
     limits::FACT_AGAIN,
     settings::TrunkId,
 };
-use asks::Asks;
+use asks::PhoneRequests;
 use dial::TrunkSide;
 use early::Early;
 use facts::{Fact, Telling};
@@ -215,7 +215,7 @@ pub(crate) struct OkSent {
 #[derive(Debug)]
 pub(crate) struct Reinvite {
     pub(crate) client_tx: ClientTx,
-    pub(crate) why: Why,
+    pub(crate) why: ReinviteReason,
     pub(crate) offered: OfferedMedia,
     /// The socket that the peer knew before this re-INVITE.
     pub(crate) stated_before: Option<Endpoint>,
@@ -223,14 +223,14 @@ pub(crate) struct Reinvite {
 
 /// An OPTIONS request that asks a silent peer whether the call still exists.
 #[derive(Debug)]
-pub(crate) struct Audit {
+pub(crate) struct PeerProbe {
     pub(crate) client_tx: ClientTx,
     pub(crate) asked: Instant,
 }
 
-/// Why we change a session.
+/// Why we send a re-INVITE.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Why {
+pub(crate) enum ReinviteReason {
     /// We took the leg over.
     Takeover,
     /// The media has moved to another relay.
@@ -309,13 +309,13 @@ pub(crate) struct SipSide {
     pub(crate) acks: AckKeeper,
     /// The ACK for the last 2xx to one of our re-INVITEs, and its CSeq number.
     pub(crate) last_ack: Option<(u32, Bytes)>,
-    pub(crate) audit: Option<Audit>,
-    /// When we sent the first audit that got neither a response nor audio.
+    pub(crate) probe: Option<PeerProbe>,
+    /// When we sent the first probe that got neither a response nor audio.
     pub(crate) silent_since: Option<Instant>,
     /// Whether our last request got to the peer.
-    pub(crate) way: Way,
+    pub(crate) connection_state: ConnectionState,
     /// A re-INVITE that waits until it may be sent.
-    pub(crate) wanted: Option<Why>,
+    pub(crate) wanted: Option<ReinviteReason>,
     /// The earliest time for the next re-INVITE, given how the last one ended.
     pub(crate) not_before: Option<Instant>,
     /// The socket that the peer last accepted; `None`: unknown, because it refused a takeover.
@@ -324,9 +324,9 @@ pub(crate) struct SipSide {
     pub(crate) other_contact: Option<String>,
 }
 
-/// See [`SipSide::way`].
+/// Whether the TCP connection to the peer, if there is one, is still open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Way {
+pub(crate) enum ConnectionState {
     Open,
     /// It could not be sent or got no response, and the peer has sent nothing since.
     Closed,
@@ -370,7 +370,7 @@ pub(crate) struct MediaSide {
     pub(crate) asking: Option<Ticket>,
     pub(crate) failures: u32,
     /// Whether the peer's audio arrives, as last reported by the relay.
-    pub(crate) flow: Flow,
+    pub(crate) audio: AudioState,
     /// The source of audio that the relay refused while the peer was silent, until that is logged.
     pub(crate) refused: Option<Endpoint>,
     /// A relay that did not answer our request before we moved to another. It may have created the session
@@ -382,9 +382,9 @@ pub(crate) struct MediaSide {
     pub(crate) successors_refused: usize,
 }
 
-/// See [`MediaSide::flow`].
+/// Whether the peer's audio arrives at the relay.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Flow {
+pub(crate) enum AudioState {
     /// No audio has arrived yet, or the relay has changed.
     Silent {
         since: Instant,
@@ -394,7 +394,7 @@ pub(crate) enum Flow {
         /// When the relay reported it.
         since: Instant,
     },
-    Flows,
+    Receiving,
 }
 
 #[derive(Debug)]
@@ -422,8 +422,8 @@ pub(crate) struct Leg {
     pub(crate) tell_again: Duration,
     pub(crate) ownership: Ownership,
     /// When we hang up on a peer who must first hear a tone or learn of a transfer.
-    pub(crate) farewell: Option<Instant>,
-    pub(crate) asks: Asks,
+    pub(crate) end_tone_until: Option<Instant>,
+    pub(crate) asks: PhoneRequests,
     pub(crate) keys: Keys,
     pub(crate) visit: VisitSide,
     /// What the phone dialled, if it made this call.
@@ -458,9 +458,9 @@ pub(crate) enum TimerKind {
     /// Refresh the session, or end it.
     Session,
     /// Ask a silent peer.
-    Audit,
+    PeerProbe,
     /// The callback confirmation tone is over.
-    Farewell,
+    EndTone,
     /// Check whether an unconfirmed caller still sends audio.
     Heard,
     /// Log refused audio.
@@ -482,16 +482,18 @@ pub(crate) enum TimerKind {
 impl MediaSide {
     /// Notes that no audio from the peer is known to arrive.
     pub(crate) fn falls_silent(&mut self, now: Now) {
-        self.flow = match self.flow {
-            Flow::Flows => Flow::Silent { since: now.instant },
-            Flow::Silent { since } | Flow::Stopped { since } => Flow::Silent { since },
+        self.audio = match self.audio {
+            AudioState::Receiving => AudioState::Silent { since: now.instant },
+            AudioState::Silent { since } | AudioState::Stopped { since } => {
+                AudioState::Silent { since }
+            }
         };
     }
 
     /// True when the peer should send audio but has sent none for this long.
     pub(crate) fn is_silent_for(&self, now: Now, time: Duration) -> bool {
         let sends = [MediaDirection::SendReceive, MediaDirection::ReceiveOnly];
-        let silent = matches!(self.flow, Flow::Silent { since } | Flow::Stopped { since } if now.instant - since >= time);
+        let silent = matches!(self.audio, AudioState::Silent { since } | AudioState::Stopped { since } if now.instant - since >= time);
         silent && sends.contains(&self.direction)
     }
 }
@@ -505,8 +507,8 @@ impl TimerKind {
         Self::Media,
         Self::Reinvite,
         Self::Session,
-        Self::Audit,
-        Self::Farewell,
+        Self::PeerProbe,
+        Self::EndTone,
         Self::Heard,
         Self::Refused,
         Self::Ask,
@@ -544,9 +546,9 @@ impl SipSide {
             invited: None,
             acks: AckKeeper::new(),
             last_ack: None,
-            audit: None,
+            probe: None,
             silent_since: None,
-            way: Way::Open,
+            connection_state: ConnectionState::Open,
             wanted: None,
             not_before: None,
             stated: None,
@@ -593,8 +595,8 @@ impl Leg {
             telling: None,
             tell_again: FACT_AGAIN,
             ownership: Ownership::Ours,
-            farewell: None,
-            asks: Asks::default(),
+            end_tone_until: None,
+            asks: PhoneRequests::default(),
             keys: Keys::default(),
             visit: VisitSide::default(),
             dialled: None,

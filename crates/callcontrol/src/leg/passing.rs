@@ -22,7 +22,7 @@ use tandem_sip::{
 };
 
 use super::{Kind, Leg, facts::Fact};
-use crate::{core::Core, trunks::Line};
+use crate::{core::Core, trunks::TrunkState};
 
 use PassedName::{AssertedIdentity, Diversion, HistoryInfo, Privacy, SessionId, UserToUser};
 
@@ -140,8 +140,8 @@ impl Core {
         };
         let trust = match leg.kind {
             Kind::Caller(_) | Kind::CalledBack(_) => {
-                let own = || self.settings.trunk_of(leg.sip.peer.ip()).map(|(_, it)| it.trust);
-                self.line_of(leg).map(Line::trust).or_else(own)
+                let own = || self.settings.trunk_state(leg.sip.peer.ip()).map(|(_, it)| it.trust);
+                self.trunk_state(leg).map(TrunkState::trust).or_else(own)
             }
             _ => None,
         };

@@ -36,12 +36,12 @@ use crate::{
 #[derive(Debug)]
 pub(crate) enum Dialled {
     Third { agent: AgentId, target: Target },
-    Code { phone: PhoneId, tenant: TenantId, step: Step },
+    Code { phone: PhoneId, tenant: TenantId, step: FeatureCallState },
 }
 
 /// How far the call of a feature code is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Step {
+pub(crate) enum FeatureCallState {
     /// It is proposed once the call is answered.
     Dialled(Code),
     /// The agent types their number and PIN.
@@ -68,19 +68,23 @@ impl WrongPins {
 }
 
 /// The first step of a feature code, and the keys that were dialled with it.
-fn read_code(dialled: &str, phone: PhoneId, seated: Option<AgentId>) -> Option<(Step, String)> {
+fn read_code(
+    dialled: &str,
+    phone: PhoneId,
+    seated: Option<AgentId>,
+) -> Option<(FeatureCallState, String)> {
     let rest = dialled.get(3..)?.trim_end_matches('#');
     let is_digits = rest.bytes().all(|digit| digit.is_ascii_digit());
     let code = match (dialled.get(..3)?, seated.filter(|agent| PhoneId::from(*agent) == phone)) {
         ("*50", _) if rest.is_empty() => Code::Ready,
         ("*51", _) if is_digits && rest.len() <= 1 => Code::NotReady(rest.chars().next()),
         ("*52", Some(owner)) if rest.is_empty() => Code::SignIn(owner),
-        ("*52", None) if rest.is_empty() => return Some((Step::Typing, String::new())),
-        ("*52", None) if is_digits => return Some((Step::Typing, format!("{rest}#"))),
+        ("*52", None) if rest.is_empty() => return Some((FeatureCallState::Typing, String::new())),
+        ("*52", None) if is_digits => return Some((FeatureCallState::Typing, format!("{rest}#"))),
         ("*53", _) if rest.is_empty() => Code::SignOut,
         _ => return None,
     };
-    Some((Step::Dialled(code), String::new()))
+    Some((FeatureCallState::Dialled(code), String::new()))
 }
 
 impl Dialled {
@@ -88,8 +92,8 @@ impl Dialled {
     pub(crate) fn source(&self) -> Option<Source> {
         match self {
             Self::Third { .. } => None,
-            Self::Code { step: Step::Typing, .. } => Some(Source::Beep),
-            Self::Code { step: Step::Over(tone), .. } => Some(Source::Tone(*tone)),
+            Self::Code { step: FeatureCallState::Typing, .. } => Some(Source::Beep),
+            Self::Code { step: FeatureCallState::Over(tone), .. } => Some(Source::Tone(*tone)),
             Self::Code { .. } => Some(Source::Silence),
         }
     }
@@ -171,7 +175,7 @@ impl Leg {
         })))
     }
 
-    fn code(&mut self) -> Option<(PhoneId, TenantId, &mut Step)> {
+    fn code(&mut self) -> Option<(PhoneId, TenantId, &mut FeatureCallState)> {
         match self.dialled.as_deref_mut()? {
             Dialled::Code { phone, tenant, step } => Some((*phone, *tenant, step)),
             Dialled::Third { .. } => None,
@@ -183,14 +187,14 @@ impl Core {
     /// The call of a feature code was answered.
     pub(crate) fn code_answered(&mut self, now: Now, leg: &mut Leg) {
         match leg.code() {
-            Some((_, _, &mut Step::Dialled(code))) => self.propose_code(leg, code),
+            Some((_, _, &mut FeatureCallState::Dialled(code))) => self.propose_code(leg, code),
             _ => self.set_timer(leg.id, TimerKind::Keys, now.instant + PIN_WITHIN),
         }
     }
 
     fn propose_code(&mut self, leg: &mut Leg, code: Code) {
         let Some((phone, _, step)) = leg.code() else { return };
-        *step = Step::Waiting;
+        *step = FeatureCallState::Waiting;
         let ticket = self.ticket(TicketUse::Code(leg.id));
         let command = Command::Phone(PhoneCommand::Dialled { phone, code });
         self.output(Output::Propose { ticket, command, within: ADMIT_WITHIN });
@@ -198,7 +202,7 @@ impl Core {
 
     /// Collects NUMBER # PIN #.
     pub(crate) fn code_key(&mut self, now: Now, leg: &mut Leg, key: char) {
-        let Some((phone, tenant, Step::Typing)) = leg.code() else { return };
+        let Some((phone, tenant, FeatureCallState::Typing)) = leg.code() else { return };
         leg.keys.typed.push(key);
         if leg.keys.typed.len() > 2 * KEYS_PER_COMMAND_MAX {
             return self.code_refused(now, leg, "too many keys");
@@ -213,7 +217,7 @@ impl Core {
             return self.code_refused(now, leg, "this phone is locked after too many wrong PINs");
         }
         if let Some((_, _, step)) = leg.code() {
-            *step = Step::Waiting;
+            *step = FeatureCallState::Waiting;
         }
         let ticket = self.ticket(TicketUse::Code(leg.id));
         self.output(Output::LookUpPin { ticket, tenant, number });
@@ -263,7 +267,7 @@ impl Core {
         leg.keys.typed.clear();
         self.clear_timer(leg.id, TimerKind::Keys);
         if let Some((_, _, step)) = leg.code() {
-            *step = Step::Over(tone);
+            *step = FeatureCallState::Over(tone);
         }
         self.set_timer(leg.id, TimerKind::Tone, now.instant + TONE_LASTS);
         self.sync_media(leg);
@@ -293,7 +297,7 @@ mod tests {
     fn codes() {
         let amy = AgentId(1);
         let (own, shared) = (PhoneId::from(amy), PhoneId(2));
-        let dialled = |code| Some((Step::Dialled(code), String::new()));
+        let dialled = |code| Some((FeatureCallState::Dialled(code), String::new()));
         for (text, phone, read) in [
             ("*50", own, dialled(Code::Ready)),
             ("*50#", shared, dialled(Code::Ready)),
@@ -301,8 +305,8 @@ mod tests {
             ("*513", own, dialled(Code::NotReady(Some('3')))),
             ("*52", own, dialled(Code::SignIn(amy))),
             ("*53", shared, dialled(Code::SignOut)),
-            ("*52", shared, Some((Step::Typing, String::new()))),
-            ("*521001", shared, Some((Step::Typing, "1001#".into()))),
+            ("*52", shared, Some((FeatureCallState::Typing, String::new()))),
+            ("*521001", shared, Some((FeatureCallState::Typing, "1001#".into()))),
             ("*521001*4711", shared, None),
             ("*521001", own, None),
             ("*5133", own, None),

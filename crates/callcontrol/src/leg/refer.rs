@@ -5,7 +5,7 @@
 
 use bytes::Bytes;
 use tandem_cluster::{
-    conversation::{Ask, AskId},
+    conversation::{AgentRequest, RequestId},
     leg::EndCause,
     view::Goal,
 };
@@ -75,10 +75,12 @@ impl Core {
         }
         let to = request.headers.refer_to().ok().flatten();
         let ask = to.and_then(|to| match to.uri.as_sip().and_then(|uri| uri.replaces()) {
-            Some(replaces) => {
-                Some(Ask::Replace { call_id: replaces.ok()?.call_id.text().to_str()?.to_owned() })
+            Some(replaces) => Some(AgentRequest::Replace {
+                call_id: replaces.ok()?.call_id.text().to_str()?.to_owned(),
+            }),
+            None => {
+                Some(AgentRequest::Transfer(self.target(&dialled(&to.uri).unwrap_or_default())))
             }
-            None => Some(Ask::Transfer(self.target(&dialled(&to.uri).unwrap_or_default()))),
         });
         let Some(ask) = ask else {
             leg.asks.reported = Some((now.instant, StatusCode::BAD_REQUEST));
@@ -86,7 +88,7 @@ impl Core {
         };
         let cseq = request.cseq.number;
         leg.asks.referral = Some(Box::new(Referral { cseq, unanswered: Some(server_tx) }));
-        self.ask(now, leg, ask, AskId::Refer(cseq));
+        self.ask(now, leg, ask, RequestId::Refer(cseq));
     }
 
     /// The log has accepted the transfer.

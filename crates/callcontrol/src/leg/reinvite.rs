@@ -11,7 +11,7 @@ use tandem_sip::{
 };
 
 use super::{
-    Leg, Reach, Reinvite, TakeoverStep, TimerKind, Way, Why,
+    ConnectionState, Leg, Reach, Reinvite, ReinviteReason, TakeoverStep, TimerKind,
     admission::{leg_transport, media_at, sip_transport},
     facts::Fact,
     ring::{hop_of, listens_at},
@@ -53,7 +53,7 @@ impl Settled {
 
 impl Core {
     /// Sends a re-INVITE with our Contact and our relay's socket, now or as soon as possible.
-    pub(crate) fn reinvite(&mut self, now: Now, leg: &mut Leg, why: Why) {
+    pub(crate) fn reinvite(&mut self, now: Now, leg: &mut Leg, why: ReinviteReason) {
         if !leg.is_established() {
             return;
         }
@@ -79,14 +79,14 @@ impl Core {
         }
     }
 
-    fn reinvite_later(&mut self, now: Now, leg: &mut Leg, why: Why, wait: Duration) {
+    fn reinvite_later(&mut self, now: Now, leg: &mut Leg, why: ReinviteReason, wait: Duration) {
         let at = now.instant + wait;
         leg.sip.wanted = Some(why);
         leg.sip.not_before = Some(at);
         self.set_timer(leg.id, TimerKind::Reinvite, at);
     }
 
-    fn send_reinvite(&mut self, now: Now, leg: &mut Leg, why: Why) -> Option<Reinvite> {
+    fn send_reinvite(&mut self, now: Now, leg: &mut Leg, why: ReinviteReason) -> Option<Reinvite> {
         let local = media_at(leg.media.next_local()?)?;
         let capabilities = self.capabilities_for(leg.media.codec);
         let agreed = leg.sip.agreed.as_ref();
@@ -182,7 +182,7 @@ impl Core {
         self.reinvite_settled(now, leg, reinvite.why, settled, Some(response.status));
     }
 
-    fn ask_again(&mut self, now: Now, leg: &mut Leg, why: Why) {
+    fn ask_again(&mut self, now: Now, leg: &mut Leg, why: ReinviteReason) {
         self.reinvite(now, leg, why);
         if leg.sip.reinvite.is_none() && leg.takeover.is_some() {
             self.reinvite_settled(now, leg, why, Settled::Unknown, None);
@@ -200,7 +200,7 @@ impl Core {
         &mut self,
         now: Now,
         leg: &mut Leg,
-        why: Why,
+        why: ReinviteReason,
         settled: Settled,
         status: Option<StatusCode>,
     ) {
@@ -228,11 +228,11 @@ impl Core {
 
     /// The peer refused, and the call stays unchanged. We retry if its audio now goes to a dead socket. We
     /// also retry a refused refresh, because the peer's session timer keeps running.
-    fn refused(&mut self, now: Now, leg: &mut Leg, why: Why) {
+    fn refused(&mut self, now: Now, leg: &mut Leg, why: ReinviteReason) {
         if leg.has_moved() {
-            return self.reinvite_later(now, leg, Why::NewMedia, REINVITE_AGAIN);
+            return self.reinvite_later(now, leg, ReinviteReason::NewMedia, REINVITE_AGAIN);
         }
-        if let (Why::Refresh, Some(timer)) = (why, leg.sip.timer) {
+        if let (ReinviteReason::Refresh, Some(timer)) = (why, leg.sip.timer) {
             leg.sip.refreshed = now.instant;
             self.start_session_timer(leg);
             let wait = Duration::from_secs(u64::from(timer.interval_s)) / REFRESH_PARTS;
@@ -245,7 +245,7 @@ impl Core {
     /// to a dead socket or does not arrive.
     pub(crate) fn takeover_refused(&mut self, now: Now, leg: &mut Leg) {
         if leg.has_moved() {
-            self.reinvite_later(now, leg, Why::NewMedia, REINVITE_AGAIN);
+            self.reinvite_later(now, leg, ReinviteReason::NewMedia, REINVITE_AGAIN);
         } else {
             leg.sip.stated = None;
         }
@@ -301,7 +301,7 @@ impl Core {
             return;
         }
         if leg.has_moved() {
-            self.reinvite(now, leg, Why::NewMedia);
+            self.reinvite(now, leg, ReinviteReason::NewMedia);
         } else if let Some(why) = leg.sip.wanted {
             self.reinvite(now, leg, why);
         } else if self.gives_away(leg) && !leg.is_given_away() {
@@ -336,7 +336,7 @@ impl Core {
         source: &Flow,
         named: Option<SocketAddr>,
     ) {
-        leg.sip.way = Way::Open;
+        leg.sip.connection_state = ConnectionState::Open;
         let transport = leg_transport(source.transport);
         let known = || address_of(leg.sip.dialog.as_ref()?.next_hop());
         let peer = listens_at(transport, named.or_else(known), source.remote);

@@ -102,7 +102,7 @@ impl Core {
 
     /// The number as the caller's trunk wants it.
     fn at_carrier(&self, leg: &Leg, wanted: &Return) -> Option<NameAddr> {
-        let line = self.line_of(leg)?;
+        let line = self.trunk_state(leg)?;
         let number =
             written(wanted.number.expose(), line.trunk.numbers_out, &self.settings.numbers);
         let uri = line.uri(Some(&number)).unwrap_or_else(|| own_uri(Some(&number), leg.sip.peer));

@@ -4,7 +4,7 @@
 use tandem_cluster::command::LegEnd;
 use tandem_sip::dialog::session_timer::TimerDue;
 
-use super::{Leg, TimerKind, Why};
+use super::{Leg, ReinviteReason, TimerKind};
 use crate::{
     core::Core,
     io::Now,
@@ -38,7 +38,7 @@ impl Core {
                 self.set_timer(leg.id, TimerKind::Session, ends);
                 // A takeover's re-INVITE is a refresh too.
                 if leg.takeover.is_none() {
-                    self.reinvite(now, leg, Why::Refresh);
+                    self.reinvite(now, leg, ReinviteReason::Refresh);
                 }
             }
             TimerDue::EndCall(at) if at <= now.instant => {

@@ -24,8 +24,8 @@ use tandem_sip::{
 };
 
 use super::{
-    Cause, Flow, Kind, Leg, MediaSide, Reach, SipSide, Stage, Takeover, TakeoverStep, TimerKind,
-    Why, facts::Fact, record, reinvite::Settled, ring::phone_address,
+    AudioState, Cause, Kind, Leg, MediaSide, Reach, ReinviteReason, SipSide, Stage, Takeover,
+    TakeoverStep, TimerKind, facts::Fact, record, reinvite::Settled, ring::phone_address,
 };
 use crate::{
     core::Core,
@@ -171,7 +171,7 @@ impl Core {
 
     /// Confirms a doubted caller whose signalling is inconclusive but whose audio still arrives.
     pub(crate) fn confirm_if_heard(&mut self, leg: &mut Leg) {
-        let flows = leg.media.flow == Flow::Flows;
+        let flows = leg.media.audio == AudioState::Receiving;
         if flows && leg.is_established() && leg.doubted_since().is_some() {
             self.tell(leg, Fact::Confirmed);
         }
@@ -191,7 +191,7 @@ impl Core {
                 takeover.turn = Some(peer);
             }
         }
-        self.reinvite(now, leg, Why::Takeover);
+        self.reinvite(now, leg, ReinviteReason::Takeover);
         if leg.sip.reinvite.is_none() {
             // The peer's exchange is in progress, or no numbers are left. Retry later.
             self.end_turn(leg);
@@ -217,7 +217,7 @@ impl Core {
     pub(crate) fn end_takeover(&mut self, leg: &mut Leg) {
         self.end_turn(leg);
         if leg.takeover.take().is_some() {
-            leg.sip.wanted = leg.sip.wanted.filter(|why| *why != Why::Takeover);
+            leg.sip.wanted = leg.sip.wanted.filter(|why| *why != ReinviteReason::Takeover);
         }
     }
 

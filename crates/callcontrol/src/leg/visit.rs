@@ -14,7 +14,7 @@ use std::{
 
 use tandem_cluster::{
     playing::{Listens, Question, VisitView},
-    visit::{HeardSoFar, News, VisitReport},
+    visit::{HeardSoFar, VisitEvent, VisitReport},
 };
 use tandem_flow::{
     play::Audio,
@@ -43,7 +43,7 @@ enum Typing {
 #[derive(Default)]
 pub(crate) struct VisitSide {
     /// What the log has yet to hear, with the relay's number of each key and recorded part.
-    waiting: VecDeque<(News, u64)>,
+    waiting: VecDeque<(VisitEvent, u64)>,
     /// The report that is on its way, until the log has taken it.
     pub(crate) telling: Option<VisitReport>,
     /// Of the last report.
@@ -80,7 +80,7 @@ impl VisitSide {
             .iter()
             .map(|(news, _)| news)
             .chain(telling)
-            .any(|it| matches!(it, News::Key(_)))
+            .any(|it| matches!(it, VisitEvent::Key(_)))
     }
 
     /// The digits that the log has counted, if we have them all.
@@ -92,13 +92,13 @@ impl VisitSide {
     }
 
     /// The next news that the log wants, and the counts with it.
-    fn next(&mut self, view: &VisitView, so_far: &mut HeardSoFar) -> Option<News> {
+    fn next(&mut self, view: &VisitView, so_far: &mut HeardSoFar) -> Option<VisitEvent> {
         if self.secrets(view).is_none() {
-            return Some(News::SecretsLost);
+            return Some(VisitEvent::SecretsLost);
         }
         while let Some((news, number)) = self.waiting.pop_front() {
             match news {
-                News::Key(key) => {
+                VisitEvent::Key(key) => {
                     so_far.key = so_far.key.max(number);
                     let is_among = |last: Option<u64>| {
                         key.is_ascii_digit() && last.is_some_and(|last| number <= last)
@@ -109,32 +109,32 @@ impl VisitSide {
                         Listens::ToSecret { .. } => false,
                     };
                     if is_stray && view.listens == Listens::ToDigits {
-                        return Some(News::KeysLost);
+                        return Some(VisitEvent::KeysLost);
                     }
                     if !is_stray && let Some(key) = self.key_for(&view.listens, key) {
-                        return Some(News::Key(key));
+                        return Some(VisitEvent::Key(key));
                     }
                 }
-                News::Recorded(mut audio) => {
+                VisitEvent::Recorded(mut audio) => {
                     so_far.recorded = number;
-                    while let Some((News::Recorded(more), number)) = self.waiting.front()
+                    while let Some((VisitEvent::Recorded(more), number)) = self.waiting.front()
                         && audio.0.len() + more.0.len() <= RECORDED_PER_REPORT_MAX
                     {
                         audio.0.extend(&more.0);
                         so_far.recorded = *number;
                         self.waiting.pop_front();
                     }
-                    return Some(News::Recorded(audio));
+                    return Some(VisitEvent::Recorded(audio));
                 }
-                News::Played { serial }
+                VisitEvent::Played { serial }
                     if serial != view.play.serial || view.play.pieces.is_empty() => {}
-                News::KeysLost if matches!(view.listens, Listens::To(_)) => {}
+                VisitEvent::KeysLost if matches!(view.listens, Listens::To(_)) => {}
                 other => return Some(other),
             }
         }
         let is_over =
             self.typing != Typing::Secret && !matches!(view.listens, Listens::ToSecret { .. });
-        (view.may_type_secret && is_over).then_some(News::SecretIsOver)
+        (view.may_type_secret && is_over).then_some(VisitEvent::SecretIsOver)
     }
 
     /// A key as the log may know it; `None` if it means nothing now.
@@ -196,7 +196,7 @@ impl Core {
     pub(crate) fn doubt_signalled_keys(&mut self, leg: &mut Leg) {
         let Some(view) = leg.visit_view() else { return };
         if view.heard.signals_keys || leg.visit.signals_keys {
-            self.hear(leg, News::KeysLost, 0);
+            self.hear(leg, VisitEvent::KeysLost, 0);
         } else {
             leg.visit.taken_over_in = Some(view.play.serial);
         }
@@ -207,7 +207,7 @@ impl Core {
         leg.visit.signals_keys = true;
         let playing = leg.visit.taken_over_in.take();
         if leg.visit_view().is_some_and(|view| playing == Some(view.play.serial)) {
-            self.hear(leg, News::KeysLost, 0);
+            self.hear(leg, VisitEvent::KeysLost, 0);
         }
     }
 
@@ -253,7 +253,7 @@ impl Core {
                 now.instant + Duration::from_millis(left_ms.into()),
             );
         }
-        self.hear(leg, News::Played { serial }, 0);
+        self.hear(leg, VisitEvent::Played { serial }, 0);
     }
 
     pub(crate) fn tail_is_over(&mut self, leg: &mut Leg) {
@@ -264,12 +264,12 @@ impl Core {
     pub(crate) fn recorded(&mut self, leg: &mut Leg, number: u64, audio: &Audio) {
         if number > leg.recorded_spec().numbered {
             leg.visit.recorded_seen = number;
-            self.hear(leg, News::Recorded(audio.clone()), number);
+            self.hear(leg, VisitEvent::Recorded(audio.clone()), number);
         }
     }
 
     /// Queues news for the log.
-    pub(crate) fn hear(&mut self, leg: &mut Leg, news: News, number: u64) {
+    pub(crate) fn hear(&mut self, leg: &mut Leg, news: VisitEvent, number: u64) {
         if leg.visit_view().is_none() {
             return;
         }
@@ -279,9 +279,10 @@ impl Core {
             return self.note(Note::Unexpected { what });
         }
         // A relay reports the keys that it keeps before all else.
-        let is_of_the_relay = matches!(news, News::Key(_) | News::Played { .. } | News::KeysLost);
+        let is_of_the_relay =
+            matches!(news, VisitEvent::Key(_) | VisitEvent::Played { .. } | VisitEvent::KeysLost);
         if leg.visit.awaited_witness.take_if(|_| is_of_the_relay).is_some() {
-            leg.visit.waiting.push_back((News::KeysLost, 0));
+            leg.visit.waiting.push_back((VisitEvent::KeysLost, 0));
         }
         leg.visit.waiting.push_back((news, number));
         self.follow_visit(leg);
@@ -354,12 +355,12 @@ impl Core {
             attributes.retain(|name, value| !tells(name) && !tells(&value.0));
         }
         let ask = question.ask;
-        self.hear(leg, News::Answer { ask, answer }, 0);
+        self.hear(leg, VisitEvent::Answer { ask, answer }, 0);
     }
 
     /// The call is over: what was recorded still goes to the log, before its end.
     pub(crate) fn end_visit(&mut self, leg: &mut Leg) {
-        leg.visit.waiting.retain(|(news, _)| matches!(news, News::Recorded(_)));
+        leg.visit.waiting.retain(|(news, _)| matches!(news, VisitEvent::Recorded(_)));
         self.follow_visit(leg);
     }
 }

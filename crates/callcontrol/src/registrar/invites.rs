@@ -32,7 +32,7 @@ impl Registrar {
     pub(crate) fn may_be_a_phones(&self, core: &Core, request: &Request, source: &Flow) -> bool {
         let from = source.remote.ip();
         user_in(&request.from).is_some_and(|user| {
-            self.watch.has(&user, from) || core.door_of(from, request).is_none()
+            self.watch.has(&user, from) || core.incoming_trunk(from, request).is_none()
         })
     }
 

@@ -5,7 +5,7 @@
 //! in `leg/`.
 
 mod directory;
-mod door;
+mod incoming;
 mod names;
 pub(crate) mod numbers;
 mod peers;
@@ -48,9 +48,9 @@ use crate::{
 pub(crate) struct Trunks {
     machine_version: u16,
     other_nodes: Vec<SocketAddr>,
-    lines: BTreeMap<Name, Line>,
+    lines: BTreeMap<Name, TrunkState>,
     /// Trunks as they were, until the carrier has answered the REGISTER that removes our Contact.
-    unregistering: BTreeMap<Name, Line>,
+    unregistering: BTreeMap<Name, TrunkState>,
     lookups: BTreeMap<Query, Lookup>,
     /// Our OPTIONS and REGISTER requests whose transactions are open.
     asked: BTreeMap<ClientTx, Name>,
@@ -60,7 +60,7 @@ pub(crate) struct Trunks {
 
 /// One trunk.
 #[derive(Debug)]
-pub(crate) struct Line {
+pub(crate) struct TrunkState {
     pub(crate) trunk: Trunk,
     listing: Listing,
     peers: Vec<Peer>,
@@ -72,7 +72,7 @@ pub(crate) struct Line {
 }
 
 impl Trunks {
-    pub(crate) fn get(&self, name: &Name) -> Option<&Line> {
+    pub(crate) fn get(&self, name: &Name) -> Option<&TrunkState> {
         self.lines.get(name)
     }
 
@@ -105,7 +105,7 @@ impl Trunks {
     }
 }
 
-impl Line {
+impl TrunkState {
     pub(crate) fn transport(&self) -> Transport {
         match self.trunk.transport {
             TrunkTransport::Udp => Transport::Udp,
@@ -174,7 +174,7 @@ impl Core {
                 None => Default::default(),
             };
             let networks = Arc::default();
-            let line = Line { trunk, listing, peers, networks, account, report_after };
+            let line = TrunkState { trunk, listing, peers, networks, account, report_after };
             self.trunks.lines.insert(line.trunk.name.clone(), line);
         }
         self.follow_names(now);
@@ -197,7 +197,7 @@ impl Core {
     }
 
     /// Tells the log what differs from our last report there. Returns when to compare again.
-    fn report(&mut self, now: Now, line: &mut Line) -> Option<Instant> {
+    fn report(&mut self, now: Now, line: &mut TrunkState) -> Option<Instant> {
         let (health, registration) = (self.health_of(line), line.account.state);
         if (health, registration) == line.listing.reported {
             return None;
@@ -237,7 +237,7 @@ impl Core {
     }
 
     /// A request from our account to the carrier itself.
-    fn own_request(&mut self, line: &Line, method: Method) -> Option<Request> {
+    fn own_request(&mut self, line: &TrunkState, method: Method) -> Option<Request> {
         let (carrier, account) = (line.uri(None)?, line.uri(Some(line.user()))?);
         let to = if method == Method::Register { account.clone() } else { carrier.clone() };
         let mut from = NameAddr::from_uri(account);
@@ -249,7 +249,7 @@ impl Core {
     fn ask_trunk(
         &mut self,
         now: Now,
-        line: &Line,
+        line: &TrunkState,
         mut request: Request,
         peer: SocketAddr,
     ) -> Option<ClientTx> {
@@ -284,7 +284,12 @@ impl Core {
         is_answered
     }
 
-    fn authorize_for(&mut self, line: &Line, request: &mut Request, challenge: &Response) -> bool {
+    fn authorize_for(
+        &mut self,
+        line: &TrunkState,
+        request: &mut Request,
+        challenge: &Response,
+    ) -> bool {
         let answered = self.digest_client(line).and_then(|mut client| {
             client.take_challenge(challenge, request).map_err(|error| error.to_string())?;
             client.authorize(request, &mut self.prng);
@@ -293,7 +298,7 @@ impl Core {
         answered.map_err(|why| self.trunk_fails(&line.trunk.name, why)).is_ok()
     }
 
-    fn digest_client(&self, line: &Line) -> Result<DigestClient, String> {
+    fn digest_client(&self, line: &TrunkState) -> Result<DigestClient, String> {
         let (Some(user), Some(sealed)) = (&line.trunk.user, &line.listing.password) else {
             return Err(
                 "the carrier asks for credentials: give the trunk a user and a password".into()

@@ -8,7 +8,7 @@ use std::{
 use tandem_routing::trunk::{Host, HostName};
 use tandem_sip::transaction::Transport;
 
-use super::{Line, Peer, Role};
+use super::{Peer, Role, TrunkState};
 use crate::{
     core::Core,
     io::{Now, Output},
@@ -111,7 +111,7 @@ impl Core {
         self.trunks.wake(now);
     }
 
-    fn place_peers(&self, line: &mut Line) {
+    fn place_peers(&self, line: &mut TrunkState) {
         let mut known = std::mem::take(&mut line.peers);
         for (place, host) in line.trunk.hosts.iter().enumerate() {
             for found in self.addresses(line, host) {
@@ -128,7 +128,7 @@ impl Core {
             line.peers.iter().map(|peer| Network::from(peer.at.ip())).chain(further).collect();
     }
 
-    fn addresses(&self, line: &Line, host: &Host) -> Vec<Found> {
+    fn addresses(&self, line: &TrunkState, host: &Host) -> Vec<Found> {
         if let HostName::Address(address) = host.name {
             let port = host.port.unwrap_or(line.transport().default_port());
             return vec![Found { at: SocketAddr::new(address, port), priority: 0, weight: 0 }];
@@ -138,17 +138,17 @@ impl Core {
     }
 
     /// True while a name of this trunk has had no answer yet.
-    pub(super) fn is_looking_up(&self, line: &Line) -> bool {
+    pub(super) fn is_looking_up(&self, line: &TrunkState) -> bool {
         let is_open = |lookup: &Lookup| lookup.found.is_none();
         self.queries(line).any(|query| self.trunks.lookups.get(&query).is_some_and(is_open))
     }
 
-    fn queries<'a>(&'a self, line: &'a Line) -> impl Iterator<Item = Query> + 'a {
+    fn queries<'a>(&'a self, line: &'a TrunkState) -> impl Iterator<Item = Query> + 'a {
         let hosts = line.trunk.hosts.iter().filter(|_| line.listing.role != Role::Bystander);
         hosts.filter_map(|host| self.query(line, host))
     }
 
-    fn query(&self, line: &Line, host: &Host) -> Option<Query> {
+    fn query(&self, line: &TrunkState, host: &Host) -> Option<Query> {
         let HostName::Dns(name) = &host.name else { return None };
         let transport = line.transport();
         Some(Query {

@@ -13,7 +13,7 @@ use tandem_sip::{
     transaction::ClientTx,
 };
 
-use super::{Found, Line, Role};
+use super::{Found, Role, TrunkState};
 use crate::{
     core::Core,
     io::Now,
@@ -62,7 +62,7 @@ impl Peer {
     }
 }
 
-impl Line {
+impl TrunkState {
     /// The best address among those that pass a filter: one that works, of the lowest rank, by weight (RFC 2782).
     pub(super) fn pick_peer(
         &self,
@@ -125,7 +125,7 @@ impl Core {
         }
     }
 
-    pub(super) fn health_of(&self, line: &Line) -> Health {
+    pub(super) fn health_of(&self, line: &TrunkState) -> Health {
         let is = |health| move |peer: &Peer| peer.health == health;
         if line.listing.role == Role::Bystander || line.trunk.hosts.is_empty() {
             Health::Unchecked
@@ -139,7 +139,7 @@ impl Core {
     }
 
     /// Sends the checks that are due and judges the overdue ones. Returns when to look again.
-    pub(super) fn check_peers(&mut self, now: Now, line: &mut Line) -> Option<Instant> {
+    pub(super) fn check_peers(&mut self, now: Now, line: &mut TrunkState) -> Option<Instant> {
         let every = line.trunk.check_every.filter(|_| line.listing.role != Role::Bystander)?;
         let every = Duration::from_millis(every.0);
         let mut peers = std::mem::take(&mut line.peers);
@@ -151,7 +151,7 @@ impl Core {
     fn check(
         &mut self,
         now: Now,
-        line: &Line,
+        line: &TrunkState,
         peer: &mut Peer,
         every: Duration,
     ) -> Option<Instant> {
@@ -178,7 +178,7 @@ impl Core {
     pub(super) fn check_answered(
         &mut self,
         now: Now,
-        line: &mut Line,
+        line: &mut TrunkState,
         client_tx: ClientTx,
         response: Option<&Response>,
     ) {

@@ -16,7 +16,7 @@ use tandem_sip::{
     transaction::ClientTx,
 };
 
-use super::{Line, Role, is_challenge, is_server_failure};
+use super::{Role, TrunkState, is_challenge, is_server_failure};
 use crate::{
     core::Core,
     io::Now,
@@ -72,7 +72,7 @@ impl Account {
 
 impl Core {
     /// Sends the REGISTER that is due, and returns when to look again.
-    pub(super) fn keep_registered(&mut self, now: Now, line: &mut Line) -> Option<Instant> {
+    pub(super) fn keep_registered(&mut self, now: Now, line: &mut TrunkState) -> Option<Instant> {
         let lifetime_s = line.trunk.register_s.filter(|_| line.listing.role == Role::Registrar)?;
         if let Some(open) = &line.account.open {
             let overdue = Some(open.sent).max(self.acting_since)? + TRUNK_ANSWERS_WITHIN;
@@ -102,10 +102,10 @@ impl Core {
     }
 
     /// Removes our Contact for a trunk that is gone or no longer registers (section 10.2.2). It is tried once.
-    pub(super) fn unregister(&mut self, now: Now, line: &mut Line) {
+    pub(super) fn unregister(&mut self, now: Now, line: &mut TrunkState) {
         let asked = line.account.open.as_ref().map(|open| open.peer);
         let Some(peer) = line.account.peer.or(asked) else { return };
-        let mut old = Line {
+        let mut old = TrunkState {
             trunk: line.trunk.clone(),
             listing: line.listing.clone(),
             account: std::mem::take(&mut line.account),
@@ -120,7 +120,7 @@ impl Core {
         }
     }
 
-    pub(super) fn keep_unregistering(&mut self, line: Line) {
+    pub(super) fn keep_unregistering(&mut self, line: TrunkState) {
         if line.account.open.is_some() {
             self.trunks.unregistering.insert(line.trunk.name.clone(), line);
         }
@@ -128,7 +128,7 @@ impl Core {
 
     fn register_request(
         &mut self,
-        line: &mut Line,
+        line: &mut TrunkState,
         contact: &NameAddr,
         lifetime_s: u32,
     ) -> Option<Request> {
@@ -139,14 +139,14 @@ impl Core {
         Some(request)
     }
 
-    fn account_contact(&self, line: &Line) -> NameAddr {
+    fn account_contact(&self, line: &TrunkState) -> NameAddr {
         self.contact_of(&escape_user(line.user().as_bytes()), line.transport())
     }
 
     fn send_register(
         &mut self,
         now: Now,
-        line: &mut Line,
+        line: &mut TrunkState,
         mut request: Request,
         peer: SocketAddr,
         (purpose, challenges): (Purpose, u32),
@@ -161,7 +161,7 @@ impl Core {
     pub(super) fn register_answered(
         &mut self,
         now: Now,
-        line: &mut Line,
+        line: &mut TrunkState,
         client_tx: ClientTx,
         response: Option<&Response>,
     ) {
@@ -197,7 +197,7 @@ impl Core {
         }
     }
 
-    fn registered(&mut self, now: Now, line: &mut Line, open: &Open, response: &Response) {
+    fn registered(&mut self, now: Now, line: &mut TrunkState, open: &Open, response: &Response) {
         let contacts = match response.headers.contacts() {
             Ok(Some(Contacts::List(contacts))) => contacts,
             _ => Vec::new(),
@@ -220,7 +220,13 @@ impl Core {
         self.set_registration(line, Registration::Registered);
     }
 
-    fn register_refused(&mut self, now: Now, line: &mut Line, open: &Open, response: &Response) {
+    fn register_refused(
+        &mut self,
+        now: Now,
+        line: &mut TrunkState,
+        open: &Open,
+        response: &Response,
+    ) {
         let longer = lifetime_s(&open.request) + 1..=TRUNK_REGISTER_S_MAX;
         if response.status == StatusCode::INTERVAL_TOO_BRIEF
             && line.account.lifetime_s_min == 0
@@ -236,7 +242,7 @@ impl Core {
         self.set_registration(line, Registration::Refused { status: response.status.code() });
     }
 
-    fn set_registration(&mut self, line: &mut Line, state: Registration) {
+    fn set_registration(&mut self, line: &mut TrunkState, state: Registration) {
         if std::mem::replace(&mut line.account.state, state) == state {
             return;
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tandem_callcontrol::io::{Source, Tone};
 use tandem_cluster::{
     command::{Command, Rejection},
-    conversation::{Ask, Refusal, Target},
+    conversation::{AgentRequest, Refusal, Target},
 };
 use tandem_routing::{
     command::{Command as QueueCommand, QueueSpec, Readiness},
@@ -54,7 +54,7 @@ fn work(world: &World, agent: &str) -> WorkState {
     world.log.machine.queue().agent_named(TENANT, &name(agent)).unwrap().work.clone()
 }
 
-fn ask(world: &mut World, ask: Ask) -> Result<(), Rejection> {
+fn ask(world: &mut World, ask: AgentRequest) -> Result<(), Rejection> {
     let contact = contact(world).id;
     world.command(Command::Converse { contact, ask }).map(|_| ())
 }
@@ -147,11 +147,11 @@ fn refusals() {
         number: tandem_routing::name::CallerNumber::new(text),
     };
     for (asked, refusal) in [
-        (Ask::Join, Refusal::NoThirdParty),
-        (Ask::Complete, Refusal::NoThirdParty),
-        (Ask::Transfer(Target::Agent(name("amy"))), Refusal::ColleagueIsBusy(name("amy"))),
-        (Ask::Transfer(number("99")), Refusal::UnknownTarget),
-        (Ask::Consult(number("+19005550100")), Refusal::NumberIsNotAllowed(name("sales"))),
+        (AgentRequest::Join, Refusal::NoThirdParty),
+        (AgentRequest::Complete, Refusal::NoThirdParty),
+        (AgentRequest::Transfer(Target::Agent(name("amy"))), Refusal::ColleagueIsBusy(name("amy"))),
+        (AgentRequest::Transfer(number("99")), Refusal::UnknownTarget),
+        (AgentRequest::Consult(number("+19005550100")), Refusal::NumberIsNotAllowed(name("sales"))),
     ] {
         assert_eq!(ask(&mut world, asked), Err(Rejection::Conversation(refusal)));
     }
@@ -221,7 +221,7 @@ fn a_transfer_to_a_queue_keeps_the_wait() {
     world.run(60_000);
     let ContactState::Connected { since, .. } = contact(&world).state else { panic!() };
     let waited = contact(&world).waited(since);
-    ask(&mut world, Ask::Transfer(Target::Queue(name("billing")))).unwrap();
+    ask(&mut world, AgentRequest::Transfer(Target::Queue(name("billing")))).unwrap();
     let (moved, now) = (contact(&world), world.log.machine.now());
     assert!(waited > Millis(2_000) && moved.waited(now) == waited, "{moved:?}");
     assert_eq!(moved.effective_arrival_ms, i64::try_from((now - waited).0).unwrap());
@@ -234,7 +234,7 @@ fn a_transfer_to_a_queue_keeps_the_wait() {
 #[test]
 fn consulting_a_queue() {
     let mut world = talking(7);
-    ask(&mut world, Ask::Consult(Target::Queue(name("sales")))).unwrap();
+    ask(&mut world, AgentRequest::Consult(Target::Queue(name("sales")))).unwrap();
     world.run(5_000);
     assert_eq!(source(&world, "amy"), Some(Source::Music));
     set_ready(&mut world, "bob", Readiness::Ready);
@@ -351,8 +351,11 @@ fn an_agent_who_is_cut_off_transfers_nobody() {
     world.dial("amy", "*51").unwrap();
     world.run(3_000);
     let outside = tandem_routing::name::CallerNumber::new(OUTSIDE_NUMBER);
-    ask(&mut world, Ask::Consult(Target::Dialled { text: outside.clone(), number: outside }))
-        .unwrap();
+    ask(
+        &mut world,
+        AgentRequest::Consult(Target::Dialled { text: outside.clone(), number: outside }),
+    )
+    .unwrap();
     world.run(4_000);
     assert_hear(&world, &[&["amy", OUTSIDE]]);
     world.ua("amy").alive = false;

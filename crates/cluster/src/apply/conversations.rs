@@ -14,8 +14,8 @@ use super::callbacks::OutgoingCall;
 use crate::{
     command::{LegFact, Outcome, Rejection, Reply},
     conversation::{
-        Ask, AskId, Conversation, Done, Party, PhoneAsks, Purpose, Refusal, ReturnStep, SecondCall,
-        Stage, Target, Third,
+        AgentRequest, Conversation, LastRequests, Party, PhoneAsks, Purpose, Refusal, RequestId,
+        ReturnStep, SecondCall, Stage, Target, ThirdParty,
     },
     ids::{AgentId, ContactId, LegEpoch, LegId, QueueId, TenantId},
     leg::{Control, EndCause, Leg, LegPhase, LegRole, Owner},
@@ -45,13 +45,13 @@ impl Machine {
     pub(crate) fn converse(
         &mut self,
         contact: ContactId,
-        ask: &Ask,
+        ask: &AgentRequest,
         events: &mut Vec<Event>,
     ) -> Outcome {
         let row = self.queue.contacts().get(&contact);
         let row = row.ok_or(Rejection::Queue(QueueRejection::ContactMustBeLive(contact)))?;
         let done = match ask {
-            Ask::Transfer(Target::Dialled { number, .. })
+            AgentRequest::Transfer(Target::Dialled { number, .. })
                 if row.is_waiting() && self.return_of(contact).is_none() =>
             {
                 self.redirect(contact, number)
@@ -84,7 +84,7 @@ impl Machine {
         Ok(match self.carry_out(contact, &fact.fact.ask, events) {
             Ok(()) => Reply::Done,
             Err(refusal) => {
-                if let AskId::Refer(cseq) = fact.fact.id {
+                if let RequestId::Refer(cseq) = fact.fact.id {
                     self.update_conversation(contact, |row| row.done.failed_cseq = cseq);
                 }
                 Reply::Refused(refusal)
@@ -93,15 +93,16 @@ impl Machine {
     }
 
     /// Remembers a request from a phone. False when it was carried out before.
-    fn note_ask(&mut self, contact: ContactId, leg: LegId, id: AskId) -> bool {
+    fn note_ask(&mut self, contact: ContactId, leg: LegId, id: RequestId) -> bool {
         let known = self.conversations.get(&contact).map(|row| row.done);
-        let before =
-            known.filter(|done| done.leg == leg).unwrap_or(Done { leg, ..Done::default() });
+        let before = known
+            .filter(|done| done.leg == leg)
+            .unwrap_or(LastRequests { leg, ..LastRequests::default() });
         let done = match id {
-            AskId::Key(0) => before,
-            AskId::Key(key) if key > before.key => Done { key, ..before },
-            AskId::Refer(cseq) if cseq > before.cseq => Done { cseq, ..before },
-            AskId::Key(_) | AskId::Refer(_) => return false,
+            RequestId::Key(0) => before,
+            RequestId::Key(key) if key > before.key => LastRequests { key, ..before },
+            RequestId::Refer(cseq) if cseq > before.cseq => LastRequests { cseq, ..before },
+            RequestId::Key(_) | RequestId::Refer(_) => return false,
         };
         self.update_conversation(contact, |row| row.done = done);
         true
@@ -131,7 +132,7 @@ impl Machine {
             invitation: None,
             records: Records::new(Some(&second.dialog), Some(&second.media)),
         });
-        let third = Third { party, purpose: Purpose::Consult, second_call: Some(second.leg) };
+        let third = ThirdParty { party, purpose: Purpose::Consult, second_call: Some(second.leg) };
         self.set_stage(call.contact, Stage::Third(third));
         Ok(Reply::CallAdmitted { contact: call.contact })
     }
@@ -164,39 +165,44 @@ impl Machine {
     fn carry_out(
         &mut self,
         id: ContactId,
-        ask: &Ask,
+        ask: &AgentRequest,
         events: &mut Vec<Event>,
     ) -> Result<(), Refusal> {
         let call = self.call(id)?;
         let third = self.third_of(id);
         match (ask, third) {
-            (Ask::Hold, None) => self.set_stage(id, Stage::Holding),
-            (Ask::Hold, Some(third @ Third { purpose: Purpose::ThreeWay, .. })) => {
-                self.set_stage(id, Stage::Third(Third { purpose: Purpose::Consult, ..third }));
+            (AgentRequest::Hold, None) => self.set_stage(id, Stage::Holding),
+            (AgentRequest::Hold, Some(third @ ThirdParty { purpose: Purpose::ThreeWay, .. })) => {
+                self.set_stage(id, Stage::Third(ThirdParty { purpose: Purpose::Consult, ..third }));
             }
             // The caller is on hold already.
-            (Ask::Hold, Some(_)) => {}
-            (Ask::Resume, _) => self.dismiss_third(id, EndCause::PeerHungUp, events),
-            (Ask::Transfer(target), _) => match self.find(&call, target)? {
+            (AgentRequest::Hold, Some(_)) => {}
+            (AgentRequest::Resume, _) => self.dismiss_third(id, EndCause::PeerHungUp, events),
+            (AgentRequest::Transfer(target), _) => match self.find(&call, target)? {
                 Found::Queue(to) => self.transfer_to_queue(id, &to, events)?,
                 Found::Outside(number) if self.may_refer(id) => {
                     self.begin_return(id, number, ReturnStep::Refer);
                 }
                 found => self.begin_third(&call, found, Purpose::Transfer, events)?,
             },
-            (Ask::Consult(target), _) => {
+            (AgentRequest::Consult(target), _) => {
                 let found = self.find(&call, target)?;
                 self.begin_third(&call, found, Purpose::Consult, events)?;
             }
-            (Ask::Join, Some(third @ Third { party: Party::Answered(_), .. })) => {
-                self.set_stage(id, Stage::Third(Third { purpose: Purpose::ThreeWay, ..third }));
+            (AgentRequest::Join, Some(third @ ThirdParty { party: Party::Answered(_), .. })) => {
+                self.set_stage(
+                    id,
+                    Stage::Third(ThirdParty { purpose: Purpose::ThreeWay, ..third }),
+                );
             }
-            (Ask::Join, Some(_)) => return Err(Refusal::NotAnsweredYet),
-            (Ask::Replace { call_id }, Some(third)) if self.is_agents_call(id, third, call_id) => {
+            (AgentRequest::Join, Some(_)) => return Err(Refusal::NotAnsweredYet),
+            (AgentRequest::Replace { call_id }, Some(third))
+                if self.is_agents_call(id, third, call_id) =>
+            {
                 self.complete(id, third, events)?;
             }
-            (Ask::Complete, Some(third)) => self.complete(id, third, events)?,
-            (Ask::Join | Ask::Complete | Ask::Replace { .. }, _) => {
+            (AgentRequest::Complete, Some(third)) => self.complete(id, third, events)?,
+            (AgentRequest::Join | AgentRequest::Complete | AgentRequest::Replace { .. }, _) => {
                 return Err(Refusal::NoThirdParty);
             }
         }
@@ -204,7 +210,7 @@ impl Machine {
     }
 
     /// True when the agent has two calls and one of them has this Call-ID. Phones send the REFER in either.
-    fn is_agents_call(&self, id: ContactId, third: Third, call_id: &str) -> bool {
+    fn is_agents_call(&self, id: ContactId, third: ThirdParty, call_id: &str) -> bool {
         let Some(second) = third.second_call.and_then(|leg| self.legs.get(&leg)) else {
             return false;
         };
@@ -297,7 +303,10 @@ impl Machine {
         events: &mut Vec<Event>,
     ) -> Result<(), Refusal> {
         let party = self.call_third(call, found, purpose, events)?;
-        self.set_stage(call.contact, Stage::Third(Third { party, purpose, second_call: None }));
+        self.set_stage(
+            call.contact,
+            Stage::Third(ThirdParty { party, purpose, second_call: None }),
+        );
         Ok(())
     }
 
@@ -370,7 +379,7 @@ impl Machine {
     pub(super) fn complete(
         &mut self,
         id: ContactId,
-        third: Third,
+        third: ThirdParty,
         events: &mut Vec<Event>,
     ) -> Result<(), Refusal> {
         match third.party {
@@ -379,7 +388,10 @@ impl Machine {
                 self.transfer_to_queue(id, &Destination::of(waiting), events)?;
             }
             Party::Ringing { .. } => {
-                self.set_stage(id, Stage::Third(Third { purpose: Purpose::Transfer, ..third }));
+                self.set_stage(
+                    id,
+                    Stage::Third(ThirdParty { purpose: Purpose::Transfer, ..third }),
+                );
             }
             Party::Answered(leg) => self.transfer_to_party(id, leg, events),
         }
@@ -421,7 +433,7 @@ impl Machine {
 
     // --- rows ------------------------------------------------------------------------------------------
 
-    pub(crate) fn third_of(&self, contact: ContactId) -> Option<Third> {
+    pub(crate) fn third_of(&self, contact: ContactId) -> Option<ThirdParty> {
         self.conversations.get(&contact)?.third()
     }
 
@@ -448,7 +460,12 @@ impl Machine {
     ) {
         let fresh = || {
             let tenant = self.queue.contacts().get(&contact)?.tenant;
-            Some(Conversation { contact, tenant, stage: Stage::Talking, done: Done::default() })
+            Some(Conversation {
+                contact,
+                tenant,
+                stage: Stage::Talking,
+                done: LastRequests::default(),
+            })
         };
         let Some(mut row) = self.conversations.get(&contact).cloned().or_else(fresh) else {
             return;

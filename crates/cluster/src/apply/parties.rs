@@ -6,7 +6,7 @@ use tandem_routing::{AgentPhone, command::Event, entity::EndReason};
 use super::legs::renew;
 use crate::{
     command::{Answered, LegEnd, Outcome, Rejection, Reply},
-    conversation::{Party, Purpose, Return, Stage, Third},
+    conversation::{Party, Purpose, Return, Stage, ThirdParty},
     ids::{ContactId, LegId, OfferNumber},
     leg::{EndCause, EndingFrom, Leg, LegPhase, LegRole},
     machine::Machine,
@@ -51,7 +51,7 @@ impl Machine {
             Purpose::Consult | Purpose::ThreeWay => {
                 self.set_stage(
                     leg.contact,
-                    Stage::Third(Third { party: Party::Answered(leg.id), ..third }),
+                    Stage::Third(ThirdParty { party: Party::Answered(leg.id), ..third }),
                 );
             }
         }
@@ -72,7 +72,7 @@ impl Machine {
             return;
         };
         self.update_leg(leg, |row| row.contact = contact);
-        self.set_stage(contact, Stage::Third(Third { party: Party::Answered(leg), ..third }));
+        self.set_stage(contact, Stage::Third(ThirdParty { party: Party::Answered(leg), ..third }));
         self.queue.take_colleague(waited, contact, events);
     }
 
@@ -108,7 +108,7 @@ impl Machine {
         if third.party.leg() == Some(leg.id) {
             self.third_failed(id, events);
         } else if third.second_call == Some(leg.id) {
-            self.second_call_ended(id, Third { second_call: None, ..third }, how, events);
+            self.second_call_ended(id, ThirdParty { second_call: None, ..third }, how, events);
         } else {
             return self.agent_left(id, third, how, events);
         }
@@ -118,7 +118,7 @@ impl Machine {
     fn second_call_ended(
         &mut self,
         id: ContactId,
-        third: Third,
+        third: ThirdParty,
         how: LegEnd,
         events: &mut Vec<Event>,
     ) {
@@ -136,7 +136,7 @@ impl Machine {
     fn agent_left(
         &mut self,
         id: ContactId,
-        third: Third,
+        third: ThirdParty,
         how: LegEnd,
         events: &mut Vec<Event>,
     ) -> bool {
@@ -198,7 +198,7 @@ impl Machine {
         }
     }
 
-    fn leave_line(&mut self, third: Third, events: &mut Vec<Event>) {
+    fn leave_line(&mut self, third: ThirdParty, events: &mut Vec<Event>) {
         if let Party::Queued(waiting) = third.party
             && self.queue.contacts().contains(&waiting)
         {

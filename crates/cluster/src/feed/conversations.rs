@@ -18,7 +18,7 @@ use super::{
     derive::{Noting, latest},
 };
 use crate::{
-    conversation::{CONVERSATIONS_SINCE, Party, Purpose, Third},
+    conversation::{CONVERSATIONS_SINCE, Party, Purpose, ThirdParty},
     ids::{AgentId, ContactId},
     leg::LegRole,
 };
@@ -48,7 +48,7 @@ struct Talk<'a> {
     row: &'a Contact,
     agent: AgentId,
     /// Not the target of a blind transfer.
-    consults: Option<Third>,
+    consults: Option<ThirdParty>,
 }
 
 /// A call whose hold or consultation the command may have changed.
@@ -58,7 +58,7 @@ pub(super) struct Change<'a> {
 }
 
 impl<'a> Talk<'a> {
-    fn of(row: Option<&'a Contact>, third: Option<Third>) -> Option<Self> {
+    fn of(row: Option<&'a Contact>, third: Option<ThirdParty>) -> Option<Self> {
         let row = row?;
         let ContactState::Connected { agent, .. } = row.state else { return None };
         let consults = third.filter(|third| third.purpose != Purpose::Transfer);
@@ -71,7 +71,7 @@ fn hold(talk: Option<Talk<'_>>) -> Option<(AgentId, ClusterTime)> {
     talk.and_then(|talk| Some((talk.agent, talk.row.on_hold?)))
 }
 
-fn consultation(talk: Option<Talk<'_>>) -> Option<Third> {
+fn consultation(talk: Option<Talk<'_>>) -> Option<ThirdParty> {
     talk?.consults
 }
 
@@ -143,7 +143,7 @@ impl<'a> Noting<'a> {
         (talk.row.id, self.queue(talk.row.queue), self.agent_name(talk.agent).0)
     }
 
-    fn consultation(&mut self, talk: Talk<'_>, third: Third, step: ConsultationStep) {
+    fn consultation(&mut self, talk: Talk<'_>, third: ThirdParty, step: ConsultationStep) {
         let Some(with) = self.consulted(third.party) else { return };
         let (contact, queue, agent) = self.names(talk);
         self.push(talk.row.tenant, What::Consultation { contact, queue, agent, with, step });

@@ -3,7 +3,7 @@
 use crate::common::{Sim, TENANT, name};
 use tandem_cluster::{
     command::{Command, LegEnd, Outcome, Rejection, Report},
-    conversation::{Ask, CONVERSATIONS_SINCE, Refusal, Target},
+    conversation::{AgentRequest, CONVERSATIONS_SINCE, Refusal, Target},
     feed::{Consulted, What},
     ids::ContactId,
     leg::{LegRole, MediaDirection, MediaRecord},
@@ -24,7 +24,7 @@ fn talking(sim: &mut Sim) -> ContactId {
     sim.leg(leg).contact
 }
 
-fn ask(sim: &mut Sim, contact: ContactId, ask: Ask) -> Outcome {
+fn ask(sim: &mut Sim, contact: ContactId, ask: AgentRequest) -> Outcome {
     sim.propose(1, Command::Converse { contact, ask })
 }
 
@@ -60,7 +60,7 @@ fn colleagues_of_an_agent_abroad_have_no_name() {
     let contact = talking(&mut sim);
     let dialled =
         |text| Target::Dialled { text: CallerNumber::new(text), number: CallerNumber::default() };
-    let mut refusal = |target| match ask(&mut sim, contact, Ask::Transfer(target)) {
+    let mut refusal = |target| match ask(&mut sim, contact, AgentRequest::Transfer(target)) {
         Err(Rejection::Conversation(refusal)) => refusal,
         other => panic!("{other:?}"),
     };
@@ -72,7 +72,8 @@ fn colleagues_of_an_agent_abroad_have_no_name() {
         assert_eq!(refusal(Target::Agent(name(who))), unknown);
     }
     assert_eq!(refusal(Target::Agent(name("zoe"))), Refusal::ColleagueHasNoPhone(name("zoe")));
-    ask(&mut sim, contact, Ask::Consult(dialled("bob"))).expect("amy dials her own colleagues");
+    ask(&mut sim, contact, AgentRequest::Consult(dialled("bob")))
+        .expect("amy dials her own colleagues");
 }
 
 /// What the last entry told of holds and consultations, and of the end of an agent's part.
@@ -98,7 +99,7 @@ fn told(sim: &Sim) -> Vec<String> {
 #[test]
 fn holds_and_consultations_are_events() {
     enum Step {
-        Asks(Ask),
+        Asks(AgentRequest),
         Answers(&'static str),
     }
     use Step::{Answers, Asks};
@@ -106,20 +107,20 @@ fn holds_and_consultations_are_events() {
     let contact = talking(&mut sim);
     let to = |who| Target::Agent(name(who));
     for (step, expected) in [
-        (Asks(Ask::Hold), &["amy holds"][..]),
-        (Asks(Ask::Hold), &[]),
-        (Asks(Ask::Consult(to("amy"))), &[]),
-        (Asks(Ask::Resume), &["amy held 3000"]),
-        (Asks(Ask::Consult(to("cy"))), &["amy holds", "Begun cy"]),
-        (Asks(Ask::Resume), &["Ended cy", "amy held 1000"]),
-        (Asks(Ask::Consult(Target::Queue(name("sales")))), &["amy holds", "Begun sales"]),
+        (Asks(AgentRequest::Hold), &["amy holds"][..]),
+        (Asks(AgentRequest::Hold), &[]),
+        (Asks(AgentRequest::Consult(to("amy"))), &[]),
+        (Asks(AgentRequest::Resume), &["amy held 3000"]),
+        (Asks(AgentRequest::Consult(to("cy"))), &["amy holds", "Begun cy"]),
+        (Asks(AgentRequest::Resume), &["Ended cy", "amy held 1000"]),
+        (Asks(AgentRequest::Consult(Target::Queue(name("sales")))), &["amy holds", "Begun sales"]),
         (Answers("bob"), &["Answered bob"]),
-        (Asks(Ask::Join), &["amy held 2000", "Joined bob"]),
-        (Asks(Ask::Hold), &["amy holds"]),
-        (Asks(Ask::Complete), &["Ended bob", "amy held 1000", "transferred"]),
-        (Asks(Ask::Transfer(to("cy"))), &["bob holds"]),
+        (Asks(AgentRequest::Join), &["amy held 2000", "Joined bob"]),
+        (Asks(AgentRequest::Hold), &["amy holds"]),
+        (Asks(AgentRequest::Complete), &["Ended bob", "amy held 1000", "transferred"]),
+        (Asks(AgentRequest::Transfer(to("cy"))), &["bob holds"]),
         (Answers("cy"), &["bob held 1000", "transferred"]),
-        (Asks(Ask::Consult(to("amy"))), &["cy holds", "Begun amy"]),
+        (Asks(AgentRequest::Consult(to("amy"))), &["cy holds", "Begun amy"]),
     ] {
         sim.time += 1_000;
         let outcome = match step {

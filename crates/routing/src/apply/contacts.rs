@@ -21,7 +21,7 @@ use crate::{
 
 /// How a contact comes to its queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Way {
+pub(super) enum Origin {
     Direct(Channel),
     /// Out of a call flow.
     Later(Comes),
@@ -48,7 +48,7 @@ impl State {
         }
         let id = ContactId { group, ordinal: self.counters.ordinal };
         let ingress = site.id;
-        self.put_in_line(id, enqueue, (&number, ingress), Way::Direct(channel), events)
+        self.put_in_line(id, enqueue, (&number, ingress), Origin::Direct(channel), events)
     }
 
     /// Puts a new contact into the queue that this number leads to.
@@ -57,13 +57,13 @@ impl State {
         id: ContactId,
         enqueue: &Enqueue,
         (number, ingress): (&Number, SiteId),
-        way: Way,
+        origin: Origin,
         events: &mut Vec<Event>,
     ) -> Result<Reply, Rejection> {
-        let channel = match way {
-            Way::Direct(channel) => channel,
-            Way::Later(Comes::OnTheLine(_)) => Channel::Voice,
-            Way::Later(Comes::AsMessage) => Channel::Task,
+        let channel = match origin {
+            Origin::Direct(channel) => channel,
+            Origin::Later(Comes::OnTheLine(_)) => Channel::Voice,
+            Origin::Later(Comes::AsMessage) => Channel::Task,
         };
         let calls_again = (channel == Channel::Voice)
             .then(|| self.callback_of(&enqueue.called, &enqueue.caller).map(|row| row.id))
@@ -73,7 +73,7 @@ impl State {
             return self.caller_returns(waits, &enqueue.caller, events);
         }
         check::room("contacts", self.contacts.len(), CONTACTS_MAX)?;
-        let is_message = way == Way::Later(Comes::AsMessage);
+        let is_message = origin == Origin::Later(Comes::AsMessage);
         if !is_message {
             self.quota(
                 number.tenant,
@@ -114,8 +114,8 @@ impl State {
         events.push(Event::ContactEnqueued(id));
         self.count(number.queue, |row, _| row.offered += 1);
         self.count_overflows(id, events);
-        match way {
-            Way::Later(Comes::OnTheLine(CallerLeg::InDoubt | CallerLeg::Silent)) => {
+        match origin {
+            Origin::Later(Comes::OnTheLine(CallerLeg::InDoubt | CallerLeg::Silent)) => {
                 self.unconfirm(id, events);
             }
             _ => self.match_contact(id, events),

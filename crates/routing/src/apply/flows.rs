@@ -2,10 +2,10 @@
 
 use tandem_flow::{
     graph::{Action, Set},
-    walk::Known,
+    walk::CallFacts,
 };
 
-use super::{CallerLeg, contacts::Way};
+use super::{CallerLeg, contacts::Origin};
 use crate::{
     command::{Enqueue, Event, Rejection, Reply, check},
     entity::{Number, SiteState},
@@ -30,7 +30,7 @@ pub struct Arrival<'a> {
     pub call: Enqueue,
     /// `None`: the number's.
     pub queue: Option<&'a str>,
-    pub known: &'a Known,
+    pub known: &'a CallFacts,
     pub comes: Comes,
 }
 
@@ -91,7 +91,7 @@ impl State {
             number.requirement = BoundRequirement::All(both.into()).canonical().into();
         }
         let ingress = self.site_id(&call.ingress)?;
-        let reply = self.put_in_line(*id, call, (&number, ingress), Way::Later(*comes), events);
+        let reply = self.put_in_line(*id, call, (&number, ingress), Origin::Later(*comes), events);
         self.run_work(events);
         reply.inspect_err(|why| self.count_refused_by(number.queue, why))
     }

@@ -82,22 +82,22 @@ impl State {
     /// Whether a contact can overflow to a target: not if it has been there, or if that queue is full, closed
     /// or gone.
     pub(super) fn may_go(&self, contact: &Contact, to: &Target<QueueId>) -> bool {
-        self.way(contact, to) == Way::Free
+        self.passage(contact, to) == Passage::Free
     }
 
-    fn way(&self, contact: &Contact, to: &Target<QueueId>) -> Way {
+    fn passage(&self, contact: &Contact, to: &Target<QueueId>) -> Passage {
         let Target::Queue(to) = to else {
             // A callback occupies no line, so it is never turned away.
-            return if contact.callback.is_some() { Way::None } else { Way::Free };
+            return if contact.callback.is_some() { Passage::None } else { Passage::Free };
         };
         let knows = *to == contact.queue
             || contact.visited.contains(to)
             || contact.visited.len() >= VISITED_MAX;
         match self.queues.get(to).filter(|queue| !knows && queue.retiring.is_none()) {
-            None => Way::None,
-            Some(queue) if !self.is_open(queue) => Way::Blocked,
-            Some(queue) if self.queue_len(queue.id) >= queue.length_max => Way::Blocked,
-            Some(_) => Way::Free,
+            None => Passage::None,
+            Some(queue) if !self.is_open(queue) => Passage::Blocked,
+            Some(queue) if self.queue_len(queue.id) >= queue.length_max => Passage::Blocked,
+            Some(_) => Passage::Free,
         }
     }
 
@@ -148,14 +148,14 @@ impl State {
         });
         let mut blocked = false;
         for rule in due {
-            match self.way(&contact, &rule.to) {
-                Way::Free if rule.when == Trigger::Unstaffed && !goes_on => blocked = true,
-                Way::Free => {
+            match self.passage(&contact, &rule.to) {
+                Passage::Free if rule.when == Trigger::Unstaffed && !goes_on => blocked = true,
+                Passage::Free => {
                     let to = rule.to.clone();
                     return self.overflow(&contact, &to, events);
                 }
-                Way::Blocked => blocked = true,
-                Way::None => {}
+                Passage::Blocked => blocked = true,
+                Passage::None => {}
             }
         }
         blocked && self.overflow_later(id)
@@ -248,7 +248,7 @@ impl State {
 
 /// Whether a contact may go to another queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Way {
+enum Passage {
     Free,
     /// The contact cannot go there for now, because the queue is full or closed.
     Blocked,

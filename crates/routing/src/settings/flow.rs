@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tandem_flow::{
     check::Flaw,
-    graph::{Action, Announce, Ask, Collect, Flow, Secrecy, Set, Step},
+    graph::{Action, Announce, AskStep, Collect, Flow, Secrecy, Set, Step},
     limits::{ANSWERS_MAX, ATTRIBUTE_LEN_MAX, ATTRIBUTES_MAX, DIGITS_MAX, PROMPTS_MAX, STEPS_MAX},
 };
 
@@ -197,7 +197,7 @@ fn action_of(said: &Value) -> Option<Action> {
     };
     let ask = |url| {
         let answers = pairs(said.get(ANSWERS.key));
-        Action::Ask(Ask { url, timeout_ms: timeout_ms(ANSWER_WITHIN_MS), answers })
+        Action::Ask(AskStep { url, timeout_ms: timeout_ms(ANSWER_WITHIN_MS), answers })
     };
     let transfer = |to| Action::Transfer { to, ring_ms: timeout_ms(RING_MS) };
     let voicemail = |queue| Action::Voicemail { queue, prompts: texts(said.get(GREETING.key)) };

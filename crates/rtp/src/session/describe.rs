@@ -9,7 +9,7 @@ use thiserror::Error;
 
 use super::{
     Generator, MediaFlow, MediaFormat, MediaSession, Peer, Refusal, Reports, RtpPress,
-    SessionDescription, SessionTimes, Shared, Source, playing::Played,
+    SessionDescription, SessionTimes, Shared, Source, playing::Playback,
 };
 use crate::{
     dtmf::DtmfReceiver,
@@ -205,13 +205,13 @@ impl MediaSession {
     fn change_source(
         &mut self,
         now: MonotonicTime,
-        own: Option<Played>,
+        own: Option<Playback>,
         source: Source,
         also: Vec<Peer>,
     ) {
         let goes_on = match (&self.source, &source) {
             // Beside a playing the source is not heard.
-            _ if matches!(own, Some(Played::Play)) && self.has_play() => true,
+            _ if matches!(own, Some(Playback::Play)) && self.has_play() => true,
             // The same voice, perhaps from another relay, goes on where it was. So does a mix, whoever is in it.
             (Source::Peer(before), Source::Peer(next)) if also.is_empty() => {
                 self.also.is_empty() && before.leg == next.leg

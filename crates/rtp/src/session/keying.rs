@@ -8,7 +8,7 @@ use super::{DropReason, MediaSession, Sink};
 use crate::{
     dtmf::{Digit, DtmfEvent, EventPayload},
     ids::{LegId, PayloadType, Ssrc},
-    keys::{KeysDescription, Way},
+    keys::{KeySource, KeysDescription},
     limits::{FRAME_MS, KEYS_KEPT_MAX, SAMPLES_PER_MS, SIGNALLED_KEY_MS_MAX, SIGNALLED_KEY_MS_MIN},
     packet::{RtpHeader, RtpPacket, outgoing_header},
     time::{MonotonicTime, RtpTime, samples_in_micros},
@@ -52,7 +52,7 @@ impl MediaSession {
     pub(super) fn describe_keys(&mut self, now: MonotonicTime, owner: &KeysDescription) {
         self.keys.follow(owner);
         for key in &owner.signalled {
-            if !self.keys.takes(key) || self.keys.is_twin(now, Way::Signalling, key.digit) {
+            if !self.keys.takes(key) || self.keys.is_twin(now, KeySource::Signalling, key.digit) {
                 continue;
             }
             let duration_ms = match key.duration_ms {
@@ -81,7 +81,7 @@ impl MediaSession {
         let digit = Digit::from_event(payload.event);
         let begins = self.dtmf.is_new_press(ssrc, timestamp, payload);
         if begins {
-            let is_twin = digit.is_some_and(|digit| self.keys.is_twin(now, Way::Rtp, digit));
+            let is_twin = digit.is_some_and(|digit| self.keys.is_twin(now, KeySource::Rtp, digit));
             self.rtp_press = if is_twin { RtpPress::Twin } else { RtpPress::Counts };
         } else if let (Some(digit), RtpPress::Counts) = (digit, self.rtp_press) {
             self.keys.still_held(now, digit);

@@ -18,11 +18,11 @@ pub(super) struct Generator {
     /// When the peer, or the change to it, was heard last.
     pub(super) peer_heard_at: MonotonicTime,
     /// What was played when the peer took its place, while nothing of the peer has come.
-    pub(super) plays_on: Option<Played>,
+    pub(super) plays_on: Option<Playback>,
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Played {
+pub(super) enum Playback {
     Music(Music),
     Beep(Tone),
     Silence,
@@ -41,7 +41,7 @@ impl MediaSession {
             self.player.iter_mut().for_each(|player| player.skip_fade());
         }
         // A playing's time runs also while nobody hears it, so that it ends.
-        let Some(played) = played.filter(|played| to.is_some() || matches!(played, Played::Play))
+        let Some(played) = played.filter(|played| to.is_some() || matches!(played, Playback::Play))
         else {
             self.generator.next_frame_at = None;
             return;
@@ -55,8 +55,8 @@ impl MediaSession {
                 self.send_frame(now, to, played, sink);
             }
             match (played, &mut self.player) {
-                (Played::Play, Some(player)) => player.advance(now),
-                (Played::Beep(_), _) => self.generator.beep_position += 1,
+                (Playback::Play, Some(player)) => player.advance(now),
+                (Playback::Beep(_), _) => self.generator.beep_position += 1,
                 _ => {}
             }
             due = due.plus_micros(FRAME_US);
@@ -73,12 +73,12 @@ impl MediaSession {
     }
 
     /// What the owner wants the relay to play by itself.
-    pub(super) fn own_sound(&self) -> Option<Played> {
+    pub(super) fn own_sound(&self) -> Option<Playback> {
         match &self.source {
-            _ if self.has_play() => Some(Played::Play),
-            Source::Music(music) => Some(Played::Music(*music)),
-            Source::Beep(beep) => Some(Played::Beep(beep.tone)),
-            Source::Silence => Some(Played::Silence),
+            _ if self.has_play() => Some(Playback::Play),
+            Source::Music(music) => Some(Playback::Music(*music)),
+            Source::Beep(beep) => Some(Playback::Beep(beep.tone)),
+            Source::Silence => Some(Playback::Silence),
             Source::Peer(_) => None,
         }
     }
@@ -98,7 +98,7 @@ impl MediaSession {
     }
 
     /// What the relay itself has to play now; `None` while its one peer is heard.
-    fn played(&self, now: MonotonicTime) -> Option<Played> {
+    fn played(&self, now: MonotonicTime) -> Option<Playback> {
         if let Some(played) = self.own_sound() {
             return Some(played);
         }
@@ -108,20 +108,20 @@ impl MediaSession {
         // ours has died, only from the next one.
         plays_on
             .filter(|_| silent_us < PLAY_ON_US)
-            .or(self.mixer.is_some().then_some(Played::Mix))
-            .or((silent_us >= FILL_AFTER_US).then_some(Played::Silence))
+            .or(self.mixer.is_some().then_some(Playback::Mix))
+            .or((silent_us >= FILL_AFTER_US).then_some(Playback::Silence))
     }
 
     /// `None` for a mix, whose frames can be taken only once.
-    fn frame_of(&self, now: MonotonicTime, played: Played) -> Option<Frame> {
+    fn frame_of(&self, now: MonotonicTime, played: Playback) -> Option<Frame> {
         let (sounds, codec) = (&self.shared.sounds, self.format.codec);
         let position = self.stream.frame_position(now);
         match played {
-            Played::Music(music) => Some(*sounds.music(music, codec, position)),
-            Played::Beep(tone) => Some(*sounds.tone(tone, codec, self.generator.beep_position)),
-            Played::Silence => Some(*sounds.silence(codec)),
-            Played::Play => Some(self.player.as_ref()?.frame(sounds, codec, position)),
-            Played::Mix => None,
+            Playback::Music(music) => Some(*sounds.music(music, codec, position)),
+            Playback::Beep(tone) => Some(*sounds.tone(tone, codec, self.generator.beep_position)),
+            Playback::Silence => Some(*sounds.silence(codec)),
+            Playback::Play => Some(self.player.as_ref()?.frame(sounds, codec, position)),
+            Playback::Mix => None,
         }
     }
 
@@ -129,7 +129,7 @@ impl MediaSession {
         &mut self,
         now: MonotonicTime,
         to: SocketAddr,
-        played: Played,
+        played: Playback,
         sink: &mut impl Sink,
     ) {
         let codec = self.format.codec;

@@ -97,11 +97,11 @@ impl MediaSession {
         }
         self.reports.count += 1;
         self.reports.next_at = now.plus_micros(self.reports.interval_us());
-        self.send_report(now, Farewell::No, sink);
+        self.send_report(now, WithBye::No, sink);
     }
 
     pub(super) fn say_goodbye(&mut self, now: MonotonicTime, sink: &mut impl Sink) {
-        self.send_report(now, Farewell::Yes, sink);
+        self.send_report(now, WithBye::Yes, sink);
     }
 
     fn note_blocks(&mut self, now: MonotonicTime, blocks: &mut impl Iterator<Item = ReportBlock>) {
@@ -113,7 +113,7 @@ impl MediaSession {
         }
     }
 
-    fn send_report(&mut self, now: MonotonicTime, farewell: Farewell, sink: &mut impl Sink) {
+    fn send_report(&mut self, now: MonotonicTime, with_bye: WithBye, sink: &mut impl Sink) {
         let Some(to) = self.latch.as_ref().and_then(|latch| latch.rtcp_target()) else { return };
         let info = sender_info(now, &self.stream, self.reports.reported);
         self.reports.reported = (self.stream.ssrc(), self.stream.counts());
@@ -122,7 +122,7 @@ impl MediaSession {
         let mut builder = CompoundBuilder::new(&mut buffer, self.stream.ssrc());
         builder.report(info.as_ref(), block.as_ref());
         builder.cname(&self.reports.cname);
-        if farewell == Farewell::Yes {
+        if with_bye == WithBye::Yes {
             builder.goodbye();
         }
         let len = builder.finish();
@@ -137,7 +137,7 @@ impl MediaSession {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Farewell {
+enum WithBye {
     No,
     Yes,
 }

@@ -28,7 +28,7 @@ use crate::{
     time::{MonotonicTime, RtpTime},
 };
 
-use numbering::{Line, NumberRefused, Numbering, Raised};
+use numbering::{NumberRefused, Numbering, Raised, Timeline};
 use packing::{PACKET_SAMPLES_MAX, Packed, Packing};
 use peer::PeerRun;
 
@@ -115,7 +115,7 @@ impl OutgoingStream {
                 first_sequence: origin.first_sequence,
                 first_timestamp: origin.first_timestamp,
             },
-            numbering: Numbering::new(Line::new(now, origin)),
+            numbering: Numbering::new(Timeline::new(now, origin)),
             audio_end: 0,
             marker: Marker::Set,
             run: None,
@@ -208,7 +208,7 @@ impl OutgoingStream {
         self.keep_to_the_line(now);
         self.interrupt_run(now, payload_type, emit);
         let (start, step) = self.generated_start(now);
-        if step == Step::Jump {
+        if step == SequenceChange::Jump {
             self.marker = Marker::Set;
         }
         let claimed = self.numbering.next(now).and_then(|index| {
@@ -230,12 +230,12 @@ impl OutgoingStream {
 
     /// Where the next generated frame begins: right behind the last audio when that is near
     /// elapsed time, else at elapsed time, and never before the last audio.
-    fn generated_start(&self, now: MonotonicTime) -> (i64, Step) {
+    fn generated_start(&self, now: MonotonicTime) -> (i64, SequenceChange) {
         let line = self.numbering.line().samples(now);
         if (self.audio_end - line).abs() <= TIMESTAMP_SLACK && self.counts.packets > 0 {
-            (self.audio_end, Step::Follow)
+            (self.audio_end, SequenceChange::Follow)
         } else {
-            (self.audio_end.max(line), Step::Jump)
+            (self.audio_end.max(line), SequenceChange::Jump)
         }
     }
 
@@ -343,7 +343,7 @@ impl OutgoingStream {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Step {
+enum SequenceChange {
     Follow,
     Jump,
 }

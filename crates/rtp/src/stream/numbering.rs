@@ -16,13 +16,13 @@ use crate::{
 
 /// The projection of a stream: where it would be by elapsed time alone.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Line {
+pub(super) struct Timeline {
     start: MonotonicTime,
     elapsed_at_start_us: u64,
     takeovers: u32,
 }
 
-impl Line {
+impl Timeline {
     pub(super) fn new(now: MonotonicTime, origin: &StreamOrigin) -> Self {
         let takeovers = origin.takeovers;
         Self { start: now, elapsed_at_start_us: origin.elapsed_us, takeovers }
@@ -63,7 +63,7 @@ pub(super) enum Raised {
 /// The numbers of one SSRC.
 #[derive(Debug, Clone)]
 pub(super) struct Numbering {
-    line: Line,
+    line: Timeline,
     highest: Option<u64>,
     /// Bit n: `highest - n` was used.
     used: u64,
@@ -74,12 +74,12 @@ pub(super) struct Numbering {
 }
 
 impl Numbering {
-    pub(super) fn new(line: Line) -> Self {
+    pub(super) fn new(line: Timeline) -> Self {
         let line_at_start = line.index(line.start);
         Self { line, highest: None, used: 0, open_from: 0, line_at_start }
     }
 
-    pub(super) fn line(&self) -> &Line {
+    pub(super) fn line(&self) -> &Timeline {
         &self.line
     }
 
@@ -185,7 +185,7 @@ mod tests {
             elapsed_us: elapsed_ms * 1_000,
             takeovers,
         };
-        Numbering::new(Line::new(MonotonicTime::from_millis(0), &origin))
+        Numbering::new(Timeline::new(MonotonicTime::from_millis(0), &origin))
     }
 
     fn at(ms: u64) -> MonotonicTime {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tandem_cluster::{
     command::Command,
-    conversation::{Ask, Party, Purpose, Stage, Target},
+    conversation::{AgentRequest, Party, Purpose, Stage, Target},
     ids::ContactId,
     leg::LegRole,
 };
@@ -28,7 +28,11 @@ impl Conversations for Api {
     async fn transfer(&self, request: Request<ThirdPartyRequest>) -> Answer {
         let (asked, within) = Self::admit_change(request)?;
         let (asked, target) = split(asked, &self.numbers)?;
-        self.converse((asked, within), target.map_or(Ask::Complete, Ask::Transfer)).await
+        self.converse(
+            (asked, within),
+            target.map_or(AgentRequest::Complete, AgentRequest::Transfer),
+        )
+        .await
     }
 
     async fn consult(&self, request: Request<ThirdPartyRequest>) -> Answer {
@@ -37,24 +41,28 @@ impl Conversations for Api {
         let target = target.ok_or_else(|| {
             Status::invalid_argument("say whom to consult: agent, queue or number")
         })?;
-        self.converse((asked, within), Ask::Consult(target)).await
+        self.converse((asked, within), AgentRequest::Consult(target)).await
     }
 
     async fn join(&self, request: Request<ConversationRequest>) -> Answer {
-        self.converse(Self::admit_change(request)?, Ask::Join).await
+        self.converse(Self::admit_change(request)?, AgentRequest::Join).await
     }
 
     async fn hold(&self, request: Request<ConversationRequest>) -> Answer {
-        self.converse(Self::admit_change(request)?, Ask::Hold).await
+        self.converse(Self::admit_change(request)?, AgentRequest::Hold).await
     }
 
     async fn resume(&self, request: Request<ConversationRequest>) -> Answer {
-        self.converse(Self::admit_change(request)?, Ask::Resume).await
+        self.converse(Self::admit_change(request)?, AgentRequest::Resume).await
     }
 }
 
 impl Api {
-    async fn converse(&self, (asked, within): (ConversationRequest, Duration), ask: Ask) -> Answer {
+    async fn converse(
+        &self,
+        (asked, within): (ConversationRequest, Duration),
+        ask: AgentRequest,
+    ) -> Answer {
         let contact = contact_id(&asked.id)?;
         self.must_be_own(&asked.tenant, contact).await?;
         self.propose(Command::Converse { contact, ask }, asked.idempotency_key, within).await?;

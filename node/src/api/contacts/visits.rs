@@ -2,9 +2,9 @@
 
 use tandem_cluster::{
     ids::ContactId,
-    visit::{Doing, EndedVisit, Visit},
+    visit::{EndedVisit, Visit, VisitState},
 };
-use tandem_flow::{play::Audio, trail::Mark, walk::Known};
+use tandem_flow::{play::Audio, trail::Mark, walk::CallFacts};
 use tandem_proto::api::v1 as api;
 use tandem_routing::{entity::Channel, name::CallerNumber, time::ClusterTime};
 use tonic::Status;
@@ -44,15 +44,15 @@ impl Visited {
         let walk = &visit.walk;
         // Behind a voicemail the caller only hears the farewell.
         let continued_as =
-            visit.continued_as.filter(|_| !matches!(visit.doing, Doing::Message { .. }));
+            visit.continued_as.filter(|_| !matches!(visit.state, VisitState::Message { .. }));
         api::Visit {
             flow: walk.flow.clone(),
             step: visit.in_flow_since.map(|_| walk.step.clone()).unwrap_or_default(),
             language: walk.known.language.to_string(),
             attributes: attributes(&walk.known),
             rating: visit.rating().map_or(0, u32::from),
-            voicemail_ms: match visit.doing {
-                Doing::Message { length } => Some(length.0),
+            voicemail_ms: match visit.state {
+                VisitState::Message { length } => Some(length.0),
                 _ => None,
             },
             continued_as: continued_as.map(|id| id.to_string()).unwrap_or_default(),
@@ -140,11 +140,11 @@ impl Api {
 /// A finished voicemail of this tenant that is not dealt with yet.
 fn live_message(view: View<'_>, id: ContactId) -> Option<(Audio, CallerNumber)> {
     let visit = view.machine.visits().get(&id).filter(|it| it.tenant == view.tenant)?;
-    matches!(visit.doing, Doing::Message { .. })
+    matches!(visit.state, VisitState::Message { .. })
         .then(|| (view.machine.recording_of(id), visit.caller.clone()))
 }
 
-pub(crate) fn attributes(known: &Known) -> std::collections::BTreeMap<String, String> {
+pub(crate) fn attributes(known: &CallFacts) -> std::collections::BTreeMap<String, String> {
     known.attributes.iter().map(|(name, value)| (name.clone(), value.0.clone())).collect()
 }
 

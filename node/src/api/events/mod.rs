@@ -83,7 +83,7 @@ impl Events for Api {
             ))
         })?;
         let wanted = Wanted::read(&asked)?;
-        let state = Known::of(&core);
+        let state = FeedState::of(&core);
         let begin = match asked.start() {
             api::EventStart::Now => Begin::At(At { index: state.applied + 1, position: 0 }),
             api::EventStart::Oldest => Begin::Oldest,
@@ -204,13 +204,13 @@ impl Wanted {
 }
 
 /// What this node knows at a moment.
-struct Known {
+struct FeedState {
     head: FeedHead,
     applied: u64,
     as_of: api::AsOf,
 }
 
-impl Known {
+impl FeedState {
     fn of(core: &Core) -> Self {
         let (head, applied, time) = core.store.read(|replica, applied| {
             let index = applied.map_or(0, |applied| applied.index);
@@ -264,7 +264,7 @@ impl Watch {
     async fn catch_up(&mut self) -> Result<u64, Ended> {
         let mut events = Vec::new();
         loop {
-            let known = Known::of(&self.core);
+            let known = FeedState::of(&self.core);
             let page = match self.page(&known).await {
                 Ok(page) => page,
                 Err(ended) => {
@@ -316,7 +316,7 @@ impl Watch {
         }
     }
 
-    async fn page(&mut self, known: &Known) -> Result<Page, Ended> {
+    async fn page(&mut self, known: &FeedState) -> Result<Page, Ended> {
         let broken = |error: StoreError| {
             Ended::by(Status::unavailable(format!(
                 "this node's history: {error}; ask another node"
@@ -338,7 +338,7 @@ impl Watch {
     /// Sends events that end before `next`; `None`: with all that was read.
     async fn send(
         &mut self,
-        known: &Known,
+        known: &FeedState,
         events: Vec<api::Event>,
         next: Option<At>,
         caught: Caught,

@@ -18,9 +18,10 @@ use tandem_routing::{
 use tandem_sip::numbering::NumberPlan;
 use tonic::Status;
 
-use crate::{api::{change::refusal, center::queues::called, contacts::visits},
+use crate::{
+    api::{center::queues::called, change::refusal, contacts::visits},
     calendar::Source,
-    configuration::{Prompts, notation::seconds},
+    center_config::{Prompts, notation::seconds},
 };
 
 /// Keys of one test.

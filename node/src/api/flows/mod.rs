@@ -9,7 +9,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use tandem_cluster::{command::Command, test_call::TestCall, visit::Visit};
 use tandem_flow::{
     graph::{Flow, Step},
-    walk::{Fate, Phase},
+    walk::{ChangeEffect, Phase},
 };
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
@@ -206,7 +206,7 @@ pub(crate) fn fates(
     after: &BTreeMap<String, Flow>,
 ) -> impl FnMut(View<'_>, &Look) -> Result<Option<Vec<api::ConfigFlowImpact>>, Status> {
     let mut visits = if after.is_empty() { Cursor::End } else { Cursor::Begin };
-    let mut found: BTreeMap<(String, String, Fate), (u32, Vec<String>)> = BTreeMap::new();
+    let mut found: BTreeMap<(String, String, ChangeEffect), (u32, Vec<String>)> = BTreeMap::new();
     move |view, look| {
         let seen = visits.each(look, view.machine.visits(), |visit| {
             let walk = &visit.walk;
@@ -214,7 +214,8 @@ pub(crate) fn fates(
                 return;
             };
             // A recording or a transfer that has begun does not look at its step again.
-            let fate = if walk.phase == Phase::Away { Fate::GoesOn } else { walk.fate(flow) };
+            let fate =
+                if walk.phase == Phase::Away { ChangeEffect::GoesOn } else { walk.fate(flow) };
             let (callers, contacts) =
                 found.entry((walk.flow.clone(), walk.step.clone(), fate)).or_default();
             *callers += 1;
@@ -222,9 +223,9 @@ pub(crate) fn fates(
         });
         let row = |((flow, step, fate), (callers, contacts))| {
             let fate = match fate {
-                Fate::GoesOn => "goes-on",
-                Fate::Repeats => "repeats",
-                Fate::Leaves => "leaves",
+                ChangeEffect::GoesOn => "goes-on",
+                ChangeEffect::Repeats => "repeats",
+                ChangeEffect::Leaves => "leaves",
             };
             api::ConfigFlowImpact { flow, step, fate: fate.to_owned(), callers, contacts }
         };

@@ -5,7 +5,7 @@ use tandem_cluster::{
     ids::{ContactId, LegEpoch, LegId},
     leg::Endpoint,
     test_call::TestCall,
-    visit::{EndedVisit, HeardSoFar, News, VisitReport},
+    visit::{EndedVisit, HeardSoFar, VisitEvent, VisitReport},
 };
 use tandem_proto::api::v1::{self as api, test_flow_request::When};
 use tandem_routing::{
@@ -122,7 +122,7 @@ fn press(log: &mut Log, leg: LegId, keys: &str) -> ContactId {
     for key in keys.chars() {
         let heard = log.machine.visits().get(&contact).expect("a visit").heard;
         let so_far = HeardSoFar { reports: heard.reports + 1, key: heard.key + 1, ..heard };
-        let fact = VisitReport { so_far, news: News::Key(key) };
+        let fact = VisitReport { so_far, news: VisitEvent::Key(key) };
         log.apply(Command::LegVisits(LegFact { leg, epoch: LegEpoch(1), fact })).expect("taken");
     }
     contact

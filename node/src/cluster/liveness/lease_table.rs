@@ -15,10 +15,10 @@ use tandem_cluster::ids::{Epoch, NodeId};
 /// expired lease counts only under the leader that saw it expire, because the next leader may have renewed it. The
 /// simulation found both rules.
 #[derive(Debug, Clone, Default)]
-pub struct LeaseTable(Arc<Mutex<Known>>);
+pub struct LeaseTable(Arc<Mutex<Leases>>);
 
 #[derive(Debug, Default)]
-struct Known {
+struct Leases {
     last_heard: BTreeMap<NodeId, (Epoch, Instant)>,
     given_up: BTreeMap<NodeId, Epoch>,
 }
@@ -107,11 +107,11 @@ impl LeaseTable {
 
     /// Clears the table for a new term of leadership.
     pub(crate) fn forget(&self) {
-        *self.0.lock() = Known::default();
+        *self.0.lock() = Leases::default();
     }
 }
 
-impl Known {
+impl Leases {
     fn hear(&mut self, node: NodeId, epoch: Epoch, now: Instant) {
         let last = self.last_heard.entry(node).or_insert((epoch, now));
         if (last.0, last.1) < (epoch, now) {

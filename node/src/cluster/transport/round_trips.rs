@@ -22,10 +22,10 @@ const MEASUREMENTS: usize = 8;
 
 /// Round trips to other nodes. Only members are measured, which bounds the map.
 #[derive(Debug, Clone, Default)]
-pub struct RoundTrips(Arc<Mutex<Known>>);
+pub struct RoundTrips(Arc<Mutex<Measurements>>);
 
 #[derive(Debug, Default)]
-struct Known {
+struct Measurements {
     /// The latest measurements for each node.
     round_trips: BTreeMap<NodeId, VecDeque<Duration>>,
     /// To the farthest voter.
@@ -35,7 +35,7 @@ struct Known {
 impl RoundTrips {
     /// Starts with the longest round trip that an earlier run saved.
     pub(crate) fn remembering(farthest: Option<Duration>) -> Self {
-        Self(Arc::new(Mutex::new(Known { farthest, ..Known::default() })))
+        Self(Arc::new(Mutex::new(Measurements { farthest, ..Measurements::default() })))
     }
 
     pub(crate) fn measured(&self, node: NodeId, round_trip: Duration) {

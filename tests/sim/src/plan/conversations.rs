@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use tandem_cluster::{
     command::Command,
-    conversation::{Ask, Target},
+    conversation::{AgentRequest, Target},
     leg::{LegPhase, LegRole},
 };
 use tandem_routing::{entity::ContactState, name::CallerNumber};
@@ -117,12 +117,12 @@ pub(super) fn perform(world: &mut World, which: u64, wish: &Wish, by: Means) -> 
         number: CallerNumber::new(text),
     };
     let (ask, keys) = match wish {
-        Wish::Hold => (Ask::Hold, "*7".to_owned()),
-        Wish::Resume => (Ask::Resume, "*0".to_owned()),
-        Wish::Join => (Ask::Join, "*3".to_owned()),
-        Wish::Complete => (Ask::Complete, "*4".to_owned()),
-        Wish::Transfer(to) => (Ask::Transfer(dialled(to)), format!("*1{to}#")),
-        Wish::Consult(to) => (Ask::Consult(dialled(to)), format!("*2{to}#")),
+        Wish::Hold => (AgentRequest::Hold, "*7".to_owned()),
+        Wish::Resume => (AgentRequest::Resume, "*0".to_owned()),
+        Wish::Join => (AgentRequest::Join, "*3".to_owned()),
+        Wish::Complete => (AgentRequest::Complete, "*4".to_owned()),
+        Wish::Transfer(to) => (AgentRequest::Transfer(dialled(to)), format!("*1{to}#")),
+        Wish::Consult(to) => (AgentRequest::Consult(dialled(to)), format!("*2{to}#")),
         Wish::HangUp => {
             let call = world.call_that_is_up(&who, |_| true);
             return call.map(|call| world.ua(&who).bye(call)).is_some();

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use tandem_cluster::{
     command::Command,
     leg::Endpoint,
-    visit::{Doing, Subject, Visit},
+    visit::{Subject, Visit, VisitState},
 };
 use tandem_flow::walk::Phase;
 use tandem_routing::settings::Kind;
@@ -289,17 +289,17 @@ pub(super) fn perform(world: &mut World, what: &Happening) -> bool {
 
 /// What a caller types where they are; `None`: nothing.
 fn keys_for(visit: &Visit, input: Typed) -> Option<&'static str> {
-    let right: &[&str] = match (&visit.doing, visit.walk.phase, visit.walk.step.as_str()) {
-        (Doing::Flow, Phase::Choosing, "menu") => {
+    let right: &[&str] = match (&visit.state, visit.walk.phase, visit.walk.step.as_str()) {
+        (VisitState::Flow, Phase::Choosing, "menu") => {
             &["1", "1", "1", "2", "2", "3", "4", "5", "6", "6"]
         }
-        (Doing::Flow, Phase::Choosing, _) => &["1", "2"],
-        (Doing::Flow, Phase::Typing, _) => &ACCOUNTS,
-        (Doing::Flow, Phase::TypingSecret, _) => &[PIN],
-        (Doing::Recording(_), ..) => &["#", "", ""],
-        (Doing::Rating { .. }, ..) => &["1", "5"],
+        (VisitState::Flow, Phase::Choosing, _) => &["1", "2"],
+        (VisitState::Flow, Phase::Typing, _) => &ACCOUNTS,
+        (VisitState::Flow, Phase::TypingSecret, _) => &[PIN],
+        (VisitState::Voicemail(_), ..) => &["#", "", ""],
+        (VisitState::Rating { .. }, ..) => &["1", "5"],
         // Most stay in line.
-        (Doing::Waiting(_), ..) => &["0", "1", "", "", "", "", "", "", "", ""],
+        (VisitState::Waiting(_), ..) => &["0", "1", "", "", "", "", "", "", "", ""],
         _ => return None,
     };
     let keys = match input {

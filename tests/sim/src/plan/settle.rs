@@ -215,7 +215,7 @@ fn serve(world: &mut World, features: &Features) -> bool {
             let in_steps = world.log.machine.visits().iter().filter(|it| is_in_step(it));
             let waits = waits.map(|row| format!("{} waits: {:?}", row.id, row.state));
             waits
-                .chain(in_steps.map(|it| format!("{} is {:?}", it.contact, it.doing)))
+                .chain(in_steps.map(|it| format!("{} is {:?}", it.contact, it.state)))
                 .collect::<Vec<_>>()
         };
         if !hear_messages(world) || !world.checks.violations.is_empty() {

@@ -223,8 +223,8 @@ impl World {
             text.push_str(&format!("log: {} {:?}\n", contact.id, contact.state));
         }
         for visit in self.log.machine.visits().iter() {
-            let (id, leg, doing, until) = (visit.contact, visit.leg, &visit.doing, visit.until);
-            text.push_str(&format!("log: {id} {leg} {doing:?} until {until:?} {:?}\n", visit.walk));
+            let (id, leg, state, until) = (visit.contact, visit.leg, &visit.state, visit.until);
+            text.push_str(&format!("log: {id} {leg} {state:?} until {until:?} {:?}\n", visit.walk));
             for (after, mark) in &visit.trail {
                 let at = (visit.began + *after).0.saturating_sub(CLUSTER_EPOCH_MS);
                 text.push_str(&format!("  {at} {mark}\n"));

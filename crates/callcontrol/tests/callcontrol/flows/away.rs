@@ -1,7 +1,7 @@
 //! Steps that take the caller out of the flow: transfers and voicemail.
 
 use tandem_callcontrol::io::{Source, Tone};
-use tandem_cluster::visit::Doing;
+use tandem_cluster::visit::VisitState;
 use tandem_flow::trail::Mark;
 use tandem_routing::{
     command::{Answer, Command},
@@ -80,7 +80,7 @@ fn a_transfer_to_an_own_number() {
 fn an_outside_party_answers() {
     for side in [CAROL, OUTSIDE] {
         let mut world = ringing(Reaction::Answers(100, 2_000));
-        world.expect(3_000, "they talk", |w| w.visit().doing == Doing::Talking);
+        world.expect(3_000, "they talk", |w| w.visit().state == VisitState::Talking);
         world.run(500);
         assert_talks(&world);
         world.crash_node(1, true);

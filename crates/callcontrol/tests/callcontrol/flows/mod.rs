@@ -5,7 +5,7 @@ mod digits;
 mod steps;
 mod waiting;
 
-use tandem_cluster::visit::{Doing, Visit};
+use tandem_cluster::visit::{Visit, VisitState};
 use tandem_flow::trail::Mark;
 use tandem_routing::{entity::Contact, settings::Kind};
 
@@ -96,7 +96,7 @@ impl Calls for World {
     }
 
     fn comes_to_wait(&mut self) {
-        self.expect(19_000, "she waits", |w| matches!(w.visit().doing, Doing::Waiting(_)));
+        self.expect(19_000, "she waits", |w| matches!(w.visit().state, VisitState::Waiting(_)));
         self.run(100);
     }
 

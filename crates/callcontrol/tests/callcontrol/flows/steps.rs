@@ -5,7 +5,7 @@ use tandem_cluster::{
     command::{Command, DutySpec},
     ids::NodeId,
     limits::{PHRASE_MS_MAX, VISIT_BACKSTOP_MS},
-    visit::Doing,
+    visit::VisitState,
 };
 use tandem_flow::{
     limits::SILENT_STEPS_MAX,
@@ -218,7 +218,7 @@ fn many_silent_steps() {
     world.ua(CAROL).invite(NUMBER);
     world.expect(1_000, "she is admitted", |w| w.visit_of(CAROL).is_some());
     assert_eq!(world.visit().trail.len(), SILENT_STEPS_MAX);
-    world.expect(500, "she waits", |w| matches!(w.visit().doing, Doing::Waiting(_)));
+    world.expect(500, "she waits", |w| matches!(w.visit().state, VisitState::Waiting(_)));
     assert_eq!(world.contact().priority, 3);
     world.is_served();
     world.end();
@@ -232,7 +232,7 @@ fn a_relay_that_never_reports() {
     world.relay(1).cut_from.insert(1);
     // One `say`, and a menu twice.
     let bound = 3 * VISIT_BACKSTOP_MS + 6 * PHRASE_MS_MAX + 2 * 5_000 + 1_000;
-    world.expect(bound, "she waits", |w| matches!(w.visit().doing, Doing::Waiting(_)));
+    world.expect(bound, "she waits", |w| matches!(w.visit().state, VisitState::Waiting(_)));
     assert_eq!(world.did(&Mark::NoInput), 2);
     world.uncut_relay(1);
     world.run(10_000);

@@ -1,6 +1,6 @@
 //! What callers hear in a queue, how they leave it, and their rating.
 
-use tandem_cluster::{command::Command, limits::ANNOUNCED_PER_ENTRY_MAX, visit::Doing};
+use tandem_cluster::{command::Command, limits::ANNOUNCED_PER_ENTRY_MAX, visit::VisitState};
 use tandem_flow::{speech::Phrase, trail::Mark};
 use tandem_routing::{entity::EndReason, settings::Kind};
 
@@ -88,7 +88,9 @@ fn the_wait_is_announced() {
     });
     let minutes = u64::from(minutes.unwrap());
     assert!(world.heard().starts_with(&format!("wait-{minutes}")) && minutes <= 5, "{minutes}");
-    world.expect(minutes * 60_000 - 45_000, "she is served", |w| w.visit().doing == Doing::Talking);
+    world.expect(minutes * 60_000 - 45_000, "she is served", |w| {
+        w.visit().state == VisitState::Talking
+    });
     world.end();
 }
 
@@ -107,7 +109,7 @@ fn a_place_does_not_rise_after_a_lost_agent() {
     }
     world.expect(200_000, "both wait again", |w| w.connected() == 0);
     world.run(30_000);
-    assert!(matches!(world.visit().doing, Doing::Waiting(_)));
+    assert!(matches!(world.visit().state, VisitState::Waiting(_)));
     assert_eq!(world.heard(), "place-next");
     world.end();
 }
@@ -141,7 +143,9 @@ fn surplus_digits_keep_the_caller_in_line() {
     world.call(CAROL);
     world.keys("445010");
     world.run(2_000);
-    assert!(matches!(world.visit().doing, Doing::Waiting(_)) && world.contact().callback.is_none());
+    assert!(
+        matches!(world.visit().state, VisitState::Waiting(_)) && world.contact().callback.is_none()
+    );
     world.keys("0");
     world.is_hung_up_on();
     assert_eq!(ended(&world, EndReason::ExitKey), 1);
@@ -198,7 +202,7 @@ fn a_callback_and_a_flow() {
         }
         world.is_served();
         assert_eq!((world.contact().id, world.contact().arrival), (id, arrival));
-        assert_eq!(world.visit().doing, Doing::Talking);
+        assert_eq!(world.visit().state, VisitState::Talking);
         assert_eq!(world.log.machine.visits().len(), 1);
         world.end();
     }

@@ -3,7 +3,7 @@
 use tandem_callcontrol::io::Source;
 use tandem_cluster::{
     command::Command as ClusterCommand,
-    conversation::{Ask, Target},
+    conversation::{AgentRequest, Target},
     leg::{LegRole, MediaDirection},
 };
 use tandem_routing::{
@@ -224,7 +224,7 @@ fn a_consultation_goes_out() {
         play.until(5_000, "they talk", |play| play.world.connected() == 1);
         let contact = play.world.log.machine.queue().contacts().iter().next().unwrap().id;
         let number = CallerNumber::new("+4930123456");
-        let ask = Ask::Consult(Target::Dialled { text: number.clone(), number });
+        let ask = AgentRequest::Consult(Target::Dialled { text: number.clone(), number });
         play.world.command(ClusterCommand::Converse { contact, ask }).unwrap();
         let invite = play.take("INVITE");
         assert_eq!(invite.msg.uri(), "sip:+4930123456@carrier.example");

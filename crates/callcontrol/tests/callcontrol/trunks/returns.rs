@@ -3,7 +3,7 @@
 use tandem_callcontrol::io::Source;
 use tandem_cluster::{
     command::{Command, Rejection},
-    conversation::{Ask, Refusal, Target},
+    conversation::{AgentRequest, Refusal, Target},
 };
 use tandem_routing::{
     entity::{ContactState, EndReason},
@@ -63,14 +63,14 @@ fn until_talking(play: &mut Play, call: &Call) {
     assert_eq!(play.world.connected(), 1);
 }
 
-fn ask(play: &mut Play, ask: Ask) -> Result<(), Rejection> {
+fn ask(play: &mut Play, ask: AgentRequest) -> Result<(), Rejection> {
     let contact = play.world.log.machine.queue().contacts().iter().next().unwrap().id;
     play.world.command(Command::Converse { contact, ask }).map(|_| ())
 }
 
-fn transfer_to(number: &str) -> Ask {
+fn transfer_to(number: &str) -> AgentRequest {
     let number = CallerNumber::new(number);
-    Ask::Transfer(Target::Dialled { text: number.clone(), number })
+    AgentRequest::Transfer(Target::Dialled { text: number.clone(), number })
 }
 
 /// Sends a NOTIFY for this REFER, and expects this response.
@@ -123,7 +123,7 @@ fn the_carrier_takes_the_caller() {
     play.run(15_000);
     assert_eq!(source(&play, &call), Source::Music);
     let refused = Err(Rejection::Conversation(Refusal::CarrierTransfers));
-    assert_eq!(ask(&mut play, Ask::Resume), refused);
+    assert_eq!(ask(&mut play, AgentRequest::Resume), refused);
     notify(&mut play, &mut call, &refer, "200 OK", 200);
     take_bye(&mut play);
     assert_eq!(play.world.see("amy").call().notified, [100, 200]);
@@ -260,7 +260,7 @@ fn a_takeover_in_the_middle() {
 #[test]
 fn only_what_is_allowed_is_referred() {
     let number = CallerNumber::new(OUTSIDE);
-    let consult = Ask::Consult(Target::Dialled { text: number.clone(), number });
+    let consult = AgentRequest::Consult(Target::Dialled { text: number.clone(), number });
     for (returns_by, asked) in
         [("never", transfer_to(OUTSIDE)), ("redirect", transfer_to(OUTSIDE)), ("both", consult)]
     {

@@ -15,16 +15,16 @@ use tandem_routing::{
     time::Millis,
 };
 
-use super::{Call, hush};
+use super::{Call, stop_playback};
 use crate::{
     apply::callbacks::OutgoingCall,
     command::{AdmitCall, Rejection},
-    conversation::{Conversation, Done, Stage},
+    conversation::{Conversation, LastRequests, Stage},
     ids::{ContactId, LegId, TenantId},
     leg::{EndCause, LegPhase, LegRole},
     limits::VISIT_BACKSTOP_MS,
     machine::Machine,
-    visit::{Doing, Visit},
+    visit::{Visit, VisitState},
 };
 
 /// What the queue's state knows of one caller.
@@ -66,7 +66,7 @@ impl Machine {
     pub(crate) fn begin_visit(&mut self, mut visit: Visit, events: &mut Vec<Event>) {
         match self.unheard_announcement(&mut visit) {
             Some(phrase) if !self.comes_to_announce(&visit) => {
-                visit.doing = Doing::Announcement;
+                visit.state = VisitState::Announcement;
                 self.speak(&mut visit, Speech { phrases: vec![phrase], end: SpeechEnd::GoesOn });
             }
             _ => self.follow_number(&mut visit, events),
@@ -118,14 +118,14 @@ impl Machine {
         let world = Caller { state: &self.queue, tenant: visit.tenant, number: &visit.caller };
         let (mut marks, from) = (Vec::new(), visit.walk.step.clone());
         let order = visit.walk.take(&flow, &world, input, &mut marks);
-        visit.doing = Doing::Flow;
+        visit.state = VisitState::Flow;
         visit.may_type_secret |= visit.walk.phase == Phase::TypingSecret;
         self.mark_steps(visit, from, marks);
         match order {
             None => {}
             Some(Order::Speak(speech)) => self.speak(visit, speech),
             Some(Order::Ask(ask)) => {
-                hush(visit);
+                stop_playback(visit);
                 visit.until =
                     Some(self.now() + Millis(u64::from(ask.timeout_ms) + VISIT_BACKSTOP_MS));
             }
@@ -135,22 +135,22 @@ impl Machine {
                 self.transfer(visit, &to, Millis(ring_ms.into()), events);
             }
             Some(Order::Voicemail { queue, phrases }) => {
-                self.begin_recording(visit, Some(queue), phrases, events);
+                self.begin_voicemail(visit, Some(queue), phrases, events);
             }
             Some(Order::Announce(Announce::Record)) => {
-                self.begin_recording(visit, None, prompts(&[own::RECORD_ANNOUNCEMENT]), events);
+                self.begin_voicemail(visit, None, prompts(&[own::RECORD_ANNOUNCEMENT]), events);
             }
             Some(Order::Announce(Announce::Off)) => {
                 self.switch_announcement(visit.tenant, None);
-                self.farewell(visit, &[own::ANNOUNCEMENT_OFF]);
+                self.say_goodbye(visit, &[own::ANNOUNCEMENT_OFF]);
             }
-            Some(Order::HangUp) => self.farewell(visit, &[]),
+            Some(Order::HangUp) => self.say_goodbye(visit, &[]),
         }
     }
 
     fn go_on_in_next_entry(&self, visit: &mut Visit) {
-        hush(visit);
-        visit.doing = Doing::Flow;
+        stop_playback(visit);
+        visit.state = VisitState::Flow;
         visit.until = Some(self.now() + Millis(1));
     }
 
@@ -183,14 +183,14 @@ impl Machine {
                         self.queue.unconfirm(contact, events);
                     }
                 }
-                visit.doing = Doing::Gone;
+                visit.state = VisitState::Gone;
                 self.follow_line(visit);
             }
             Err(_) if self.has_way_out_of_queue(visit) => {
                 self.walk_on(visit, Input::Refused, events)
             }
-            Err(QueueRejection::QueueMustBeOpen(_)) => self.farewell(visit, &[own::CLOSED]),
-            Err(_) => self.farewell(visit, &[own::BUSY]),
+            Err(QueueRejection::QueueMustBeOpen(_)) => self.say_goodbye(visit, &[own::CLOSED]),
+            Err(_) => self.say_goodbye(visit, &[own::BUSY]),
         }
     }
 
@@ -208,7 +208,7 @@ impl Machine {
         else {
             return false;
         };
-        self.go_on_without_contact(&mut visit, Doing::Gone);
+        self.go_on_without_contact(&mut visit, VisitState::Gone);
         self.note_flow_entered(&mut visit);
         self.walk_on(&mut visit, Input::Refused, events);
         self.put_visit(visit);
@@ -228,8 +228,8 @@ impl Machine {
         let Some(leg) = self.dial_for_flow(visit, to) else {
             return self.walk_on(visit, Input::Refused, events);
         };
-        hush(visit);
-        visit.doing = Doing::Calling { leg, ring };
+        stop_playback(visit);
+        visit.state = VisitState::Calling { leg, ring };
         visit.until = Some(self.now() + ring + Millis(OFFER_BACKSTOP_MS));
     }
 
@@ -253,8 +253,8 @@ impl Machine {
 
     /// How long this leg rings, if a flow's `transfer` made it.
     pub(crate) fn rings_for_flow(&self, contact: ContactId, leg: LegId) -> Option<Millis> {
-        match self.visits.get(&contact)?.doing {
-            Doing::Calling { leg: rings, ring } if rings == leg => Some(ring),
+        match self.visits.get(&contact)?.state {
+            VisitState::Calling { leg: rings, ring } if rings == leg => Some(ring),
             _ => None,
         }
     }
@@ -274,10 +274,10 @@ impl Machine {
                     contact,
                     tenant,
                     stage,
-                    done: Done::default(),
+                    done: LastRequests::default(),
                 });
                 self.mark(visit, Mark::Transferred);
-                (visit.doing, visit.until) = (Doing::Talking, None);
+                (visit.state, visit.until) = (VisitState::Talking, None);
             }
             _ => self.not_reached(visit, id, events),
         }

@@ -8,7 +8,7 @@ use crate::{
     ids::TenantId,
     limits::{TRAIL_MAX, VISIT_INTERVALS_MAX},
     machine::Machine,
-    visit::{Counts, Doing, Subject, Visit, VisitInterval},
+    visit::{Counts, Subject, Visit, VisitInterval, VisitState},
 };
 
 /// The way in and the latest marks tell most. The last queue and place are needed if the caller's agent is cut off.
@@ -42,8 +42,8 @@ impl Machine {
     }
 
     fn count_mark(&mut self, visit: &Visit, step: &str, mark: &Mark) {
-        let subject = match &visit.doing {
-            Doing::Rating { queue, agent, .. } => {
+        let subject = match &visit.state {
+            VisitState::Rating { queue, agent, .. } => {
                 Subject::Rating { queue: queue.clone(), agent: agent.clone() }
             }
             _ if visit.in_flow_since.is_some() && !step.is_empty() => {

@@ -5,7 +5,7 @@
 mod flow;
 mod marks;
 mod rating;
-mod recording;
+mod voicemail;
 mod waiting;
 
 use std::collections::BTreeSet;
@@ -30,11 +30,11 @@ use crate::{
     limits::{PHRASE_MS_MAX, VISIT_BACKSTOP_MS},
     machine::Machine,
     passed::Passed,
-    visit::{Doing, EndedVisit, HeardSoFar, News, Visit, VisitReport},
+    visit::{EndedVisit, HeardSoFar, Visit, VisitEvent, VisitReport, VisitState},
 };
 
 /// Silence behind the last words, so that the phone has played them when the BYE comes.
-const FAREWELL_PAUSE_MS: u32 = 300;
+const GOODBYE_PAUSE_MS: u32 = 300;
 /// A visit can change contacts, which changes visits again: a voicemail enters its queue, and is offered.
 const ROUNDS_MAX: usize = 4;
 
@@ -61,7 +61,7 @@ impl Machine {
             called,
             ingress,
             began: self.now(),
-            doing: Doing::Gone,
+            state: VisitState::Gone,
             walk,
             in_flow_since: None,
             serial: 0,
@@ -108,24 +108,34 @@ impl Machine {
             return Ok(Reply::Done);
         };
         visit.heard = *so_far;
-        match (news, &visit.doing) {
-            (News::Played { serial }, _) if *serial == visit.serial && visit.speech.is_some() => {
+        match (news, &visit.state) {
+            (VisitEvent::Played { serial }, _)
+                if *serial == visit.serial && visit.speech.is_some() =>
+            {
                 self.played(&mut visit, events);
             }
-            (News::Key(key), Doing::Flow) => self.walk_on(&mut visit, Input::Key(*key), events),
-            (News::Key(key), Doing::Waiting(_)) => self.leave_by_key(&mut visit, *key, events),
-            (News::Key(key), Doing::Rating { .. }) => self.rate(&mut visit, Some(*key)),
-            (News::Recorded(audio), Doing::Recording(_)) => self.record(&mut visit, audio, events),
-            (News::Answer { ask, answer }, Doing::Flow) if *ask == visit.walk.asks => {
+            (VisitEvent::Key(key), VisitState::Flow) => {
+                self.walk_on(&mut visit, Input::Key(*key), events)
+            }
+            (VisitEvent::Key(key), VisitState::Waiting(_)) => {
+                self.leave_by_key(&mut visit, *key, events)
+            }
+            (VisitEvent::Key(key), VisitState::Rating { .. }) => self.rate(&mut visit, Some(*key)),
+            (VisitEvent::Recorded(audio), VisitState::Voicemail(_)) => {
+                self.record(&mut visit, audio, events)
+            }
+            (VisitEvent::Answer { ask, answer }, VisitState::Flow) if *ask == visit.walk.asks => {
                 self.walk_on(&mut visit, Input::Answer(answer.clone()), events);
             }
-            (News::KeysLost, Doing::Flow) => self.walk_on(&mut visit, Input::KeysLost, events),
-            (News::SecretsLost, Doing::Flow) => {
+            (VisitEvent::KeysLost, VisitState::Flow) => {
+                self.walk_on(&mut visit, Input::KeysLost, events)
+            }
+            (VisitEvent::SecretsLost, VisitState::Flow) => {
                 self.walk_on(&mut visit, Input::SecretsLost, events)
             }
-            (News::SecretIsOver, doing) => {
+            (VisitEvent::SecretIsOver, state) => {
                 visit.may_type_secret =
-                    *doing == Doing::Flow && visit.walk.phase == Phase::TypingSecret;
+                    *state == VisitState::Flow && visit.walk.phase == Phase::TypingSecret;
             }
             // The visit has moved on meanwhile.
             _ => {}
@@ -135,18 +145,21 @@ impl Machine {
     }
 
     fn played(&mut self, visit: &mut Visit, events: &mut Vec<Event>) {
-        if let (Some(_), Doing::Waiting(waiting)) = (&visit.speech, &mut visit.doing) {
+        if let (Some(_), VisitState::Waiting(waiting)) = (&visit.speech, &mut visit.state) {
             waiting.leave_time_for_music(self.now());
         }
         (visit.speech, visit.until) = (None, None);
-        match visit.doing {
-            Doing::Announcement => self.follow_number(visit, events),
-            Doing::Flow => self.walk_on(visit, Input::Played, events),
-            Doing::Waiting(_) => self.wait_on(visit),
-            Doing::Recording(_) => self.finish_recording(visit, events),
-            Doing::Rating { .. } => self.rate(visit, None),
-            Doing::Farewell => self.end_leg(visit.leg, EndCause::FlowOver),
-            Doing::Talking | Doing::Calling { .. } | Doing::Gone | Doing::Message { .. } => {}
+        match visit.state {
+            VisitState::Announcement => self.follow_number(visit, events),
+            VisitState::Flow => self.walk_on(visit, Input::Played, events),
+            VisitState::Waiting(_) => self.wait_on(visit),
+            VisitState::Voicemail(_) => self.finish_voicemail(visit, events),
+            VisitState::Rating { .. } => self.rate(visit, None),
+            VisitState::Goodbye => self.end_leg(visit.leg, EndCause::FlowOver),
+            VisitState::Talking
+            | VisitState::Calling { .. }
+            | VisitState::Gone
+            | VisitState::Message { .. } => {}
         }
     }
 
@@ -154,14 +167,18 @@ impl Machine {
     pub(crate) fn visit_due(&mut self, contact: ContactId, events: &mut Vec<Event>) {
         let Some(mut visit) = self.visits.get(&contact).cloned() else { return };
         visit.until = None;
-        match (&visit.doing, visit.walk.phase) {
-            (Doing::Flow, Phase::Entering) => self.walk_on(&mut visit, Input::GoOn, events),
-            (Doing::Flow, Phase::Asking) => self.walk_on(&mut visit, Input::Answer(None), events),
+        match (&visit.state, visit.walk.phase) {
+            (VisitState::Flow, Phase::Entering) => self.walk_on(&mut visit, Input::GoOn, events),
+            (VisitState::Flow, Phase::Asking) => {
+                self.walk_on(&mut visit, Input::Answer(None), events)
+            }
             // Further digits may wait at the relay: "1000" must not become "10".
-            (Doing::Flow, Phase::Typing | Phase::TypingSecret) if visit.walk.typed_count() > 0 => {
+            (VisitState::Flow, Phase::Typing | Phase::TypingSecret)
+                if visit.walk.typed_count() > 0 =>
+            {
                 self.walk_on(&mut visit, Input::KeysLost, events);
             }
-            (&Doing::Calling { leg, .. }, _) => self.not_reached(&mut visit, leg, events),
+            (&VisitState::Calling { leg, .. }, _) => self.not_reached(&mut visit, leg, events),
             _ => self.played(&mut visit, events),
         }
         self.put_visit(visit);
@@ -201,28 +218,30 @@ impl Machine {
             // They were called back, or have called again.
             (visit.leg, visit.heard) = (leg, HeardSoFar::default());
         }
-        match visit.doing {
-            Doing::Calling { leg, .. } => self.follow_transfer(&mut visit, leg, events),
-            Doing::Waiting(_) | Doing::Talking | Doing::Gone => self.follow_line(&mut visit),
+        match visit.state {
+            VisitState::Calling { leg, .. } => self.follow_transfer(&mut visit, leg, events),
+            VisitState::Waiting(_) | VisitState::Talking | VisitState::Gone => {
+                self.follow_line(&mut visit)
+            }
             _ => {}
         }
         self.put_visit(visit);
     }
 
     fn caller_left(&mut self, mut visit: Visit, events: &mut Vec<Event>) {
-        match visit.doing {
-            Doing::Recording(_) => self.keep_recording_of_leaver(&mut visit, events),
-            Doing::Calling { leg, .. } => {
+        match visit.state {
+            VisitState::Voicemail(_) => self.keep_voicemail_of_leaver(&mut visit, events),
+            VisitState::Calling { leg, .. } => {
                 self.end_leg(leg, EndCause::PeerHungUp);
                 self.mark(&mut visit, Mark::CallerHungUp);
             }
-            Doing::Announcement | Doing::Flow | Doing::Rating { .. } => {
+            VisitState::Announcement | VisitState::Flow | VisitState::Rating { .. } => {
                 self.mark(&mut visit, Mark::CallerHungUp);
             }
             _ => {}
         }
-        if !matches!(visit.doing, Doing::Message { .. }) {
-            visit.doing = Doing::Gone;
+        if !matches!(visit.state, VisitState::Message { .. }) {
+            visit.state = VisitState::Gone;
         }
         (visit.speech, visit.until) = (None, None);
         if self.queue.contacts().contains(&visit.contact) {
@@ -274,11 +293,11 @@ impl Machine {
     }
 
     /// Says these prompts and hangs up.
-    fn farewell(&mut self, visit: &mut Visit, words: &[&str]) {
-        let end = SpeechEnd::Pause { ms: FAREWELL_PAUSE_MS };
+    fn say_goodbye(&mut self, visit: &mut Visit, words: &[&str]) {
+        let end = SpeechEnd::Pause { ms: GOODBYE_PAUSE_MS };
         self.speak(visit, Speech { phrases: prompts(words), end });
         self.mark(visit, Mark::HungUpOn);
-        visit.doing = Doing::Farewell;
+        visit.state = VisitState::Goodbye;
     }
 
     // --- rows ---------------------------------------------------------------------------------------
@@ -300,10 +319,10 @@ impl Machine {
     }
 
     /// Lets a caller go on under a new id. Their contact keeps the old one, and a copy of the visit so far.
-    fn go_on_without_contact(&mut self, visit: &mut Visit, left_behind: Doing) {
+    fn go_on_without_contact(&mut self, visit: &mut Visit, left_behind: VisitState) {
         let id = ContactId { group: self.group, ordinal: self.queue.reserve_ordinals(1) };
-        let (doing, continued_as) = (left_behind, Some(id));
-        self.put_visit(Visit { doing, continued_as, speech: None, until: None, ..visit.clone() });
+        let (state, continued_as) = (left_behind, Some(id));
+        self.put_visit(Visit { state, continued_as, speech: None, until: None, ..visit.clone() });
         self.move_caller(visit, id);
     }
 
@@ -317,7 +336,7 @@ impl Machine {
 }
 
 /// Cuts short what is being said. A speech whose end was reported plays to its end.
-fn hush(visit: &mut Visit) {
+fn stop_playback(visit: &mut Visit) {
     if visit.speech.take().is_some() {
         visit.serial = visit.serial.saturating_add(1);
     }

@@ -11,7 +11,7 @@ use tandem_routing::entity::{Contact, ContactState};
 use crate::{
     feed::What,
     machine::Machine,
-    visit::{Doing, Subject, Visit},
+    visit::{Subject, Visit, VisitState},
 };
 
 const KEY_WITHIN_MS: u32 = 5_000;
@@ -27,7 +27,7 @@ impl Machine {
         let (queue, agent) = (queue.name.clone(), agent.name.clone());
         let subject = Subject::Rating { queue: queue.clone(), agent: agent.clone() };
         self.count_visit(visit.tenant, subject, |counts| counts.entered += 1);
-        visit.doing = Doing::Rating { queue, agent, tries: 0 };
+        visit.state = VisitState::Rating { queue, agent, tries: 0 };
         self.speak(&mut visit, question(&[own::RATE]));
         self.put_visit(visit);
         true
@@ -35,7 +35,7 @@ impl Machine {
 
     /// Takes a key, or that none came.
     pub(super) fn rate(&mut self, visit: &mut Visit, key: Option<char>) {
-        let Doing::Rating { queue, agent, tries } = visit.doing.clone() else { return };
+        let VisitState::Rating { queue, agent, tries } = visit.state.clone() else { return };
         if let Some(key @ '1'..='5') = key {
             let rating = key as u8 - b'0';
             self.mark(visit, Mark::Rated(rating));
@@ -43,7 +43,7 @@ impl Machine {
                 visit.tenant,
                 What::ContactRated { contact: visit.contact, queue, agent, rating },
             );
-            return self.farewell(visit, &[own::THANK_YOU]);
+            return self.say_goodbye(visit, &[own::THANK_YOU]);
         }
         let (mark, excuse) = match key {
             Some(_) => (Mark::WrongInput, own::WRONG_INPUT),
@@ -51,9 +51,9 @@ impl Machine {
         };
         self.mark(visit, mark);
         if tries + 1 >= TRIES_MAX {
-            return self.farewell(visit, &[own::THANK_YOU]);
+            return self.say_goodbye(visit, &[own::THANK_YOU]);
         }
-        visit.doing = Doing::Rating { queue, agent, tries: tries + 1 };
+        visit.state = VisitState::Rating { queue, agent, tries: tries + 1 };
         self.speak(visit, question(&[excuse, own::RATE]));
     }
 }

@@ -13,14 +13,14 @@ use tandem_routing::{
     time::{ClusterTime, Millis},
 };
 
-use super::hush;
+use super::stop_playback;
 use crate::{
     command::{Outcome, Rejection, Reply},
     feed::What,
     ids::{ContactId, TenantId},
     limits::ANNOUNCED_PER_ENTRY_MAX,
     machine::Machine,
-    visit::{Announcement, Doing, Visit, Waiting},
+    visit::{Announcement, Visit, VisitState, Waiting},
 };
 
 /// An announcement that finds an agent's phone ringing, or the caller's leg in doubt, is tried again after this time.
@@ -50,13 +50,13 @@ impl Machine {
     pub(super) fn follow_line(&mut self, visit: &mut Visit) {
         let Some(contact) = self.queue.contacts().get(&visit.contact) else { return };
         let queue = contact.queue;
-        let place_told = match visit.doing {
+        let place_told = match visit.state {
             _ if !contact.is_waiting() => {
-                visit.doing = Doing::Talking;
-                return hush(visit);
+                visit.state = VisitState::Talking;
+                return stop_playback(visit);
             }
-            Doing::Waiting(waiting) if waiting.queue == queue => return,
-            Doing::Waiting(waiting) => waiting.place_told,
+            VisitState::Waiting(waiting) if waiting.queue == queue => return,
+            VisitState::Waiting(waiting) => waiting.place_told,
             _ => None,
         };
         let name = self.queue.queues().get(&queue).map(|row| row.name.to_string());
@@ -64,7 +64,7 @@ impl Machine {
         // A caller whose agent was cut off has been greeted.
         let latest = visit.trail.iter().rfind(|(_, mark)| matches!(mark, Mark::Queued { .. }));
         let is_back =
-            visit.doing == Doing::Talking && latest.is_some_and(|(_, queued)| *queued == mark);
+            visit.state == VisitState::Talking && latest.is_some_and(|(_, queued)| *queued == mark);
         let (place_told, phrases) = if is_back {
             (place_told.or_else(|| last_place(visit, &mark)), Vec::new())
         } else {
@@ -72,9 +72,9 @@ impl Machine {
             (place_told, greeting.map(|names| prompts(names)).unwrap_or_default())
         };
         self.mark(visit, mark);
-        visit.doing =
-            Doing::Waiting(Waiting { queue, announce_at: self.now(), place_told, rounds: 0 });
-        hush(visit);
+        visit.state =
+            VisitState::Waiting(Waiting { queue, announce_at: self.now(), place_told, rounds: 0 });
+        stop_playback(visit);
         if phrases.is_empty() {
             self.wait_on(visit);
         } else {
@@ -84,7 +84,9 @@ impl Machine {
 
     /// Says what is due to a waiting caller who hears music, and sets the time for what comes next.
     pub(super) fn wait_on(&mut self, visit: &mut Visit) {
-        let (Doing::Waiting(mut waiting), now) = (visit.doing.clone(), self.now()) else { return };
+        let (VisitState::Waiting(mut waiting), now) = (visit.state.clone(), self.now()) else {
+            return;
+        };
         let mut phrases: Vec<Phrase> = self.unheard_announcement(visit).into_iter().collect();
         let treatment = self.treatment_of(visit.contact).filter(|treatment| treatment.repeats());
         if let Some((treatment, contact)) = treatment.zip(self.queue.contacts().get(&visit.contact))
@@ -98,7 +100,7 @@ impl Machine {
             }
             visit.until = Some(waiting.announce_at);
         }
-        visit.doing = Doing::Waiting(waiting);
+        visit.state = VisitState::Waiting(waiting);
         if !phrases.is_empty() {
             self.speak(visit, Speech { phrases, end: SpeechEnd::GoesOn });
         }
@@ -143,7 +145,7 @@ impl Machine {
             return;
         };
         self.mark(visit, Mark::Pressed(key));
-        self.go_on_without_contact(visit, Doing::Gone);
+        self.go_on_without_contact(visit, VisitState::Gone);
         self.end_contact(contact, EndReason::ExitKey, events);
         self.enter_flow(visit, &flow);
         self.walk_on(visit, Input::GoOn, events);

@@ -6,8 +6,8 @@ use serde::{Serialize, de::DeserializeOwned};
 use tandem_cluster::{
     command::{Command, LegFact, Outcome, Rejection, Reply},
     conversation::{
-        Ask, AskId, Conversation, Done, Party, PhoneAsks, Purpose, Refusal, Return, ReturnNews,
-        ReturnReport, ReturnStep, SecondCall, Stage, Target, Third,
+        AgentRequest, Conversation, LastRequests, Party, PhoneAsks, Purpose, Refusal, RequestId,
+        Return, ReturnNews, ReturnReport, ReturnStep, SecondCall, Stage, Target, ThirdParty,
     },
     feed::{ConsultationStep, Consulted, Recipient, What},
     ids::{AgentId, ContactId, LegEpoch, LegId, OfferNumber, Ordinal, PhoneId, QueueId},
@@ -46,16 +46,16 @@ fn commands() -> Vec<Command> {
     let dialled =
         Target::Dialled { text: CallerNumber::new("0301"), number: CallerNumber::new("+49301") };
     let asks = [
-        Ask::Hold,
-        Ask::Resume,
-        Ask::Transfer(Target::Agent(name("bob"))),
-        Ask::Consult(Target::Queue(name("sales"))),
-        Ask::Join,
-        Ask::Complete,
-        Ask::Replace { call_id: "second".into() },
+        AgentRequest::Hold,
+        AgentRequest::Resume,
+        AgentRequest::Transfer(Target::Agent(name("bob"))),
+        AgentRequest::Consult(Target::Queue(name("sales"))),
+        AgentRequest::Join,
+        AgentRequest::Complete,
+        AgentRequest::Replace { call_id: "second".into() },
     ];
-    let by_phone = [AskId::Key(3), AskId::Refer(4)].map(|id| {
-        let fact = Box::new(PhoneAsks { ask: Ask::Hold, id });
+    let by_phone = [RequestId::Key(3), RequestId::Refer(4)].map(|id| {
+        let fact = Box::new(PhoneAsks { ask: AgentRequest::Hold, id });
         Command::LegAsks(LegFact { leg: LEG, epoch: LegEpoch(2), fact })
     });
     let (dialog, media) = (dialog("second"), media(1, 20_000));
@@ -101,7 +101,8 @@ fn outcomes() -> Vec<Outcome> {
 }
 
 fn conversations() -> Vec<Conversation> {
-    let third = |party, purpose| Stage::Third(Third { party, purpose, second_call: Some(LEG) });
+    let third =
+        |party, purpose| Stage::Third(ThirdParty { party, purpose, second_call: Some(LEG) });
     let stages = [
         Stage::Talking,
         Stage::Holding,
@@ -110,7 +111,7 @@ fn conversations() -> Vec<Conversation> {
         third(Party::Answered(LEG), Purpose::ThreeWay),
         Stage::Outside(LEG),
     ];
-    let done = Done { leg: LEG, key: 1, cseq: 2, failed_cseq: 3 };
+    let done = LastRequests { leg: LEG, key: 1, cseq: 2, failed_cseq: 3 };
     stages.map(|stage| Conversation { contact: CONTACT, tenant: TENANT, stage, done }).into()
 }
 
@@ -191,7 +192,7 @@ fn returns_keep_their_encoding() {
     let row = |step| {
         let number = CallerNumber::new("+4930123456");
         let stage = Stage::Returning(Return { attempt, number, step, until });
-        Conversation { contact: CONTACT, tenant: TENANT, stage, done: Done::default() }
+        Conversation { contact: CONTACT, tenant: TENANT, stage, done: LastRequests::default() }
     };
     keep(
         samples,

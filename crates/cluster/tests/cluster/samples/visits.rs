@@ -6,8 +6,8 @@ use tandem_cluster::{
     ids::{ContactId, LegEpoch, LegId, Ordinal, QueueId},
     leg::EndCause,
     visit::{
-        Announcement, Counts, Doing, EndedVisit, HeardSoFar, News, RecordedPart, Recording,
-        Subject, Visit, VisitInterval, VisitReport, Waiting,
+        Announcement, Counts, EndedVisit, HeardSoFar, RecordedPart, Subject, Visit, VisitEvent,
+        VisitInterval, VisitReport, VisitState, VoicemailDraft, Waiting,
     },
 };
 use tandem_flow::{
@@ -34,13 +34,16 @@ const HEARD: HeardSoFar = HeardSoFar { reports: 1, key: 2, recorded: 3, signals_
 fn commands() -> Vec<Command> {
     let attributes = [("name".to_owned(), Personal("Ada".into()))].into();
     let news = [
-        News::Played { serial: 4 },
-        News::Key('#'),
-        News::Recorded(Audio(vec![1, 2])),
-        News::Answer { ask: 1, answer: Some(Answer { answer: Some("gold".into()), attributes }) },
-        News::KeysLost,
-        News::SecretsLost,
-        News::SecretIsOver,
+        VisitEvent::Played { serial: 4 },
+        VisitEvent::Key('#'),
+        VisitEvent::Recorded(Audio(vec![1, 2])),
+        VisitEvent::Answer {
+            ask: 1,
+            answer: Some(Answer { answer: Some("gold".into()), attributes }),
+        },
+        VisitEvent::KeysLost,
+        VisitEvent::SecretsLost,
+        VisitEvent::SecretIsOver,
     ];
     let report = |news| {
         Command::LegVisits(LegFact {
@@ -99,7 +102,7 @@ fn visit() -> Visit {
         called: name("100"),
         ingress: name("lon"),
         began: ClusterTime(5),
-        doing: Doing::Flow,
+        state: VisitState::Flow,
         walk,
         in_flow_since: Some(ClusterTime(6)),
         serial: 7,
@@ -126,25 +129,25 @@ fn visits_keep_their_encoding() {
         [EndedVisit { ended: at, visit: visit(), message: Some(Audio(vec![1])) }],
     );
     let doings = [
-        Doing::Announcement,
-        Doing::Waiting(Waiting {
+        VisitState::Announcement,
+        VisitState::Waiting(Waiting {
             queue: QueueId(1),
             announce_at: at,
             place_told: Some(2),
             rounds: 3,
         }),
-        Doing::Talking,
-        Doing::Calling { leg: LEG, ring: Millis(1) },
-        Doing::Recording(Recording {
+        VisitState::Talking,
+        VisitState::Calling { leg: LEG, ring: Millis(1) },
+        VisitState::Voicemail(VoicemailDraft {
             queue: Some("m".into()),
             parts: 1,
             length: Millis(2),
             has_voice: true,
         }),
-        Doing::Rating { queue: name("sales"), agent: name("amy"), tries: 1 },
-        Doing::Farewell,
-        Doing::Gone,
-        Doing::Message { length: Millis(2) },
+        VisitState::Rating { queue: name("sales"), agent: name("amy"), tries: 1 },
+        VisitState::Goodbye,
+        VisitState::Gone,
+        VisitState::Message { length: Millis(2) },
     ];
     keep(samples, "doing", doings);
     use Phase::{Asking, Away, Choosing, Interrupted, Saying, Typing, TypingSecret};

@@ -1,6 +1,6 @@
 //! Compares the keys that the log counts with those that a caller pressed.
 
-use tandem_cluster::visit::{Doing, News, Visit, VisitReport};
+use tandem_cluster::visit::{Visit, VisitEvent, VisitReport, VisitState};
 use tandem_flow::walk::{HIDDEN, Phase};
 
 /// Where a press arrived.
@@ -55,11 +55,11 @@ impl Keys {
         report: &VisitReport,
         session: Option<(usize, u64)>,
     ) -> Option<String> {
-        let listens = before.doing == Doing::Flow
+        let listens = before.state == VisitState::Flow
             && matches!(before.walk.phase, Phase::Choosing | Phase::Typing | Phase::TypingSecret);
         let is_amid_digits = listens && before.walk.typed_count() > 0 && !self.was_warned;
         match report.news {
-            News::Key(key) => {
+            VisitEvent::Key(key) => {
                 let is_it = |press: &Press| {
                     press.reached.is_some_and(|it| it.number == report.so_far.key)
                         && (key == press.key || key == HIDDEN)
@@ -71,7 +71,7 @@ impl Keys {
                 let is_missed = |it| is_amid_digits || listens && is_due(it, before, session);
                 skipped.iter().any(is_missed).then(|| format!("{key} counts, and not {skipped:?}"))
             }
-            News::Played { serial } if listens && serial == before.serial => {
+            VisitEvent::Played { serial } if listens && serial == before.serial => {
                 let missed = self.open.iter().find(|it| is_due(it, before, session))?;
                 Some(format!("the wait for keys is over, and {missed:?} does not count"))
             }

@@ -21,7 +21,7 @@ use tandem_cluster::{
     ids::{ContactId, LegId, QueueId},
     leg::{EndCause, Leg, LegPhase, LegRole},
     machine::{Applied, Machine},
-    visit::{Doing, EndedVisit, News, Visit},
+    visit::{EndedVisit, Visit, VisitEvent, VisitState},
 };
 use tandem_flow::{
     graph::Action,
@@ -80,7 +80,13 @@ pub fn is_visit(row: &RowChange) -> bool {
 /// True while a step, a farewell or the like has the caller, and no queue or person.
 #[must_use]
 pub fn is_in_step(visit: &Visit) -> bool {
-    !matches!(visit.doing, Doing::Waiting(_) | Doing::Talking | Doing::Gone | Doing::Message { .. })
+    !matches!(
+        visit.state,
+        VisitState::Waiting(_)
+            | VisitState::Talking
+            | VisitState::Gone
+            | VisitState::Message { .. }
+    )
 }
 
 impl Visits {
@@ -138,20 +144,21 @@ fn lost(machine: &Machine, leg: &Leg, was: Option<&Visit>, is: Option<&Visit>) -
     let id = leg.id;
     if let LegPhase::Ending { cause, .. } = leg.phase {
         let was = was.filter(|it| is_in_step(it))?;
-        let is_meant = was.doing == Doing::Farewell && cause == EndCause::FlowOver;
+        let is_meant = was.state == VisitState::Goodbye && cause == EndCause::FlowOver;
         // One entry may take them to a queue, and out of it.
         let has_queued = cause == EndCause::CallbackPromised;
         return (!is_meant && !has_queued)
-            .then(|| format!("lost: {id} ends by {cause:?} in {:?}", was.doing));
+            .then(|| format!("lost: {id} ends by {cause:?} in {:?}", was.state));
     }
     let stage = machine.conversations().get(&leg.contact).map(|row| &row.stage);
     let has_somebody = machine.queue().contacts().contains(&leg.contact)
         || matches!(stage, Some(Stage::Outside(_)));
     if has_somebody == is.is_some_and(is_in_step) {
-        return Some(format!("lost: {id} is {:?} with {stage:?}", is.map(|it| &it.doing)));
+        return Some(format!("lost: {id} is {:?} with {stage:?}", is.map(|it| &it.state)));
     }
-    let visit = is.filter(|it| it.doing == Doing::Farewell)?;
-    let is_new = was.is_none_or(|it| !matches!(it.doing, Doing::Farewell | Doing::Rating { .. }));
+    let visit = is.filter(|it| it.state == VisitState::Goodbye)?;
+    let is_new =
+        was.is_none_or(|it| !matches!(it.state, VisitState::Goodbye | VisitState::Rating { .. }));
     let flow = machine.queue().flow_named(TENANT, &visit.walk.flow);
     let step = flow.and_then(|flow| flow.step(&visit.walk.step)).filter(|_| is_new)?;
     let is_meant = match step.action {
@@ -166,7 +173,7 @@ fn deadline(machine: &Machine, visit: &Visit) -> Option<String> {
     let is_bounded = visit.until.is_some_and(|at| at <= machine.now() + Millis(STEP_MS_MAX))
         && machine.next_deadline().is_some_and(|next| Some(next) <= visit.until);
     ((is_in_step(visit) || visit.speech.is_some()) && !is_bounded)
-        .then(|| format!("F1: {} is {:?} until {:?}", visit.leg, visit.doing, visit.until))
+        .then(|| format!("F1: {} is {:?} until {:?}", visit.leg, visit.state, visit.until))
 }
 
 fn anew(visit: &Visit) -> Option<String> {
@@ -185,7 +192,7 @@ impl Line {
         }
         let passes_on = |event: &Event| matches!(event, Event::ContactTransferred { contact, .. } if *contact == visit.contact);
         self.place_told.take_if(|_| events.iter().any(passes_on));
-        let Doing::Waiting(waiting) = visit.doing else { return None };
+        let VisitState::Waiting(waiting) = visit.state else { return None };
         let mut phrases = visit.speech.iter().flat_map(|speech| &speech.phrases);
         let place =
             phrases.find_map(|it| if let Phrase::Place(it) = it { Some(*it) } else { None })?;
@@ -204,8 +211,8 @@ pub(super) fn in_time(world: &mut World) {
         match length_ms(visit).filter(|_| is_well(world, *leg)) {
             None => line.well_since = world.now,
             Some(length) if lasts > length + REPORT_MS_MAX => {
-                let (doing, step) = (&visit.doing, &visit.walk.step);
-                world.wrong(format!("F1: {leg} is {doing:?} at {step:?} for {lasts} ms"));
+                let (state, step) = (&visit.state, &visit.walk.step);
+                world.wrong(format!("F1: {leg} is {state:?} at {step:?} for {lasts} ms"));
             }
             Some(_) => {}
         }
@@ -216,7 +223,7 @@ pub(super) fn in_time(world: &mut World) {
 /// How long what the caller does takes by itself; `None`: as long as a queue or a person likes.
 fn length_ms(visit: &Visit) -> Option<u64> {
     let Some(speech) = &visit.speech else {
-        let asks = visit.doing == Doing::Flow && visit.walk.phase == Phase::Asking;
+        let asks = visit.state == VisitState::Flow && visit.walk.phase == Phase::Asking;
         return asks.then_some(2_000);
     };
     let language = &visit.walk.known.language;
@@ -256,7 +263,7 @@ pub(super) fn begins(world: &World, leg: LegId, began: &super::playing::Began) -
 /// Every sample of a part is its number, so the audio shows which parts it has.
 fn message(world: &World, ended: &EndedVisit) -> Option<String> {
     let contact = ended.visit.contact;
-    let Doing::Message { length } = ended.visit.doing else {
+    let VisitState::Message { length } = ended.visit.state else {
         return ended
             .message
             .as_ref()
@@ -282,7 +289,7 @@ fn secret(world: &World, applied: &Applied) -> Option<String> {
         return None;
     }
     let mut news = world.log.reports.iter().map(|it| &it.fact.news);
-    if news.any(|it| matches!(it, News::Key(key) if digits.contains(*key))) {
+    if news.any(|it| matches!(it, VisitEvent::Key(key) if digits.contains(*key))) {
         return Some("secret: a digit is in a command".to_owned());
     }
     let rows = applied.changes.iter().chain(&applied.history).chain(&applied.feed);
@@ -310,7 +317,7 @@ pub fn rows(machine: &mut Machine) -> Option<String> {
 
 /// What is left of visits when everybody has hung up.
 pub(super) fn left_over(machine: &Machine) -> Vec<String> {
-    let visits = machine.visits().iter().map(|it| format!("{} is {:?}", it.contact, it.doing));
+    let visits = machine.visits().iter().map(|it| format!("{} is {:?}", it.contact, it.state));
     let is_part = |(key, _): &(Vec<u8>, _)| key.get(2) == Some(&(TableTag::RecordedPart as u8));
     let parts = Some(machine.stored_rows().filter(is_part).count()).filter(|count| *count > 0);
     visits.chain(parts.map(|count| format!("{count} recorded parts are in the log"))).collect()

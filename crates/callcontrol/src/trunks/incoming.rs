@@ -9,12 +9,12 @@ use tandem_sip::{
     transaction::ServerTx,
 };
 
-use super::{Line, Role};
+use super::{Role, TrunkState};
 use crate::{CallControl, core::Core, io::Now, settings::TrunkId};
 
 /// The trunk of an incoming call.
 #[derive(Debug)]
-pub(crate) struct Door {
+pub(crate) struct IncomingTrunk {
     /// A trunk of the node's settings, and the calls that this node takes from it.
     pub(crate) own: Option<(TrunkId, usize)>,
     /// A configured trunk. The log counts its calls.
@@ -32,23 +32,27 @@ impl CallControl {
 }
 
 impl Core {
-    fn lines_at(&self, source: IpAddr) -> impl Iterator<Item = &Line> {
+    fn lines_at(&self, source: IpAddr) -> impl Iterator<Item = &TrunkState> {
         self.trunks.lines.values().filter(move |line| {
             line.listing.role != Role::Bystander
                 && line.networks.iter().any(|network| network.contains(source))
         })
     }
 
-    pub(crate) fn door_of(&self, source: IpAddr, invite: &Request) -> Option<Door> {
+    pub(crate) fn incoming_trunk(&self, source: IpAddr, invite: &Request) -> Option<IncomingTrunk> {
         if let Some((id, trunk)) = self.settings.trunk_of(source) {
             let own = Some((id, trunk.calls_max as usize));
-            return Some(Door { own, configured: None, trust: trunk.trust });
+            return Some(IncomingTrunk { own, configured: None, trust: trunk.trust });
         }
         // Several accounts at one carrier share its addresses. It sends each call to the Contact that registered.
         let user = invite.uri.as_sip().and_then(|uri| uri.user_decoded());
-        let is_anothers = |line: &&Line| user.as_deref() != Some(line.user().as_bytes());
+        let is_anothers = |line: &&TrunkState| user.as_deref() != Some(line.user().as_bytes());
         let line = self.lines_at(source).min_by_key(is_anothers)?;
-        Some(Door { own: None, configured: Some(line.trunk.name.clone()), trust: line.trust() })
+        Some(IncomingTrunk {
+            own: None,
+            configured: Some(line.trunk.name.clone()),
+            trust: line.trust(),
+        })
     }
 
     /// Refuses a call from an unknown address. A carrier tries another node only after a 503, so that is the answer while

@@ -11,17 +11,19 @@ use tandem_sip::{
     message::{Method, StatusCode},
 };
 
-use super::{Audit, Flow, Kind, Leg, TimerKind, Way, Why, reinvite::Settled};
+use super::{
+    AudioState, ConnectionState, Kind, Leg, PeerProbe, ReinviteReason, TimerKind, reinvite::Settled,
+};
 use crate::{
     core::Core,
     io::Now,
-    limits::{AUDIT_EVERY, PEER_SILENT_AFTER, PHONE_RECONNECTS_WITHIN},
+    limits::{PEER_PROBE_EVERY, PEER_SILENT_AFTER, PHONE_RECONNECTS_WITHIN},
 };
 
 impl Core {
     /// Asks a silent peer whether the call still exists, so that a lost BYE cannot keep an agent busy for
     /// ever.
-    pub(crate) fn audit(&mut self, now: Now, leg: &mut Leg) {
+    pub(crate) fn probe_peer(&mut self, now: Now, leg: &mut Leg) {
         let expects_media = matches!(
             leg.media.direction,
             MediaDirection::SendReceive | MediaDirection::ReceiveOnly
@@ -32,28 +34,29 @@ impl Core {
         let stopped = connected_phone_stopped(leg);
         let gives_up = stopped.map(|since| since + PHONE_RECONNECTS_WITHIN);
         if gives_up.is_some_and(|at| at <= now.instant)
-            && leg.sip.way == Way::Closed
+            && leg.sip.connection_state == ConnectionState::Closed
             && self.could_ask_for(now, PHONE_RECONNECTS_WITHIN)
         {
             return self.hang_up(now, leg, LegEnd::PeerSilent);
         }
         // Without a lease we cannot ask, and during a takeover the re-INVITE asks.
-        if leg.sip.audit.is_none() && self.may_act(now) && !leg.is_being_taken_over() {
+        if leg.sip.probe.is_none() && self.may_act(now) && !leg.is_being_taken_over() {
             if leg.sip.stated.is_none() {
-                self.reinvite(now, leg, Why::NewMedia);
+                self.reinvite(now, leg, ReinviteReason::NewMedia);
             }
             let question = self.send_in_dialog(now, leg, Method::Options, RequestParts::default());
             let asked = now.instant;
-            leg.sip.audit = question.map(|client_tx| Audit { client_tx, asked });
+            leg.sip.probe = question.map(|client_tx| PeerProbe { client_tx, asked });
             leg.sip.silent_since.get_or_insert(asked);
         }
-        let next = gives_up.filter(|at| *at > now.instant).unwrap_or(now.instant + AUDIT_EVERY);
-        self.set_timer(leg.id, TimerKind::Audit, next);
+        let next =
+            gives_up.filter(|at| *at > now.instant).unwrap_or(now.instant + PEER_PROBE_EVERY);
+        self.set_timer(leg.id, TimerKind::PeerProbe, next);
     }
 
-    /// Handles the response to an audit, or its timeout (`None`).
-    pub(crate) fn audit_answered(&mut self, now: Now, leg: &mut Leg, status: Option<StatusCode>) {
-        let Some(audit) = leg.sip.audit.take() else { return };
+    /// Handles the response to a probe, or its timeout (`None`).
+    pub(crate) fn probe_answered(&mut self, now: Now, leg: &mut Leg, status: Option<StatusCode>) {
+        let Some(probe) = leg.sip.probe.take() else { return };
         if !leg.is_established() {
             return;
         }
@@ -61,14 +64,14 @@ impl Core {
             Some(Settled::Gone) => self.ended(leg, LegEnd::PeerGone),
             // The peer knows the dialog. The timer will ask again.
             Some(_) => leg.sip.silent_since = None,
-            None if leg.media.flow == Flow::Flows => leg.sip.silent_since = None,
+            None if leg.media.audio == AudioState::Receiving => leg.sip.silent_since = None,
             // Our gate held back the request or its retransmissions.
-            None if !self.could_ask_for(now, now.instant - audit.asked) => {
+            None if !self.could_ask_for(now, now.instant - probe.asked) => {
                 leg.sip.silent_since = None
             }
             None => {
                 // Time in which we could not ask does not count as the peer's silence.
-                let since = leg.sip.silent_since.max(self.acting_since).unwrap_or(audit.asked);
+                let since = leg.sip.silent_since.max(self.acting_since).unwrap_or(probe.asked);
                 // A phone without a connection cannot be asked, and may be about to reconnect.
                 if !leg.is_being_taken_over() && now.instant - since >= PEER_SILENT_AFTER {
                     self.hang_up(now, leg, LegEnd::PeerSilent);
@@ -86,8 +89,8 @@ impl Core {
 /// When the audio of an agent's phone on a stream transport stopped. A stream reports a failed request at
 /// once, so the caller need not hear silence for as long as UDP retransmissions take.
 fn connected_phone_stopped(leg: &Leg) -> Option<Instant> {
-    match (leg.kind, leg.sip.transport, leg.media.flow) {
-        (Kind::Agent(_), Transport::Tcp, Flow::Stopped { since }) => Some(since),
+    match (leg.kind, leg.sip.transport, leg.media.audio) {
+        (Kind::Agent(_), Transport::Tcp, AudioState::Stopped { since }) => Some(since),
         _ => None,
     }
 }

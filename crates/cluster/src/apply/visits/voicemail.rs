@@ -14,7 +14,7 @@ use crate::{
     ids::ContactId,
     limits::{RECORDED_BYTES_MAX, RECORDED_PARTS_MAX},
     machine::Machine,
-    visit::{ANNOUNCEMENT_PROMPT, Doing, RecordedPart, Recording, Visit},
+    visit::{ANNOUNCEMENT_PROMPT, RecordedPart, Visit, VisitState, VoicemailDraft},
 };
 
 /// The μ-law magnitude of about -38 dB. A line on which nobody speaks stays below.
@@ -23,7 +23,7 @@ const VOICE_MIN: u8 = 0x20;
 const VOICE_SAMPLES_MIN: usize = 160;
 
 impl Machine {
-    pub(super) fn begin_recording(
+    pub(super) fn begin_voicemail(
         &mut self,
         visit: &mut Visit,
         queue: Option<String>,
@@ -34,13 +34,17 @@ impl Machine {
         if self.index.recorded_bytes >= RECORDED_BYTES_MAX / 10 * 9 {
             return self.walk_on(visit, Input::Refused, events);
         }
-        visit.doing =
-            Doing::Recording(Recording { queue, parts: 0, length: Millis(0), has_voice: false });
+        visit.state = VisitState::Voicemail(VoicemailDraft {
+            queue,
+            parts: 0,
+            length: Millis(0),
+            has_voice: false,
+        });
         self.speak(visit, Speech { phrases, end: SpeechEnd::Record { ms: RECORDING_MS_MAX } });
     }
 
     pub(super) fn record(&mut self, visit: &mut Visit, audio: &Audio, events: &mut Vec<Event>) {
-        let Doing::Recording(recording) = &mut visit.doing else { return };
+        let VisitState::Voicemail(recording) = &mut visit.state else { return };
         let (contact, tenant, part) = (visit.contact, visit.tenant, recording.parts);
         recording.parts += 1;
         recording.length += Millis(audio.length_ms());
@@ -53,38 +57,42 @@ impl Machine {
             || recording.parts >= RECORDED_PARTS_MAX
             || self.index.recorded_bytes >= RECORDED_BYTES_MAX
         {
-            self.finish_recording(visit, events);
+            self.finish_voicemail(visit, events);
         }
     }
 
     /// The recording has ended, and the caller is still there.
-    pub(super) fn finish_recording(&mut self, visit: &mut Visit, events: &mut Vec<Event>) {
-        let Doing::Recording(recording) = visit.doing.clone() else { return };
+    pub(super) fn finish_voicemail(&mut self, visit: &mut Visit, events: &mut Vec<Event>) {
+        let VisitState::Voicemail(recording) = visit.state.clone() else { return };
         if !recording.has_voice {
             self.take_recording(visit.contact);
             self.mark(visit, Mark::NoInput);
-            return self.farewell(visit, &[own::NO_INPUT]);
+            return self.say_goodbye(visit, &[own::NO_INPUT]);
         }
         let Some(queue) = &recording.queue else {
             let (tenant, audio) = (visit.tenant, self.take_recording(visit.contact));
             if self.store_prompt(tenant, ANNOUNCEMENT_PROMPT, None, audio).is_err() {
-                return self.farewell(visit, &[own::BUSY]);
+                return self.say_goodbye(visit, &[own::BUSY]);
             }
             self.switch_announcement(tenant, ANNOUNCEMENT_PROMPT.parse().ok());
-            return self.farewell(visit, &[own::ANNOUNCEMENT_ON, ANNOUNCEMENT_PROMPT]);
+            return self.say_goodbye(visit, &[own::ANNOUNCEMENT_ON, ANNOUNCEMENT_PROMPT]);
         };
         let is_queued = self.leave_message(visit, queue, recording.length, events);
-        self.go_on_without_contact(visit, Doing::Message { length: recording.length });
-        self.farewell(visit, &[if is_queued { own::MESSAGE_TAKEN } else { own::BUSY }]);
+        self.go_on_without_contact(visit, VisitState::Message { length: recording.length });
+        self.say_goodbye(visit, &[if is_queued { own::MESSAGE_TAKEN } else { own::BUSY }]);
     }
 
     /// The caller has left during the recording. That ends a voicemail, and gives up an announcement.
-    pub(super) fn keep_recording_of_leaver(&mut self, visit: &mut Visit, events: &mut Vec<Event>) {
-        if let Doing::Recording(Recording { queue: Some(queue), length, has_voice: true, .. }) =
-            visit.doing.clone()
+    pub(super) fn keep_voicemail_of_leaver(&mut self, visit: &mut Visit, events: &mut Vec<Event>) {
+        if let VisitState::Voicemail(VoicemailDraft {
+            queue: Some(queue),
+            length,
+            has_voice: true,
+            ..
+        }) = visit.state.clone()
         {
             self.leave_message(visit, &queue, length, events);
-            visit.doing = Doing::Message { length };
+            visit.state = VisitState::Message { length };
         } else {
             self.take_recording(visit.contact);
             self.mark(visit, Mark::CallerHungUp);
