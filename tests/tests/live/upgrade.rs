@@ -39,7 +39,7 @@ pub(crate) async fn becomes_next(lab: &mut Lab, index: usize, word: &str, value:
     lab.cluster.until_answers(index).await.unwrap();
 }
 
-async fn version(cluster: &LocalCluster, index: usize) -> u32 {
+pub(crate) async fn version(cluster: &LocalCluster, index: usize) -> u32 {
     cluster.api(index).unwrap().status().await.unwrap().machine_version
 }
 

@@ -32,6 +32,7 @@ const VARYING: &[&str] = &[
     "/index",
     "version",
     "/legs",
+    "/hosts",
     // Times that run.
     "/waited_ms",
     "/talked_ms",
@@ -43,6 +44,8 @@ const VARYING: &[&str] = &[
     "/tally",
     "ago_ms",
     "/next_in_ms",
+    "/on_for_ms",
+    "/on_hold_ms",
     // Opening hours, by the time of day.
     "/queues/state",
     "/open",
@@ -77,7 +80,11 @@ impl<'a> Shell<'a> {
             fs::write(folder.join(format!("{agent}.password")), center::PASSWORD).unwrap();
         }
         let second = format!("{}:7100", lab.cluster.sip(1).ip());
-        Self { lab, folder, words: BTreeMap::from([("127.0.2.1:7100".to_owned(), second)]) }
+        // Nodes send health checks and registrations to a trunk's hosts, which must not leave the cluster's addresses.
+        let [a, b, ..] = lab.cluster.plan().sites[0].address.octets();
+        let hosts = [1, 2].map(|host| (format!("CARRIER_{host}"), format!("{a}.{b}.8.{host}")));
+        let words = hosts.into_iter().chain([("127.0.2.1:7100".to_owned(), second)]).collect();
+        Self { lab, folder, words }
     }
 
     /// The exit code and the documents of JSON that a line gives.
@@ -198,35 +205,39 @@ fn differences(place: &str, recorded: &Value, found: &Value, compare: Compare) -
 // Goal: the commands of a release's documents end with the same code as then, and their JSON has every field, with the
 // same value unless it differs from run to run.
 #[tokio::test(flavor = "multi_thread")]
-async fn documented_commands_answer_as_they_did() {
-    for release in Release::all() {
-        let text = fs::read_to_string(release.accepted("commands.txt")).unwrap();
-        let lines = script::runnable(&text);
-        if std::env::var_os("UPDATE").is_some() && !release.file("answers.jsonl").exists() {
-            record(&release, &lines).await;
-        }
-        let recorded = fs::read_to_string(release.file("answers.jsonl")).unwrap();
-        let recorded: Vec<Value> = recorded.lines().map(|line| line.parse().unwrap()).collect();
-        let commands: Vec<&str> = lines.iter().map(|line| line.text).collect();
-        let were: Vec<&Value> = recorded.iter().map(|answer| &answer["command"]).collect();
-        assert!(
-            were == commands,
-            "the commands changed: `cargo xtask released {}`",
-            release.number
-        );
+async fn commands_of_the_first_release_answer_as_they_did() {
+    commands_answer_as_they_did(Release::first()).await;
+}
 
-        let found = answers(&release, &programs(), &lines).await;
-        let mut faults = Vec::new();
-        for ((line, recorded), found) in lines.iter().zip(&recorded).zip(&found) {
-            let compare = if line.only_fields { Compare::Fields } else { Compare::Values };
-            let different = match (&recorded["code"], &found["code"]) {
-                (was, is) if was != is => vec![format!("code {is}, not {was}: {}", found["said"])],
-                _ => differences("", &recorded["stdout"], &found["stdout"], compare),
-            };
-            faults.extend(different.iter().map(|fault| format!("{}\n    {fault}", line.text)));
-        }
-        assert!(faults.is_empty(), "{}", faults.join("\n"));
+// Goal: the same for the commands that have come since, up to the newest release.
+#[tokio::test(flavor = "multi_thread")]
+async fn commands_of_the_newest_release_answer_as_they_did() {
+    commands_answer_as_they_did(Release::newest()).await;
+}
+
+async fn commands_answer_as_they_did(release: Release) {
+    let text = release.text("accepted/commands.txt");
+    let lines = script::runnable(&text);
+    if release.is_to_be_written("answers.jsonl") {
+        record(&release, &lines).await;
     }
+    let recorded = release.text("answers.jsonl");
+    let recorded: Vec<Value> = recorded.lines().map(|line| line.parse().unwrap()).collect();
+    let commands: Vec<&str> = lines.iter().map(|line| line.text).collect();
+    let were: Vec<&Value> = recorded.iter().map(|answer| &answer["command"]).collect();
+    assert!(were == commands, "the commands changed: `cargo xtask released {}`", release.number);
+
+    let found = answers(&release, &programs(), &lines).await;
+    let mut faults = Vec::new();
+    for ((line, recorded), found) in lines.iter().zip(&recorded).zip(&found) {
+        let compare = if line.only_fields { Compare::Fields } else { Compare::Values };
+        let different = match (&recorded["code"], &found["code"]) {
+            (was, is) if was != is => vec![format!("code {is}, not {was}: {}", found["said"])],
+            _ => differences("", &recorded["stdout"], &found["stdout"], compare),
+        };
+        faults.extend(different.iter().map(|fault| format!("{}\n    {fault}", line.text)));
+    }
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
 }
 
 // Goal: the comparison finds a field that is gone, another value, another type and a lost row, and lets new fields and

@@ -11,11 +11,14 @@ use tandem_node::{
     cluster::replica::Replica,
     rpc::{contacts_client::ContactsClient, queues_client::QueuesClient},
 };
-use tandem_phone::{AnswerPolicy, Call, CallPlan, Caller, Vanish, World, WorldOptions};
+use tandem_phone::{
+    AnswerPolicy, Call, CallPlan, CallReport, Caller, CallerConfig, SentAudio, Server, Vanish,
+    World, WorldOptions,
+};
 use tandem_proto::api::v1::{AddContactRequest, RetireQueueRequest};
 use tandem_raft_store::StoppedStore;
 
-use super::{BLOCK, Release, reading, tar};
+use super::{BLOCK, Release, reading, samples_block, tar};
 use crate::{
     configuration::json,
     support::{Block, Lab, PATIENCE_MS},
@@ -26,8 +29,13 @@ use crate::{
 pub(super) const CLAIMS: usize = 500;
 /// The key under which the first of them came in.
 pub(super) const KEY: &str = "released";
+/// Where the node's directory and its backup are in `store.tar.gz`.
+pub(super) const DATA: &str = "lon/data";
+pub(super) const BACKUP: &str = "lon/data-backups/backup";
 /// Tables without a row here: events are history, not state, and rows are converted behind an upgrade only.
 const EMPTY: [&str; 2] = ["Feed", "Conversion"];
+/// The agents whose phones register.
+const PHONES: [&str; 4] = ["amy", "bob", "dan", "gus"];
 /// Where the table numbers stand.
 const TABLES: &str = include_str!("../../../../crates/routing/src/table/row.rs");
 
@@ -76,8 +84,8 @@ pub(super) fn agents(names: &[&str]) -> Vec<AgentSetup> {
 
 /// Writes all samples of a release.
 pub(super) async fn write(release: &Release) {
-    let block = Block::free(BLOCK).expect("another run uses the samples' addresses");
-    let mut lab = Lab::prepare_at(block, |dir, block| sites(dir, release.programs(), block, 1));
+    let plan = |dir: &Path, block| sites(dir, release.programs(), block, 1);
+    let mut lab = Lab::prepare_at(samples_block().await, plan);
     call_out(&lab);
     lab.keep_little();
     lab.cluster.found().await.unwrap();
@@ -96,20 +104,23 @@ pub(super) async fn write(release: &Release) {
     die_at_work(&mut lab).await;
 
     let dir = lab.cluster.plan().dir.clone();
-    let what = ["certs", "lon/data", "lon/data-backups"];
+    let what = ["certs", DATA, BACKUP];
     tar("--create", &release.file("store.tar.gz"), &dir, &what);
-    let tables = tables(&dir.join("lon/data"));
+    let backup_tables = tables(&dir.join(BACKUP));
+    let tables = tables(&dir.join(DATA));
     for (table, number) in table_numbers().filter(|(table, _)| !EMPTY.contains(table)) {
         assert!(tables.contains_key(&number), "{table} has no row: {tables:?}");
     }
-    let data = reading::inspect(&lab);
+    let [data, backup] =
+        [DATA, BACKUP].map(|store| reading::inspect(release.programs(), &dir.join(store)));
     lab.cluster.start_node(0).unwrap();
     reading::until_settled(&lab).await;
     let node = value!({ "tables": tables, "inspect": data, "readings": reading::all(&lab) });
     fs::write(release.file("node.json"), serde_json::to_string_pretty(&node).unwrap()).unwrap();
     lab.cluster.stop_node(0).unwrap();
     reading::restore(&mut lab).await;
-    let backup = value!({ "readings": reading::all(&lab) });
+    let backup =
+        value!({ "tables": backup_tables, "inspect": backup, "readings": reading::all(&lab) });
     fs::write(release.file("backup.json"), serde_json::to_string_pretty(&backup).unwrap()).unwrap();
     lab.end();
 }
@@ -158,7 +169,16 @@ pub(super) fn tables(dir: &Path) -> BTreeMap<u8, usize> {
     tables
 }
 
+/// Stores the prompt that the samples' flow names. It is a copy of a short one, which keeps the samples small.
+pub(super) fn put_prompt(lab: &Lab) {
+    let file = lab.cluster.plan().dir.join("hello.wav");
+    let file = file.to_str().unwrap();
+    json(lab, &[0], &["prompt", "play", "number-2", "--to", file]);
+    json(lab, &[0], &["prompt", "put", file]);
+}
+
 fn configure(lab: &Lab) {
+    put_prompt(lab);
     let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/live/released");
     // Who serves another tenant's queue does so once that exists.
     for (file, tenant) in [("center", "default"), ("acme", "acme"), ("center", "default")] {
@@ -168,9 +188,14 @@ fn configure(lab: &Lab) {
     }
     let password = lab.cluster.plan().dir.join("password");
     fs::write(&password, PASSWORD).unwrap();
-    for agent in ["amy", "bob", "dan"] {
-        json(lab, &[0], &["agent", "password", agent, "--file", password.to_str().unwrap()]);
+    let agents = PHONES.map(|agent| ("agent", agent));
+    for (kind, name) in agents.into_iter().chain([("phone", "desk-1"), ("trunk", "carrier")]) {
+        json(lab, &[0], &[kind, "password", name, "--file", password.to_str().unwrap()]);
     }
+    fs::write(&password, "4711").unwrap();
+    json(lab, &[0], &["agent", "pin", "eve", "--file", password.to_str().unwrap()]);
+    json(lab, &[0], &["phone", "seat", "desk-1", "eve"]);
+    json(lab, &[0], &["announcement", "on", "closed", "--tenant", "acme"]);
     json(lab, &[0], &["callers", "add", "gold", "+441632960002", "+44163297*"]);
     json(lab, &[0], &["callers", "add", "annoying", "+441632960666"]);
     // Figures of who has left are in a table of their own at once, others' when their quarter of an hour is over.
@@ -185,27 +210,41 @@ fn configure(lab: &Lab) {
 /// People talk, wait, have left, rest and write; returns the calls that go on.
 async fn fill(lab: &Lab, world: &World) -> Vec<Call> {
     let policy = AnswerPolicy::answer_after(100);
-    let setups = agents(&["amy", "bob", "dan"]);
+    let setups = agents(&PHONES);
     let phones = center::phones(&lab.cluster, world, &setups, &policy).await.unwrap();
     phones[2].set_policy(AnswerPolicy::decline()).await.unwrap();
     let trunk = center::trunk(&lab.cluster, world, 0).await.unwrap();
 
-    // Amy has after-contact work, and one caller knows her. Dan refuses the next caller, whom Bob takes.
+    // Amy has after-contact work, and one caller knows her and has rated her.
     json(lab, &[0], &["agent", "login", "amy"]);
     let first = call(&trunk, "8000", 1).await;
     let desk = phones[0].wait_call(PATIENCE_MS).await.unwrap();
     first.wait_hears_more(desk.sender_tag(), 50, PATIENCE_MS).await.unwrap();
-    first.hang_up().await.unwrap();
+    desk.hang_up().await.unwrap();
+    presses_after(&first, 1_000, "4").await;
     first.wait_ended(PATIENCE_MS).await.unwrap();
+
+    // Dan refuses the next caller, whom Bob takes. Bob then consults Gus.
     json(lab, &[0], &["agent", "login", "dan"]);
-    let talks = call(&trunk, "8000", 2).await;
+    let talks = call_by_configured_trunk(lab, world).await;
     phones[2].wait_call(PATIENCE_MS).await.unwrap().wait_ended(PATIENCE_MS).await.unwrap();
     json(lab, &[0], &["agent", "login", "bob"]);
     let desk = phones[1].wait_call(PATIENCE_MS).await.unwrap();
     talks.wait_hears_more(desk.sender_tag(), 50, PATIENCE_MS).await.unwrap();
+    json(lab, &[0], &["agent", "login", "gus", "--not-ready", "training"]);
+    json(lab, &[0], &["contact", "consult", &contact_of(lab, 2).unwrap(), "--agent", "gus"]);
+    let colleague = phones[3].wait_call(PATIENCE_MS).await.unwrap();
+    desk.wait_hears_more(colleague.sender_tag(), 50, PATIENCE_MS).await.unwrap();
 
-    // One waits, one is called back, one gave up, and one is lost and has a place for when they call again.
-    let waits = call(&trunk, "8000", 3).await;
+    // One voicemail waits, and one is in the history.
+    for caller in [7, 8] {
+        leave_message(&trunk, caller).await;
+    }
+    json(lab, &[0], &["contact", "end", &contact_of(lab, 8).unwrap()]);
+
+    // One waits behind a menu, one is called back, one gave up, and one is lost and has a place for when they call again.
+    let waits = call(&trunk, "8300", 3).await;
+    presses_after(&waits, 1_000, "1").await;
     let promised = call(&trunk, "8100", 4).await;
     json(lab, &[0], &["contact", "callback", &contact_of(lab, 4).unwrap()]);
     promised.wait_ended(PATIENCE_MS).await.unwrap();
@@ -234,7 +273,33 @@ async fn fill(lab: &Lab, world: &World) -> Vec<Call> {
     }
     let is_missed = async || Ok(contact_of(lab, 6).is_none());
     lab.cluster.until("the lost caller is missed", is_missed).await.unwrap();
-    vec![talks, desk, waits]
+    vec![talks, desk, colleague, waits]
+}
+
+/// The second caller comes through the trunk of `center.toml`, with a header that passes to agents.
+async fn call_by_configured_trunk(lab: &Lab, world: &World) -> Call {
+    let host = SocketAddr::from(([127, BLOCK, 8, 1], 5060));
+    let config = CallerConfig::new("carrier", host, vec![Server::udp(lab.cluster.sip(0))]);
+    let headers = vec![("User-to-User".to_owned(), "4711;encoding=hex".to_owned())];
+    let plan = CallPlan { headers, ..CallPlan::to("8000").from("+441632960002") };
+    world.caller(config).await.unwrap().call(plan).await.unwrap()
+}
+
+/// A caller chooses the voicemail from the menu, and hums: a tone compresses well.
+async fn leave_message(trunk: &Caller, caller: u32) {
+    let call = call(trunk, "8300", caller).await;
+    call.send_audio(SentAudio::Tone { hz: 1_000 }).await.unwrap();
+    presses_after(&call, 1_000, "2").await;
+    presses_after(&call, 3_000, "#").await;
+    call.wait_ended(PATIENCE_MS).await.unwrap();
+}
+
+/// Presses a key when so much more of the caller's audio has gone out, in packets of 20 ms.
+async fn presses_after(call: &Call, pause_ms: u64, key: &str) {
+    let packets = call.report().await.unwrap().media.sent_packets + pause_ms / 20;
+    let is_over = |report: &CallReport| report.media.sent_packets >= packets;
+    call.wait_for(PATIENCE_MS, "the end of a pause", is_over).await.unwrap();
+    call.send_digits(key).await.unwrap();
 }
 
 /// The live contact of a caller.

@@ -1,23 +1,44 @@
 //! What released programs stored is opened by today's, and those programs run beside today's in one cluster. The samples
 //! are in `tests/released`; docs/changing-later.md says how they are made.
+//!
+//! Clusters are started for the first and the newest release only, so that the run does not grow with each release.
+//! `stored` and `parsing` check every release without a cluster.
 
 mod client;
 mod commands;
 mod content;
+mod help;
 mod neighbours;
 mod opening;
 mod parsing;
 mod reading;
 mod script;
+mod stored;
 
 use std::{
     fs,
     path::{Path, PathBuf},
     process::Command,
+    time::Duration,
 };
 
-/// The samples' nodes have addresses in 127.99.0.0/16: they stand in the data. No other test takes those.
+use crate::support::Block;
+
+/// The samples' nodes have addresses in 127.99.0.0/16, which are part of their data. Only the tests in `opening` use them.
 const BLOCK: u8 = 99;
+/// How long a test waits for the others that use those addresses.
+const BLOCK_WAIT_S_MAX: u32 = 600;
+
+/// Takes the samples' addresses as soon as no other test has them.
+async fn samples_block() -> Block {
+    for _ in 0..BLOCK_WAIT_S_MAX {
+        if let Some(block) = Block::free(BLOCK) {
+            return block;
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    panic!("another process keeps the addresses 127.{BLOCK}.0.0/16");
+}
 
 /// A released format: a folder of `tests/released`.
 struct Release {
@@ -47,7 +68,20 @@ impl Release {
         all
     }
 
-    /// The folder with its programs.
+    fn first() -> Self {
+        Self::all().remove(0)
+    }
+
+    fn newest() -> Self {
+        Self::all().pop().unwrap()
+    }
+
+    /// True if `cargo xtask released NUMBER` has deleted this sample, and wants the released program to write it.
+    fn is_to_be_written(&self, name: &str) -> bool {
+        std::env::var_os("UPDATE").is_some() && !self.file(name).exists()
+    }
+
+    /// The folder with its programs. Only the newest release's are built.
     fn programs(&self) -> &Path {
         let is_built = self.programs.join("tandem").is_file();
         assert!(is_built, "{} is not there: run `cargo xtask released`", self.programs.display());
@@ -58,7 +92,11 @@ impl Release {
         self.folder.join(name)
     }
 
-    /// Something that it took from its users: commands, options, files, its `.proto`.
+    fn text(&self, name: &str) -> String {
+        fs::read_to_string(self.file(name)).unwrap()
+    }
+
+    /// Something that it accepted from its users: commands, options or files.
     fn accepted(&self, name: &str) -> PathBuf {
         self.folder.join("accepted").join(name)
     }

@@ -1,6 +1,6 @@
 //! The newest released program and today's in one cluster, under calls.
 
-use std::{fs, time::Duration};
+use std::{fs, path::PathBuf, process::Command, time::Duration};
 
 use tandem_chaos::{
     check::{
@@ -12,15 +12,15 @@ use tandem_chaos::{
     faults::FaultKind,
 };
 use tandem_phone::{AnswerPolicy, Call};
-use tandem_proto::api::v1::Node;
 use tokio::{sync::oneshot, task::JoinHandle};
 
-use super::Release;
+use super::{Release, reading};
 use crate::{
+    configuration::json,
     events::newest_snapshot,
     losses::losses_of,
-    support::{Center, Lab, Shift},
-    upgrade::{changes, until_equal},
+    support::{Center, Lab, Shift, programs},
+    upgrade::{changes, until_equal, version},
 };
 
 const TODAY: &str = "tandem";
@@ -109,15 +109,22 @@ async fn leaves(center: &Center, caller: &Call) {
 }
 
 fn released() -> String {
-    let program = Release::all().pop().unwrap().programs().join("tandem");
+    let program = Release::newest().programs().join("tandem");
     program.to_str().unwrap().to_owned()
 }
 
+/// Has the first node write a backup, and returns its directory.
+fn backup(lab: &Lab, name: &str) -> PathBuf {
+    json(lab, &[0], &["cluster", "backup", name])["directory"].as_str().unwrap().into()
+}
+
 // Goal: a cluster of the released program becomes today's node by node, while people talk and wait, and loses its leader's
-// site half-way. Nobody is lost, and the nodes' states never differ.
+// site half-way. Nobody is lost, and the nodes' states never differ. The machine version rises with the last node. The
+// released program reads a backup that today's wrote before that, and refuses a later one.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_released_cluster_is_upgraded() {
     let (mut center, talk) = center(&released()).await;
+    let released_version = version(&center.lab.cluster, 0).await;
     let watch = Watch::start(&center.lab);
     becomes(&mut center, 0, TODAY, 2).await;
     leads(&center, 1).await;
@@ -128,25 +135,40 @@ async fn a_released_cluster_is_upgraded() {
     // This caller is at the only new relay, and the agent who is free then at an old one.
     center.caller(1).await;
     leaves(&center, &talk[0]).await;
+    let before = backup(&center.lab, "before");
     becomes(&mut center, 2, TODAY, 0).await;
     let today = center.lab.cluster.api(0).unwrap();
     let finished = async || {
         let status = today.status().await;
-        let is_new = |node: &Node, version| node.supports == version;
-        Ok(status.is_ok_and(|all| all.nodes.iter().all(|node| is_new(node, all.machine_version))))
+        Ok(status.is_ok_and(|status| {
+            status.nodes.iter().all(|node| node.supports == status.machine_version)
+        }))
     };
     center.lab.cluster.until("the upgrade is finished", finished).await.unwrap();
+    let has_risen = version(&center.lab.cluster, 0).await > released_version;
+    assert!(has_risen, "the newest release has today's machine version: raise MACHINE_VERSION");
     watch.end().await;
     changes(&center.lab.cluster, 1, 20).await;
     until_equal(&center.lab.cluster).await;
+
+    let found = reading::inspect(Release::newest().programs(), &before);
+    assert_eq!(found["center"]["machine_version"], released_version);
+    assert_eq!(reading::differences("", &found, &reading::inspect(&programs(), &before)), [""; 0]);
+    let after = backup(&center.lab, "after");
+    let refusal =
+        Command::new(released()).args(["cluster", "inspect"]).arg(after).output().unwrap();
+    let said = String::from_utf8_lossy(&refusal.stderr);
+    assert!(!refusal.status.success() && said.contains("start the newer Tandem"), "{refusal:?}");
     assert_eq!(center.end_clean().await.lost, 0);
 }
 
 // Goal: the same cluster goes back to the released program before the last node has today's, although the leader is killed.
+// Today's program leads meanwhile, and must not raise the machine version.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upgrade_is_taken_back() {
     let old = released();
     let (mut center, talk) = center(&old).await;
+    let released_version = version(&center.lab.cluster, 0).await;
     let watch = Watch::start(&center.lab);
     becomes(&mut center, 0, TODAY, 2).await;
     becomes(&mut center, 1, TODAY, 2).await;
@@ -155,6 +177,7 @@ async fn an_upgrade_is_taken_back() {
     leaves(&center, &talk[0]).await;
     center.lab.cluster.install(0, &old).unwrap();
     center.restart(0).await;
+    assert_eq!(version(&center.lab.cluster, 0).await, released_version);
     watch.end().await;
     assert_eq!(center.end_clean().await.lost, 0);
 }

@@ -1,4 +1,5 @@
-//! Samples of every released format, opened by today's program. Their callers' and agents' phones are gone.
+//! Today's program runs a cluster on the samples of the first and of the newest release. Their callers' and agents' phones
+//! are gone. These tests need the samples' addresses, so they run one at a time.
 
 use std::{fs, net::SocketAddr, path::Path};
 
@@ -8,10 +9,10 @@ use tandem_node::rpc::contacts_client::ContactsClient;
 use tandem_phone::{AnswerPolicy, PhoneConfig, World, WorldOptions};
 
 use super::{
-    BLOCK, Release,
-    content::{self, KEY, agents, call, carrier, claim, contact_of, sites, tables},
+    Release,
+    content::{self, KEY, agents, call, carrier, claim, contact_of, sites},
     reading::{self, FILES, differences, recorded},
-    tar,
+    samples_block, tar,
 };
 use crate::{
     configuration::json,
@@ -21,20 +22,15 @@ use crate::{
 
 /// The samples' cluster with today's program; nothing runs yet.
 async fn unpacked(release: &Release) -> Lab {
-    if std::env::var_os("UPDATE").is_some() && !release.file("backup.json").exists() {
+    if release.is_to_be_written("backup.json") {
         content::write(release).await;
     }
-    let block = Block::free(BLOCK).expect("another run uses the samples' addresses");
-    let lab = Lab::prepare_at(block, |dir, block| {
+    let lab = Lab::prepare_at(samples_block().await, |dir, block| {
         tar("--extract", &release.file("store.tar.gz"), dir, &[]);
         sites(dir, &programs(), block, 2)
     });
     content::call_out(&lab);
     lab
-}
-
-fn text(release: &Release, file: &str) -> String {
-    fs::read_to_string(release.file(file)).unwrap()
 }
 
 /// What a command prints.
@@ -47,7 +43,7 @@ fn printed(lab: &Lab, node: usize, words: &[&str]) -> String {
 /// A node's feed and queue log go on where the released program's end.
 fn has_the_history(lab: &Lab, node: usize, release: &Release) {
     for (words, file) in FILES.iter().filter(|(words, _)| words[0] == "events") {
-        let (written, read) = (text(release, file), printed(lab, node, words));
+        let (written, read) = (release.text(file), printed(lab, node, words));
         assert!(written.lines().count() > 20, "{file} tells too little");
         for (written, read) in written.lines().zip(read.lines()) {
             let event =
@@ -115,43 +111,48 @@ async fn people_are_served(lab: &Lab) {
 // Goal: a data directory that a released program left when it was killed, with calls and work under way, is opened by
 // today's: everything is there, and goes on.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_released_node_goes_on() {
-    for release in Release::all() {
-        let mut lab = unpacked(&release).await;
-        let written = recorded(&release.file("node.json"));
-        let data = lab.cluster.places()[0].dir.join("data");
-        assert_eq!(differences("data", &written["inspect"], &reading::inspect(&lab)), [""; 0]);
-        assert_eq!(serde_json::to_value(tables(&data)).unwrap(), written["tables"]);
+async fn a_node_of_the_first_release_goes_on() {
+    node_goes_on(Release::first()).await;
+}
 
-        lab.cluster.start_node(0).unwrap();
-        reading::until_settled(&lab).await;
-        assert_eq!(differences("", &written["readings"], &reading::all(&lab)), [""; 0]);
-        has_the_history(&lab, 0, &release);
-        // A command whose answer was lost with the released program is not done twice.
-        let claims = ContactsClient::new(lab.cluster.api(0).unwrap().channel());
-        let first = claims.clone().add(claim(KEY.to_owned())).await.unwrap().into_inner();
-        let listed = json(&lab, &[0], &["contact", "list", "--tenant", "acme"]);
-        assert_eq!(listed["contacts"][0]["id"], first.id);
-        assert_eq!(listed["contacts"].as_array().unwrap().len(), content::CLAIMS);
+// Goal: the same for the newest release.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_of_the_newest_release_goes_on() {
+    node_goes_on(Release::newest()).await;
+}
 
-        a_node_joins(&mut lab, &release).await;
-        people_are_served(&lab).await;
-        json(&lab, &[0], &["queue", "put", "new", "--requirement", "german"]);
-        for gone in [2, 3] {
-            json(&lab, &[0], &["contact", "end", &contact_of(&lab, gone).unwrap()]);
-        }
-        let before = reading::all(&lab);
-        lab.cluster.stop_node(0).unwrap();
-        lab.cluster.start_node(0).unwrap();
-        lab.cluster.until_up(&[0, 1]).await.unwrap();
-        assert_eq!(differences("", &before, &reading::all(&lab)), [""; 0]);
-        lab.end();
+async fn node_goes_on(release: Release) {
+    let mut lab = unpacked(&release).await;
+    let written = recorded(&release.file("node.json"));
+    lab.cluster.start_node(0).unwrap();
+    reading::until_settled(&lab).await;
+    assert_eq!(differences("", &written["readings"], &reading::all(&lab)), [""; 0]);
+    has_the_history(&lab, 0, &release);
+    // A command whose answer was lost with the released program is not done twice.
+    let claims = ContactsClient::new(lab.cluster.api(0).unwrap().channel());
+    let first = claims.clone().add(claim(KEY.to_owned())).await.unwrap().into_inner();
+    let listed = json(&lab, &[0], &["contact", "list", "--tenant", "acme"]);
+    assert_eq!(listed["contacts"][0]["id"], first.id);
+    assert_eq!(listed["contacts"].as_array().unwrap().len(), content::CLAIMS);
+
+    a_node_joins(&mut lab, &release).await;
+    people_are_served(&lab).await;
+    json(&lab, &[0], &["queue", "put", "new", "--requirement", "german"]);
+    for gone in [2, 3] {
+        json(&lab, &[0], &["contact", "end", &contact_of(&lab, gone).unwrap()]);
     }
+    let before = reading::all(&lab);
+    lab.cluster.stop_node(0).unwrap();
+    lab.cluster.start_node(0).unwrap();
+    lab.cluster.until_up(&[0, 1]).await.unwrap();
+    assert_eq!(differences("", &before, &reading::all(&lab)), [""; 0]);
+    lab.end();
 }
 
 /// Applies the exported files, as docs/operating/configuration-as-files.md tells: who serves another tenant's queue does so
 /// once that exists.
 fn import(lab: &Lab, release: &Release) {
+    content::put_prompt(lab);
     for (file, tenant) in
         [("center.toml", "default"), ("acme.toml", "acme"), ("center.toml", "default")]
     {
@@ -169,26 +170,35 @@ fn fits(lab: &Lab, release: &Release) {
         let plan = ["config", "plan", file.to_str().unwrap(), "--prune", "--tenant", tenant];
         assert_eq!(json(lab, &[0], &plan)["changes"], Value::Array(Vec::new()), "{file:?}");
     }
-    assert_eq!(printed(lab, 0, &["callers", "export"]), text(release, "callers.txt"));
+    assert_eq!(printed(lab, 0, &["callers", "export"]), release.text("callers.txt"));
 }
 
 // Goal: a released program's backup begins a new cluster, and its exported files give an empty one the same configuration.
 #[tokio::test(flavor = "multi_thread")]
-async fn released_backups_and_exports_are_taken_in() {
-    for release in Release::all() {
-        let mut lab = unpacked(&release).await;
-        reading::restore(&mut lab).await;
-        let written = recorded(&release.file("backup.json"));
-        assert_eq!(differences("", &written["readings"], &reading::all(&lab)), [""; 0]);
-        has_the_history(&lab, 0, &release);
-        fits(&lab, &release);
-        lab.end();
+async fn backup_and_exports_of_the_first_release_are_taken_in() {
+    backup_and_exports_are_taken_in(Release::first()).await;
+}
 
-        let plan = |dir: &Path, block| sites(dir, &programs(), block, 1);
-        let mut empty = Lab::prepare_at(Block::take(), plan);
-        empty.cluster.found().await.unwrap();
-        import(&empty, &release);
-        fits(&empty, &release);
-        empty.end();
-    }
+// Goal: the same for the newest release.
+#[tokio::test(flavor = "multi_thread")]
+async fn backup_and_exports_of_the_newest_release_are_taken_in() {
+    backup_and_exports_are_taken_in(Release::newest()).await;
+}
+
+async fn backup_and_exports_are_taken_in(release: Release) {
+    let mut lab = unpacked(&release).await;
+    reading::restore(&mut lab).await;
+    let written = recorded(&release.file("backup.json"));
+    assert_eq!(differences("", &written["readings"], &reading::all(&lab)), [""; 0]);
+    has_the_history(&lab, 0, &release);
+    fits(&lab, &release);
+
+    // The exported trunk's host is among the samples' addresses, so this test keeps them until its end.
+    let plan = |dir: &Path, block| sites(dir, &programs(), block, 1);
+    let mut empty = Lab::prepare_at(Block::take(), plan);
+    empty.cluster.found().await.unwrap();
+    import(&empty, &release);
+    fits(&empty, &release);
+    empty.end();
+    lab.end();
 }

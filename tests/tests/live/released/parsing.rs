@@ -5,17 +5,14 @@ use std::fs;
 use clap::{CommandFactory, Parser, error::ErrorKind};
 use tandem_cli::Arguments;
 
-use super::{Release, script};
-
-/// Stands for any value in `options.txt`.
-const ANY: char = '…';
+use super::{Release, help, script};
 
 // Goal: the parser takes every command of a release's documents and help.
 #[test]
 fn documented_commands_are_parsed() {
     for release in Release::all() {
-        let text = fs::read_to_string(release.accepted("commands.txt")).unwrap();
-        let recorded = fs::read_to_string(release.file("answers.jsonl")).unwrap();
+        let text = release.text("accepted/commands.txt") + &help::examples(&release);
+        let recorded = release.text("answers.jsonl");
         let was_wrong = |line: &script::Line<'_>| {
             let start = format!(r#"{{"code":2,"command":{}"#, serde_json::json!(line.text));
             recorded.lines().any(|answer| answer.starts_with(&start))
@@ -42,7 +39,7 @@ fn objection(parser: &mut clap::Command, command: &str, option: &str) -> Option<
         | ErrorKind::MissingSubcommand
         | ErrorKind::DisplayHelp
         | ErrorKind::DisplayVersion => None,
-        ErrorKind::ValueValidation if option.ends_with(ANY) => None,
+        ErrorKind::ValueValidation if option.ends_with(help::ANY) => None,
         _ => Some(format!("{command} {option}: {error}")),
     }
 }
@@ -53,12 +50,12 @@ fn objection(parser: &mut clap::Command, command: &str, option: &str) -> Option<
 fn options_are_still_known() {
     let mut parser = Arguments::command();
     for release in Release::all() {
-        let text = fs::read_to_string(release.accepted("options.txt")).unwrap();
+        let text = help::options(&release);
         let mut objections = Vec::new();
         for line in text.lines().filter(|line| !line.starts_with('#')) {
             let (command, options) = line.split_once(": ").unwrap();
             let options = options.split(' ');
-            objections.extend(options.filter_map(|it| objection(&mut parser, command, it)));
+            objections.extend(options.filter_map(|option| objection(&mut parser, command, option)));
         }
         assert!(text.lines().count() > 80);
         assert_eq!(objections, [""; 0]);

@@ -1,7 +1,8 @@
 //! What a program says of a center, and whether another one says the same.
 
-use std::{fs, path::Path};
+use std::{fs, path::Path, process::Command};
 
+use md5::{Digest, Md5};
 use serde_json::{Map, Value};
 
 use crate::{configuration::json, support::Lab};
@@ -34,10 +35,20 @@ const READINGS: &[&[&str]] = &[
     &["callers", "list"],
     &["skill", "list"],
     &["tenant", "list"],
+    &["tenant", "show", "default"],
+    &["queue", "show", "sales"],
+    &["agent", "show", "amy"],
+    &["trunk", "list"],
+    &["phone", "list"],
+    &["prompt", "list", "--stored"],
+    &["flow", "list"],
+    &["announcement", "show", "--tenant", "acme"],
     &["rebalance", "status"],
     &["config", "history"],
     &["stats", "--last", "192"],
     &["stats", "--last", "192", "--agents"],
+    &["stats", "flows", "--last", "192"],
+    &["stats", "ratings", "--last", "192"],
 ];
 
 /// What depends on when somebody asks.
@@ -54,6 +65,12 @@ const MOMENTARY: &[&str] = &[
     "began_ago_ms",
     "ago_ms",
     "next_in_ms",
+    "on_for_ms",
+    "on_hold_ms",
+    // The cluster's time stands still while no node runs, so old intervals move on the clock.
+    "start_utc_ms",
+    // A node that starts checks its trunks anew.
+    "unreached_by",
     // Opening hours, by the time of day.
     "open",
     "next_opening",
@@ -62,7 +79,7 @@ const MOMENTARY: &[&str] = &[
     "spans",
 ];
 
-/// All readings, by their commands; also those of contacts that are over.
+/// All readings, by their commands; also those of contacts that are over, and checksums of the stored audio.
 pub(super) fn all(lab: &Lab) -> Value {
     let reading = |words: &[&str]| (words.join(" "), json(lab, &[0], words));
     let mut all: Map<_, _> = READINGS.iter().map(|words| reading(words)).collect();
@@ -72,7 +89,22 @@ pub(super) fn all(lab: &Lab) -> Value {
             all.extend([reading(&["contact", "show", event["contact"].as_str().unwrap()])]);
         }
     }
+    let live = all["contact list"]["contacts"].as_array().unwrap();
+    let tasks = live.iter().chain(all.values()).filter(|contact| contact["channel"] == "task");
+    let messages = tasks.map(|task| ["contact", "voicemail", task["id"].as_str().unwrap()]);
+    let prompts = all["prompt list --stored"]["prompts"].as_array().unwrap().iter();
+    let prompts = prompts.map(|prompt| ["prompt", "play", prompt["name"].as_str().unwrap()]);
+    let audio: Vec<_> = messages.chain(prompts).map(|words| checksum(lab, &words)).collect();
+    all.extend(audio);
     Value::Object(all)
+}
+
+/// A command that saves audio, and the checksum of its file.
+fn checksum(lab: &Lab, words: &[&str]) -> (String, Value) {
+    let file = lab.cluster.plan().dir.join("audio.wav");
+    json(lab, &[0], &[words, &["--to", file.to_str().unwrap()]].concat());
+    let sum = u128::from_be_bytes(Md5::digest(fs::read(file).unwrap()).into());
+    (words.join(" "), format!("{sum:032x}").into())
 }
 
 /// Waits until the first node is up and has done what was left on its list: claims go to another queue.
@@ -85,10 +117,13 @@ pub(super) async fn until_settled(lab: &Lab) {
     lab.cluster.until("the claims are in one queue", is_done).await.unwrap();
 }
 
-/// What the first node's directory holds, while none runs on it.
-pub(super) fn inspect(lab: &Lab) -> Value {
-    let dir = lab.cluster.places()[0].dir.join("data");
-    let mut held = json(lab, &[0], &["cluster", "inspect", dir.to_str().unwrap()]);
+/// What the `tandem` in this folder of programs finds in a backup, or in the directory of a node that does not run.
+pub(super) fn inspect(programs: &Path, dir: &Path) -> Value {
+    let mut inspect = Command::new(programs.join("tandem"));
+    let output =
+        inspect.args(["cluster", "inspect", "--output", "json"]).arg(dir).output().unwrap();
+    assert!(output.status.success(), "{inspect:?}: {output:?}");
+    let mut held: Value = serde_json::from_slice(&output.stdout).unwrap();
     held.as_object_mut().unwrap().remove("directory");
     held
 }
@@ -134,13 +169,14 @@ pub(super) fn differences(place: &str, recorded: &Value, found: &Value) -> Vec<S
                 differences(&format!("{place}/{key}"), value, found)
             })
             .collect(),
-        // Once the machine version is raised, who has only been at work so far has a row too.
+        // Once the machine version is raised, or a new interval begins, who has only been at work so far has a row too.
         (Value::Array(rows), Value::Array(more))
             if is_of_agents(&format!("{place}/")) && more.len() > rows.len() =>
         {
             let is_old = |row: &&Value| {
-                let is_same =
-                    |old: &Value| ["site", "agent"].iter().all(|key| old[key] == row[key]);
+                let is_same = |old: &Value| {
+                    ["site", "agent", "start_ms"].iter().all(|key| old[key] == row[key])
+                };
                 let has_counts =
                     ["answered", "offers"].iter().any(|key| row[key].as_u64() > Some(0));
                 has_counts || rows.iter().any(is_same)
