@@ -92,7 +92,7 @@ enum Command {
         #[arg(long)]
         file: PathBuf,
     },
-    /// Set the PIN with which an agent signs in at a shared phone; they need a --number too (preview).
+    /// Set the PIN with which an agent signs in at a shared phone; they need a --number too.
     #[command(after_help = "Example:\n  printf %s \"$PIN\" | tandem agent pin amy --file -")]
     Pin {
         /// Name of the agent.

@@ -36,7 +36,7 @@ enum Command {
         /// Only this queue.
         #[arg(long, default_value = "")]
         queue: String,
-        /// Only callers who have been on hold for longer than their queue's --hold-max (preview).
+        /// Only callers who have been on hold for longer than their queue's --hold-max.
         #[arg(long)]
         held_too_long: bool,
         /// At most so many.
@@ -53,7 +53,7 @@ enum Command {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Save the message that a caller left, and show their number; also of an ended contact (preview).
+    /// Save the message that a caller left, and show their number; also of an ended contact.
     #[command(after_help = "Example:\n  tandem contact voicemail contact_0_123 --to message.wav")]
     Voicemail {
         /// Its id.

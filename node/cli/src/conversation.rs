@@ -10,7 +10,7 @@ use tandem_node::rpc::conversations_client::ConversationsClient;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// Transfer a caller; without a target, to who is consulted. If nobody answers, the caller returns to the agent (preview).
+    /// Transfer a caller; without a target, to who is consulted. If nobody answers, the caller returns to the agent.
     #[command(
         after_help = "Examples:\n  tandem contact transfer contact_0_123 --queue billing\n  tandem contact transfer contact_0_123 --number +442071838750\n  tandem contact transfer contact_0_123      (completes a consultation)"
     )]
@@ -20,7 +20,7 @@ pub(super) enum Command {
         #[command(flatten)]
         target: Target,
     },
-    /// Hold a caller while their agent talks with somebody else (preview).
+    /// Hold a caller while their agent talks with somebody else.
     #[command(
         after_help = "Example:\n  tandem contact consult contact_0_123 --agent bob\n\nThen: tandem contact transfer, join or resume.",
         mut_group("target", |group| group.required(true))
@@ -31,19 +31,19 @@ pub(super) enum Command {
         #[command(flatten)]
         target: Target,
     },
-    /// Let the caller, their agent and who is consulted all hear each other (preview).
+    /// Let the caller, their agent and who is consulted all hear each other.
     #[command(after_help = "Example:\n  tandem contact join contact_0_123")]
     Join {
         /// Its id.
         id: String,
     },
-    /// Put a caller on hold: they hear music (preview).
+    /// Put a caller on hold: they hear music.
     #[command(after_help = "Example:\n  tandem contact hold contact_0_123")]
     Hold {
         /// Its id.
         id: String,
     },
-    /// Return the agent to the caller: ends a hold or a consultation (preview).
+    /// Return the agent to the caller: ends a hold or a consultation.
     #[command(after_help = "Example:\n  tandem contact resume contact_0_123")]
     Resume {
         /// Its id.

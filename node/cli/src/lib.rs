@@ -85,15 +85,15 @@ enum Command {
     Site(site::Arguments),
     /// Queues, and the numbers that lead to them.
     Queue(queue::Arguments),
-    /// Call flows: see who is in them, and play one as text (preview).
+    /// Call flows: see who is in them, and play one as text.
     Flow(flow::Arguments),
-    /// The announcement that every caller hears (preview).
+    /// The announcement that every caller hears.
     Announcement(announcement::Arguments),
     /// Opening hours that queues go by.
     Calendar(calendar::Arguments),
     /// Lists of callers: who is refused, let in, or goes first.
     Callers(callers::Arguments),
-    /// Prompts: the audio that callers hear (preview).
+    /// Prompts: the audio that callers hear.
     Prompt(prompt::Arguments),
     /// Skills: who has and who asks for them, and taking one out.
     Skill(skill::Arguments),
@@ -101,9 +101,9 @@ enum Command {
     Tenant(tenant::Arguments),
     /// Agents and their states.
     Agent(agent::Arguments),
-    /// Phones that agents share, and who sits at them (preview).
+    /// Phones that agents share, and who sits at them.
     Phone(phone::Arguments),
-    /// Trunks to carriers (preview).
+    /// Trunks to carriers.
     Trunk(trunk::Arguments),
     /// Contacts: who waits and who talks.
     Contact(contact::Arguments),

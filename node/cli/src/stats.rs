@@ -26,7 +26,7 @@ pub(super) const PAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
                         --csv > yesterday.csv\n  tandem stats --agents --from '2026-12-24 08:00'"
 )]
 pub(super) struct Arguments {
-    /// Sums over all of the time, in place of the quarters of queues, sites and agents (preview).
+    /// Sums over all of the time, in place of the quarters of queues, sites and agents.
     #[arg(value_enum, conflicts_with_all = ["agents", "sites"])]
     subject: Option<Subject>,
     /// Only this flow, with `flows`.
