@@ -17,7 +17,7 @@ use tracing_subscriber::EnvFilter;
 /// Exit codes: 0 ended in order (asked to, retired, or no longer needed), 1 not started or broken, 2
 /// wrong arguments.
 #[derive(Parser)]
-#[command(name = "tandem-relay", version)]
+#[command(name = "tandem-relay", version = tandem_version::version!())]
 struct Arguments {
     /// Settings file with the tables `[relay]` and `[tls]`; a node's own file will do.
     #[arg(long, value_name = "FILE", required_unless_present_any = ["completions", "manual"])]

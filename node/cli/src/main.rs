@@ -7,7 +7,8 @@ compile_error!(
 
 use std::process::ExitCode;
 
-use clap::Parser;
+use clap::{CommandFactory, FromArgMatches};
+use tandem_cli::Arguments;
 
 /// Applying an entry asks for some thirty small blocks a contact, for years: this one needs a third of the time of
 /// glibc's, and does not fall to pieces.
@@ -15,5 +16,7 @@ use clap::Parser;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    ExitCode::from(tandem_cli::run(tandem_cli::Arguments::parse()))
+    let matches = Arguments::command().version(tandem_version::version!()).get_matches();
+    let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    ExitCode::from(tandem_cli::run(arguments))
 }

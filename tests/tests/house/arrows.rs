@@ -34,7 +34,8 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
     ),
     ("tandem-raft-store", &[], &[]),
     ("tandem-common", &[], &[]),
-    ("tandem-media-relay", &["tandem-common", "tandem-rtp", "tandem-proto"], &[]),
+    ("tandem-version", &[], &[]),
+    ("tandem-media-relay", &["tandem-common", "tandem-version", "tandem-rtp", "tandem-proto"], &[]),
     (
         "tandem-node",
         &[
@@ -61,7 +62,7 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
             "tandem-proto",
             "tandem-raft-store",
             "tandem-routing",
-            "tandem-sip",
+            "tandem-version", "tandem-sip",
         ],
         &[],
     ),

@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::Value;
 use tandem_node::{
     cluster::replica::Replica,
-    configuration::{self, Prompts, Prune, Source},
+    center_config::{self, Prompts, Prune, Source},
 };
 use tandem_raft_store::StoppedStore;
 
@@ -32,7 +32,7 @@ fn exports_fit(release: &Release, backup: &Path) {
         let tenant = state.tenant_named(&tenant.parse().unwrap()).unwrap();
         let sources = [Source { name: file.to_owned(), text: release.text(file) }];
         let (prompts, now) = (Prompts::of(&machine, tenant), state.utc().unwrap_or_default());
-        let plan = configuration::plan(state, &prompts, tenant, &sources, Prune::Yes, now);
+        let plan = center_config::plan(state, &prompts, tenant, &sources, Prune::Yes, now);
         assert_eq!(plan.unwrap().changes, [], "{file} of format {}", release.number);
     }
 }
