@@ -2,7 +2,6 @@
 //!
 //! Uses the standard library only, so that it is built in seconds on a fresh machine.
 
-mod ahead;
 mod clone;
 mod package;
 mod planted;
@@ -21,8 +20,9 @@ cargo xtask COMMAND
 
   demo [--yes] [--stay]   build, then run a three-site cluster that answers real calls and survives
                           losses; --stay keeps it up afterwards
-  test                    everything that CI checks: format, lints, all tests, documentation, live
-                          clusters; --only NAME runs one step, --list shows them
+  test                    format, lints, the product's tests and live clusters; goes on after a failure
+  long                    the tests of the tests: planted bugs, the test tools, upgrades to an imagined
+                          release, and three of the long chaos scenarios; CI runs test, then long
   package ...             Debian packages of node and relay, in target/packages or --out FOLDER;
                           --version V, else Tandem's version and the commit's time
   image ...               the container image tandem:latest, or --tag NAME, by Docker and without
@@ -42,11 +42,17 @@ cargo xtask COMMAND
   bench edge ...          what a packet and a call cost, beside rtpengine and Kamailio; --only PART,
                           --out FOLDER, --percent N of the calls
   released [N]            builds the released programs that live tests run beside today's, once per machine;
-                          with N, format N's write the samples in tests/released/N anew
+                          with the newest format's number N, they write tests/released/N anew
   setup [--yes]           install what building and testing need; also done by demo and test
   plant                   write the copy of the sources that has the bugs of tests/planted, and print its path
   fix                     format, and apply the lints' own suggestions
   verify                  the quick part of test: format, lints, tests without live clusters
+
+Options of test and long
+  --list                  show the steps
+  --only STEP,...         run only these steps
+  --failed                repeat only what failed in the last run, with its seed
+  --package NAME [TEST]   build the programs, and run one package's tests, or those whose names contain TEST
 
 Options
   --yes                   install missing packages without asking
@@ -55,7 +61,7 @@ Options
 Environment
   CARGO_TARGET_DIR        where builds go; ~/.cache/tandem/target when it is not set
   TANDEM_PROGRAMS         bench telemetry and bench edge measure the programs in this folder (an absolute path)
-  TANDEM_SEED             replays random tests with this seed
+  TANDEM_SEED             replays random tests with this seed; without it, the commit gives the seed
 ";
 
 /// What installing missing packages needs first.
@@ -84,7 +90,8 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
     let rest: Vec<&str> = words.iter().copied().skip(1).filter(|word| *word != "--yes").collect();
     match words.first() {
         Some(&"demo") => demo(consent, &rest),
-        Some(&"test") => test::run(consent, &rest),
+        Some(&"test") => test::run(test::TEST, consent, &rest),
+        Some(&"long") => test::run(test::LONG, consent, &rest),
         Some(&"package") => package::debian(consent, &rest),
         Some(&"image") => package::image(consent, &rest),
         Some(&"chaos") if !rest.is_empty() => chaos(consent, &rest),
@@ -125,7 +132,9 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
             Ok(())
         }
         Some(&"fix") if rest.is_empty() => fix(consent),
-        Some(&"verify") if rest.is_empty() => test::verify(consent),
+        Some(&"verify") if rest.is_empty() => {
+            test::run(test::TEST, consent, &["--only", "format,lint,unit,doc"])
+        }
         None | Some(&"help" | &"--help" | &"-h") => {
             print!("{HELP}");
             Ok(())
@@ -134,13 +143,10 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
     }
 }
 
-/// Builds every program, with one set of features: what one command built, another need not build again.
-pub(crate) const PROGRAMS: &[&str] = &["build", "--workspace", "--bins"];
-
-/// The node as a coming version would be, to which tests upgrade a cluster. It is built from the copy with
-/// planted bugs, because a test of the alerts needs one.
-pub(crate) const NEXT_PROGRAM: &[&str] =
-    &["build", "--workspace", "--bin", "tandem-next", "--features", "tandem-cli/planted"];
+/// Builds the programs that the demo and the live tests start. All builds select the whole workspace or
+/// `tests/features`, so that what one command has built, another need not build again.
+pub(crate) const PROGRAMS: &[&str] =
+    &["build", "--workspace", "--bin", "tandem", "--bin", "tandem-relay", "--bin", "tandem-chaos"];
 
 fn demo(consent: Consent, rest: &[&str]) -> Result<(), Failure> {
     setup::run(consent, setup::For::Programs)?;
@@ -156,17 +162,22 @@ pub(crate) fn chaos(consent: Consent, rest: &[&str]) -> Result<(), Failure> {
     let runs = rest.first() == Some(&"run");
     setup::run(consent, if runs { setup::For::Tests } else { setup::For::Programs })?;
     run::step("build the programs");
-    let own = ["build", "--workspace", "--bin", "tandem-chaos"];
+    let program = match rest.first() {
+        Some(&"sim" | &"mutants") => "tandem-sim",
+        Some(&"day" | &"waits") => "tandem-day",
+        _ => "tandem-chaos",
+    };
+    let own = ["build", "--workspace", "--bin", program];
     match rest.first() {
         Some(&"run") => run::cargo(PROGRAMS)?,
         // Only they need code with bugs in it.
         Some(&"mutants") => {
-            run::check(planted::cargo(&own)?.args(["--features", "tandem-chaos/planted"]))?;
+            run::check(planted::cargo(&own)?.args(["--features", "tandem-sim/planted"]))?;
         }
         _ => run::cargo(&own)?,
     }
     run::step("chaos");
-    run::exec(&run::target_dir()?.join("debug/tandem-chaos"), rest)
+    run::exec(&run::target_dir()?.join("debug").join(program), rest)
 }
 
 /// What the replicated log costs: clusters of the programs as they are run in production, and of etcd.

@@ -50,10 +50,14 @@ pub(crate) fn cargo(arguments: &[&str]) -> Result<Command, Failure> {
     Ok(command)
 }
 
+pub(crate) fn copy_path() -> Result<PathBuf, Failure> {
+    Ok(root().join(run::target_dir()?).join("planted"))
+}
+
 /// Writes the copy anew and returns its path.
 pub(crate) fn write_copy() -> Result<PathBuf, Failure> {
     let files = patched_files().map_err(Failure::new)?;
-    let copy = root().join(run::target_dir()?).join("planted");
+    let copy = copy_path()?;
     let write = || {
         if copy.exists() {
             fs::remove_dir_all(&copy)?;

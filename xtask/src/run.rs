@@ -83,6 +83,22 @@ pub(crate) fn cargo_in(clone: &Path, target: &Path) -> Result<Command, Failure> 
     Ok(command)
 }
 
+/// The same command, which gets only the processor time that nobody else wants. `chrt` is in Debian's base system.
+pub(crate) fn at_idle_priority(command: &Command) -> Command {
+    let mut idle = Command::new("chrt");
+    idle.args(["--idle", "0"]).arg(command.get_program()).args(command.get_args());
+    for (name, value) in command.get_envs() {
+        match value {
+            Some(value) => idle.env(name, value),
+            None => idle.env_remove(name),
+        };
+    }
+    if let Some(folder) = command.get_current_dir() {
+        idle.current_dir(folder);
+    }
+    idle
+}
+
 /// Builds the live tests, and says where they are.
 pub(crate) fn live_tests() -> Result<PathBuf, Failure> {
     let mut command = cargo_command()?;
@@ -91,7 +107,6 @@ pub(crate) fn live_tests() -> Result<PathBuf, Failure> {
         command.arg("--message-format=json-render-diagnostics").stderr(Stdio::inherit()).output();
     let output = output.map_err(Failure::new)?;
     let said = String::from_utf8_lossy(&output.stdout);
-    // Another package has tests of that name, too.
     let built = said.lines().find(|line| line.contains("/tests/tests/live/main.rs\""));
     let program = built.and_then(|line| line.rsplit_once("\"executable\":\""));
     let program = program.and_then(|(_, rest)| rest.split_once('"'));

@@ -140,6 +140,7 @@ const PACKAGES: &[Package] = &[
     },
 ];
 
+const NEXTEST_VERSION: &str = "0.9.143";
 const ETCD: &str = "etcd-server";
 const KAMAILIO: &str = "kamailio";
 const PROMETHEUS: &str = "prometheus";
@@ -148,10 +149,28 @@ const RTPENGINE: &str = "rtpengine-daemon";
 /// Installs what is missing and builds RocksDB if this machine has not yet.
 pub(crate) fn run(consent: Consent, wanted: For) -> Result<(), Failure> {
     install(consent, wanted)?;
+    if wanted == For::Tests {
+        install_nextest(consent)?;
+    }
     rocksdb::build()
 }
 
-/// Installs what is missing.
+/// Debian 12 has no package of it, so cargo builds it.
+fn install_nextest(consent: Consent) -> Result<(), Failure> {
+    if run::output(run::cargo_command()?.args(["nextest", "--version"])).is_ok() {
+        return Ok(());
+    }
+    let install = ["install", "--locked", "cargo-nextest", "--version", NEXTEST_VERSION];
+    run::step("install cargo-nextest, which runs the tests; it is built once for this machine");
+    if consent == Consent::Ask && io::stdin().is_terminal() && !agreed(&["cargo-nextest"])? {
+        let by_hand = install.join(" ");
+        return Err(Failure::new(format!("nothing was installed; do it by hand: cargo {by_hand}")));
+    }
+    // The workspace's target folder would keep its dependencies for ever.
+    run::check(run::cargo_command()?.args(install).env_remove("CARGO_TARGET_DIR"))
+}
+
+/// Installs the Debian packages that are missing.
 pub(crate) fn install(consent: Consent, wanted: For) -> Result<(), Failure> {
     let missing: Vec<&Package> = PACKAGES
         .iter()

@@ -9,6 +9,7 @@ mod cycles;
 mod dependencies;
 mod deploy;
 mod documents;
+mod features;
 mod imports;
 mod limits;
 mod manual;

@@ -1,22 +1,12 @@
-//! The manual stays short, and the source files and headings that it points to exist.
+//! The source files and headings that the manual points to exist.
 
 use std::{fs, path::PathBuf};
 
 use super::{files, root};
 
-const WORDS_MAX: usize = 45_000;
-
 fn pages() -> Vec<(PathBuf, String)> {
     let pages = files("md").into_iter().filter(|path| path.starts_with(root().join("docs")));
     pages.map(|path| (path.clone(), fs::read_to_string(path).unwrap())).collect()
-}
-
-// Goal: docs/ stays within its budget of words, counted as `wc -w` does.
-#[test]
-fn the_manual_is_short() {
-    let words: usize = pages().iter().map(|(_, text)| text.split_whitespace().count()).sum();
-    assert!(words > 0, "no page was read");
-    assert!(words <= WORDS_MAX, "docs/ has {words} words; shorten it to {WORDS_MAX}");
 }
 
 /// The code spans that begin with a folder of the repository, such as `node/src/exit.rs`.

@@ -25,6 +25,7 @@ mod readings;
 mod rebalance;
 mod recovery;
 mod released;
+mod scenarios;
 mod settings;
 mod sipp;
 mod support;

@@ -25,7 +25,7 @@ const CHANGES: usize = 600;
 /// The test's own build of it: xtask makes it beside the others.
 fn next() -> &'static str {
     let built = programs().join(NEXT).is_file();
-    assert!(built, "{NEXT} is not built: run `cargo xtask test --only build`");
+    assert!(built, "{NEXT} is not built: run `cargo xtask long --only next`");
     NEXT
 }
 

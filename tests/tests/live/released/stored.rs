@@ -4,8 +4,8 @@ use std::path::Path;
 
 use serde_json::Value;
 use tandem_node::{
-    cluster::replica::Replica,
     center_config::{self, Prompts, Prune, Source},
+    cluster::replica::Replica,
 };
 use tandem_raft_store::StoppedStore;
 

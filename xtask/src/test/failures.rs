@@ -1,0 +1,87 @@
+//! What failed in the last run, kept in the target folder for `--failed`.
+
+use std::{collections::BTreeMap, fs, path::PathBuf};
+
+use crate::run::{self, Failure};
+
+/// A test as nextest names it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct TestId {
+    pub(super) program: String,
+    pub(super) name: String,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Failures {
+    pub(super) seed: u64,
+    /// The failed tests of each step. A step without any failed as a whole, or did not run.
+    pub(super) steps: BTreeMap<String, Vec<TestId>>,
+}
+
+fn path() -> Result<PathBuf, Failure> {
+    Ok(run::target_dir()?.join("failed.txt"))
+}
+
+impl Failures {
+    pub(super) fn read() -> Result<Self, Failure> {
+        let path = path()?;
+        let unusable = |why: String| {
+            Failure::usage(format!(
+                "{} {why}; run the tests without --failed first",
+                path.display()
+            ))
+        };
+        let text = fs::read_to_string(&path)
+            .map_err(|error| unusable(format!("cannot be read ({error})")))?;
+        Self::parse(&text).ok_or_else(|| unusable("is damaged".to_owned()))
+    }
+
+    pub(super) fn write(&self) -> Result<(), Failure> {
+        let path = path()?;
+        fs::write(&path, self.text())
+            .map_err(|error| Failure::new(format!("{} cannot be written: {error}", path.display())))
+    }
+
+    /// The seed, then a line for each step with the program and name of each test.
+    fn text(&self) -> String {
+        let mut text = format!("{}\n", self.seed);
+        for (step, tests) in &self.steps {
+            text.push_str(step);
+            for TestId { program, name } in tests {
+                text.extend([" ", program, " ", name]);
+            }
+            text.push('\n');
+        }
+        text
+    }
+
+    fn parse(text: &str) -> Option<Self> {
+        let mut lines = text.lines();
+        let mut failures = Self { seed: lines.next()?.parse().ok()?, steps: BTreeMap::new() };
+        for line in lines {
+            let mut words = line.split(' ').map(str::to_owned);
+            let tests = failures.steps.entry(words.next()?).or_default();
+            while let Some(program) = words.next() {
+                tests.push(TestId { program, name: words.next()? });
+            }
+        }
+        Some(failures)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: the seed, failed tests and steps that failed as a whole are read back; a cut file is refused.
+    #[test]
+    fn failures_are_read_back() {
+        let test = |name: &str| TestId { program: "tandem-tests::live".into(), name: name.into() };
+        let steps =
+            [("lint".to_owned(), vec![]), ("live".to_owned(), vec![test("a::b"), test("c")])];
+        let failures = Failures { seed: u64::MAX, steps: steps.into() };
+        assert_eq!(Failures::parse(&failures.text()), Some(failures));
+        assert_eq!(Failures::parse("7\nlive tandem-tests::live"), None);
+        assert_eq!(Failures::parse(""), None);
+    }
+}
