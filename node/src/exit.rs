@@ -55,7 +55,7 @@ impl Exit {
         }
     }
 
-    pub(crate) fn from_open(error: &OpenError) -> Self {
+    pub fn from_open(error: &OpenError) -> Self {
         match error {
             OpenError::OtherCluster { .. } | OpenError::OtherNode { .. } => {
                 Self::Identity(error.to_string())

@@ -13,7 +13,7 @@ pub mod entropy;
 pub mod exit;
 mod incoming;
 pub mod keys;
-mod lines;
+pub mod lines;
 pub mod metrics;
 pub mod node_config;
 pub mod phones;

@@ -19,7 +19,7 @@ const CELL_LINES_MAX: usize = 20;
 ///
 /// # Errors
 /// What the system says, or that it is no text.
-pub(crate) fn read(file: &Path) -> io::Result<String> {
+pub fn read(file: &Path) -> io::Result<String> {
     let mut bytes = Vec::new();
     let limit = BYTES_MAX + 1;
     let read = if file.as_os_str() == "-" {
@@ -35,15 +35,15 @@ pub(crate) fn read(file: &Path) -> io::Result<String> {
 
 /// A line with something in it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Line {
+pub struct Line {
     /// From 1.
-    pub(crate) number: usize,
+    pub number: usize,
     /// Without what stands around it; of a table one for each column.
-    pub(crate) cells: Vec<String>,
+    pub cells: Vec<String>,
 }
 
 /// The lines of a list or table, without empty ones and comments. Columns are told apart by whatever the file uses.
-pub(crate) fn lines(text: &str) -> Vec<Line> {
+pub fn lines(text: &str) -> Vec<Line> {
     lines_without(text, is_comment)
 }
 
@@ -100,7 +100,7 @@ pub(crate) fn is_formula(cell: &str) -> bool {
 }
 
 /// A cell that a spreadsheet takes for text.
-pub(crate) fn guarded(cell: String) -> String {
+pub fn guarded(cell: String) -> String {
     if is_formula(&cell) { format!("'{cell}") } else { cell }
 }
 

@@ -12,7 +12,7 @@ use socket2::SockRef;
 use tandem_callcontrol::settings::{Network, Rates, Settings, Trunk};
 use tandem_cluster::{leg::Endpoint, node::RelayRecord, seal::ClusterKey};
 use tandem_common::identity::Role;
-use tandem_media_relay::{sockets, tls::TlsMaterial};
+use tandem_media_relay::tls::TlsMaterial;
 use tandem_sip::{auth::Algorithm, dialog::session_timer::SessionTimerPolicy, identity::Trust};
 use tokio::{
     net::TcpListener,
@@ -305,7 +305,7 @@ fn server(tls: &Tls) -> Result<Server, Exit> {
 }
 
 fn listen(setting: &str, at: SocketAddr) -> Result<TcpListener, Exit> {
-    let listener = sockets::listen_stream(at).and_then(|listener| {
+    let listener = tandem_common::tcp::listen_stream(at).and_then(|listener| {
         // For each connection that comes: `cluster/transport/peers.rs` says why.
         SockRef::from(&listener).set_tcp_thin_linear_timeouts(true)?;
         TcpListener::from_std(listener)

@@ -49,7 +49,7 @@ pub enum TlsError {
     },
     /// The authority has not signed it.
     #[error(transparent)]
-    NotSigned(tandem_media_relay::tls::TlsError),
+    NotSigned(tandem_common::tls::FileError),
 }
 
 /// Certificates and key of a process, read and checked.

@@ -62,13 +62,6 @@ mod tests {
 
     const PLACEHOLDER: &str = "$Format:%H$\n";
 
-    /// Not from `tempfile`: a macro's dependencies change the features of all build scripts' dependencies.
-    fn new_folder(name: &str) -> PathBuf {
-        let folder = std::env::temp_dir().join(format!("tandem-{name}-{}", std::process::id()));
-        fs::create_dir(&folder).unwrap();
-        folder
-    }
-
     fn run(folder: &Path, words: &str) -> String {
         let mut git = Command::new("git");
         git.args(["-c", "user.name=test", "-c", "user.email=test@example.org"]);
@@ -87,9 +80,9 @@ mod tests {
     // also when git has packed its branches.
     #[test]
     fn clones_and_worktrees_name_their_commit() {
-        let folder = new_folder("worktree");
-        let (clone, worktree) = (folder.join("clone"), folder.join("worktree"));
-        run(&folder, "init clone");
+        let folder = tempfile::tempdir().unwrap();
+        let (clone, worktree) = (folder.path().join("clone"), folder.path().join("worktree"));
+        run(folder.path(), "init clone");
         new_commit(&clone);
         run(&clone, "worktree add ../worktree");
         for root in [&clone, &worktree] {
@@ -101,20 +94,18 @@ mod tests {
             assert_eq!(commit(root, PLACEHOLDER), made);
             assert_ne!(read(), before);
         }
-        fs::remove_dir_all(folder).unwrap();
     }
 
     // Goal: sources that lie inside another repository never get that one's commit.
     #[test]
     fn sources_without_git_name_the_archived_commit_or_none() {
-        let other = new_folder("archive");
-        run(&other, "init");
-        new_commit(&other);
-        let root = other.join("tandem");
+        let other = tempfile::tempdir().unwrap();
+        run(other.path(), "init");
+        new_commit(other.path());
+        let root = other.path().join("tandem");
         fs::create_dir(&root).unwrap();
         assert_eq!(commit(&root, "850f7c0e0123456789\n"), "850f7c0e");
         assert_eq!(commit(&root, PLACEHOLDER), "unknown commit");
         assert_eq!(files_that_move(&root), [] as [PathBuf; 0]);
-        fs::remove_dir_all(other).unwrap();
     }
 }

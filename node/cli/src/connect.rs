@@ -100,7 +100,7 @@ impl Failed {
 }
 
 /// A connection that tells the node how long its caller waits.
-pub(super) type Connection = InterceptedService<Channel, Patience>;
+pub(super) type ApiChannel = InterceptedService<Channel, Patience>;
 
 /// How long a caller waits.
 #[derive(Debug, Clone, Copy)]
@@ -184,7 +184,7 @@ impl Session {
     }
 
     /// Looks at something: calls until a node has an answer that another try cannot better.
-    pub(super) async fn look<T, F>(&self, call: impl Fn(Connection) -> F) -> Result<T, CliError>
+    pub(super) async fn look<T, F>(&self, call: impl Fn(ApiChannel) -> F) -> Result<T, CliError>
     where
         F: Future<Output = Result<Response<T>, Status>>,
     {
@@ -194,7 +194,7 @@ impl Session {
     /// Looks at something at the first node only, once and for a moment.
     pub(super) async fn look_once<T, F>(
         &self,
-        call: impl Fn(Connection) -> F,
+        call: impl Fn(ApiChannel) -> F,
     ) -> Result<T, CliError>
     where
         F: Future<Output = Result<Response<T>, Status>>,
@@ -208,7 +208,7 @@ impl Session {
     /// Looks at something at each node in turn until one answers, once and for a moment at each.
     pub(super) async fn look_around<T, F>(
         &self,
-        call: impl Fn(Connection) -> F,
+        call: impl Fn(ApiChannel) -> F,
     ) -> Result<T, CliError>
     where
         F: Future<Output = Result<Response<T>, Status>>,
@@ -227,7 +227,7 @@ impl Session {
 
     /// Changes something that may be asked for twice: calls until a node has an answer that another
     /// try cannot better.
-    pub(super) async fn change<T, F>(&self, call: impl Fn(Connection) -> F) -> Result<T, CliError>
+    pub(super) async fn change<T, F>(&self, call: impl Fn(ApiChannel) -> F) -> Result<T, CliError>
     where
         F: Future<Output = Result<Response<T>, Status>>,
     {
@@ -238,7 +238,7 @@ impl Session {
     /// which nothing was done, as by a node that is starting.
     pub(super) async fn change_once<T, F>(
         &self,
-        call: impl Fn(Connection) -> F,
+        call: impl Fn(ApiChannel) -> F,
     ) -> Result<T, CliError>
     where
         F: Future<Output = Result<Response<T>, Status>>,
@@ -260,7 +260,7 @@ impl Session {
 
     async fn until_answered<T, F>(
         &self,
-        call: impl Fn(Connection) -> F,
+        call: impl Fn(ApiChannel) -> F,
         effect: Effect,
     ) -> Result<T, CliError>
     where
@@ -302,7 +302,7 @@ impl Session {
         &self,
         node: &str,
         until: Instant,
-        call: &impl Fn(Connection) -> F,
+        call: &impl Fn(ApiChannel) -> F,
     ) -> Result<T, Failed>
     where
         F: Future<Output = Result<Response<T>, Status>>,
@@ -310,7 +310,7 @@ impl Session {
         let channel = self.connect(node, until).await?;
         // The node hears how long it has, and answers before.
         let left = until.saturating_duration_since(Instant::now());
-        let way = Connection::new(channel, Patience(left));
+        let way = ApiChannel::new(channel, Patience(left));
         match tokio::time::timeout_at(until.into(), call(way)).await {
             Ok(reply) => reply.map(Response::into_inner).map_err(|status| of_status(node, &status)),
             Err(_) => Err(Failed::Lost(format!("{node} did not answer in time"))),

@@ -24,7 +24,7 @@ use super::settings::wire;
 
 /// The state with the time at which it is looked at.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct View<'a> {
+pub(crate) struct View<'a> {
     pub(super) machine: &'a Machine,
     pub(super) now: ClusterTime,
     /// Whose things are shown; what is others' has no name here.

@@ -11,5 +11,5 @@ mod source;
 mod words;
 
 pub use compile::{Compiled, EXTEND_BELOW, next_closing, next_opening};
-pub(crate) use sheet::sentences;
+pub use sheet::sentences;
 pub use source::{Source, SourceError};

@@ -8,7 +8,7 @@ const HEADINGS_MAX: usize = 5;
 const SEPARATORS: [char; 3] = [';', '\t', ','];
 
 /// The text of a file as it is kept: rows become sentences, and what is written by hand stays as it is.
-pub(crate) fn sentences(file: &str) -> String {
+pub fn sentences(file: &str) -> String {
     let rows = lines::rows(file, &SEPARATORS);
     let is_about_days = |line: &&String| names_days(&cells(line).next().unwrap_or_default());
     let above = rows.iter().take(HEADINGS_MAX + 1).take_while(|line| !is_about_days(line));

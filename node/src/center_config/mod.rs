@@ -16,14 +16,14 @@ mod export;
 mod flow_warnings;
 mod flows;
 mod form;
-pub(crate) mod notation;
+pub mod notation;
 mod pack;
 mod reader;
 #[cfg(test)]
 mod reference;
-pub(crate) mod sheet;
+pub mod sheet;
 mod source;
-pub(crate) mod text;
+pub mod text;
 pub(crate) mod warnings;
 
 #[cfg(test)]
@@ -50,7 +50,7 @@ use tandem_routing::{
 
 pub use diff::{Action, FieldChange};
 pub use flows::Prompts;
-pub(crate) use pack::UNPACKED_BYTES_MAX;
+pub use pack::UNPACKED_BYTES_MAX;
 pub use source::{Place, Problem, Source};
 
 use current::Whole;

@@ -7,7 +7,7 @@ use tandem_cluster::{
 /// The first byte: an LZ4 block with its size in front.
 const LZ4: u8 = 1;
 /// Largest text that is unpacked.
-pub(crate) const UNPACKED_BYTES_MAX: usize = 64 * 1024 * 1024;
+pub const UNPACKED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// Packs a document; `None` when it is larger than the log keeps.
 pub(super) fn pack(tenant: TenantId, text: &str) -> Option<Document> {

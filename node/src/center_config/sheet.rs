@@ -26,31 +26,31 @@ const TITLE_LINES_MAX: usize = 20;
 const LOGIN_TITLES: [&str; 5] = ["agent", "login", "user", "username", "user_name"];
 
 /// What is wrong, and in which line.
-pub(crate) type Fault = (usize, String);
+pub type Fault = (usize, String);
 
 /// What a sheet asks for.
 #[derive(Debug, Default)]
-pub(crate) struct Import {
+pub struct Import {
     /// The agents who are new or change.
-    pub(crate) document: String,
+    pub document: String,
     /// For the first line of each agent in the document, the line of the sheet.
     lines: BTreeMap<usize, usize>,
-    pub(crate) unchanged: usize,
+    pub unchanged: usize,
 }
 
 impl Import {
     /// The line of the sheet that a line of the document comes from.
-    pub(crate) fn line_of(&self, line: usize) -> usize {
+    pub fn line_of(&self, line: usize) -> usize {
         self.lines.range(..=line).next_back().map_or(0, |(_, line)| *line)
     }
 }
 
 /// The configuration that a node has exported.
 #[derive(Debug)]
-pub(crate) struct Center(Whole);
+pub struct Center(Whole);
 
 impl Center {
-    pub(crate) fn read(exported: String) -> Result<Self, String> {
+    pub fn read(exported: String) -> Result<Self, String> {
         let sources = [Source { name: String::new(), text: exported }];
         let said = document::read(&Texts::of(&sources));
         // An import would drop the settings that this program does not know.
@@ -63,7 +63,7 @@ impl Center {
     }
 
     /// The header, and a row for each agent.
-    pub(crate) fn rows(&self) -> Vec<Vec<String>> {
+    pub fn rows(&self) -> Vec<Vec<String>> {
         let columns = notations(Kind::Agent);
         let header = [agent::NAME.key.to_owned()].into_iter().chain(columns.iter().map(title));
         let row = |agent: &AgentEntry| {
@@ -75,7 +75,7 @@ impl Center {
     }
 
     /// Lays a sheet over the agents. What has no column stays as it is; an empty cell gives the default.
-    pub(crate) fn import(&self, text: &str, ignored: &[String]) -> Result<Import, Vec<Fault>> {
+    pub fn import(&self, text: &str, ignored: &[String]) -> Result<Import, Vec<Fault>> {
         let lines = lines::table(text);
         let (columns, rows) = header(&lines, ignored)?;
         let mut spellings = Spellings::of(&self.0);

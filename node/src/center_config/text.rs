@@ -42,12 +42,12 @@ pub(super) fn bare(requirement: &str) -> &str {
 }
 
 /// A value for the API: a text as it is, everything else as TOML.
-pub(crate) fn write(value: &Value) -> String {
+pub fn write(value: &Value) -> String {
     value.as_text().map_or_else(|| to_toml(None, value).to_string(), str::to_owned)
 }
 
 /// Reads what [`write`] gives. It is not checked against its range.
-pub(crate) fn read(setting: &Setting, text: &str) -> Result<Value, String> {
+pub fn read(setting: &Setting, text: &str) -> Result<Value, String> {
     if setting.shape.is_text() {
         return Ok(text.into());
     }

@@ -1,7 +1,7 @@
 //! `docs/metrics.md`, from the declarations.
 
 use tandem_common::telemetry::{Group, Kind, Metric, Scope};
-use tandem_media_relay::telemetry;
+use tandem_media_relay::telemetry as relay;
 
 use crate::metrics;
 

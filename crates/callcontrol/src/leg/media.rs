@@ -361,7 +361,7 @@ impl Core {
             Kind::Agent(_) | Kind::SecondCall | Kind::FeatureCode => None,
             Kind::Caller(trunk) => trunk,
             Kind::CalledBack(_) => {
-                self.settings.trunk_state(leg.sip.peer.ip()).map(|(trunk, _)| trunk)
+                self.settings.trunk_of(leg.sip.peer.ip()).map(|(trunk, _)| trunk)
             }
         };
         let trunk = trunk.and_then(|trunk| self.settings.trunks.get(trunk.0));

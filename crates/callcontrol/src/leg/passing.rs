@@ -140,7 +140,7 @@ impl Core {
         };
         let trust = match leg.kind {
             Kind::Caller(_) | Kind::CalledBack(_) => {
-                let own = || self.settings.trunk_state(leg.sip.peer.ip()).map(|(_, it)| it.trust);
+                let own = || self.settings.trunk_of(leg.sip.peer.ip()).map(|(_, it)| it.trust);
                 self.trunk_state(leg).map(TrunkState::trust).or_else(own)
             }
             _ => None,

@@ -13,7 +13,7 @@ use tandem_proto::api::v1::{
 
 use super::{
     CliError, Connection, Consistency, Reading,
-    connect::{Connection, Session, block_on},
+    connect::{ApiChannel, Session, block_on},
     output,
 };
 use tandem_node::{center_config::UNPACKED_BYTES_MAX, rpc::config_client::ConfigClient};
@@ -167,7 +167,7 @@ impl Documents {
     }
 }
 
-fn client(channel: Connection) -> ConfigClient<Connection> {
+fn client(channel: ApiChannel) -> ConfigClient<ApiChannel> {
     // A history or an export may be larger than what a message usually is.
     ConfigClient::new(channel).max_decoding_message_size(2 * UNPACKED_BYTES_MAX)
 }

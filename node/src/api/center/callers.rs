@@ -179,10 +179,7 @@ fn as_stored(text: &str) -> Option<CallerNumber> {
 }
 
 /// A caller as people write them: `+442079460089`, or `+4420*` for all whose numbers begin so.
-pub(crate) fn entry(
-    plan: &NumberPlan,
-    text: &str,
-) -> Result<(CallerNumber, Matches, Scope), NumberError> {
+pub fn entry(plan: &NumberPlan, text: &str) -> Result<(CallerNumber, Matches, Scope), NumberError> {
     let text = text.trim();
     let (number, matches) = match text.strip_suffix('*') {
         Some(start) => (start, Matches::Prefix),

@@ -30,7 +30,6 @@ use tonic::{Request, Response, Status};
 use crate::{
     api::{
         Api,
-        cluster::quorum,
         paging::{Cursor, Look},
         read::{Counts, View},
     },

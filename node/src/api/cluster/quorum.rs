@@ -11,7 +11,7 @@ fn votes(node: &Node) -> bool {
 }
 
 /// The quorum of these nodes, by their known states.
-pub(crate) fn of(nodes: &[Node]) -> Quorum {
+pub fn of(nodes: &[Node]) -> Quorum {
     let voters = nodes.iter().filter(|node| votes(node)).count() as u64;
     let majority = voters / 2 + 1;
     let up: Vec<&Node> = nodes.iter().filter(|node| votes(node) && node.state == "up").collect();
@@ -31,7 +31,7 @@ pub(crate) fn of(nodes: &[Node]) -> Quorum {
 
 /// What may be done with a member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Change {
+pub enum Change {
     /// It leaves the cluster for ever.
     Remove,
     /// It votes from now on.
@@ -41,7 +41,7 @@ pub(crate) enum Change {
 }
 
 /// The quorum after a change to one of them.
-pub(crate) fn after(nodes: &[Node], change: Change, changed: u64) -> Quorum {
+pub fn after(nodes: &[Node], change: Change, changed: u64) -> Quorum {
     let changed = |node: &Node| match change {
         _ if node.id != changed => Some(node.clone()),
         Change::Remove => None,
@@ -53,13 +53,13 @@ pub(crate) fn after(nodes: &[Node], change: Change, changed: u64) -> Quorum {
 }
 
 /// The quorum with a newcomer, without the one whose place it takes.
-pub(crate) fn joined(nodes: &[Node], newcomer: &Node, leaves: Option<u64>) -> Quorum {
+pub fn joined(nodes: &[Node], newcomer: &Node, leaves: Option<u64>) -> Quorum {
     let stays = |node: &&Node| node.id != newcomer.id && Some(node.id) != leaves;
     of(&nodes.iter().filter(stays).chain([newcomer]).cloned().collect::<Vec<_>>())
 }
 
 /// Why a change would be refused now, if so; the leader applies the same rules (`cluster::members`).
-pub(crate) fn refusal(nodes: &[Node], change: Change, changed: u64) -> Option<String> {
+pub fn refusal(nodes: &[Node], change: Change, changed: u64) -> Option<String> {
     let node = nodes.iter().find(|node| node.id == changed)?;
     let (is_up, then) = (node.state == "up", after(nodes, change, changed));
     let why = match change {
@@ -76,7 +76,7 @@ pub(crate) fn refusal(nodes: &[Node], change: Change, changed: u64) -> Option<St
 }
 
 /// In words.
-pub(crate) fn text(quorum: &Quorum) -> String {
+pub fn text(quorum: &Quorum) -> String {
     let Quorum { voters, majority, up, spare, regions_needed, cut_off, changing } = quorum;
     if *cut_off {
         return format!(

@@ -35,11 +35,7 @@ use crate::{
     api::{
         Api,
         center::agents::channel,
-        contacts::{
-            explain::{self, Subject},
-            story,
-            visits::Visited,
-        },
+        contacts::{explain::Subject, visits::Visited},
         name, narrow,
         paging::{Cursor, Found, Look, PAGE_BYTES_MAX, PAGE_ROWS_MAX, Page, Seen},
         read::View,

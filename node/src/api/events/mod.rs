@@ -31,7 +31,6 @@ use crate::{
     api::{
         Api,
         contacts::{contact_id, find_ended, story::feed_end},
-        events::records,
         name,
         tenancy::refused,
     },

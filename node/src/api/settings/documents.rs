@@ -23,9 +23,9 @@ use crate::{
 
 /// Configuration files of one call, together.
 /// At the limit: refused.
-pub(crate) const DOCUMENTS_BYTES_MAX: usize = 8 * 1024 * 1024;
+pub const DOCUMENTS_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// A message with them, in bytes.
-pub(crate) const DOCUMENTS_MESSAGE_BYTES_MAX: usize = DOCUMENTS_BYTES_MAX + 1024 * 1024;
+pub const DOCUMENTS_MESSAGE_BYTES_MAX: usize = DOCUMENTS_BYTES_MAX + 1024 * 1024;
 /// Configuration files in one call.
 /// At the limit: refused.
 const DOCUMENTS_MAX: usize = 100;

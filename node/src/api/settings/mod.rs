@@ -22,7 +22,6 @@ use crate::{
         Api,
         center::queues::{called, put},
         name,
-        settings::wire,
         tenancy::refused,
     },
     center_config::{notation::with_defaults, text},

@@ -9,7 +9,7 @@ use tandem_routing::settings::{Value, Values, agent, center, number, queue};
 use crate::center_config::text;
 
 /// A field of a message.
-pub(crate) trait Wire: Default {
+pub trait Wire: Default {
     /// `None` when the field is not set.
     fn to_value(&self) -> Option<Value>;
     fn from_value(value: &Value) -> Self;

@@ -13,15 +13,15 @@ mod irregular;
 
 /// An option of the command line, with the setting that it gives.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Notation {
-    pub(crate) option: Opt,
-    pub(crate) setting: &'static Setting,
+pub struct Notation {
+    pub option: Opt,
+    pub setting: &'static Setting,
     /// The record whose field the setting is.
-    pub(crate) record: Option<&'static Setting>,
+    pub record: Option<&'static Setting>,
 }
 
 /// The options of a kind, in the order of the definitions.
-pub(crate) fn notations(kind: Kind) -> Vec<Notation> {
+pub fn notations(kind: Kind) -> Vec<Notation> {
     kind.settings().iter().flat_map(|setting| of_setting(setting, None)).collect()
 }
 
@@ -39,12 +39,12 @@ fn of_setting(setting: &'static Setting, record: Option<&'static Setting>) -> Ve
 
 impl Notation {
     /// The setting that has a key of its own in a thing's values.
-    pub(crate) fn top(&self) -> &'static Setting {
+    pub fn top(&self) -> &'static Setting {
         self.record.unwrap_or(self.setting)
     }
 
     /// Its key in a change: `ring_ms`, `callback.tries`.
-    pub(crate) fn key(&self) -> String {
+    pub fn key(&self) -> String {
         match self.record {
             Some(record) => format!("{}.{}", record.key, self.setting.key),
             None => self.setting.key.to_owned(),
@@ -52,12 +52,12 @@ impl Notation {
     }
 
     /// What goes back to its default with it: a record cannot stay without a required field.
-    pub(crate) fn reset_key(&self) -> String {
+    pub fn reset_key(&self) -> String {
         if self.setting.need == Need::Required { self.top().key.to_owned() } else { self.key() }
     }
 
     /// True when it holds several items, which are typed one at a time.
-    pub(crate) fn is_repeated(&self) -> bool {
+    pub fn is_repeated(&self) -> bool {
         matches!(self.setting.shape, Shape::List(..) | Shape::Map(..)) || self.pairs().is_some()
     }
 
@@ -70,7 +70,7 @@ impl Notation {
     }
 
     /// How help shows its value.
-    pub(crate) fn form(&self) -> &'static str {
+    pub fn form(&self) -> &'static str {
         fn of(shape: &Shape) -> &'static str {
             match shape {
                 Shape::Whole(..) => "N",
@@ -97,7 +97,7 @@ impl Notation {
 
     /// Reads one item, as a value of the whole setting. Only times are checked against their range here, because that
     /// message must speak of seconds.
-    pub(crate) fn read(&self, text: &str) -> Result<Value, String> {
+    pub fn read(&self, text: &str) -> Result<Value, String> {
         let read = match (irregular::read(self.option.name, text), self.pairs()) {
             (Some(read), _) => read,
             (None, Some(fields)) => {
@@ -118,7 +118,7 @@ impl Notation {
     }
 
     /// Reads what is to be taken out: a table's key is enough.
-    pub(crate) fn read_removal(&self, text: &str) -> Result<Value, String> {
+    pub fn read_removal(&self, text: &str) -> Result<Value, String> {
         let key = text.split_once('=').map_or(text, |(key, _)| key);
         match (irregular::read_removal(self.option.name, text), self.setting.shape) {
             (Some(value), _) => Ok(value),
@@ -129,7 +129,7 @@ impl Notation {
     }
 
     /// What a thing has of it, each item as it is typed.
-    pub(crate) fn items(&self, values: &Values) -> Vec<String> {
+    pub fn items(&self, values: &Values) -> Vec<String> {
         let value = match self.record {
             Some(record) => values.get(record.key).and_then(|it| it.get(self.setting.key)),
             None => values.get(self.setting.key),
@@ -159,7 +159,7 @@ impl Notation {
 }
 
 /// Adds the defaults of extras, which the state does not keep.
-pub(crate) fn with_defaults(kind: Kind, mut values: Values) -> Values {
+pub fn with_defaults(kind: Kind, mut values: Values) -> Values {
     for setting in kind.settings().iter().filter(|it| it.is_extra()) {
         if let Some(default) = setting.default_value() {
             values.entry(setting.key.to_owned()).or_insert(default);
@@ -170,7 +170,7 @@ pub(crate) fn with_defaults(kind: Kind, mut values: Values) -> Values {
 
 /// Takes one option in where all of a thing is given: the items of a list stay as they are typed, and the last value of
 /// a table's key counts.
-pub(crate) fn give(kind: Kind, values: &mut Values, change: &Change) -> Result<(), String> {
+pub fn give(kind: Kind, values: &mut Values, change: &Change) -> Result<(), String> {
     let is_whole_key =
         |it: &Setting| matches!((it.shape, it.options), (Shape::Map(..), Options::One(_)));
     let is_whole_key = Setting::find(kind.settings(), &change.key).is_some_and(is_whole_key);
@@ -272,7 +272,7 @@ fn millis(seconds: &str) -> Option<u64> {
 }
 
 /// Milliseconds as seconds, without needless zeros.
-pub(crate) fn seconds(ms: u64) -> String {
+pub fn seconds(ms: u64) -> String {
     let exact = format!("{}.{:03}", ms / 1_000, ms % 1_000);
     exact.trim_end_matches('0').trim_end_matches('.').to_owned()
 }

@@ -476,7 +476,7 @@ fn raft_config(
 }
 
 /// The message of a node whose disk is new.
-pub(crate) const NO_MEMBER: &str = "this node's disk is new: let a member of the cluster take it in with `tandem cluster \
+pub const NO_MEMBER: &str = "this node's disk is new: let a member of the cluster take it in with `tandem cluster \
                                     join`; only the very first node of all founds one, with `tandem cluster init`";
 
 /// The refusal of calls that need a member; the client may try another node.

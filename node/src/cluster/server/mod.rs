@@ -9,7 +9,7 @@ mod records;
 mod refound;
 mod reserved;
 
-pub(crate) use self::{member::NO_MEMBER, refound::refound};
+pub use self::{member::NO_MEMBER, refound::refound};
 pub use self::{
     member::{Membership, no_member},
     peer_service::PeerService,

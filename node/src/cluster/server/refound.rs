@@ -18,7 +18,7 @@ use crate::{cluster::replica::Replica, entropy::random_u128, node_config::Config
 ///
 /// # Errors
 /// What happened, and what to do. The directory that was read is unchanged.
-pub(crate) fn refound(
+pub fn refound(
     stopped: StoppedStore<Replica>,
     config: &Config,
     calls: Calls,
