@@ -12,14 +12,15 @@ use tandem_media_relay::{EndReason, LogFormat, Relay, config, watchdog::Watchdog
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 
-/// Relays RTP between phones, trunks and other relays; controlled by the cluster's nodes.
+/// Relay RTP audio between phones, trunks and other relays, under the control of the cluster's
+/// nodes.
 ///
-/// Exit codes: 0 ended in order (asked to, retired, or no longer needed), 1 not started or broken, 2
-/// wrong arguments.
+/// The exit code is 0 after an orderly stop (the relay was asked to stop, was retired, or is no
+/// longer needed), 1 if the relay could not start or failed, and 2 for invalid arguments.
 #[derive(Parser)]
 #[command(name = "tandem-relay", version = tandem_version::version!())]
 struct Arguments {
-    /// Settings file with the tables `[relay]` and `[tls]`; a node's own file will do.
+    /// Settings file with the tables `[relay]` and `[tls]`. You can use the node's settings file.
     #[arg(long, value_name = "FILE", required_unless_present_any = ["completions", "manual"])]
     config: Option<PathBuf>,
     /// Check the settings and certificates, then exit.

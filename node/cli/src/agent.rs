@@ -30,23 +30,24 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Agents and what they are doing.
+    /// List agents and what they are doing.
     #[command(after_help = "Examples:\n  tandem agent list\n  tandem agent list amy --output json")]
     List {
-        /// Only this agent.
+        /// Show only this agent.
         #[arg(default_value = "")]
         name: String,
         #[command(flatten)]
         reading: Reading,
     },
-    /// Create an agent, or replace their settings. What is not given gets its default.
+    /// Create an agent, or replace all their settings. Settings that you omit get their defaults.
     #[command(
         after_help = "Examples:\n  printf %s \"$SECRET\" | tandem agent put amy --site lon --skill spanish=7 --skill billing=3 --queue sales --tier sales=2:1 --password-file -\n  tandem agent put amy --site lon --queue sales --abroad acme:sales --abroad-skill acme:expert=3\n  tandem agent put amy --site lon --queue support --capacity chat=3 --interruptible-by chat=voice   (three chats; a call may interrupt them)"
     )]
     Put {
-        /// Name; also the user of their phone.
+        /// Name of the agent, which is also the SIP user name of their phone.
         name: String,
-        /// File with the password of their phone, "-" for standard input; unchanged when not given.
+        /// File with the password of the agent's phone, or "-" for standard input. Without this
+        /// option the password stays as it is.
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
         #[command(flatten)]
@@ -54,7 +55,7 @@ enum Command {
     },
     /// Change some settings of an agent; the others stay.
     #[command(
-        after_help = "Examples:\n  tandem agent set amy --skill +french=5 --queue -sales\n  tandem agent set amy --skill -french --display-name 'Amy Pond'\n  tandem agent set amy --reset queue --queue support\n\nAn option that may be repeated adds or replaces one item; with - in front of its value it takes one out."
+        after_help = "Examples:\n  tandem agent set amy --skill +french=5 --queue -sales\n  tandem agent set amy --skill -french --display-name 'Amy Pond'\n  tandem agent set amy --reset queue --queue support\n\nA repeatable option adds or replaces one item. Put - before its value to remove the item."
     )]
     Set {
         /// Name of the agent.
@@ -62,7 +63,7 @@ enum Command {
         #[command(flatten)]
         settings: Set<AgentEntry>,
     },
-    /// All settings of an agent.
+    /// Show all settings of an agent.
     #[command(after_help = "Example:\n  tandem agent show amy")]
     Show {
         /// Name of the agent.
@@ -70,18 +71,19 @@ enum Command {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Create and change agents from a spreadsheet: all of them, or none. Shows what would change, and asks before.
+    /// Create and update agents from a CSV file. Shows the changes, asks for confirmation, then
+    /// applies all of them or none.
     #[command(
         after_help = "Examples:\n  tandem agent import agents.csv\n  tandem agent import staff.csv --ignore-column desk --yes\n\nA file, with its columns in any order:\n  name,display_name,site,queues,skills\n  amy,Amy Pond,lon,sales support,english=7 french=3\n\nSettings without a column stay as they are; an empty cell gives the default."
     )]
     Import(agent_sheet::Arguments),
-    /// Print all agents as CSV, as `import` takes them. Passwords are not in it.
+    /// Print all agents as CSV for `tandem agent import`. Passwords are left out.
     #[command(after_help = "Example:\n  tandem agent export > agents.csv")]
     Export {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Give an agent's phone another password; nothing else of them changes.
+    /// Change only the password of an agent's phone.
     #[command(
         after_help = "Example:\n  printf %s \"$SECRET\" | tandem agent password amy --file -"
     )]
@@ -92,7 +94,8 @@ enum Command {
         #[arg(long)]
         file: PathBuf,
     },
-    /// Set the PIN with which an agent signs in at a shared phone; they need a --number too.
+    /// Set the PIN with which an agent signs in at a shared phone. To sign in, the agent also needs
+    /// a number (`tandem agent set --number`).
     #[command(after_help = "Example:\n  printf %s \"$PIN\" | tandem agent pin amy --file -")]
     Pin {
         /// Name of the agent.
@@ -107,7 +110,7 @@ enum Command {
         /// Name of the agent.
         name: String,
     },
-    /// Log an agent in: ready at once, or not ready with a reason.
+    /// Log an agent in. The agent is ready at once, unless you add --not-ready.
     #[command(
         after_help = "Examples:\n  tandem agent login amy\n  tandem agent login amy --not-ready training"
     )]
@@ -118,24 +121,24 @@ enum Command {
         #[arg(long, value_name = "REASON")]
         not_ready: Option<String>,
     },
-    /// Log an agent out, after the contact that they have.
+    /// Log an agent out. An agent who has a contact finishes it first.
     #[command(after_help = "Example:\n  tandem agent logout amy")]
     Logout {
         /// Name of the agent.
         name: String,
     },
-    /// Make an agent ready; ends after-contact work.
+    /// Make an agent ready. This ends their after-contact work.
     #[command(after_help = "Example:\n  tandem agent ready amy")]
     Ready {
         /// Name of the agent.
         name: String,
     },
-    /// Make an agent not ready, after the contact that they have.
+    /// Make an agent not ready. An agent who has a contact finishes it first.
     #[command(after_help = "Example:\n  tandem agent not-ready amy --reason break")]
     NotReady {
         /// Name of the agent.
         name: String,
-        /// The center's reason.
+        /// Why the agent is not ready, such as "break".
         #[arg(long, default_value = "")]
         reason: String,
     },
@@ -144,19 +147,19 @@ enum Command {
     Extend {
         /// Name of the agent.
         name: String,
-        /// How much more, in seconds.
+        /// Seconds to add to the agent's after-contact work.
         #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=86400))]
         by: u64,
     },
-    /// Set an agent free from whatever they are in: the last resort when a phone or a person does not
-    /// answer any more. An offer is withdrawn, a conversation ends.
+    /// Free an agent who is stuck: withdraw their offer or end their conversation. This is the last
+    /// resort when a phone or a person no longer responds.
     #[command(
         after_help = "Examples:\n  tandem agent release amy\n  tandem agent release amy --not-ready broken-phone"
     )]
     Release {
         /// Name of the agent.
         name: String,
-        /// Leave them not ready, for this reason; ready when not given.
+        /// Leave the agent not ready, for this reason. Without this option the agent becomes ready.
         #[arg(long, value_name = "REASON")]
         not_ready: Option<String>,
     },

@@ -18,9 +18,9 @@ const FAULTS_MAX: usize = 100;
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
-    /// The spreadsheet as CSV, "-" for standard input.
+    /// CSV file with the agents, or "-" for standard input.
     file: PathBuf,
-    /// Skip a column that is no setting, by its title or number; may be repeated.
+    /// Skip the column with this title or number; may be repeated.
     #[arg(long = "ignore-column", value_name = "TITLE")]
     ignored: Vec<String>,
     #[command(flatten)]

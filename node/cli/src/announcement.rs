@@ -26,19 +26,19 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Switch it on: new callers hear it first, and waiting callers hear it once.
+    /// Switch the announcement on. New callers hear it first, and waiting callers hear it once.
     #[command(
         after_help = "Examples:\n  tandem announcement on disruption\n  tandem announcement on storm.wav"
     )]
     On {
-        /// A prompt's name, or an audio file, which is stored as the prompt "announcement".
+        /// Name of a prompt, or an audio file. A file is stored as the prompt "announcement".
         #[arg(value_name = "PROMPT|FILE", value_parser = NonEmptyStringValueParser::new())]
         what: String,
     },
-    /// Switch it off.
+    /// Switch the announcement off.
     #[command(after_help = "Example:\n  tandem announcement off")]
     Off,
-    /// Whether it is on, with which prompt, and for how long.
+    /// Show whether the announcement is on, with which prompt, and for how long.
     #[command(after_help = "Example:\n  tandem announcement show")]
     Show {
         #[command(flatten)]

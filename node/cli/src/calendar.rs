@@ -26,34 +26,36 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Create or change opening hours, from options or from a file with one sentence a line.
+    /// Create or replace a calendar of opening hours, from options or from a file with one rule per
+    /// line.
     #[command(
         after_help = "Examples:\n  tandem calendar put office --zone Europe/Berlin --hours 'mon-fri 09:00-17:30; sat 10:00-14:00' --except '2026-12-24 09:00-12:00' --except '12-25 closed'\n  tandem calendar put office --file office.txt\n\nA file:\n  zone Europe/Berlin\n  mon-fri 09:00-12:30, 13:30-17:30\n  sat 22:00-02:00                 # until the next morning\n  2026-12-24 09:00-12:00\n  12-25 closed                    # each year\n  2026-12-27..2026-12-31 closed"
     )]
     Put {
-        /// Its name.
+        /// Name of the calendar.
         name: String,
         #[command(flatten)]
         written: Written,
     },
-    /// All opening hours, and when they open and close next.
+    /// List calendars, and when each opens and closes next.
     #[command(after_help = "Example:\n  tandem calendar list")]
     List {
         #[command(flatten)]
         reading: Reading,
     },
-    /// One calendar: its text, whether it is open, when it opens and closes next in its zone.
+    /// Show a calendar's rules, whether it is open, and when it opens and closes next in its time
+    /// zone.
     #[command(after_help = "Example:\n  tandem calendar show office")]
     Show {
-        /// Its name.
+        /// Name of the calendar.
         name: String,
         #[command(flatten)]
         reading: Reading,
     },
-    /// Remove opening hours that no queue goes by.
+    /// Remove a calendar that is not in use.
     #[command(after_help = "Example:\n  tandem calendar remove office")]
     Remove {
-        /// Its name.
+        /// Name of the calendar.
         name: String,
     },
 }
@@ -61,10 +63,11 @@ enum Command {
 #[derive(Debug, Args)]
 #[group(skip)]
 struct Written {
-    /// Time zone, a name of the IANA database; also for a file that names none.
+    /// IANA time zone, such as Europe/Berlin. With --file, it applies if the file names no zone.
     #[arg(long, value_name = "ZONE", required_unless_present = "file")]
     zone: Option<String>,
-    /// Hours of weekdays; several with semicolons, or repeated.
+    /// Weekly opening hours, such as 'mon-fri 09:00-17:30'. Separate several with semicolons, or
+    /// repeat the option.
     #[arg(
         long,
         value_name = "DAYS HH:MM-HH:MM",
@@ -72,8 +75,8 @@ struct Written {
         conflicts_with = "file"
     )]
     hours: Vec<String>,
-    /// Another day than weekdays say: a date, a date of each year or a range, and hours or closed; may be
-    /// repeated.
+    /// Exception to the weekly hours: a date (2026-12-24), a yearly date (12-25) or a range of
+    /// dates, followed by hours or "closed"; may be repeated.
     #[arg(
         long = "except",
         value_name = "DATE closed|HH:MM-HH:MM",
@@ -81,7 +84,7 @@ struct Written {
         conflicts_with = "file"
     )]
     exceptions: Vec<String>,
-    /// A file with all of it, "-" for standard input.
+    /// File with the whole calendar, or "-" for standard input.
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
 }

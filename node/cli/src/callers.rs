@@ -33,42 +33,42 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Put callers into a list; a list exists as long as somebody is in it. With '*' at the end: all whose
-    /// numbers begin so.
+    /// Add callers to a list. A list exists as long as it has an entry.
     #[command(
         after_help = "Examples:\n  tandem callers add annoying +442079460089 '+4499*'\n  tandem callers add members --file members.txt      (one a line)"
     )]
     Add(Change),
-    /// Take callers out of a list.
+    /// Remove callers from a list.
     #[command(after_help = "Example:\n  tandem callers remove annoying '+4499*'")]
     Remove(Change),
-    /// The callers of a list, in clear: personal data.
+    /// Show the callers in a list. Their numbers are printed in full and are personal data.
     #[command(after_help = "Example:\n  tandem callers show annoying")]
     Show {
-        /// Which list.
+        /// Name of the list.
         list: String,
-        /// At most so many.
+        /// Show at most this many callers.
         #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..=10_000))]
         limit: u32,
-        /// Only behind this one: the last one of the page before.
+        /// Start after this caller. To get the next page, give the last caller of the previous one.
         #[arg(long, value_name = "CALLER", default_value = "")]
         after: String,
         #[command(flatten)]
         reading: Reading,
     },
-    /// Print all lists in clear, for `import`: what `tandem config export` leaves out. Personal data.
+    /// Print all lists for `tandem callers import`; `tandem config export` leaves them out. The
+    /// numbers are printed in full and are personal data.
     #[command(after_help = "Example:\n  tandem callers export > callers.txt")]
     Export {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Put callers into the lists that a file names, one a line: LIST CALLER. Who is in them already stays.
+    /// Add callers to lists from a file with one "LIST CALLER" per line. Existing entries stay.
     #[command(after_help = "Example:\n  tandem callers import callers.txt")]
     Import {
-        /// What `export` printed, or "-" for standard input.
+        /// File that `tandem callers export` wrote, or "-" for standard input.
         file: PathBuf,
     },
-    /// Lists, how many are in them, and the numbers that go by them.
+    /// Show all lists, their sizes, and the called numbers that use them.
     #[command(after_help = "Example:\n  tandem callers list")]
     List {
         #[command(flatten)]
@@ -78,12 +78,14 @@ enum Command {
 
 #[derive(Debug, Args)]
 struct Change {
-    /// Which list.
+    /// Name of the list.
     list: String,
-    /// Callers' numbers as they show them.
+    /// Callers' numbers, as their calls present them. An entry that ends in `*` matches every
+    /// number with that prefix.
     #[arg(required_unless_present = "file")]
     callers: Vec<String>,
-    /// A file with one caller a line, "-" for standard input, so that no number stays in the shell's history.
+    /// File with one caller per line, or "-" for standard input. This keeps numbers out of the
+    /// shell's history.
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
 }

@@ -20,20 +20,21 @@ use super::{CliError, Form, output};
 
 /// Make a development certificate authority, certificates and the cluster key.
 ///
-/// Existing files are kept: run it again with one more --node to add a node.
+/// Existing files are kept. To add a node, run the command again with one more --node.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example:\n  tandem cluster certs --dir certs --node lon-1 --node par-1 --node ber-1\n\nEach --node NAME gets NAME.pem and NAME.key, and its relay NAME.relay.pem and NAME.relay.key."
 )]
 pub(super) struct Arguments {
-    /// Folder for the files; made when it does not exist.
+    /// Folder to write the files to. It is created if necessary.
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
-    /// Name of a node ([node] name); its relay's name ([relay] id) is taken to be the same.
+    /// Name of a node (`name` in its `[node]` table); may be repeated. The node's relay must have
+    /// the same name (`id` in `[relay]`).
     #[arg(long, value_name = "NAME", required = true)]
     node: Vec<String>,
-    /// Form of the answer on standard output.
-    #[arg(long, value_enum, default_value_t = Form::Table)]
+    /// Format of the result on standard output.
+    #[arg(long, value_enum, default_value_t = Form::Table, help_heading = super::CONNECTION_HEADING)]
     output: Form,
 }
 

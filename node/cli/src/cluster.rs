@@ -37,34 +37,35 @@ pub(super) struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Command {
     Certs(certs::Arguments),
-    /// Found a cluster on a running node whose disk is new.
+    /// Create a new cluster on a running node whose data directory is new.
     #[command(
-        after_help = "Example:\n  tandem cluster init --node 192.0.2.10:7200\n\nRun it once for each cluster: a new node is taken in with `join`, and `init` there founds a second cluster."
+        after_help = "Example:\n  tandem cluster init --node 192.0.2.10:7200\n\nRun this once per cluster. Add further nodes with `join`: `init` on another node would create a second cluster."
     )]
     Init,
-    /// Let another running node, whose disk is new, join.
+    /// Add a running node whose data directory is new to the cluster.
     #[command(
-        after_help = "Examples:\n  tandem cluster join 192.0.2.20:7100 --node 192.0.2.10:7200\n  tandem cluster join 192.0.2.20:7100 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster join 192.0.2.20:7100 --learner   (`tandem cluster promote` lets it vote later)\n\nThe address is the newcomer's [cluster] listen; --node names a member."
+        after_help = "Examples:\n  tandem cluster join 192.0.2.20:7100 --node 192.0.2.10:7200\n  tandem cluster join 192.0.2.20:7100 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster join 192.0.2.20:7100 --learner   (`tandem cluster promote` lets it vote later)\n\nThe argument is the new node's address. --node is the API address of an existing member."
     )]
     Join(joining::Join),
-    /// Let another running node, whose disk is new, take the place of one that is lost or stopped for ever.
+    /// Replace a node that is permanently lost or stopped with a running node whose data directory
+    /// is new.
     #[command(
-        after_help = "Examples:\n  tandem cluster replace 3 192.0.2.30:7100 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster replace 3 192.0.2.30:7100             (shows the same, and asks)\n\nRemoves the one and lets the other join; it may have the same name, and has a number of its own. It votes if the other did. May be repeated."
+        after_help = "Examples:\n  tandem cluster replace 3 192.0.2.30:7100 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster replace 3 192.0.2.30:7100             (shows the same, and asks)\n\nThis removes the old node and adds the new one, which gets a new number and may have the same name. The new node votes if the old one did. It is safe to run the command again."
     )]
     Replace(joining::Replace),
-    /// Let a member vote that does not.
+    /// Make a learner (a member without a vote) a voter.
     #[command(
-        after_help = "Examples:\n  tandem cluster promote 4 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster promote 4\n\nIt votes once it has caught up."
+        after_help = "Examples:\n  tandem cluster promote 4 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster promote 4\n\nThe node votes once it has caught up with the log."
     )]
     Promote(OfMember),
-    /// Take a member's vote away; it serves calls as before.
+    /// Make a voter a learner (a member without a vote). It goes on serving calls.
     #[command(
-        after_help = "Examples:\n  tandem cluster demote 4 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster demote 4\n\nRefused when the others would have no quorum without it, and for the leader: transfer leadership first (`tandem cluster transfer`)."
+        after_help = "Examples:\n  tandem cluster demote 4 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster demote 4\n\nThe command is refused if the other voters would have no quorum. To demote the leader, transfer leadership first (`tandem cluster transfer`)."
     )]
     Demote(OfMember),
-    /// Remove a node that is lost or stopped, for ever.
+    /// Permanently remove a node that is lost or stopped.
     #[command(
-        after_help = "Examples:\n  tandem cluster remove 3 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster remove 3             (shows the same, and asks)\n\nIts number and its disk are never taken again; a new machine, or the same one with an empty data directory, joins under a new number."
+        after_help = "Examples:\n  tandem cluster remove 3 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster remove 3             (shows the same, and asks)\n\nThe cluster never accepts the node's number or its data again. A new machine, or the same one with an empty data directory, joins under a new number."
     )]
     Remove(Removal),
     /// Show the nodes, the leader, and the totals of the queues.
@@ -75,33 +76,35 @@ enum Command {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Copy what a node has to its folder for backups, while it runs, and check the copy.
+    /// Back up a running node's state to its backup folder, and verify the copy.
     #[command(
-        after_help = "Examples:\n  tandem cluster backup\n  tandem cluster backup monday --node 192.0.2.10:7200\n\nAny node has the whole state. The folder is on that node's host ([node] backup_dir): copy it to another place."
+        after_help = "Examples:\n  tandem cluster backup\n  tandem cluster backup monday --node 192.0.2.10:7200\n\nEvery node has the whole state. The backup is written on the node's host ([node] backup_dir), so copy it elsewhere afterwards."
     )]
     Backup {
-        /// Name of the folder [default: the time of day].
+        /// Name of the backup's folder [default: the current time].
         #[arg(value_name = "NAME", default_value = "", hide_default_value = true)]
         name: String,
     },
-    /// What a stopped node's data directory holds, or a backup. Changes nothing.
+    /// Verify and describe a stopped node's data directory, or a backup. Changes nothing.
     #[command(
-        after_help = "Example:\n  tandem cluster inspect /var/lib/tandem/node\n\nReads and checks everything: damage is named with its place. Of several directories of one cluster, the one with the highest last term and index has most."
+        after_help = "Example:\n  tandem cluster inspect /var/lib/tandem/node\n\nThe command reads all data and reports where any damage is. Among directories of one cluster, the one with the highest last term and index is the most complete."
     )]
     Inspect(offline::Inspect),
-    /// Go on when a majority of the nodes is lost for good: a new cluster with what one node has.
+    /// Create a new cluster from one node's data, after a majority of the nodes is permanently
+    /// lost.
     #[command(
-        after_help = "Example:\n  mv -T /var/lib/tandem/node /var/lib/tandem/node.old\n  tandem cluster recover --from /var/lib/tandem/node.old --config /etc/tandem/node.toml\n\nShows first what is there and what is lost by it. docs/operating/lost-majority.md goes through it step by step."
+        after_help = "Example:\n  mv -T /var/lib/tandem/node /var/lib/tandem/node.old\n  tandem cluster recover --from /var/lib/tandem/node.old --config /etc/tandem/node.toml\n\nThe command first shows what the directory holds and what will be lost. For the steps, see \"When a majority is lost for good\" in the manual."
     )]
     Recover(offline::Recover),
-    /// Begin a new cluster with a backup.
+    /// Create a new cluster from a backup.
     #[command(
-        after_help = "Example:\n  tandem cluster restore --from /mnt/backups/monday --config /etc/tandem/node.toml\n\ndocs/operating/backup-and-restore.md goes through it step by step."
+        after_help = "Example:\n  tandem cluster restore --from /mnt/backups/monday --config /etc/tandem/node.toml\n\nFor the steps, see \"Back up and restore\" in the manual."
     )]
     Restore(offline::Restore),
-    /// Move a node's calls to other nodes and relays, without a gap in audio, before it or its relay is stopped.
+    /// Move a node's calls to other nodes and relays without a gap in audio. Run this before you
+    /// stop the node or its relay.
     #[command(
-        after_help = "Examples:\n  tandem cluster drain 1 --wait   (until no call is left there)\n  tandem cluster serve 1          (it takes calls again; so does its next start)"
+        after_help = "Examples:\n  tandem cluster drain 1 --wait   (until no call is left there)\n  tandem cluster serve 1          (the node takes calls again, as it does after a restart)"
     )]
     Drain(draining::Drain),
     /// Let a node that was drained take calls again.
@@ -113,10 +116,10 @@ enum Command {
     },
     /// Hand leadership to another node, without a pause in service.
     #[command(
-        after_help = "Example:\n  tandem cluster transfer 2\n\nWhere the nodes' settings prefer another leader ([cluster] leader_priority), that one leads again after half a minute."
+        after_help = "Example:\n  tandem cluster transfer 2\n\nIf the nodes' settings prefer another leader ([cluster] leader_priority), that one leads again after half a minute."
     )]
     Transfer {
-        /// Number of the node that shall lead.
+        /// Number of the node that becomes the leader.
         #[arg(value_name = "NODE")]
         to: u64,
     },

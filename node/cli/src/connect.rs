@@ -374,8 +374,8 @@ fn not_connected(node: &str, cause: &str) -> Failed {
     if cause.contains("certificate expired") {
         // The others' may be in force.
         return Failed::NotDone(format!(
-            "the certificate of {node} has expired: issue it anew (docs/operating/certificates.md), or correct this \
-             machine's clock ({cause})"
+            "the certificate of {node} has expired: issue it anew (see \"Renew certificates\" in the \
+             manual), or correct this machine's clock ({cause})"
         ));
     }
     if cause.contains("invalid peer certificate") {
@@ -410,7 +410,7 @@ pub(super) fn of_status(node: &str, status: &Status) -> Failed {
     if cause.contains("CertificateExpired") {
         let text = format!(
             "{node} says that this operator's certificate has expired: issue operator.pem anew \
-             (docs/operating/certificates.md)"
+             (see \"Renew certificates\" in the manual)"
         );
         return Failed::ForGood(CliError::Security(text));
     }

@@ -28,108 +28,111 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Live contacts in the order of their queue. Callers' numbers are shown in part only.
+    /// List live contacts in queue order. Callers' numbers are partly hidden.
     #[command(
         after_help = "Examples:\n  tandem contact list --queue sales\n  tandem contact list --held-too-long"
     )]
     List {
-        /// Only this queue.
+        /// Show only contacts of this queue.
         #[arg(long, default_value = "")]
         queue: String,
-        /// Only callers who have been on hold for longer than their queue's --hold-max.
+        /// Show only callers who have been on hold for longer than their queue's --hold-max.
         #[arg(long)]
         held_too_long: bool,
-        /// At most so many.
+        /// Show at most this many contacts.
         #[arg(long, default_value_t = 1_000)]
         limit: u32,
         #[command(flatten)]
         reading: Reading,
     },
-    /// One contact, live or ended, with its legs.
+    /// Show a live or ended contact and its call legs.
     #[command(after_help = "Example:\n  tandem contact show contact_0_123")]
     Show {
-        /// Its id.
+        /// ID of the contact, such as contact_0_123.
         id: String,
         #[command(flatten)]
         reading: Reading,
     },
-    /// Save the message that a caller left, and show their number; also of an ended contact.
+    /// Save a caller's voicemail and show their number. This also works after the contact has
+    /// ended.
     #[command(after_help = "Example:\n  tandem contact voicemail contact_0_123 --to message.wav")]
     Voicemail {
-        /// Its id.
+        /// ID of the contact, such as contact_0_123.
         id: String,
-        /// The WAV file, which only you can read. It replaces a file of this name.
+        /// WAV file to write, readable only by you. An existing file is replaced.
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
         #[command(flatten)]
         reading: Reading,
     },
-    /// Change the priority of a waiting contact; a place that it was given is given up.
+    /// Change the priority of a waiting contact. This undoes an earlier `tandem contact place`.
     #[command(after_help = "Example:\n  tandem contact priority contact_0_123 5")]
     Priority {
-        /// Its id.
+        /// ID of the contact, such as contact_0_123.
         id: String,
-        /// 0-10, higher first.
+        /// New priority, from 0 to 10. Higher priorities are served first.
         priority: u32,
     },
-    /// Put a waiting contact before another one of its queue, or to the front.
+    /// Move a waiting contact ahead of another one in its queue, or to the front.
     #[command(
         after_help = "Examples:\n  tandem contact place contact_0_123 --before contact_0_120\n  tandem contact place contact_0_123 --front"
     )]
     Place {
-        /// Its id.
+        /// ID of the contact, such as contact_0_123.
         id: String,
         #[command(flatten)]
         place: Place,
     },
-    /// Promise a waiting caller to call them back: they are hung up, and keep their place in line.
+    /// Hang up on a waiting caller and call them back later. They keep their place in line.
     #[command(
         after_help = "Examples:\n  tandem contact callback contact_0_123\n  tandem contact callback contact_0_123 --to +442071838750"
     )]
     Callback {
-        /// Its id.
+        /// ID of the contact, such as contact_0_123.
         id: String,
-        /// Where they are called, if not at the number that they call from: 4 to 15 digits.
+        /// Number to call back, 4 to 15 digits. Without this option, the caller's own number is
+        /// called.
         #[arg(long, value_name = "NUMBER", default_value = "")]
         to: String,
     },
     #[command(flatten)]
     Conversation(conversation::Command),
-    /// A chat, an e-mail or a task comes in, and waits in the queue that its address leads to.
+    /// Add a chat, an e-mail or a task. It waits in the queue that its address leads to.
     #[command(
         after_help = "Examples:\n  tandem queue number support-chat --queue support\n  tandem contact add --to support-chat --channel chat --from web-4711"
     )]
     Add {
-        /// The address that it came to: a number that leads to a queue.
+        /// Address that the contact was sent to, as set up with `tandem queue number`.
         #[arg(long, value_name = "NUMBER")]
         to: String,
-        /// By what it came.
+        /// Channel on which the contact arrived.
         #[arg(long, value_enum)]
         channel: Written,
-        /// Who it is from, in the place of a caller's number.
+        /// Sender of the contact. It is used like a caller's number.
         #[arg(long, default_value = "")]
         from: String,
-        /// Where it came in [default: the site of the node that answers].
+        /// Site at which the contact arrived [default: the site of the node that answers].
         #[arg(long, default_value = "")]
         site: String,
     },
-    /// An agent takes a chat, an e-mail or a task that they are offered.
+    /// Accept a chat, an e-mail or a task for the agent to whom it is offered.
     #[command(after_help = "Example:\n  tandem contact accept contact_0_123 --agent amy")]
     Accept(Answer),
-    /// An agent does not take a chat, an e-mail or a task that they are offered.
+    /// Decline a chat, an e-mail or a task for the agent to whom it is offered.
     #[command(after_help = "Example:\n  tandem contact decline contact_0_123 --agent amy")]
     Decline(Answer),
-    /// An agent gives a chat, an e-mail or a task that they have back: it waits again where it stood.
+    /// Return an agent's chat, e-mail or task to its old place in line.
     #[command(after_help = "Example:\n  tandem contact give-back contact_0_123 --agent amy")]
     GiveBack(Answer),
-    /// End a contact: both sides of a call are hung up.
+    /// End a contact. For a call, this hangs up both sides.
     #[command(
         after_help = "Examples:\n  tandem contact end contact_0_123\n  tandem contact end contact_0_124 --by customer   (a chat that the customer has left)"
     )]
     End {
-        /// Its id.
+        /// ID of the contact, such as contact_0_123.
         id: String,
-        /// Who ended it; calls that customers or agents end are over by themselves.
+        /// Who ended the contact. You need not report calls: they end when the customer or the
+        /// agent hangs up.
         #[arg(long, value_enum, default_value_t = By::Operator)]
         by: By,
     },
@@ -137,9 +140,9 @@ enum Command {
 
 #[derive(Debug, Args)]
 struct Answer {
-    /// Its id.
+    /// ID of the contact, such as contact_0_123.
     id: String,
-    /// Who says so.
+    /// Name of the agent for whom you act.
     #[arg(long)]
     agent: String,
 }
@@ -166,10 +169,10 @@ fn word(value: impl ValueEnum) -> String {
 #[derive(Debug, Args)]
 #[group(id = "where", required = true, multiple = false)]
 struct Place {
-    /// Before this contact.
+    /// Move the contact ahead of the contact with this ID.
     #[arg(long, value_name = "ID")]
     before: Option<String>,
-    /// Before everybody in its queue.
+    /// Move the contact to the front of its queue.
     #[arg(long)]
     front: bool,
 }

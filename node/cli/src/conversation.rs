@@ -10,43 +10,44 @@ use tandem_node::rpc::conversations_client::ConversationsClient;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// Transfer a caller; without a target, to who is consulted. If nobody answers, the caller returns to the agent.
+    /// Transfer a caller. Without --agent, --queue or --number, the caller goes to the party that
+    /// the agent is consulting. If nobody answers, the caller returns to the agent.
     #[command(
         after_help = "Examples:\n  tandem contact transfer contact_0_123 --queue billing\n  tandem contact transfer contact_0_123 --number +442071838750\n  tandem contact transfer contact_0_123      (completes a consultation)"
     )]
     Transfer {
-        /// Its id.
+        /// ID of the contact, such as contact_0_123.
         id: String,
         #[command(flatten)]
         target: Target,
     },
-    /// Hold a caller while their agent talks with somebody else.
+    /// Put a caller on hold while their agent consults somebody else.
     #[command(
         after_help = "Example:\n  tandem contact consult contact_0_123 --agent bob\n\nThen: tandem contact transfer, join or resume.",
         mut_group("target", |group| group.required(true))
     )]
     Consult {
-        /// Its id.
+        /// ID of the contact, such as contact_0_123.
         id: String,
         #[command(flatten)]
         target: Target,
     },
-    /// Let the caller, their agent and who is consulted all hear each other.
+    /// Join the caller, their agent and the consulted party in a three-way call.
     #[command(after_help = "Example:\n  tandem contact join contact_0_123")]
     Join {
-        /// Its id.
+        /// ID of the contact, such as contact_0_123.
         id: String,
     },
-    /// Put a caller on hold: they hear music.
+    /// Put a caller on hold, with music.
     #[command(after_help = "Example:\n  tandem contact hold contact_0_123")]
     Hold {
-        /// Its id.
+        /// ID of the contact, such as contact_0_123.
         id: String,
     },
-    /// Return the agent to the caller: ends a hold or a consultation.
+    /// End a hold or a consultation, and reconnect the agent with the caller.
     #[command(after_help = "Example:\n  tandem contact resume contact_0_123")]
     Resume {
-        /// Its id.
+        /// ID of the contact, such as contact_0_123.
         id: String,
     },
 }
@@ -54,13 +55,14 @@ pub(super) enum Command {
 #[derive(Debug, Args)]
 #[group(id = "target", multiple = false)]
 pub(super) struct Target {
-    /// A colleague.
+    /// Call this agent.
     #[arg(long)]
     agent: Option<String>,
-    /// The next free agent of a queue.
+    /// Call the next free agent of this queue.
     #[arg(long)]
     queue: Option<String>,
-    /// An agent's number, a number of the center, or an outside number that the queue's --outside-number allows.
+    /// Call this number: an agent's number, a number of the center, or an outside number that the
+    /// queue's --outside-number allows.
     #[arg(long)]
     number: Option<String>,
 }

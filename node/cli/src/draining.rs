@@ -19,7 +19,7 @@ pub(super) struct Drain {
     /// Number of the node.
     #[arg(value_name = "NODE")]
     number: u64,
-    /// Wait until no call is left there, and show how many are.
+    /// Wait until the node has no calls left, and show how many remain.
     #[arg(long)]
     wait: bool,
 }

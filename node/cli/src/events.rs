@@ -31,32 +31,34 @@ const SILENT: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
-    /// Begin with this log index (INDEX, or INDEX:POSITION as an ended command says it), or with the oldest that is kept
-    /// [default: what happens from now on; with --until-now: oldest].
+    /// Start at this log index, or at the oldest stored event. To resume, give the INDEX:POSITION
+    /// that an earlier run printed when it ended [default: new events only; with --until-now:
+    /// oldest].
     #[arg(long, value_name = "INDEX|oldest", value_parser = place)]
     from: Option<Place>,
-    /// Go on with what happens, until interrupted: the default.
+    /// Keep printing new events until interrupted. This is the default.
     #[arg(long, conflicts_with = "until_now")]
     follow: bool,
-    /// End with what has happened up to now.
+    /// Exit after the events that have happened so far.
     #[arg(long)]
     until_now: bool,
-    /// Form of the events: a line for people, a JSON document a line, or Asterisk's queue_log [default: as --output].
+    /// Format of the events [default: the same as --output].
     #[arg(long, value_enum)]
     format: Option<Format>,
-    /// Only events that name this queue.
+    /// Show only events that name this queue.
     #[arg(long, default_value = "")]
     queue: String,
-    /// Only events that name this agent.
+    /// Show only events that name this agent.
     #[arg(long, default_value = "")]
     agent: String,
-    /// Events of all tenants, instead of those of --tenant.
+    /// Show events of all tenants, not only those of --tenant.
     #[arg(long)]
     all_tenants: bool,
-    /// Only events of these kinds, with commas: contact-entered,contact-left (docs/operating/events.md).
+    /// Show only events of these kinds, separated by commas, such as contact-entered,contact-left.
+    /// For all kinds, see "Events" in the manual.
     #[arg(long, value_name = "KIND", value_delimiter = ',')]
     kind: Vec<String>,
-    /// Whether callers' numbers are written in full [default: shown in queue_log, else hidden].
+    /// Whether to print callers' numbers in full [default: shown for queue_log, otherwise hidden].
     #[arg(long, value_enum)]
     callers: Option<Callers>,
     #[command(flatten)]
@@ -73,9 +75,9 @@ enum Place {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Format {
-    /// A line for people.
+    /// One readable line per event.
     Table,
-    /// A JSON document a line.
+    /// One JSON document per line.
     Json,
     /// Lines of Asterisk's queue log.
     #[value(name = "queue_log", alias = "queue-log")]
@@ -84,9 +86,9 @@ enum Format {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Callers {
-    /// Their last two digits.
+    /// Print only the last two digits.
     Hidden,
-    /// In full.
+    /// Print the whole number.
     Shown,
 }
 

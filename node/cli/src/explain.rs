@@ -13,12 +13,12 @@ use tandem_node::rpc::contacts_client::ContactsClient;
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
-    /// The contact: contact_0_123 (`tandem contact list`).
+    /// ID of the contact, such as contact_0_123. `tandem contact list` shows the IDs.
     id: String,
-    /// Only why this agent has it, or has it not.
+    /// Explain only why this agent did or did not get the contact.
     #[arg(long, default_value = "")]
     agent: String,
-    /// Agents at most.
+    /// Show at most this many agents.
     #[arg(long, default_value_t = 200)]
     limit: u32,
     #[command(flatten)]

@@ -29,33 +29,35 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Flows, what leads to them, and where their callers are. `tandem config apply` creates and changes them.
+    /// List flows, what leads to them, and where their callers are. To create or change a flow, use
+    /// `tandem config apply`.
     #[command(after_help = "Example:\n  tandem flow list")]
     List {
         #[command(flatten)]
         reading: Reading,
     },
-    /// The steps of a flow, with the callers in each.
+    /// Show the steps of a flow and the callers in each.
     #[command(after_help = "Example:\n  tandem flow show main")]
     Show {
-        /// Its name.
+        /// Name of the flow.
         #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
         name: String,
         #[command(flatten)]
         reading: Reading,
     },
-    /// Play a call to a number as text.
+    /// Simulate a call to a number, and print what happens.
     ///
-    /// No call is made, no program is asked, and nothing is changed. Queues count as staffed and not full, and outside
-    /// numbers answer.
+    /// No call is made, no external program is asked, and nothing is changed. The simulation
+    /// assumes that queues are staffed and not full, and that outside numbers answer.
     #[command(
         after_help = "Examples:\n  tandem flow test 100 --keys 2\n  tandem flow test 100 --keys '11000#' --answer gold\n  tandem flow test 100 --at '2026-12-24 18:00'\n  tandem flow test 100 --file menu.toml --closed"
     )]
     Test(Test),
-    /// Remove a flow that no number or queue leads to. Its callers go to their number's queue.
+    /// Remove a flow that no number or queue leads to. Callers who are still in it go to the queue
+    /// of the number that they called.
     #[command(after_help = "Example:\n  tandem flow remove main")]
     Remove {
-        /// Its name.
+        /// Name of the flow.
         name: String,
     },
 }
@@ -64,25 +66,28 @@ enum Command {
 struct Test {
     /// The called number.
     number: String,
-    /// What the caller presses at the steps that listen, and then they are silent. A comma lets one wait run out.
+    /// Keys that the caller presses, in order. A comma lets one wait for a key time out. After the
+    /// last key the caller is silent.
     #[arg(long, default_value = "", hide_default_value = true)]
     keys: String,
     /// The caller's number [default: withheld].
     #[arg(long, value_name = "NUMBER")]
     caller: Option<String>,
-    /// When they call, by this computer's time zone: 09:00 or '2026-12-24 09:00' [default: now].
+    /// Time of the call in this computer's time zone, such as 09:00 or '2026-12-24 09:00' [default:
+    /// now].
     #[arg(long, value_name = "TIME", value_parser = stats::from, group = "when")]
     at: Option<Timestamp>,
-    /// All calendars are open.
+    /// Treat all calendars as open.
     #[arg(long, group = "when")]
     open: bool,
-    /// All calendars are closed.
+    /// Treat all calendars as closed.
     #[arg(long, group = "when")]
     closed: bool,
-    /// What the program answers; may be repeated, once for each `ask` [default: it is silent].
+    /// Answer of the external program to an `ask` step. Repeat the option for each such step
+    /// [default: no answer].
     #[arg(long, value_name = "WORD")]
     answer: Vec<String>,
-    /// Configuration files or folders, as if they were applied.
+    /// Simulate the call as if these configuration files or folders were applied.
     #[arg(long, value_name = "FILE", num_args = 1..)]
     file: Vec<PathBuf>,
 }

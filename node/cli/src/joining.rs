@@ -16,13 +16,13 @@ use tandem_node::rpc::cluster_client::ClusterClient;
 /// The node that joins.
 #[derive(Debug, Args)]
 pub(super) struct Join {
-    /// Cluster address of the newcomer.
+    /// Cluster address of the new node (`listen` in its `[cluster]` table).
     #[arg(value_name = "HOST:PORT", value_parser = host_and_port)]
     address: String,
-    /// It has the whole state and serves calls, and does not vote.
+    /// Add the node as a learner: it holds the whole state and serves calls, but does not vote.
     #[arg(long)]
     learner: bool,
-    /// Show who it is, what the quorum is now, and what it would be.
+    /// Show the new node and the quorum before and after, and change nothing.
     #[arg(long)]
     dry_run: bool,
 }
@@ -30,16 +30,16 @@ pub(super) struct Join {
 /// The node that replaces another.
 #[derive(Debug, Args)]
 pub(super) struct Replace {
-    /// Number of the node that does not come back.
+    /// Number of the node to replace.
     #[arg(value_name = "NODE")]
     number: u64,
-    /// Cluster address of the one that takes its place.
+    /// Cluster address of the new node (`listen` in its `[cluster]` table).
     #[arg(value_name = "HOST:PORT", value_parser = host_and_port)]
     address: String,
-    /// Show who they are, what the quorum is now, and what it would be.
+    /// Show both nodes and the quorum before and after, and change nothing.
     #[arg(long)]
     dry_run: bool,
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(long)]
     yes: bool,
 }

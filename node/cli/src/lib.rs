@@ -61,13 +61,16 @@ use output::Form;
 /// Rows that are asked for at once.
 const PAGE: u32 = 1_000;
 
+/// Set on each option, because `next_help_heading` would also cover the options that follow.
+const CONNECTION_HEADING: &str = "Connection options";
+
 /// A routing cluster for contact centers in several cities.
 #[derive(Debug, Parser)]
 #[command(
     name = "tandem",
     version,
     propagate_version = true,
-    after_help = "Exit codes: docs/errors/exit-codes.md\n\nExamples:\n  tandem cluster certs --dir certs --node lon-1 --node par-1 --node ber-1\n  tandem node --config lon-1.toml\n  tandem cluster status --node 192.0.2.10:7200\n  tandem site drain lon --wait"
+    after_help = "For the exit codes, see \"Exit codes\" in the manual.\n\nExamples:\n  tandem cluster certs --dir certs --node lon-1 --node par-1 --node ber-1\n  tandem node --config lon-1.toml\n  tandem cluster status --node 192.0.2.10:7200\n  tandem site drain lon --wait"
 )]
 pub struct Arguments {
     /// What to do.
@@ -79,64 +82,65 @@ pub struct Arguments {
 enum Command {
     /// Run a node in the foreground.
     Node(NodeArguments),
-    /// Found a cluster, let nodes join, see who is there.
+    /// Create a cluster, manage its nodes, and back it up.
     Cluster(cluster::Arguments),
-    /// Sites: see and move load.
+    /// Show the load of sites, and drain, close or limit them.
     Site(site::Arguments),
-    /// Queues, and the numbers that lead to them.
+    /// Manage queues and the numbers that lead to them.
     Queue(queue::Arguments),
-    /// Call flows: see who is in them, and play one as text.
+    /// Show, test and remove call flows.
     Flow(flow::Arguments),
-    /// The announcement that every caller hears.
+    /// Switch an announcement for all callers on or off.
     Announcement(announcement::Arguments),
-    /// Opening hours that queues go by.
+    /// Manage calendars of opening hours.
     Calendar(calendar::Arguments),
-    /// Lists of callers: who is refused, let in, or goes first.
+    /// Manage lists of callers to refuse, admit or serve first.
     Callers(callers::Arguments),
-    /// Prompts: the audio that callers hear.
+    /// Manage prompts, the recordings that callers hear.
     Prompt(prompt::Arguments),
-    /// Skills: who has and who asks for them, and taking one out.
+    /// List and remove skills.
     Skill(skill::Arguments),
-    /// Tenants, their quotas and what they have.
+    /// Manage tenants and their quotas.
     Tenant(tenant::Arguments),
-    /// Agents and their states.
+    /// Manage agents and their states.
     Agent(agent::Arguments),
-    /// Phones that agents share, and who sits at them.
+    /// Manage shared phones and who sits at them.
     Phone(phone::Arguments),
-    /// Trunks to carriers.
+    /// Manage SIP trunks to carriers.
     Trunk(trunk::Arguments),
-    /// Contacts: who waits and who talks.
+    /// Show and control contacts: calls, chats, e-mails and tasks.
     Contact(contact::Arguments),
-    /// Why a contact went to whom it went, why it still waits, and why not to somebody else.
+    /// Explain why a contact went to its agent and not to another, or why it still waits.
     #[command(
         after_help = "Examples:\n  tandem explain contact_0_123\n  tandem explain contact_0_123 --agent amy --output json"
     )]
     Explain(explain::Arguments),
-    /// One contact across all nodes and relays: its SIP messages, its entries of the log, its audio.
+    /// Trace one contact across all nodes and relays: its SIP messages, log entries and audio.
     #[command(
         after_help = "Examples:\n  tandem trace contact_0_123\n  tandem trace contact_0_123 --output json"
     )]
     Trace(trace::Arguments),
-    /// A live view of the center: nodes, sites and queues.
+    /// Show a live view of nodes, sites and queues.
     #[command(
-        after_help = "Keys: q ends; the arrows, Page Up, Page Down and Home scroll through the queues.\n\nExamples:\n  tandem top\n  tandem top --every 5\n  tandem top --once"
+        after_help = "Press q to quit. The arrow keys, Page Up, Page Down and Home scroll through the queues.\n\nExamples:\n  tandem top\n  tandem top --every 5\n  tandem top --once"
     )]
     Top(top::Arguments),
-    /// Move load between sites: preview a plan, carry it out in steps, take it back.
+    /// Move load between sites: preview a plan, carry it out in steps, or undo it.
     Rebalance(rebalance::Arguments),
-    /// The whole configuration as files: see what they would change, apply them, go back.
+    /// Manage the configuration as files: preview, apply, export or roll back.
     Config(config::Arguments),
-    /// What was counted of queues, sites and agents, by quarters of an hour: service level, waits, handling.
+    /// Show statistics of queues, sites and agents in 15-minute intervals: service level, waits and
+    /// handling times.
     #[command(
         after_help = "Examples:\n  tandem stats\n  tandem stats --queue sales --last 96 --output json\n  tandem stats --agent amy --last 32\n  tandem stats --agents\n  tandem stats flows --from today\n  tandem stats ratings --queue sales"
     )]
     Stats(stats::Arguments),
-    /// What happens in the queue, event by event: follow it, take it up again, or write Asterisk's queue_log.
+    /// Print the center's events as text, as JSON or as Asterisk's queue_log.
     #[command(
         after_help = "Examples:\n  tandem events\n  tandem events --queue sales --output json\n  tandem events --from 48211 --format queue_log >> queue_log\n  tandem events --until-now --format json > events.jsonl"
     )]
     Events(events::Arguments),
-    /// Ask a node or a relay for its health or its metrics; ends with 0 when it says 200.
+    /// Fetch the health or metrics of a node or relay. Exits with 0 if the HTTP status is 200.
     #[command(
         after_help = "Examples:\n  tandem probe\n  tandem probe http://127.0.0.1:9471/livez\n  tandem probe http://192.0.2.10:9470/metrics"
     )]
@@ -146,13 +150,13 @@ enum Command {
         after_help = "Example:\n  tandem completions bash > ~/.local/share/bash-completion/completions/tandem"
     )]
     Completions {
-        /// Which shell.
+        /// Shell to print completions for.
         shell: Shell,
     },
     /// Write the manual pages of all commands.
     #[command(after_help = "Example:\n  tandem manual --to ~/.local/share/man/man1")]
     Manual {
-        /// The folder; made when it does not exist.
+        /// Folder to write the pages to. It is created if necessary.
         #[arg(long, value_name = "DIR")]
         to: PathBuf,
     },
@@ -161,10 +165,10 @@ enum Command {
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  tandem node --config /etc/tandem/node.toml")]
 struct NodeArguments {
-    /// Settings file; every key is described in docs/operating/configuration.md.
+    /// Settings file of the node. For its keys, see "Node and relay settings" in the manual.
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
-    /// Check the settings, certificates and keys, say so, then exit.
+    /// Check the settings, certificates and keys, then exit without starting the node.
     #[arg(long)]
     check: bool,
 }
@@ -172,7 +176,8 @@ struct NodeArguments {
 /// How to reach the cluster, and how to answer.
 #[derive(Debug, Args)]
 pub(crate) struct Connection {
-    /// API address of a node, or several with commas: the first that answers is used (`cluster init` and `backup` ask the first only).
+    /// API address of a node. Of several addresses, separated by commas, the first that answers is
+    /// used. `cluster init` and `cluster backup` try only the first.
     #[arg(
         long,
         value_name = "HOST:PORT",
@@ -180,7 +185,8 @@ pub(crate) struct Connection {
         default_value = "127.0.0.1:7200",
         value_delimiter = ',',
         value_parser = connect::host_and_port,
-        global = true
+        global = true,
+        help_heading = CONNECTION_HEADING
     )]
     node: Vec<String>,
     /// Folder with ca.pem, operator.pem and operator.key.
@@ -189,33 +195,36 @@ pub(crate) struct Connection {
         value_name = "DIR",
         env = "TANDEM_CERTS",
         default_value = "/etc/tandem/certs",
-        global = true
+        global = true,
+        help_heading = CONNECTION_HEADING
     )]
     certs: PathBuf,
-    /// Whose queues, numbers, agents, phones, contacts, calendars, prompts and lists; sites, nodes and trunks are everybody's.
+    /// Tenant whose queues, numbers, agents, phones, contacts, calendars, prompts and lists the
+    /// command uses. All tenants share sites, nodes and trunks.
     #[arg(
         long,
         value_name = "NAME",
         env = "TANDEM_TENANT",
         default_value = "default",
-        global = true
+        global = true,
+        help_heading = CONNECTION_HEADING
     )]
     tenant: String,
-    /// Form of the answer on standard output.
-    #[arg(long, value_enum, default_value_t = Form::Table, global = true)]
+    /// Format of the result on standard output.
+    #[arg(long, value_enum, default_value_t = Form::Table, global = true, help_heading = CONNECTION_HEADING)]
     output: Form,
-    /// How long to try, in seconds [default: 15; `cluster join`, `promote` and `backup`: 330].
-    #[arg(long, value_name = "SECONDS", global = true, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    /// Seconds to keep trying [default: 15; `cluster join`, `replace`, `promote` and `backup`: 330].
+    #[arg(long, value_name = "SECONDS", global = true, help_heading = CONNECTION_HEADING, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     timeout: Option<u64>,
 }
 
 /// How fresh a reading must be.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub(crate) enum Consistency {
-    /// Everything that was committed before the question; needs a quorum.
+    /// Include every change committed before the request. This needs a quorum.
     #[default]
     Linearizable,
-    /// What the asked node knows; works also when it is cut off.
+    /// Use the node's own copy, which may be out of date. This works without a quorum.
     Local,
 }
 
@@ -233,7 +242,7 @@ impl From<Consistency> for i32 {
 /// For commands that only look.
 #[derive(Debug, Args)]
 pub(crate) struct Reading {
-    /// How fresh the answer must be.
+    /// How up to date the answer must be.
     #[arg(long, value_enum, default_value_t)]
     consistency: Consistency,
 }

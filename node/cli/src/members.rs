@@ -18,7 +18,7 @@ pub(super) struct OfMember {
     /// Number of the node.
     #[arg(value_name = "NODE")]
     pub(super) number: u64,
-    /// Show what the quorum is now, and what it would be.
+    /// Show the quorum before and after, and change nothing.
     #[arg(long)]
     pub(super) dry_run: bool,
 }
@@ -28,7 +28,7 @@ pub(super) struct OfMember {
 pub(super) struct Removal {
     #[command(flatten)]
     pub(super) of: OfMember,
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(long)]
     pub(super) yes: bool,
 }

@@ -29,20 +29,21 @@ pub(super) struct Inspect {
 
 #[derive(Debug, Args)]
 pub(super) struct Founding {
-    /// Settings of the node that begins the new cluster; its data directory must be empty.
+    /// Settings file of the new cluster's first node. Its data directory must be empty.
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
-    /// Go on with a state that differed from the majority's.
+    /// Use the data even if its state was found to differ from that of the majority of nodes.
     #[arg(long)]
     although_diverged: bool,
-    /// Carry it out without asking.
+    /// Do not ask for confirmation.
     #[arg(long)]
     yes: bool,
 }
 
 #[derive(Debug, Args)]
 pub(super) struct Recover {
-    /// Data directory that is left of the old cluster, moved away from where the node has it.
+    /// Surviving data directory of the old cluster. First move it away from the path that the node
+    /// uses.
     #[arg(long, value_name = "DIR")]
     from: PathBuf,
     #[command(flatten)]
@@ -51,14 +52,16 @@ pub(super) struct Recover {
 
 #[derive(Debug, Args)]
 pub(super) struct Restore {
-    /// The backup.
+    /// Folder of the backup.
     #[arg(long, value_name = "DIR")]
     from: PathBuf,
-    /// A data directory that is left of the old cluster, moved away from where the node has it: who was in a call then is
-    /// hung up. Without it they hear the relays' tune until they give up.
+    /// Hang up the calls recorded in this data directory of the old cluster. First move it away
+    /// from the path that the node uses. Without this option, those callers hear music until they
+    /// give up.
     #[arg(long, value_name = "DIR")]
     calls_of: Option<PathBuf>,
-    /// Call those who were promised a callback when the backup was taken. They may have been called since.
+    /// Keep the callbacks that were pending at the time of the backup. Some of those callers may
+    /// already have been called back.
     #[arg(long)]
     keep_callbacks: bool,
     #[command(flatten)]
@@ -247,8 +250,8 @@ fn unusable(dir: &Path, finding: &str) -> String {
         "this backup cannot be used: take another one"
     } else {
         "keep this directory, in which nothing was changed. While the cluster has its majority, this machine joins \
-         anew (docs/operating/replace-a-node.md); if it has none, go on with another node's directory, else with the \
-         newest backup (docs/operating/lost-majority.md)"
+         anew (see \"Replace or remove a node\" in the manual); if it has none, go on with another node's directory, else with the \
+         newest backup (see \"When a majority is lost for good\" in the manual)"
     };
     format!("{}: {finding}; {then}", dir.display())
 }

@@ -166,7 +166,8 @@ fn augment<E: Entry>(command: Command, verb: Verb) -> Command {
     let reset = Arg::new(RESET).long(RESET).value_name("OPTION").action(ArgAction::Append);
     let reset = reset.value_parser(PossibleValuesParser::new(names)).hide_possible_values(true);
     command.arg(
-        reset.help("Give a setting its default again, before the other changes; may be repeated"),
+        reset
+            .help("Reset a setting to its default before the other changes apply; may be repeated"),
     )
 }
 

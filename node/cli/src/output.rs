@@ -12,10 +12,10 @@ use tandem_node::lines;
 /// Form of the answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub(super) enum Form {
-    /// For people.
+    /// Text and tables for people.
     #[default]
     Table,
-    /// For programs: one JSON document.
+    /// One JSON document for programs.
     Json,
 }
 

@@ -28,18 +28,20 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Shared phones, and who sits at them. `tandem agent list` shows the agents' own.
+    /// List shared phones and who sits at them. For agents' own phones, use `tandem agent list`.
     #[command(after_help = "Example:\n  tandem phone list")]
     List {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Create a phone, or replace its settings. What is not given gets its default.
+    /// Create a shared phone, or replace all its settings. Settings that you omit get their
+    /// defaults.
     #[command(
         after_help = "Example:\n  tandem phone put desk-12 --site lon --address '1 Mill Lane, London, 2nd floor'"
     )]
     Put {
-        /// Its name; also the user that registers, with TENANT+ in front for another tenant than default.
+        /// Name of the phone, which is also its SIP user name. Phones of a tenant other than
+        /// "default" register as TENANT+NAME.
         name: String,
         #[command(flatten)]
         settings: Put<PhoneEntry>,
@@ -47,15 +49,15 @@ enum Command {
     /// Change some settings of a phone; the others stay.
     #[command(after_help = "Example:\n  tandem phone set desk-12 --display-name 'Desk 12'")]
     Set {
-        /// Its name.
+        /// Name of the phone.
         name: String,
         #[command(flatten)]
         settings: Set<PhoneEntry>,
     },
-    /// All settings of a phone.
+    /// Show all settings of a phone.
     #[command(after_help = "Example:\n  tandem phone show desk-12")]
     Show {
-        /// Its name.
+        /// Name of the phone.
         name: String,
         #[command(flatten)]
         reading: Reading,
@@ -65,30 +67,30 @@ enum Command {
         after_help = "Example:\n  printf %s \"$SECRET\" | tandem phone password desk-12 --file -"
     )]
     Password {
-        /// Its name.
+        /// Name of the phone.
         name: String,
         /// File with the password, "-" for standard input.
         #[arg(long)]
         file: PathBuf,
     },
-    /// Seat an agent at a phone, in the place of who sat there. It logs nobody in or out.
+    /// Seat an agent at a phone, replacing whoever sat there. This logs nobody in or out.
     #[command(
         after_help = "Examples:\n  tandem phone seat desk-12 amy\n  tandem phone seat desk-12 --nobody"
     )]
     Seat {
-        /// The phone.
+        /// Name of the phone.
         phone: String,
-        /// Who sits there from now on.
+        /// Name of the agent to seat at the phone.
         #[arg(required_unless_present = "nobody", value_parser = clap::builder::NonEmptyStringValueParser::new())]
         agent: Option<String>,
-        /// Leave it empty.
+        /// Leave the phone without an agent.
         #[arg(long, conflicts_with = "agent")]
         nobody: bool,
     },
-    /// Remove a phone with its password.
+    /// Remove a phone and its password.
     #[command(after_help = "Example:\n  tandem phone remove desk-12")]
     Remove {
-        /// Its name.
+        /// Name of the phone.
         name: String,
     },
 }

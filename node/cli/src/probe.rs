@@ -20,11 +20,12 @@ const ANSWER_BYTES_MAX: usize = 64 * 1_024 * 1_024;
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
-    /// /readyz, /livez or /metrics, at `listen` or `relay_listen` of the table `[telemetry]`.
+    /// URL of /readyz, /livez or /metrics. The address is `listen` (node) or `relay_listen` (relay)
+    /// in the `[telemetry]` table of the settings file.
     #[arg(default_value = "http://127.0.0.1:9470/readyz", value_parser = url)]
     url: Uri,
-    /// How long to wait, in seconds.
-    #[arg(long, value_name = "SECONDS", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    /// Seconds to wait for the answer.
+    #[arg(long, value_name = "SECONDS", default_value_t = 5, help_heading = super::CONNECTION_HEADING, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     timeout: u64,
 }
 

@@ -48,46 +48,48 @@ pub(super) struct Arguments {
 enum Command {
     /// Store WAV, FLAC, MP3 or Ogg Vorbis files as prompts, or replace prompts.
     ///
-    /// Each is converted for the telephone, made as loud as all others, and loses the silence at its ends. A prompt
-    /// with a name of the first set takes its place.
+    /// Each file is converted to telephone quality and a common loudness, and silence at its start
+    /// and end is removed. A prompt with the name of a built-in prompt plays in its place.
     #[command(
         after_help = "Examples:\n  tandem prompt put welcome.wav --language en\n  tandem prompt put 'Track 01.mp3' --name music\n  tandem prompt put recordings/fr --language fr"
     )]
     Put {
-        /// Files, or folders with files.
+        /// Audio files, or folders of audio files.
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
-        /// The name of a single prompt [default: the file's, without its ending].
+        /// Name of the prompt, if you store a single file [default: the file's name without its
+        /// extension].
         #[arg(long)]
         name: Option<Name>,
-        /// As "en" or "pt-br". Callers of every language hear a prompt for "any", unless theirs has its own.
+        /// Language of the recording, such as "en" or "pt-br". A prompt for "any" plays to all
+        /// callers whose language has no recording of its own.
         #[arg(long, default_value = ANY, value_parser = tag)]
         language: String,
     },
-    /// The first set, which comes with Tandem, and then the stored prompts.
+    /// List the built-in prompts (the "first set"), then the stored ones.
     #[command(
         after_help = "Examples:\n  tandem prompt list --stored\n  tandem prompt list --language de\n  tandem prompt list welcome"
     )]
     List {
-        /// Only those of this name.
+        /// Show only prompts with this name.
         name: Option<String>,
-        /// Only those of this language, or "any".
+        /// Show only prompts in this language, such as "en" or "any".
         #[arg(long, value_parser = tag)]
         language: Option<String>,
-        /// Leave out the first set.
+        /// Show only stored prompts, not the built-in ones.
         #[arg(long)]
         stored: bool,
         #[command(flatten)]
         reading: Reading,
     },
-    /// Hear a prompt as a caller would, or save it.
+    /// Play a prompt as a caller would hear it, or save it to a file.
     #[command(
         after_help = "Examples:\n  tandem prompt play welcome --language de\n  tandem prompt play closed --to closed.wav"
     )]
     Play {
-        /// Its name.
+        /// Name of the prompt.
         name: String,
-        /// The caller's language.
+        /// Play what a caller with this language would hear.
         #[arg(long, default_value = "en", value_parser = tag)]
         language: String,
         /// Write this WAV file instead of playing through paplay, pw-play or aplay.
@@ -96,14 +98,15 @@ enum Command {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Remove a stored prompt. The first set stays.
+    /// Remove a stored prompt. Built-in prompts cannot be removed.
     #[command(
         after_help = "Examples:\n  tandem prompt remove music\n  tandem prompt remove welcome --language de"
     )]
     Remove {
-        /// Its name.
+        /// Name of the prompt.
         name: String,
-        /// Only the one of this language, or "any" [default: all].
+        /// Remove only the recording in this language, such as "en" or "any" [default: all
+        /// languages].
         #[arg(long, value_parser = tag)]
         language: Option<String>,
     },

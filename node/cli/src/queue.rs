@@ -29,15 +29,15 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Queues and how full they are.
+    /// List queues and how full they are.
     #[command(after_help = "Example:\n  tandem queue list")]
     List {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Create a queue, or replace its settings. What is not given gets its default.
+    /// Create a queue, or replace all its settings. Settings that you omit get their defaults.
     #[command(
-        after_help = "Examples:\n  tandem queue put sales\n  tandem queue put support --requirement 'spanish>=5 and (billing or sales)' --ring 20 --wrap-up 30\n  tandem queue put vip --strategy most-skilled --weight 10\n  tandem queue put support --requirement 'spanish >= 7' --step '20:spanish >= 3' --step '60:anybody' --reserve-after 40\n  tandem queue put sales --overflow expected:300=support --overflow waited:120=support --overflow unstaffed=away\n  tandem queue put sales --also support:60      (after a minute, agents of support are asked too)\n  tandem queue put sales --hours office --overflow closed=night --leave-at-close\n  tandem queue put sales --callback-key 1      (who presses 1 is called back, and keeps the place)\n  tandem queue put urgent --strategy ring-all --ring 30"
+        after_help = "Examples:\n  tandem queue put sales\n  tandem queue put support --requirement 'spanish>=5 and (billing or sales)' --ring 20 --wrap-up 30\n  tandem queue put vip --strategy most-skilled --weight 10\n  tandem queue put support --requirement 'spanish >= 7' --step '20:spanish >= 3' --step '60:anybody' --reserve-after 40\n  tandem queue put sales --overflow expected:300=support --overflow waited:120=support --overflow unstaffed=away\n  tandem queue put sales --also support:60      (after a minute, agents of support are asked too)\n  tandem queue put sales --hours office --overflow closed=night --leave-at-close\n  tandem queue put sales --callback-key 1      (callers who press 1 are called back, and keep their place)\n  tandem queue put urgent --strategy ring-all --ring 30"
     )]
     Put {
         /// Name of the queue.
@@ -47,18 +47,18 @@ enum Command {
     },
     /// Change some settings of a queue; the others stay.
     #[command(
-        after_help = "Examples:\n  tandem queue set sales --ring 20 --display-name 'Sales (UK)'\n  tandem queue set sales --hours office --overflow +closed=night\n  tandem queue set sales --also -support --reset wait-max\n\nAn option that may be repeated adds or replaces one item; with - in front of its value it takes one out."
+        after_help = "Examples:\n  tandem queue set sales --ring 20 --display-name 'Sales (UK)'\n  tandem queue set sales --hours office --overflow +closed=night\n  tandem queue set sales --also -support --reset wait-max\n\nA repeatable option adds or replaces one item. Put - before its value to remove the item."
     )]
     Set {
-        /// Which queue.
+        /// Name of the queue.
         name: String,
         #[command(flatten)]
         settings: Set<QueueEntry>,
     },
-    /// All settings of a queue.
+    /// Show all settings of a queue.
     #[command(after_help = "Example:\n  tandem queue show sales")]
     Show {
-        /// Which queue.
+        /// Name of the queue.
         name: String,
         #[command(flatten)]
         reading: Reading,
@@ -66,45 +66,46 @@ enum Command {
     /// Remove an empty queue that no number leads to.
     #[command(after_help = "Example:\n  tandem queue remove sales")]
     Remove {
-        /// Which queue.
+        /// Name of the queue.
         name: String,
     },
-    /// Remove a queue that is in use: who waits goes elsewhere, numbers follow, agents serve it no more.
-    /// Shows what will happen and asks.
+    /// Remove a queue that is still in use. Its waiting contacts and its numbers move to the queue
+    /// given with --to, and its agents stop serving it. Shows the effects and asks for
+    /// confirmation.
     #[command(
-        after_help = "Examples:\n  tandem queue retire sales --to support\n  tandem queue retire sales --to support --yes\n  tandem queue retire sales      (who waits is hung up, its numbers are out of service)"
+        after_help = "Examples:\n  tandem queue retire sales --to support\n  tandem queue retire sales --to support --yes\n  tandem queue retire sales      (waiting callers are hung up, and its numbers go out of service)"
     )]
     Retire(retire::Arguments),
-    /// Called numbers and where they lead.
+    /// List called numbers and where they lead.
     #[command(after_help = "Example:\n  tandem queue numbers")]
     Numbers {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Let a called number lead to a queue.
+    /// Route a called number to a queue, or replace all settings of the number.
     #[command(
         after_help = "Examples:\n  tandem queue number 8000 --queue sales\n  tandem queue number +442071838750 --queue support --requirement 'french' --priority 5\n  tandem queue number 8001 --queue sales --prefer amy:20\n  tandem queue number 8002 --queue vip --only members --list-priority gold=5 --refuse annoying"
     )]
     Number {
-        /// The number as it is called.
+        /// The number that callers dial.
         number: String,
         #[command(flatten)]
         settings: Put<NumberEntry>,
     },
     /// Change some settings of a called number; the others stay.
     #[command(
-        after_help = "Example:\n  tandem queue set-number 8000 --priority 5 --refuse +annoying\n\nAn option that may be repeated adds or replaces one item; with - in front of its value it takes one out."
+        after_help = "Example:\n  tandem queue set-number 8000 --priority 5 --refuse +annoying\n\nA repeatable option adds or replaces one item. Put - before its value to remove the item."
     )]
     SetNumber {
-        /// The number.
+        /// The number that callers dial.
         name: String,
         #[command(flatten)]
         settings: Set<NumberEntry>,
     },
-    /// All settings of a called number.
+    /// Show all settings of a called number.
     #[command(after_help = "Example:\n  tandem queue show-number 8000")]
     ShowNumber {
-        /// The number.
+        /// The number that callers dial.
         name: String,
         #[command(flatten)]
         reading: Reading,
@@ -112,7 +113,7 @@ enum Command {
     /// Take a called number out of service.
     #[command(after_help = "Example:\n  tandem queue remove-number 8000")]
     RemoveNumber {
-        /// The number.
+        /// The number that callers dial.
         number: String,
     },
 }

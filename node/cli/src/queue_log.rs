@@ -2,7 +2,7 @@
 //!
 //! A line is `time|call|queue|agent|event|data…`: seconds of UTC (0 as long as the cluster does not know
 //! them), the contact, names or `NONE`. Which event becomes which line, and what has no counterpart, is in
-//! `docs/operating/events.md`. Field lists are those that app_queue of Asterisk 22 writes.
+//! `docs/operating/queue-log.md`. Field lists are those that app_queue of Asterisk 22 writes.
 
 use tandem_proto::api::v1::Event;
 

@@ -29,13 +29,14 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// What a plan would do: who would move, and the expected waits before and after. Changes nothing.
+    /// Show which contacts a plan would move, and the expected waits before and after. Changes
+    /// nothing.
     #[command(
         after_help = "Examples:\n  tandem rebalance preview --weight lon=20 --weight fra=80\n  tandem rebalance preview --weight lon=50 --agent amy=+sales --agent bob=-sales"
     )]
     Preview(Change),
-    /// Carry a plan out, in steps: new contacts, who waits already and agents' queues move together.
-    /// Everybody keeps the time of arrival. Shows what `preview` shows, and asks before.
+    /// Carry out a plan in steps. New contacts, waiting contacts and agents' queues move together,
+    /// and contacts keep their arrival times. Shows the preview and asks for confirmation.
     #[command(
         after_help = "Examples:\n  tandem rebalance apply --weight lon=20 --weight fra=80 --steps 4 --every 30\n  tandem rebalance apply --agent bob=-sales --yes"
     )]
@@ -45,19 +46,20 @@ enum Command {
         #[command(flatten)]
         meant: Meant,
     },
-    /// Plans and how far they are.
+    /// List plans and their progress.
     #[command(after_help = "Example:\n  tandem rebalance status")]
     Status {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Take a plan back, in the same steps. What somebody has changed since stays, and is told.
+    /// Revert a plan in the same steps. Weights and queues that somebody has changed since are left
+    /// alone and listed.
     #[command(after_help = "Example:\n  tandem rebalance undo 4711")]
     Undo {
-        /// Its number (tandem rebalance status).
+        /// Number of the plan, from `tandem rebalance status`.
         #[arg(value_parser = plan_number)]
         plan: u64,
-        /// Also if it leaves callers with nobody who could serve them.
+        /// Revert the plan even if that leaves callers without any agent who could serve them.
         #[arg(long)]
         strand: bool,
     },
@@ -65,26 +67,26 @@ enum Command {
 
 #[derive(Debug, Args)]
 struct Meant {
-    /// Carry it out also if it leaves callers with nobody who could serve them; otherwise it is refused then.
+    /// Carry out the plan even if that leaves callers without any agent who could serve them.
     #[arg(long)]
     strand: bool,
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(long)]
     yes: bool,
 }
 
 #[derive(Debug, Args)]
 struct Change {
-    /// A site's new weight, 0-100; may be repeated.
+    /// New weight of a site, from 0 to 100; may be repeated.
     #[arg(long = "weight", value_name = "SITE=WEIGHT", value_parser = weight)]
     weights: Vec<(String, u32)>,
-    /// A queue that an agent is to serve (+) or to serve no more (-); may be repeated.
+    /// Add an agent to a queue (amy=+sales) or remove them from it (amy=-sales); may be repeated.
     #[arg(long = "agent", value_name = "AGENT=+QUEUE|-QUEUE", value_parser = membership)]
     agents: Vec<(String, Membership)>,
-    /// In how many steps.
+    /// Number of steps over which the change is spread.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=20))]
     steps: u32,
-    /// Time between two steps, in seconds.
+    /// Seconds between two steps.
     #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=3600))]
     every: u64,
 }

@@ -14,13 +14,13 @@ use tandem_node::rpc::queues_client::QueuesClient;
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
-    /// Which queue.
+    /// Name of the queue.
     name: String,
-    /// Where those who wait go, with their times of arrival, and where its numbers lead then; without it they
-    /// are hung up, and the numbers are out of service.
+    /// Queue that takes over the numbers and the waiting contacts, which keep their arrival times.
+    /// Without this option, waiting callers are hung up and the numbers go out of service.
     #[arg(long, value_name = "QUEUE")]
     to: Option<String>,
-    /// Do it without asking.
+    /// Do not ask for confirmation.
     #[arg(long)]
     yes: bool,
 }

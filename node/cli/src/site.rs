@@ -30,59 +30,62 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Sites and their load.
+    /// List sites and their load.
     #[command(after_help = "Example:\n  tandem site list --output json")]
     List {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Give a site's agents new contacts, and its trunks new callers, again.
+    /// Reopen a drained or closed site: its agents get new contacts, and its trunks accept new
+    /// callers.
     #[command(after_help = "Example:\n  tandem site open lon")]
     Open {
-        /// Which site.
+        /// Name of the site.
         site: String,
     },
-    /// Give a site's agents nothing new; who waits is served elsewhere, who talks goes on.
+    /// Stop offering contacts to a site's agents. Conversations continue, and other sites serve the
+    /// waiting contacts.
     #[command(
         after_help = "Examples:\n  tandem site drain lon\n  tandem site drain lon --wait      (until nobody rings or talks there)"
     )]
     Drain {
-        /// Which site.
+        /// Name of the site.
         site: String,
-        /// Wait until its agents have finished what they had, and show how many are left.
+        /// Wait until the site's agents have finished their contacts, and show how many remain.
         #[arg(long)]
         wait: bool,
     },
-    /// As drain, and its trunks refuse new callers with 503, so that carriers send them elsewhere.
+    /// Drain a site, and make its trunks refuse new callers with SIP status 503, so that carriers
+    /// send them elsewhere.
     #[command(after_help = "Example:\n  tandem site close lon")]
     Close {
-        /// Which site.
+        /// Name of the site.
         site: String,
     },
-    /// Limit how many contacts a site's agents have at once, ringing or talking: a smaller trunk, a line
-    /// between sites. Who is kept for a full site is served elsewhere.
+    /// Limit how many contacts a site's agents have at once, ringing or talking. While the site is
+    /// at its cap, other sites serve the callers who prefer it.
     #[command(after_help = "Examples:\n  tandem site cap lon 200\n  tandem site cap lon none")]
     Cap {
-        /// Which site.
+        /// Name of the site.
         site: String,
-        /// How many, or none for no cap.
+        /// Maximum number of contacts, or "none" to remove the cap.
         #[arg(value_name = "CONTACTS|none", value_parser = cap)]
         contacts_max: Cap,
     },
     /// Change some settings of a site; the others stay.
     #[command(after_help = "Example:\n  tandem site set lon --weight 50 --reset contacts-max")]
     Set {
-        /// Which site.
+        /// Name of the site.
         name: String,
         #[command(flatten)]
         settings: Set<SiteEntry>,
     },
-    /// Set the share of a site for queues with --site-choice weighted; 0 takes no contact.
+    /// Set a site's share of the contacts in queues with --site-choice weighted.
     #[command(after_help = "Example:\n  tandem site weight lon 50")]
     Weight {
-        /// Which site.
+        /// Name of the site.
         site: String,
-        /// 0-100.
+        /// New weight, from 0 to 100. With 0, the site's agents get no contacts from any queue.
         weight: u32,
     },
 }

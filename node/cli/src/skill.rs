@@ -20,29 +20,32 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Skills, how many agents have them, and who asks for them. One that nobody has may be a spelling mistake.
+    /// List skills, how many agents have each, and what requires it. A skill that no agent has may
+    /// be misspelled.
     #[command(after_help = "Examples:\n  tandem skill list\n  tandem skill list spanish")]
     List {
-        /// Only this one.
+        /// Show only this skill.
         name: Option<String>,
         #[command(flatten)]
         reading: Reading,
     },
-    /// Remove a skill. One that is used needs a word on what becomes of those who ask for it, also of who waits;
-    /// shows them, and asks before.
+    /// Remove a skill. If it is in use, add --replace or --drop to say how requirements change,
+    /// including those of waiting contacts. Shows what is affected and asks for confirmation.
     #[command(
         after_help = "Examples:\n  tandem skill remove spansh --replace spanish\n  tandem skill remove klingon --drop --yes\n  tandem skill remove klingon      (refused while somebody has or asks for it)"
     )]
     Remove {
-        /// Its name.
+        /// Name of the skill.
         name: String,
-        /// They ask for this one instead, at the same level, and agents who had the one have the other.
+        /// Replace the removed skill with this one, at the same level, in every requirement and for
+        /// every agent.
         #[arg(long, value_name = "SKILL", conflicts_with = "drop")]
         replace: Option<String>,
-        /// They ask for it no more: who asked for nothing else goes to anybody of the queue.
+        /// Delete the skill from every requirement. An empty requirement matches any agent of the
+        /// queue.
         #[arg(long)]
         drop: bool,
-        /// Do not ask.
+        /// Do not ask for confirmation.
         #[arg(long)]
         yes: bool,
     },

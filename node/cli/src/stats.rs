@@ -26,35 +26,38 @@ pub(super) const PAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
                         --csv > yesterday.csv\n  tandem stats --agents --from '2026-12-24 08:00'"
 )]
 pub(super) struct Arguments {
-    /// Sums over all of the time, in place of the quarters of queues, sites and agents.
+    /// Show totals of flows or ratings for the whole period, instead of 15-minute intervals of
+    /// queues, sites and agents.
     #[arg(value_enum, conflicts_with_all = ["agents", "sites"])]
     subject: Option<Subject>,
-    /// Only this flow, with `flows`.
+    /// Show only this flow, in `tandem stats flows`.
     #[arg(long, requires = "subject", conflicts_with_all = ["queue", "agent"])]
     flow: Option<String>,
-    /// Only this queue, and no sites.
+    /// Show only this queue, and no sites.
     #[arg(long, default_value = "")]
     queue: String,
-    /// Only this agent, and neither queues nor sites.
+    /// Show only this agent, and no queues or sites.
     #[arg(long, default_value = "", conflicts_with = "queue")]
     agent: String,
-    /// All agents, and neither queues nor sites.
+    /// Show all agents, and no queues or sites.
     #[arg(long, conflicts_with_all = ["queue", "agent"])]
     agents: bool,
-    /// Only sites: what their agents did.
+    /// Show only sites, with what their agents did.
     #[arg(long, conflicts_with_all = ["queue", "agent", "agents"])]
     sites: bool,
-    /// How many quarters of an hour, the running one included; they are kept for two days.
+    /// Number of 15-minute intervals to show, including the current one. Intervals are kept for two
+    /// days.
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=192))]
     last: u32,
-    /// Quarters from then on, by this computer's time zone: 09:00 (today), 2026-12-24, '2026-12-24 09:00', today,
-    /// yesterday.
+    /// Start of the period in this computer's time zone: 09:00 (today), 2026-12-24, '2026-12-24
+    /// 09:00', today or yesterday.
     #[arg(long, value_name = "TIME", value_parser = from, conflicts_with = "last")]
     from: Option<Timestamp>,
-    /// Quarters that begin before then; a day counts to its end.
+    /// End of the period, written like --from. Intervals that begin before it are shown. A date
+    /// without a time includes that whole day.
     #[arg(long, value_name = "TIME", value_parser = to, conflicts_with = "last")]
     to: Option<Timestamp>,
-    /// As comma-separated values, for a spreadsheet: times in seconds, shares in percent.
+    /// Print CSV for a spreadsheet, with times in seconds and shares in percent.
     #[arg(long, conflicts_with = "output")]
     csv: bool,
     #[command(flatten)]

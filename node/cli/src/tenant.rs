@@ -25,12 +25,12 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Create a tenant or replace its quotas; what is not given has none.
+    /// Create a tenant, or replace all its settings. Quotas that you omit are unlimited.
     #[command(
         after_help = "Examples:\n  tandem tenant put acme --queues 20 --numbers 50 --agents 200 --contacts 500\n  tandem queue list --tenant acme      (everything else takes --tenant, or TANDEM_TENANT)"
     )]
     Put {
-        /// Its name.
+        /// Name of the tenant.
         name: String,
         #[command(flatten)]
         settings: Put<TenantEntry>,
@@ -40,20 +40,20 @@ enum Command {
         after_help = "Examples:\n  tandem tenant set acme --agents 300 --reset contacts\n  tandem tenant set default --break-reason 1=lunch --break-reason 2=training"
     )]
     Set {
-        /// Its name.
+        /// Name of the tenant.
         name: String,
         #[command(flatten)]
         settings: Set<TenantEntry>,
     },
-    /// All settings of a tenant.
+    /// Show all settings of a tenant.
     #[command(after_help = "Example:\n  tandem tenant show default")]
     Show {
-        /// Its name.
+        /// Name of the tenant.
         name: String,
         #[command(flatten)]
         reading: Reading,
     },
-    /// Tenants, what they have, and what they may have.
+    /// List tenants with their usage and quotas.
     #[command(after_help = "Example:\n  tandem tenant list")]
     List {
         #[command(flatten)]
@@ -62,7 +62,7 @@ enum Command {
     /// Remove a tenant that owns nothing.
     #[command(after_help = "Example:\n  tandem tenant remove acme")]
     Remove {
-        /// Its name.
+        /// Name of the tenant.
         name: String,
     },
 }

@@ -17,7 +17,8 @@ const REPLY_BYTES_MAX: usize = 64 * 1_024 * 1_024;
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
-    /// The contact: contact_0_123 (`tandem contact list`, `tandem events`).
+    /// ID of the contact, such as contact_0_123. `tandem contact list` and `tandem events` show the
+    /// IDs.
     id: String,
     #[command(flatten)]
     reading: Reading,

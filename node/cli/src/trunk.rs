@@ -28,36 +28,37 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// The cluster's trunks with their calls, health and registration. Those in nodes' settings files are not among them.
+    /// List the cluster's trunks with their calls, health and registration. Trunks defined in a
+    /// node's settings file are not listed.
     #[command(after_help = "Example:\n  tandem trunk list")]
     List {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Create a trunk, or replace its settings. What is not given gets its default.
+    /// Create a trunk, or replace all its settings. Settings that you omit get their defaults.
     #[command(
         after_help = "Examples:\n  tandem trunk put carrier --host 192.0.2.1 --accept-from 192.0.2.0/24 --outbound\n  tandem trunk put backup --host sip.example.net --user 4930123 --register --outbound --order 2"
     )]
     Put {
-        /// Its name.
+        /// Name of the trunk.
         name: String,
         #[command(flatten)]
         settings: Put<TrunkEntry>,
     },
     /// Change some settings of a trunk; the others stay.
     #[command(
-        after_help = "Examples:\n  tandem trunk set carrier --host 192.0.2.2 --host -192.0.2.1\n  tandem trunk set carrier --calls-max 120 --reset outbound\n\nAn option that may be repeated adds one item; with - in front of its value it takes one out."
+        after_help = "Examples:\n  tandem trunk set carrier --host 192.0.2.2 --host -192.0.2.1\n  tandem trunk set carrier --calls-max 120 --reset outbound\n\nA repeatable option adds one item. Put - before its value to remove the item."
     )]
     Set {
-        /// Its name.
+        /// Name of the trunk.
         name: String,
         #[command(flatten)]
         settings: Set<TrunkEntry>,
     },
-    /// All settings of a trunk.
+    /// Show all settings of a trunk.
     #[command(after_help = "Example:\n  tandem trunk show carrier")]
     Show {
-        /// Its name.
+        /// Name of the trunk.
         name: String,
         #[command(flatten)]
         reading: Reading,
@@ -67,16 +68,16 @@ enum Command {
         after_help = "Example:\n  printf %s \"$SECRET\" | tandem trunk password carrier --file -"
     )]
     Password {
-        /// Its name.
+        /// Name of the trunk.
         name: String,
         /// File with the password, "-" for standard input.
         #[arg(long)]
         file: PathBuf,
     },
-    /// Remove a trunk with its password.
+    /// Remove a trunk and its password.
     #[command(after_help = "Example:\n  tandem trunk remove carrier")]
     Remove {
-        /// Its name.
+        /// Name of the trunk.
         name: String,
     },
 }

@@ -28,15 +28,17 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Show what files would change, and what that would do to those who wait. Changes nothing.
+    /// Show what configuration files would change, and how that would affect waiting contacts.
+    /// Changes nothing.
     #[command(
-        after_help = "Examples:\n  tandem config plan center.toml\n  tandem config plan sites.toml queues/ --prune --output json\n  tandem config plan acme/ --tenant acme\n\nWhat may stand in files: docs/operating/configuration-as-files.md"
+        after_help = "Examples:\n  tandem config plan center.toml\n  tandem config plan sites.toml queues/ --prune --output json\n  tandem config plan acme/ --tenant acme\n\nFor the format of the files, see \"Configuration as files\" in the manual."
     )]
     Plan {
         #[command(flatten)]
         documents: Documents,
     },
-    /// Make everything so that files ask for, or nothing. Shows the plan, and asks before.
+    /// Apply configuration files. Shows the plan, asks for confirmation, then makes all changes or
+    /// none.
     #[command(
         after_help = "Examples:\n  tandem config apply center.toml --comment 'summer hours'\n  tandem config apply queues/ --prune --base 12 --yes      (only if version 12 is still in force)"
     )]
@@ -46,35 +48,37 @@ enum Command {
         #[command(flatten)]
         meant: Meant,
     },
-    /// Show the versions that are kept, or what one of them changed.
+    /// List the stored versions of the configuration, or show what one of them changed.
     #[command(after_help = "Examples:\n  tandem config history\n  tandem config history 12")]
     History {
-        /// Only this one, with what it changed.
+        /// Show only this version and its changes.
         #[arg(value_name = "VERSION")]
         of: Option<u64>,
         #[command(flatten)]
         reading: Reading,
     },
-    /// Make everything as it was in a version that is kept, or nothing. Shows the plan, and asks before.
+    /// Return to a stored version of the configuration. Shows the plan, asks for confirmation, then
+    /// makes all changes or none.
     #[command(
         after_help = "Examples:\n  tandem config rollback 12\n  tandem config rollback 12 --keep-new --comment 'too early' --yes"
     )]
     Rollback {
-        /// Which.
+        /// Version to return to, from `tandem config history`.
         #[arg(value_name = "VERSION")]
         to: u64,
-        /// Leave queues, numbers and agents that this version did not have; otherwise they are removed.
+        /// Keep the entries, such as queues, numbers and agents, that the old version did not have.
+        /// Without this option they are removed.
         #[arg(long)]
         keep_new: bool,
         #[command(flatten)]
         meant: Meant,
     },
-    /// Print the whole configuration as one file. Passwords of phones are not in it.
+    /// Print the whole configuration as one file. Passwords are left out.
     #[command(
         after_help = "Examples:\n  tandem config export > center.toml\n  tandem config export --of 12"
     )]
     Export {
-        /// Of this version; what is in force when not given.
+        /// Export this version [default: the current one].
         #[arg(long, value_name = "VERSION")]
         of: Option<u64>,
         #[command(flatten)]
@@ -87,23 +91,25 @@ struct Documents {
     /// TOML files, folders of them (*.toml), or "-" for standard input.
     #[arg(required = true, value_name = "FILE|FOLDER")]
     paths: Vec<PathBuf>,
-    /// Remove queues, numbers and agents that no file speaks of.
+    /// Remove the entries, such as queues, numbers and agents, that no file mentions. Sites and
+    /// tenants are never removed.
     #[arg(long)]
     prune: bool,
 }
 
 #[derive(Debug, Args)]
 pub(super) struct Meant {
-    /// Refuse when another version than this is in force: what `plan` said.
+    /// Refuse the change unless the configuration is still at this version, which `tandem config
+    /// plan` prints.
     #[arg(long, value_name = "VERSION")]
     base: Option<u64>,
-    /// Why, for the history.
+    /// Reason for the change, recorded in the history.
     #[arg(long, default_value = "")]
     comment: String,
-    /// Who, for the history.
+    /// Author of the change, recorded in the history.
     #[arg(long, env = "USER", default_value = "")]
     author: String,
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(long)]
     yes: bool,
 }

@@ -41,10 +41,11 @@ const PAGE_QUEUES: usize = 10;
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
-    /// Seconds between two pictures.
+    /// Seconds between two refreshes of the screen.
     #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     every: u64,
-    /// Print one picture with all queues, then exit; so it is without a terminal, and with --output json.
+    /// Print the view once, with all queues, then exit. This is automatic without a terminal, and
+    /// with --output json.
     #[arg(long)]
     once: bool,
     #[command(flatten)]
