@@ -12,7 +12,7 @@ use tandem_routing::settings::{AgentEntry, Kind, agent::DISPLAY_NAME};
 
 use super::{
     CliError, Connection, PAGE, Reading, agent_sheet,
-    connect::{Session, block_on},
+    connect::{ApiChannel, Session, block_on},
     options::{Put, Set},
     output::{self, duration, or_dash},
     settings::{self, done, tell_removed},
@@ -180,12 +180,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 };
                 let mut whole = ListAgentsReply::default();
                 loop {
-                    let page = session
-                        .look(|channel| {
-                            let request = request.clone();
-                            async { AgentsClient::new(channel).list(request).await }
-                        })
-                        .await?;
+                    let page = session.look(&request, AgentsClient::list).await?;
                     whole.as_of = whole.as_of.or(page.as_of);
                     whole.agents.extend(page.agents);
                     request.page_token = page.next_page_token;
@@ -213,12 +208,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 };
                 let tried = PutAgentRequest { password: String::new(), ..request.clone() };
                 let changes = warnings::warn(&session, Change::PutAgent(tried)).await?;
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { AgentsClient::new(channel).put(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, AgentsClient::put).await?;
                 tell_removed::<AgentEntry>(&changes);
                 output::print(form, &reply, done)
             }
@@ -226,24 +216,14 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 let (password, idempotency_key) = (password(file)?, session.key());
                 let tenant = session.tenant();
                 let request = SetPasswordRequest { name, password, idempotency_key, tenant };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { AgentsClient::new(channel).set_password(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, AgentsClient::set_password).await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
             Command::Pin { name, file } => {
                 let (pin, idempotency_key) = (secret("PIN", &file)?, session.key());
                 let request =
                     SetPinRequest { name, pin, idempotency_key, tenant: session.tenant() };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { AgentsClient::new(channel).set_pin(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, AgentsClient::set_pin).await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
             Command::Remove { name } => {
@@ -253,12 +233,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     tenant: session.tenant(),
                 };
                 warnings::warn(&session, Change::RemoveAgent(request.clone())).await?;
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { AgentsClient::new(channel).remove(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, AgentsClient::remove).await?;
                 output::print(form, &reply, done)
             }
             change => {
@@ -280,8 +255,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
 async fn set_state(session: &Session, change: Command) -> Result<AgentStateReply, CliError> {
     let change = &change;
     session
-        .change(|channel| async move {
-            let mut client = AgentsClient::new(channel);
+        .change(&(), async |client: &mut AgentsClient<ApiChannel>, ()| {
             let (idempotency_key, tenant) = (session.key(), session.tenant());
             match change {
                 Command::Login { name, not_ready } => {

@@ -60,10 +60,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         Command::Show { reading } => {
             let request =
                 ShowAnnouncementRequest { consistency: reading.consistency.into(), tenant };
-            let reply = block_on(session.look(|channel| {
-                let request = request.clone();
-                async { FlowsClient::new(channel).show_announcement(request).await }
-            }))?;
+            let reply = block_on(session.look(&request, FlowsClient::show_announcement))?;
             return output::print(form, &reply, |reply| match reply.prompt.as_str() {
                 "" => "off".to_owned(),
                 prompt => format!("on for {}, with prompt {prompt}", duration(reply.on_for_ms)),
@@ -71,10 +68,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         }
     };
     let request = AnnounceRequest { tenant, prompt, idempotency_key: session.key() };
-    let reply = block_on(session.change(|channel| {
-        let request = request.clone();
-        async { FlowsClient::new(channel).announce(request).await }
-    }))?;
+    let reply = block_on(session.change(&request, FlowsClient::announce))?;
     output::print(form, &reply, |_| "done".to_owned())
 }
 

@@ -117,44 +117,24 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 let source = written.into_source()?;
                 let request = PutCalendarRequest { name, source, idempotency_key: key, tenant };
                 warnings::warn(&session, Change::PutCalendar(request.clone())).await?;
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { CalendarsClient::new(channel).put(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, CalendarsClient::put).await?;
                 output::print(form, &reply, put)
             }
             Command::List { reading } => {
                 let request =
                     ListCalendarsRequest { consistency: reading.consistency.into(), tenant };
-                let reply = session
-                    .look(|channel| {
-                        let request = request.clone();
-                        async { CalendarsClient::new(channel).list(request).await }
-                    })
-                    .await?;
+                let reply = session.look(&request, CalendarsClient::list).await?;
                 output::print(form, &reply, table)
             }
             Command::Show { name, reading } => {
                 let request =
                     ShowCalendarRequest { consistency: reading.consistency.into(), name, tenant };
-                let reply = session
-                    .look(|channel| {
-                        let request = request.clone();
-                        async { CalendarsClient::new(channel).show(request).await }
-                    })
-                    .await?;
+                let reply = session.look(&request, CalendarsClient::show).await?;
                 output::print(form, &reply, show)
             }
             Command::Remove { name } => {
                 let request = RemoveCalendarRequest { name, idempotency_key: key, tenant };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { CalendarsClient::new(channel).remove(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, CalendarsClient::remove).await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
         }

@@ -13,7 +13,7 @@ use tonic::{Code, Response};
 use super::{
     CliError, Connection, Reading,
     caller_files::{Entry, by_list, check, one_a_line},
-    connect::{Session, block_on},
+    connect::{ApiChannel, Session, block_on},
     output::{self, or_dash},
 };
 use tandem_node::{lines, rpc::callers_client::CallersClient};
@@ -177,8 +177,8 @@ async fn try_out(
     session: &Session,
     request: &ChangeCallersRequest,
 ) -> Result<CheckCallersReply, CliError> {
-    let ask = |channel| async {
-        match CallersClient::new(channel).check(request.clone()).await {
+    let ask = async |client: &mut CallersClient<ApiChannel>, request: ChangeCallersRequest| {
+        match client.check(request).await {
             // A node of an earlier release tells by the change itself.
             Err(status) if status.code() == Code::Unimplemented => {
                 Ok(Response::new(CheckCallersReply::default()))
@@ -186,7 +186,7 @@ async fn try_out(
             answer => answer,
         }
     };
-    session.look(ask).await
+    session.look(request, ask).await
 }
 
 fn warn_as_shown(entries: &[&Entry]) {
@@ -223,12 +223,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             Command::Show { list, limit, after, reading } => {
                 let consistency = reading.consistency.into();
                 let request = ShowCallersRequest { consistency, list, after, limit, tenant };
-                let reply = session
-                    .look(|channel| {
-                        let request = request.clone();
-                        async { CallersClient::new(channel).show(request).await }
-                    })
-                    .await?;
+                let reply = session.look(&request, CallersClient::show).await?;
                 output::print(form, &reply, show)
             }
             Command::Export { reading } => {
@@ -241,12 +236,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             Command::List { reading } => {
                 let request =
                     ListCallerListsRequest { consistency: reading.consistency.into(), tenant };
-                let reply = session
-                    .look(|channel| {
-                        let request = request.clone();
-                        async { CallersClient::new(channel).list(request).await }
-                    })
-                    .await?;
+                let reply = session.look(&request, CallersClient::list).await?;
                 output::print(form, &reply, table)
             }
         }
@@ -256,12 +246,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
 /// All callers of all lists, as `LIST CALLER`.
 async fn export(session: &Session, consistency: i32) -> Result<ShowCallersReply, CliError> {
     let request = ListCallerListsRequest { consistency, tenant: session.tenant() };
-    let lists = session
-        .look(|channel| {
-            let request = request.clone();
-            async { CallersClient::new(channel).list(request).await }
-        })
-        .await?;
+    let lists = session.look(&request, CallersClient::list).await?;
     let mut callers = Vec::new();
     for list in lists.lists.into_iter().filter(|list| list.callers > 0) {
         let mut after = String::new();
@@ -273,12 +258,7 @@ async fn export(session: &Session, consistency: i32) -> Result<ShowCallersReply,
                 limit: PAGE,
                 tenant: session.tenant(),
             };
-            let page = session
-                .look(|channel| {
-                    let request = request.clone();
-                    async { CallersClient::new(channel).show(request).await }
-                })
-                .await?;
+            let page = session.look(&request, CallersClient::show).await?;
             callers.extend(page.callers.iter().map(|caller| format!("{} {caller}", list.name)));
             match page.callers.last().filter(|_| page.more) {
                 Some(last) => after.clone_from(last),
@@ -294,12 +274,7 @@ async fn carry_out(
     request: &ChangeCallersRequest,
     done: usize,
 ) -> Result<ChangeCallersReply, CliError> {
-    let changed = session
-        .change(|channel| {
-            let request = request.clone();
-            async { CallersClient::new(channel).change(request).await }
-        })
-        .await;
+    let changed = session.change(&request, CallersClient::change).await;
     if changed.is_err() && done > 0 {
         output::say(&format!("the first {done} callers are changed: repeat the whole command"));
     }

@@ -13,8 +13,8 @@ use super::{
     connect::{Session, block_on},
     draining, joining,
     members::{OfMember, Removal, confirm_removal, preview},
+    offline,
     output::{self, duration, or_dash},
-    stopped,
 };
 use tandem_node::{
     api::cluster::quorum::{self, Change},
@@ -146,23 +146,14 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             }
             Command::Init => {
                 refuse_second_cluster(&session).await?;
-                let reply = session
-                    .change_once(|channel| async {
-                        ClusterClient::new(channel).init(InitRequest {}).await
-                    })
-                    .await?;
+                let reply = session.change_once(&InitRequest {}, ClusterClient::init).await?;
                 output::print(form, &reply, |reply| {
                     format!("founded {} on node {}", reply.cluster, reply.node)
                 })
             }
             Command::Backup { name } => {
                 let request = BackupRequest { name };
-                let reply = session
-                    .change_once(|channel| {
-                        let request = request.clone();
-                        async { ClusterClient::new(channel).backup(request).await }
-                    })
-                    .await?;
+                let reply = session.change_once(&request, ClusterClient::backup).await?;
                 if reply.behind {
                     return Err(CliError::Unavailable(format!(
                         "node {} hears no majority, or lags behind it: its backup in {} ends at entry {}, and what was \
@@ -204,11 +195,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     confirm_removal(&session, number).await?;
                 }
                 let request = RemoveNodeRequest { node: number };
-                let reply = session
-                    .change(
-                        |channel| async move { ClusterClient::new(channel).remove(request).await },
-                    )
-                    .await?;
+                let reply = session.change(&request, ClusterClient::remove).await?;
                 output::print(form, &reply, |reply| {
                     format!("node {} is removed; {} nodes vote", reply.node, reply.voters)
                 })
@@ -229,11 +216,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             }
             Command::Transfer { to } => {
                 let request = TransferLeaderRequest { to };
-                let reply = session
-                    .change(|channel| async move {
-                        ClusterClient::new(channel).transfer_leader(request).await
-                    })
-                    .await?;
+                let reply = session.change(&request, ClusterClient::transfer_leader).await?;
                 output::print(form, &reply, |reply| format!("node {} leads", reply.leader))
             }
         }
@@ -247,8 +230,7 @@ async fn refuse_second_cluster(session: &Session) -> Result<(), CliError> {
     while others.skip_first() {
         // A node that does not answer at once may not be running yet, as when the first cluster is founded.
         let request = StatusRequest { consistency: Consistency::Local.into() };
-        let known = others
-            .look_once(|channel| async move { ClusterClient::new(channel).status(request).await });
+        let known = others.look_once(&request, ClusterClient::status);
         let Ok(known) = known.await else { continue };
         if !known.cluster.is_empty() {
             let first = session.nodes().first().map_or("", String::as_str);
@@ -265,8 +247,7 @@ async fn refuse_second_cluster(session: &Session) -> Result<(), CliError> {
 
 pub(super) async fn look(session: &Session, consistency: i32) -> Result<StatusReply, CliError> {
     let request = StatusRequest { consistency };
-    let reply =
-        session.look(|channel| async move { ClusterClient::new(channel).status(request).await });
+    let reply = session.look(&request, ClusterClient::status);
     reply.await.map(with_states)
 }
 
@@ -280,9 +261,7 @@ pub(super) fn with_states(mut reply: StatusReply) -> StatusReply {
 
 async fn set_role(session: &Session, node: u64, role: Role) -> Result<SetRoleReply, CliError> {
     let request = SetRoleRequest { node, role: role.into() };
-    session
-        .change(|channel| async move { ClusterClient::new(channel).set_role(request).await })
-        .await
+    session.change(&request, ClusterClient::set_role).await
 }
 
 /// Reports the progress of members that catch up, until the work is done.

@@ -12,7 +12,7 @@ use tonic::{
     transport::{Channel, Endpoint},
 };
 
-use super::Connection;
+use super::{Connection, clients::Client};
 use tandem_node::{
     cluster::server::NO_MEMBER,
     tls::{Tls, TlsError},
@@ -184,39 +184,36 @@ impl Session {
     }
 
     /// Looks at something: calls until a node has an answer that another try cannot better.
-    pub(super) async fn look<T, F>(&self, call: impl Fn(ApiChannel) -> F) -> Result<T, CliError>
-    where
-        F: Future<Output = Result<Response<T>, Status>>,
-    {
-        self.until_answered(call, Effect::Look).await
+    pub(super) async fn look<C: Client, R: Clone, T>(
+        &self,
+        request: &R,
+        call: impl AsyncFn(&mut C, R) -> Result<Response<T>, Status>,
+    ) -> Result<T, CliError> {
+        self.until_answered(request, call, Effect::Look).await
     }
 
     /// Looks at something at the first node only, once and for a moment.
-    pub(super) async fn look_once<T, F>(
+    pub(super) async fn look_once<C: Client, R: Clone, T>(
         &self,
-        call: impl Fn(ApiChannel) -> F,
-    ) -> Result<T, CliError>
-    where
-        F: Future<Output = Result<Response<T>, Status>>,
-    {
+        request: &R,
+        call: impl AsyncFn(&mut C, R) -> Result<Response<T>, Status>,
+    ) -> Result<T, CliError> {
         let node = self.nodes.first().ok_or_else(no_node)?;
         let until = Instant::now() + CONNECT_WITHIN.min(self.patience());
-        let reply = self.call_one(node, until, &call).await;
+        let reply = self.call_one(node, until, request, &call).await;
         reply.map_err(|failed| failed.into_error(Effect::Look))
     }
 
     /// Looks at something at each node in turn until one answers, once and for a moment at each.
-    pub(super) async fn look_around<T, F>(
+    pub(super) async fn look_around<C: Client, R: Clone, T>(
         &self,
-        call: impl Fn(ApiChannel) -> F,
-    ) -> Result<T, CliError>
-    where
-        F: Future<Output = Result<Response<T>, Status>>,
-    {
+        request: &R,
+        call: impl AsyncFn(&mut C, R) -> Result<Response<T>, Status>,
+    ) -> Result<T, CliError> {
         let mut last = no_node();
         for node in &self.nodes {
             let until = Instant::now() + CONNECT_WITHIN.min(self.patience());
-            match self.call_one(node, until, &call).await {
+            match self.call_one(node, until, request, &call).await {
                 Ok(reply) => return Ok(reply),
                 Err(Failed::ForGood(error)) => return Err(error),
                 Err(failed) => last = failed.into_error(Effect::Look),
@@ -227,26 +224,25 @@ impl Session {
 
     /// Changes something that may be asked for twice: calls until a node has an answer that another
     /// try cannot better.
-    pub(super) async fn change<T, F>(&self, call: impl Fn(ApiChannel) -> F) -> Result<T, CliError>
-    where
-        F: Future<Output = Result<Response<T>, Status>>,
-    {
-        self.until_answered(call, Effect::Change).await
+    pub(super) async fn change<C: Client, R: Clone, T>(
+        &self,
+        request: &R,
+        call: impl AsyncFn(&mut C, R) -> Result<Response<T>, Status>,
+    ) -> Result<T, CliError> {
+        self.until_answered(request, call, Effect::Change).await
     }
 
     /// Changes something that must not be repeated blindly: calls the first node, and again only after tries of
     /// which nothing was done, as by a node that is starting.
-    pub(super) async fn change_once<T, F>(
+    pub(super) async fn change_once<C: Client, R: Clone, T>(
         &self,
-        call: impl Fn(ApiChannel) -> F,
-    ) -> Result<T, CliError>
-    where
-        F: Future<Output = Result<Response<T>, Status>>,
-    {
+        request: &R,
+        call: impl AsyncFn(&mut C, R) -> Result<Response<T>, Status>,
+    ) -> Result<T, CliError> {
         let node = self.nodes.first().ok_or_else(no_node)?;
         let (deadline, begun) = (self.deadline(), Instant::now());
         loop {
-            match self.call_one(node, deadline, &call).await {
+            match self.call_one(node, deadline, request, &call).await {
                 Err(Failed::NotDone(text))
                     if !needs_a_person(&text)
                         && begun.elapsed() < USUAL_TIMEOUT.min(self.patience()) =>
@@ -258,14 +254,12 @@ impl Session {
         }
     }
 
-    async fn until_answered<T, F>(
+    async fn until_answered<C: Client, R: Clone, T>(
         &self,
-        call: impl Fn(ApiChannel) -> F,
+        request: &R,
+        call: impl AsyncFn(&mut C, R) -> Result<Response<T>, Status>,
         effect: Effect,
-    ) -> Result<T, CliError>
-    where
-        F: Future<Output = Result<Response<T>, Status>>,
-    {
+    ) -> Result<T, CliError> {
         let deadline = self.deadline();
         let mut last = Failed::ForGood(no_node());
         loop {
@@ -273,7 +267,7 @@ impl Session {
                 // One that keeps silent leaves time for the others.
                 let left = deadline.saturating_duration_since(Instant::now());
                 let share = left / u32::try_from(self.nodes.len() - at).unwrap_or(u32::MAX);
-                match self.call_one(node, Instant::now() + share, &call).await {
+                match self.call_one(node, Instant::now() + share, request, &call).await {
                     Ok(reply) => return Ok(reply),
                     Err(Failed::ForGood(error)) => return Err(error),
                     // What one try may have done, another that did nothing does not take back.
@@ -298,20 +292,18 @@ impl Session {
         }
     }
 
-    async fn call_one<T, F>(
+    async fn call_one<C: Client, R: Clone, T>(
         &self,
         node: &str,
         until: Instant,
-        call: &impl Fn(ApiChannel) -> F,
-    ) -> Result<T, Failed>
-    where
-        F: Future<Output = Result<Response<T>, Status>>,
-    {
+        request: &R,
+        call: &impl AsyncFn(&mut C, R) -> Result<Response<T>, Status>,
+    ) -> Result<T, Failed> {
         let channel = self.connect(node, until).await?;
         // The node hears how long it has, and answers before.
         let left = until.saturating_duration_since(Instant::now());
-        let way = ApiChannel::new(channel, Patience(left));
-        match tokio::time::timeout_at(until.into(), call(way)).await {
+        let mut client = C::on(ApiChannel::new(channel, Patience(left)));
+        match tokio::time::timeout_at(until.into(), call(&mut client, request.clone())).await {
             Ok(reply) => reply.map(Response::into_inner).map_err(|status| of_status(node, &status)),
             Err(_) => Err(Failed::Lost(format!("{node} did not answer in time"))),
         }

@@ -11,7 +11,7 @@ use tandem_proto::api::v1::{
 
 use super::{
     CliError, Connection, Reading,
-    connect::{Session, block_on},
+    connect::{ApiChannel, Session, block_on},
     conversation, flow,
     output::{self, duration, or_dash},
     voicemail,
@@ -193,12 +193,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 };
                 let mut whole = ListContactsReply::default();
                 loop {
-                    let page = session
-                        .look(|channel| {
-                            let request = request.clone();
-                            async { ContactsClient::new(channel).list(request).await }
-                        })
-                        .await?;
+                    let page = session.look(&request, ContactsClient::list).await?;
                     whole.as_of = whole.as_of.or(page.as_of);
                     whole.more = page.more;
                     whole.contacts.extend(page.contacts);
@@ -217,12 +212,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     id,
                     tenant: session.tenant(),
                 };
-                let reply = session
-                    .look(|channel| {
-                        let request = request.clone();
-                        async { ContactsClient::new(channel).show(request).await }
-                    })
-                    .await?;
+                let reply = session.look(&request, ContactsClient::show).await?;
                 output::print(form, &reply, show)
             }
             Command::Voicemail { id, to, reading } => {
@@ -235,12 +225,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     idempotency_key: session.key(),
                     tenant: session.tenant(),
                 };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { ContactsClient::new(channel).set_priority(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, ContactsClient::set_priority).await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
             Command::Place { id, place } => {
@@ -251,12 +236,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     idempotency_key: session.key(),
                     tenant: session.tenant(),
                 };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { ContactsClient::new(channel).place(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, ContactsClient::place).await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
             Command::Callback { id, to } => {
@@ -266,12 +246,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     idempotency_key: session.key(),
                     tenant: session.tenant(),
                 };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { ContactsClient::new(channel).call_back(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, ContactsClient::call_back).await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
             Command::Conversation(command) => conversation::run(&session, form, &command).await,
@@ -284,12 +259,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     idempotency_key: session.key(),
                     tenant: session.tenant(),
                 };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { ContactsClient::new(channel).add(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, ContactsClient::add).await?;
                 output::print(form, &reply, |reply| reply.id.clone())
             }
             answer @ (Command::Accept(_) | Command::Decline(_) | Command::GiveBack(_)) => {
@@ -303,12 +273,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     idempotency_key: session.key(),
                     tenant: session.tenant(),
                 };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { ContactsClient::new(channel).end(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, ContactsClient::end).await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
         }
@@ -325,14 +290,11 @@ async fn say(session: &Session, command: Command) -> Result<AnswerContactReply, 
         tenant: session.tenant(),
     };
     session
-        .change(|channel| async move {
-            let mut client = ContactsClient::new(channel);
-            match command {
-                Command::Accept(answer) => client.accept(request(answer)).await,
-                Command::Decline(answer) => client.decline(request(answer)).await,
-                Command::GiveBack(answer) => client.give_back(request(answer)).await,
-                _ => Err(tonic::Status::internal("not an answer")),
-            }
+        .change(&(), async |client: &mut ContactsClient<ApiChannel>, ()| match command {
+            Command::Accept(answer) => client.accept(request(answer)).await,
+            Command::Decline(answer) => client.decline(request(answer)).await,
+            Command::GiveBack(answer) => client.give_back(request(answer)).await,
+            _ => Err(tonic::Status::internal("not an answer")),
         })
         .await
 }

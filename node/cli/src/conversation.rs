@@ -5,7 +5,11 @@ use tandem_proto::api::v1::{
     Conversation, ConversationRequest, ThirdPartyRequest, third_party_request::Target as Named,
 };
 
-use super::{CliError, Form, connect::Session, output};
+use super::{
+    CliError, Form,
+    connect::{ApiChannel, Session},
+    output,
+};
 use tandem_node::rpc::conversations_client::ConversationsClient;
 
 #[derive(Debug, Subcommand)]
@@ -88,15 +92,12 @@ pub(super) async fn run(session: &Session, form: Form, command: &Command) -> Res
         tenant: session.tenant(),
     };
     let reply = session
-        .change(|channel| async move {
-            let mut client = ConversationsClient::new(channel);
-            match command {
-                Command::Transfer { id, target } => client.transfer(third(id, target)).await,
-                Command::Consult { id, target } => client.consult(third(id, target)).await,
-                Command::Join { id } => client.join(plain(id)).await,
-                Command::Hold { id } => client.hold(plain(id)).await,
-                Command::Resume { id } => client.resume(plain(id)).await,
-            }
+        .change(&(), async |client: &mut ConversationsClient<ApiChannel>, ()| match command {
+            Command::Transfer { id, target } => client.transfer(third(id, target)).await,
+            Command::Consult { id, target } => client.consult(third(id, target)).await,
+            Command::Join { id } => client.join(plain(id)).await,
+            Command::Hold { id } => client.hold(plain(id)).await,
+            Command::Resume { id } => client.resume(plain(id)).await,
         })
         .await?;
     output::print(form, &reply, |_| "done".to_owned())

@@ -52,7 +52,7 @@ pub(super) async fn serve(session: &Session, form: Form, node: u64) -> Result<()
 
 async fn set(session: &Session, node: u64, duty: Duty) -> Result<DrainReply, CliError> {
     let request = DrainRequest { node, duty: duty.into() };
-    session.change(|channel| async move { ClusterClient::new(channel).drain(request).await }).await
+    session.change(&request, ClusterClient::drain).await
 }
 
 fn left(reply: &DrainReply) -> String {

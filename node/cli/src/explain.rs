@@ -38,12 +38,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             limit: arguments.limit,
             tenant: session.tenant(),
         };
-        let reply = session
-            .look(|channel| {
-                let request = request.clone();
-                async { ContactsClient::new(channel).explain(request).await }
-            })
-            .await?;
+        let reply = session.look(&request, ContactsClient::explain).await?;
         output::print(form, &reply, text)
     })
 }

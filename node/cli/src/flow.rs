@@ -15,7 +15,7 @@ use super::{
     connect::{Session, block_on},
     output::{self, duration, or_dash},
     settings::done,
-    stats::{self, PAGE_BYTES_MAX},
+    stats,
 };
 use tandem_node::rpc::flows_client::FlowsClient;
 
@@ -116,18 +116,12 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 answers: test.answer,
                 documents: files::read(&test.file)?,
             };
-            let reply = block_on(session.look(|channel| {
-                let request = request.clone();
-                async { FlowsClient::new(channel).test(request).await }
-            }))?;
+            let reply = block_on(session.look(&request, FlowsClient::test))?;
             output::print(form, &reply, played)
         }
         Command::Remove { name } => {
             let request = RemoveFlowRequest { name, idempotency_key, tenant };
-            let reply = block_on(session.change(|channel| {
-                let request = request.clone();
-                async { FlowsClient::new(channel).remove(request).await }
-            }))?;
+            let reply = block_on(session.change(&request, FlowsClient::remove))?;
             output::print(form, &reply, done)
         }
     }
@@ -136,11 +130,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
 fn list(session: &Session, name: String, reading: &Reading) -> Result<ListFlowsReply, CliError> {
     let (consistency, tenant) = (reading.consistency.into(), session.tenant());
     let request = ListFlowsRequest { consistency, tenant, name };
-    block_on(session.look(|channel| {
-        let request = request.clone();
-        let mut client = FlowsClient::new(channel).max_decoding_message_size(PAGE_BYTES_MAX);
-        async move { client.list(request).await }
-    }))
+    block_on(session.look(&request, FlowsClient::list))
 }
 
 fn table(reply: &ListFlowsReply) -> String {

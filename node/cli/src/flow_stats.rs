@@ -8,7 +8,6 @@ use super::{
     connect::Session,
     flow::pairs,
     output::{self, or_dash},
-    stats::PAGE_BYTES_MAX,
 };
 use tandem_node::rpc::statistics_client::StatisticsClient;
 
@@ -27,7 +26,6 @@ pub(super) async fn run(
     request: &SumsRequest,
     form: Option<Form>,
 ) -> Result<(), CliError> {
-    let client = |channel| StatisticsClient::new(channel).max_decoding_message_size(PAGE_BYTES_MAX);
     let refuse = |text: &str| Err(CliError::Local(text.to_owned()));
     match subject {
         Subject::Flows if !request.queue.is_empty() || !request.agent.is_empty() => {
@@ -37,8 +35,7 @@ pub(super) async fn run(
             refuse("ratings are not counted by flow: choose with --queue or --agent")
         }
         Subject::Flows => {
-            let ask = |channel| async move { client(channel).steps(request.clone()).await };
-            let reply = session.look(ask).await?;
+            let reply = session.look(request, StatisticsClient::steps).await?;
             let rows = reply.steps.iter().map(step_cells);
             let Some(form) = form else { return output::csv(STEP_COLUMNS, rows) };
             let head = STEP_COLUMNS.map(|title| title.replace('_', " "));
@@ -47,8 +44,7 @@ pub(super) async fn run(
             })
         }
         Subject::Ratings => {
-            let ask = |channel| async move { client(channel).ratings(request.clone()).await };
-            let reply = session.look(ask).await?;
+            let reply = session.look(request, StatisticsClient::ratings).await?;
             let Some(form) = form else { return output::csv(RATING_COLUMNS, rating_rows(&reply)) };
             let rows = rating_rows(&reply).map(|row| row.map(|cell| or_dash(&cell)));
             output::print(form, &reply, |_| output::table(RATING_COLUMNS, rows))

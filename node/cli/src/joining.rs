@@ -105,21 +105,11 @@ fn joined(reply: &JoinReply) -> String {
 async fn ask(session: &Session, request: &JoinRequest) -> Result<JoinReply, CliError> {
     let mut patient = session.clone();
     patient.allow(CATCH_UP);
-    patient
-        .change(|channel| {
-            let request = request.clone();
-            async { ClusterClient::new(channel).join(request).await }
-        })
-        .await
+    patient.change(&request, ClusterClient::join).await
 }
 
 /// Asks which node would join; changes nothing. It runs first, so that a wrong address fails at once.
 async fn foresee(session: &Session, request: &JoinRequest) -> Result<JoinReply, CliError> {
     let request = JoinRequest { dry_run: true, ..request.clone() };
-    session
-        .look(|channel| {
-            let request = request.clone();
-            async { ClusterClient::new(channel).join(request).await }
-        })
-        .await
+    session.look(&request, ClusterClient::join).await
 }

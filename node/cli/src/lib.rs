@@ -11,6 +11,7 @@ mod calendar;
 mod caller_files;
 mod callers;
 mod certs;
+mod clients;
 mod cluster;
 mod config;
 mod connect;

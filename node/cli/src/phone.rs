@@ -112,12 +112,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             Command::Password { name, file } => {
                 let request =
                     SetPasswordRequest { name, password: password(file)?, idempotency_key, tenant };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { PhonesClient::new(channel).set_password(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, PhonesClient::set_password).await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
             Command::Seat { phone, agent, .. } => {
@@ -127,22 +122,12 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     idempotency_key,
                     tenant,
                 };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { PhonesClient::new(channel).seat(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, PhonesClient::seat).await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
             Command::Remove { name } => {
                 let request = RemovePhoneRequest { name, idempotency_key, tenant };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { PhonesClient::new(channel).remove(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, PhonesClient::remove).await?;
                 output::print(form, &reply, done)
             }
         }
@@ -158,12 +143,7 @@ async fn list(session: &Session, reading: Reading) -> Result<ListPhonesReply, Cl
     };
     let mut whole = ListPhonesReply::default();
     loop {
-        let page = session
-            .look(|channel| {
-                let request = request.clone();
-                async { PhonesClient::new(channel).list(request).await }
-            })
-            .await?;
+        let page = session.look(&request, PhonesClient::list).await?;
         whole.as_of = whole.as_of.or(page.as_of);
         whole.phones.extend(page.phones);
         request.page_token = page.next_page_token;

@@ -23,7 +23,6 @@ use super::{
     output,
 };
 use tandem_node::{
-    api::PROMPT_MESSAGE_BYTES_MAX,
     prompts::{self, DecodeError},
     rpc::prompts_client::PromptsClient,
 };
@@ -128,10 +127,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         }
         Command::List { name, language, stored, reading } => {
             let request = ListPromptsRequest { consistency: reading.consistency.into(), tenant };
-            let mut reply = block_on(session.look(|channel| {
-                let request = request.clone();
-                async { PromptsClient::new(channel).list(request).await }
-            }))?;
+            let mut reply = block_on(session.look(&request, PromptsClient::list))?;
             reply.prompts.retain(|prompt| {
                 name.as_ref().is_none_or(|name| *name == prompt.name)
                     && language.as_ref().is_none_or(|language| *language == prompt.language)
@@ -142,12 +138,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         Command::Play { name, language, to, reading } => {
             let consistency = reading.consistency.into();
             let request = GetPromptRequest { consistency, tenant, name, language };
-            let reply = block_on(session.look(|channel| {
-                let request = request.clone();
-                let mut client =
-                    PromptsClient::new(channel).max_decoding_message_size(PROMPT_MESSAGE_BYTES_MAX);
-                async move { client.get(request).await }
-            }))?;
+            let reply = block_on(session.look(&request, PromptsClient::get))?;
             let wav = prompts::wav(&reply.audio);
             match to {
                 Some(file) => fs::write(&file, wav).map_err(|error| {
@@ -160,10 +151,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         Command::Remove { name, language } => {
             let idempotency_key = session.key();
             let request = RemovePromptRequest { tenant, name, language, idempotency_key };
-            let reply = block_on(session.change(|channel| {
-                let request = request.clone();
-                async { PromptsClient::new(channel).remove(request).await }
-            }))?;
+            let reply = block_on(session.change(&request, PromptsClient::remove))?;
             output::print(form, &reply, |_| "done".to_owned())
         }
     }
@@ -257,10 +245,7 @@ async fn put(
             audio: audio.0.into(),
             idempotency_key: format!("{}/{}", session.key(), stored.len()),
         };
-        let reply = session.change(|channel| {
-            let request = request.clone();
-            async { PromptsClient::new(channel).put(request).await }
-        });
+        let reply = session.change(&request, PromptsClient::put);
         let reply = reply.await;
         if reply.is_err() && !stored.is_empty() {
             output::say(&format!("the prompts before {name} are stored; repeating does no harm"));

@@ -133,12 +133,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 };
                 let mut whole = ListQueuesReply::default();
                 loop {
-                    let page = session
-                        .look(|channel| {
-                            let request = request.clone();
-                            async { QueuesClient::new(channel).list(request).await }
-                        })
-                        .await?;
+                    let page = session.look(&request, QueuesClient::list).await?;
                     whole.as_of = whole.as_of.or(page.as_of);
                     whole.queues.extend(page.queues);
                     request.page_token = page.next_page_token;
@@ -157,12 +152,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 };
                 let mut whole = ListNumbersReply::default();
                 loop {
-                    let page = session
-                        .look(|channel| {
-                            let request = request.clone();
-                            async { QueuesClient::new(channel).list_numbers(request).await }
-                        })
-                        .await?;
+                    let page = session.look(&request, QueuesClient::list_numbers).await?;
                     whole.as_of = whole.as_of.or(page.as_of);
                     whole.numbers.extend(page.numbers);
                     request.page_token = page.next_page_token;
@@ -190,24 +180,14 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     tenant: session.tenant(),
                 };
                 let changes = warnings::warn(&session, Change::PutQueue(request.clone())).await?;
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { QueuesClient::new(channel).put(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, QueuesClient::put).await?;
                 tell_removed::<QueueEntry>(&changes);
                 output::print(form, &reply, done)
             }
             Command::Remove { name } => {
                 let request =
                     RemoveQueueRequest { name, idempotency_key: key, tenant: session.tenant() };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { QueuesClient::new(channel).remove(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, QueuesClient::remove).await?;
                 output::print(form, &reply, done)
             }
             Command::Retire(arguments) => retire::run(&session, form, arguments).await,
@@ -217,24 +197,14 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 let request =
                     PutNumberRequest { number, idempotency_key: key, tenant: session.tenant() };
                 let changes = warnings::warn(&session, Change::PutNumber(request.clone())).await?;
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { QueuesClient::new(channel).put_number(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, QueuesClient::put_number).await?;
                 tell_removed::<NumberEntry>(&changes);
                 output::print(form, &reply, done)
             }
             Command::RemoveNumber { number } => {
                 let request =
                     RemoveNumberRequest { number, idempotency_key: key, tenant: session.tenant() };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { QueuesClient::new(channel).remove_number(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, QueuesClient::remove_number).await?;
                 output::print(form, &reply, done)
             }
         }

@@ -118,12 +118,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 if !meant.yes {
                     output::confirm()?;
                 }
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { RebalanceClient::new(channel).apply(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, RebalanceClient::apply).await?;
                 output::print(form, &reply, |reply| begun(reply, "is under way"))
             }
             Command::Status { reading } => {
@@ -131,12 +126,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     consistency: reading.consistency.into(),
                     tenant: session.tenant(),
                 };
-                let reply = session
-                    .look(|channel| {
-                        let request = request.clone();
-                        async { RebalanceClient::new(channel).status(request).await }
-                    })
-                    .await?;
+                let reply = session.look(&request, RebalanceClient::status).await?;
                 output::print(form, &reply, status)
             }
             Command::Undo { plan, strand } => {
@@ -146,12 +136,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     idempotency_key: session.key(),
                     tenant: session.tenant(),
                 };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { RebalanceClient::new(channel).undo(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, RebalanceClient::undo).await?;
                 output::print(form, &reply, |reply| begun(reply, "is being undone"))
             }
         }
@@ -167,12 +152,7 @@ fn plan_number(text: &str) -> Result<u64, String> {
 }
 
 async fn look(session: &Session, request: &PlanRequest) -> Result<PlanPreview, CliError> {
-    session
-        .look(|channel| {
-            let request = request.clone();
-            async { RebalanceClient::new(channel).preview(request).await }
-        })
-        .await
+    session.look(&request, RebalanceClient::preview).await
 }
 
 impl Change {

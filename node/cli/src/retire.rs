@@ -36,22 +36,12 @@ pub(super) async fn run(
         idempotency_key: session.key(),
         tenant: session.tenant(),
     };
-    let preview = session
-        .look(|channel| {
-            let request = request.clone();
-            async { QueuesClient::new(channel).preview_retire(request).await }
-        })
-        .await?;
+    let preview = session.look(&request, QueuesClient::preview_retire).await?;
     output::say(&effects(&request, &preview));
     if !arguments.yes && !is_confirmed(&request.name)? {
         return Err(CliError::Refused("nothing was changed".to_owned()));
     }
-    let reply = session
-        .change(|channel| {
-            let request = request.clone();
-            async { QueuesClient::new(channel).retire(request).await }
-        })
-        .await?;
+    let reply = session.change(&request, QueuesClient::retire).await?;
     output::print(form, &reply, |_| {
         format!("{} is being removed; tandem queue list shows it until it is gone", request.name)
     })

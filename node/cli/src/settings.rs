@@ -62,12 +62,7 @@ async fn read(
     session: &Session,
     request: ShowSettingsRequest,
 ) -> Result<ShowSettingsReply, CliError> {
-    session
-        .look(|channel| {
-            let request = request.clone();
-            async { SettingsClient::new(channel).show(request).await }
-        })
-        .await
+    session.look(&request, SettingsClient::show).await
 }
 
 pub(super) async fn set<E: Entry>(
@@ -123,12 +118,7 @@ async fn change(
     request: ChangeSettingsRequest,
 ) -> Result<(Vec<ConfigFieldChange>, PutReply), CliError> {
     let changes = warnings::warn(session, Previewed::ChangeSettings(request.clone())).await?;
-    let reply = session
-        .change(|channel| {
-            let request = request.clone();
-            async { SettingsClient::new(channel).change(request).await }
-        })
-        .await?;
+    let reply = session.change(&request, SettingsClient::change).await?;
     Ok((changes, reply))
 }
 

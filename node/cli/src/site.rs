@@ -127,12 +127,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 if contacts_max == Some(0) {
                     warnings::warn(&session, Change::SetSiteCap(request.clone())).await?;
                 }
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { SitesClient::new(channel).set_cap(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, SitesClient::set_cap).await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
             Command::Weight { site, weight } => {
@@ -140,12 +135,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 if weight == 0 {
                     warnings::warn(&session, Change::SetSiteWeight(request.clone())).await?;
                 }
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { SitesClient::new(channel).set_weight(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, SitesClient::set_weight).await?;
                 output::print(form, &reply, changed)
             }
         }
@@ -154,7 +144,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
 
 async fn list(session: &Session, consistency: Consistency) -> Result<ListSitesReply, CliError> {
     let request = ListSitesRequest { consistency: consistency.into() };
-    session.look(|channel| async move { SitesClient::new(channel).list(request).await }).await
+    session.look(&request, SitesClient::list).await
 }
 
 async fn set_state(
@@ -168,12 +158,7 @@ async fn set_state(
     if state != "open" {
         warnings::warn(session, Change::SetSiteState(request.clone())).await?;
     }
-    let reply = session
-        .change(|channel| {
-            let request = request.clone();
-            async { SitesClient::new(channel).set_state(request).await }
-        })
-        .await?;
+    let reply = session.change(&request, SitesClient::set_state).await?;
     output::print(form, &reply, changed)
 }
 

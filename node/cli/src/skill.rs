@@ -75,12 +75,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     idempotency_key: session.key(),
                     tenant: session.tenant(),
                 };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { SkillsClient::new(channel).remove(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, SkillsClient::remove).await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
         }
@@ -94,12 +89,7 @@ async fn list(
 ) -> Result<ListSkillsReply, CliError> {
     let (consistency, tenant) = (consistency.into(), session.tenant());
     let request = ListSkillsRequest { consistency, name, tenant };
-    session
-        .look(|channel| {
-            let request = request.clone();
-            async { SkillsClient::new(channel).list(request).await }
-        })
-        .await
+    session.look(&request, SkillsClient::list).await
 }
 
 fn table(reply: &ListSkillsReply) -> String {

@@ -17,8 +17,6 @@ use tandem_node::rpc::statistics_client::StatisticsClient;
 
 /// Quarters of an hour that are asked for at a time; of all agents one.
 const PAGE_INTERVALS: u32 = 8;
-/// A quarter of an hour of as many agents as there may be.
-pub(super) const PAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 #[derive(Debug, Args)]
 #[command(
@@ -149,15 +147,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         };
         let mut reply = IntervalsReply::default();
         loop {
-            let page = session
-                .look(|channel| {
-                    let request = request.clone();
-                    let client = StatisticsClient::new(channel);
-                    async {
-                        client.max_decoding_message_size(PAGE_BYTES_MAX).intervals(request).await
-                    }
-                })
-                .await?;
+            let page = session.look(&request, StatisticsClient::intervals).await?;
             (reply.as_of, reply.interval_ms) = (reply.as_of.or(page.as_of), page.interval_ms);
             reply.queues.extend(page.queues);
             reply.sites.extend(page.sites);

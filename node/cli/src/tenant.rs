@@ -92,30 +92,18 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 let changes = warnings::warn(&session, Change::ChangeSettings(tried)).await?;
                 let quotas = Some(Wire::of_values(values));
                 let request = PutTenantRequest { name, quotas, idempotency_key: key };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { TenantsClient::new(channel).put(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, TenantsClient::put).await?;
                 settings::tell_removed::<TenantEntry>(&changes);
                 output::print(form, &reply, |_| "done".to_owned())
             }
             Command::List { reading } => {
                 let request = ListTenantsRequest { consistency: reading.consistency.into() };
-                let reply = session
-                    .look(|channel| async move { TenantsClient::new(channel).list(request).await })
-                    .await?;
+                let reply = session.look(&request, TenantsClient::list).await?;
                 output::print(form, &reply, table)
             }
             Command::Remove { name } => {
                 let request = RemoveTenantRequest { name, idempotency_key: key };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { TenantsClient::new(channel).remove(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, TenantsClient::remove).await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
         }

@@ -12,9 +12,6 @@ use super::{
 };
 use tandem_node::rpc::contacts_client::ContactsClient;
 
-/// A hundred legs at each of many nodes.
-const REPLY_BYTES_MAX: usize = 64 * 1_024 * 1_024;
-
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
     /// ID of the contact, such as contact_0_123. `tandem contact list` and `tandem events` show the
@@ -33,11 +30,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         id: arguments.id,
         tenant: session.tenant(),
     };
-    let reply = block_on(session.look(|channel| {
-        let request = request.clone();
-        let client = ContactsClient::new(channel);
-        async { client.max_decoding_message_size(REPLY_BYTES_MAX).trace(request).await }
-    }))?;
+    let reply = block_on(session.look(&request, ContactsClient::trace))?;
     output::print(arguments.connection.output, &reply, text)
 }
 

@@ -89,9 +89,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         match arguments.command {
             Command::List { reading } => {
                 let request = ListTrunksRequest { consistency: reading.consistency.into() };
-                let reply = session
-                    .look(|channel| async move { TrunksClient::new(channel).list(request).await })
-                    .await?;
+                let reply = session.look(&request, TrunksClient::list).await?;
                 output::print(form, &reply, table)
             }
             Command::Put { name, settings } => settings::put(&session, form, name, &settings).await,
@@ -102,22 +100,12 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             Command::Password { name, file } => {
                 let (password, idempotency_key) = (password(file)?, session.key());
                 let request = SetTrunkPasswordRequest { name, password, idempotency_key };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { TrunksClient::new(channel).set_password(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, TrunksClient::set_password).await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
             Command::Remove { name } => {
                 let request = RemoveTrunkRequest { name, idempotency_key: session.key() };
-                let reply = session
-                    .change(|channel| {
-                        let request = request.clone();
-                        async { TrunksClient::new(channel).remove(request).await }
-                    })
-                    .await?;
+                let reply = session.change(&request, TrunksClient::remove).await?;
                 output::print(form, &reply, done)
             }
         }

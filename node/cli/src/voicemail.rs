@@ -25,12 +25,7 @@ pub(super) async fn save(
 ) -> Result<(), CliError> {
     let (consistency, tenant) = (reading.consistency.into(), session.tenant());
     let request = ShowContactRequest { consistency, id, tenant };
-    let reply = session
-        .look(|channel| {
-            let request = request.clone();
-            async { ContactsClient::new(channel).get_voicemail(request).await }
-        })
-        .await?;
+    let reply = session.look(&request, ContactsClient::get_voicemail).await?;
     write_private(to, &prompts::wav(&reply.audio))
         .map_err(|error| CliError::Local(format!("{} cannot be written: {error}", to.display())))?;
     output::print(form, &reply, |reply| {

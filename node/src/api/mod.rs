@@ -20,7 +20,7 @@ mod tenancy;
 mod tests;
 
 pub use center::callers::entry;
-pub use flows::prompts::PROMPT_MESSAGE_BYTES_MAX;
+pub(crate) use flows::prompts::PROMPT_MESSAGE_BYTES_MAX;
 pub use settings::documents::{DOCUMENTS_BYTES_MAX, DOCUMENTS_MESSAGE_BYTES_MAX};
 
 use std::{sync::Arc, time::Duration};
@@ -149,7 +149,7 @@ fn patience<T>(request: &Request<T>) -> Option<Duration> {
 }
 
 #[cfg(test)]
-mod tests {
+mod patience_tests {
     use super::*;
 
     // Goal: a caller's patience is read as the protocol writes it; what is no patience counts as none.

@@ -13,10 +13,10 @@ use tandem_proto::api::v1::{
 
 use super::{
     CliError, Connection, Consistency, Reading,
-    connect::{ApiChannel, Session, block_on},
+    connect::{Session, block_on},
     output,
 };
-use tandem_node::{center_config::UNPACKED_BYTES_MAX, rpc::config_client::ConfigClient};
+use tandem_node::rpc::config_client::ConfigClient;
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
@@ -146,12 +146,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             Command::History { of, reading } => {
                 let (consistency, tenant) = (reading.consistency.into(), session.tenant());
                 let request = ConfigHistoryRequest { consistency, version: of, tenant };
-                let reply = session
-                    .look(|channel| {
-                        let request = request.clone();
-                        async { client(channel).history(request).await }
-                    })
-                    .await?;
+                let reply = session.look(&request, ConfigClient::history).await?;
                 output::print(form, &reply, |reply| match of {
                     None => show::history(reply),
                     Some(_) => show::version(reply),
@@ -173,11 +168,6 @@ impl Documents {
     }
 }
 
-fn client(channel: ApiChannel) -> ConfigClient<ApiChannel> {
-    // A history or an export may be larger than what a message usually is.
-    ConfigClient::new(channel).max_decoding_message_size(2 * UNPACKED_BYTES_MAX)
-}
-
 pub(super) async fn export(
     session: &Session,
     consistency: Consistency,
@@ -185,21 +175,11 @@ pub(super) async fn export(
 ) -> Result<ConfigExport, CliError> {
     let request =
         ConfigExportRequest { consistency: consistency.into(), version, tenant: session.tenant() };
-    session
-        .look(|channel| {
-            let request = request.clone();
-            async { client(channel).export(request).await }
-        })
-        .await
+    session.look(&request, ConfigClient::export).await
 }
 
 async fn plan(session: &Session, request: ConfigPlanRequest) -> Result<ConfigPlan, CliError> {
-    session
-        .look(|channel| {
-            let request = request.clone();
-            async { client(channel).plan(request).await }
-        })
-        .await
+    session.look(&request, ConfigClient::plan).await
 }
 
 /// Refuses a plan with problems, which were told.
@@ -244,12 +224,7 @@ pub(super) async fn apply(
                 idempotency_key,
                 tenant,
             };
-            session
-                .change(|channel| {
-                    let request = request.clone();
-                    async { client(channel).rollback(request).await }
-                })
-                .await
+            session.change(&request, ConfigClient::rollback).await
         }
         None => {
             let ConfigPlanRequest { documents, prune, tenant, .. } = request;
@@ -262,12 +237,7 @@ pub(super) async fn apply(
                 idempotency_key,
                 tenant,
             };
-            session
-                .change(|channel| {
-                    let request = request.clone();
-                    async { client(channel).apply(request).await }
-                })
-                .await
+            session.change(&request, ConfigClient::apply).await
         }
     }
 }

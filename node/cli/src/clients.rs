@@ -1,0 +1,43 @@
+//! The generated clients of the API's services, as a session makes them for each try.
+
+use tandem_node::{center_config::UNPACKED_BYTES_MAX, rpc};
+
+use crate::connect::ApiChannel;
+
+/// Bytes in a reply. The largest ones are the history and the export of a configuration.
+const REPLY_BYTES_MAX: usize = 2 * UNPACKED_BYTES_MAX;
+
+pub(super) trait Client {
+    fn on(channel: ApiChannel) -> Self;
+}
+
+macro_rules! clients {
+    ($($module:ident::$client:ident,)*) => {$(
+        impl Client for rpc::$module::$client<ApiChannel> {
+            fn on(channel: ApiChannel) -> Self {
+                Self::new(channel).max_decoding_message_size(REPLY_BYTES_MAX)
+            }
+        }
+    )*};
+}
+
+clients! {
+    agents_client::AgentsClient,
+    calendars_client::CalendarsClient,
+    callers_client::CallersClient,
+    cluster_client::ClusterClient,
+    config_client::ConfigClient,
+    contacts_client::ContactsClient,
+    conversations_client::ConversationsClient,
+    flows_client::FlowsClient,
+    phones_client::PhonesClient,
+    prompts_client::PromptsClient,
+    queues_client::QueuesClient,
+    rebalance_client::RebalanceClient,
+    settings_client::SettingsClient,
+    sites_client::SitesClient,
+    skills_client::SkillsClient,
+    statistics_client::StatisticsClient,
+    tenants_client::TenantsClient,
+    trunks_client::TrunksClient,
+}
