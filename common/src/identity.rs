@@ -91,8 +91,8 @@ pub enum IdentityError {
     },
     /// Its time is over.
     #[error(
-        "the certificate was valid until {0}, and nobody takes it any more: issue it anew \
-         (docs/operating/certificates.md)"
+        "the certificate was valid until {0}, and no peer accepts it any more; issue a new one: see \"Renew \
+         certificates\" in the manual"
     )]
     Expired(String),
 }
@@ -156,8 +156,8 @@ impl PeerIdentity {
             tracing::warn!(target: LOG_TARGET,
                 names = self.list(),
                 until = %self.not_after,
-                "the certificate ends soon, and without it nobody speaks with this process: issue it anew \
-                 (docs/operating/certificates.md)"
+                "the certificate ends soon, and then no peer accepts this process; issue a new one: see \"Renew \
+                 certificates\" in the manual"
             );
         }
         Ok(())

@@ -40,7 +40,8 @@ pub enum FileError {
     },
     /// Nobody of the cluster would take it.
     #[error(
-        "{path} is not signed by the authority in {ca} ({error}): nobody of this cluster would speak with this process; issue it with `tandem cluster certs`, or correct [tls]"
+        "{path} is not signed by the authority in {ca} ({error}): the other nodes and relays would refuse this \
+         process; issue it with `tandem cluster certs`, or correct [tls]"
     )]
     NotSigned {
         /// The certificate's file.

@@ -29,7 +29,7 @@ pub enum SoundRefused {
     Length,
     #[error("the samples of sound {0} do not match its id: they are damaged; send it again")]
     Damaged(SoundId),
-    #[error("the memory for sounds is full of those that are being played; use shorter music")]
+    #[error("the sounds that are playing fill the relay's memory for sounds; use shorter music")]
     Full,
 }
 

@@ -25,7 +25,7 @@ pub enum Exit {
     #[error(
         "this node's state differed from the majority's after log entry {index}: it has left service \
          so that it spreads no wrong decisions; keep its data directory for an investigation, and \
-         bring the machine back under a new number, in its own place (tandem cluster replace)"
+         bring the machine back under a new number (tandem cluster replace)"
     )]
     Diverged {
         /// After which entry.
@@ -77,7 +77,7 @@ pub(crate) fn port_error(setting: &str, at: std::net::SocketAddr, error: &std::i
         std::io::ErrorKind::PermissionDenied => {
             "ports below 1024 need the right CAP_NET_BIND_SERVICE: grant it, or use a higher port"
         }
-        _ => "correct the setting, or what the system complains about",
+        _ => "correct the setting, or the cause that the system names",
     };
     Exit::Port(format!("{setting}: {at} cannot be opened ({error}); {remedy}"))
 }

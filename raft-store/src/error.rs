@@ -14,9 +14,9 @@ use crate::format::FormatError;
 use crate::types::{ClusterId, NodeId};
 
 /// What a damaged data directory still leaves its operator to do.
-const REJOIN: &str = "Leave the directory as it is for inspection, start the machine with an empty \
-    data directory and a new number, and put it in this node's place (tandem cluster replace); its \
-    state comes back from its peers";
+const REJOIN: &str = "Leave the directory as it is for inspection, start the machine with an empty data directory \
+    and a new [node] id, and let it replace this node (tandem cluster replace); it gets the state from the other \
+    nodes";
 
 /// Why a data directory cannot be opened or created.
 #[derive(Debug, thiserror::Error)]
@@ -32,8 +32,8 @@ pub enum OpenError {
     },
     /// Creating was asked for, and a node is there already.
     #[error(
-        "{dir} already holds node {node} of cluster {cluster}; creating another one would overwrite \
-         its promises; start the node that is there, or give an empty directory"
+        "{dir} already holds node {node} of cluster {cluster}; creating another one would overwrite its votes and \
+         its log; start the node that is there, or give an empty directory"
     )]
     AlreadyCreated {
         /// The data directory.
@@ -44,8 +44,8 @@ pub enum OpenError {
     },
     /// Creating began here once and did not come to its end.
     #[error(
-        "{dir} was being created when that was interrupted; nothing was promised from it yet; run \
-         the same tandem cluster init, join, recover or restore again, it starts over"
+        "{dir} was only partly created, because a command was interrupted; no cluster depends on it yet; run the \
+         same tandem cluster init, join, recover or restore again, which starts over"
     )]
     Unfinished {
         /// The data directory.
@@ -53,8 +53,8 @@ pub enum OpenError {
     },
     /// Creating was asked for in a directory with other people's files.
     #[error(
-        "{dir} is not empty: it holds {example:?} and no node of ours; a node there would mix with \
-         files that it does not own; give an empty directory"
+        "{dir} is not empty: it holds {example:?} and no Tandem node; a node needs a directory to itself; give an \
+         empty directory"
     )]
     ForeignFiles {
         /// The data directory.
@@ -90,10 +90,9 @@ pub enum OpenError {
     },
     /// The directory is a backup.
     #[error(
-        "{dir} is a backup of node {node}; a backup forgot everything promised after it was taken, \
-         so it may not run as that node; where peers are left, start the node with an empty data \
-         directory and a new number (tandem cluster replace); where none are, begin a new \
-         cluster with it (tandem cluster restore)"
+        "{dir} is a backup of node {node}; a backup lacks the node's later votes and log entries, so it may not \
+         run as that node; if other nodes are left, start with an empty data directory and a new [node] id \
+         (tandem cluster replace); if none are, begin a new cluster from the backup (tandem cluster restore)"
     )]
     Backup {
         /// The data directory.
@@ -103,8 +102,8 @@ pub enum OpenError {
     },
     /// Something there was written by a newer program.
     #[error(
-        "{dir} holds {what} in format {found}, and this program knows up to {known}; it was written \
-         by a newer version, and reading on would misunderstand it; run that version or a newer one"
+        "{dir} holds {what} in format {found}, and this program knows up to {known}; a newer version wrote it, \
+         and this one would misread it; run that version or a newer one"
     )]
     NewerFormat {
         /// The data directory.
@@ -141,8 +140,8 @@ pub enum OpenError {
     },
     /// The operating system refused.
     #[error(
-        "cannot {action} {path}: {source}; the node did not start and changed nothing that was \
-         promised; check that the disk is mounted, has space and may be written by this user"
+        "cannot {action} {path}: {source}; the node did not start, and its votes and log are unchanged; check \
+         that the disk is mounted, has space and may be written by this user"
     )]
     Io {
         /// What was tried.
@@ -212,12 +211,12 @@ impl DamagedPart {
     fn meaning(self) -> &'static str {
         match self {
             Self::Log | Self::Vote | Self::Purge | Self::Mark => {
-                "this node forgot something that it had promised, so it may not vote"
+                "this node has lost a vote or log entries that it had acknowledged, so it may not vote"
             }
             Self::Rows => "this node's state is not what its log produced, so it may not decide",
-            Self::Identity => "this directory cannot prove whose promises it holds",
+            Self::Identity => "it is not certain which node this directory belongs to",
             Self::Engine => {
-                "what this node promised cannot be read back completely, so it may not vote"
+                "this node's votes and log cannot be read back completely, so it may not vote"
             }
             Self::Snapshot => "this snapshot is not what its sender built",
         }
@@ -328,7 +327,7 @@ impl Fatal {
         match self.cause {
             FatalCause::Damage => REJOIN,
             FatalCause::MachinePanic => {
-                "when it speaks of a newer version, start that one; otherwise report this as a bug with the log of \
+                "if the message names a newer version, start that one; otherwise report this as a bug with the log of \
                  this node; the other nodes go on"
             }
             FatalCause::Contract | FatalCause::Writer => {
@@ -348,8 +347,8 @@ impl fmt::Display for Fatal {
             FatalCause::Background => "RocksDB's background work failed",
             FatalCause::Snapshot => "a snapshot could not be built or installed",
             FatalCause::Damage => "data read back from disk is damaged",
-            FatalCause::MachinePanic => "the machine panicked while it applied an entry",
-            FatalCause::Contract => "the log was used in a way that would tear it",
+            FatalCause::MachinePanic => "the state machine panicked while it applied an entry",
+            FatalCause::Contract => "an operation would have left a gap in the log",
             FatalCause::Writer => "the writer thread failed",
         };
         write!(

@@ -72,7 +72,9 @@ impl EventHub {
         let mut listeners = self.listeners.lock();
         listeners.retain(|_, listener| !listener.queue.is_closed());
         if listeners.len() >= LISTENERS_MAX && !listeners.contains_key(&node) {
-            return Err("as many nodes listen as a relay serves; end one of their streams");
+            return Err(
+                "this relay has reached its limit of listening nodes; end one of their streams",
+            );
         }
         let sender = Sender { process, queue: sender, end: Arc::clone(&end) };
         if self.is_leaving() {

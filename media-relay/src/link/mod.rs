@@ -96,7 +96,7 @@ pub enum LinkFull {
         max: u32,
     },
     /// As many links as a relay may have.
-    #[error("this relay is linked with {max} others, which is the most it can")]
+    #[error("this relay has reached its limit of {max} links to other relays")]
     Links {
         /// The limit.
         max: usize,

@@ -120,7 +120,7 @@ impl<K> Page<K> {
 }
 
 fn no_page() -> Status {
-    Status::invalid_argument("page_token is none that this list has given: begin without one")
+    Status::invalid_argument("page_token does not come from this list; begin again without one")
 }
 
 /// Rows of a list, as they are sent.

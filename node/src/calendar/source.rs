@@ -139,8 +139,8 @@ impl Source {
                 About::Weekdays(days) => {
                     if overlaps(&weekly, &days, &day) {
                         notes.push(format!(
-                            "{sentence:?} takes no hours away: what is said of a day adds up. For fewer hours say them \
-                             once: mon-wed,fri 09:00-17:00; thu 09:00-12:00"
+                            "{sentence:?} takes no hours away, because lines for the same day add up. For a \
+                             shorter day, name it only once: mon-wed,fri 09:00-17:00; thu 09:00-12:00"
                         ));
                     }
                     put_all(&mut weekly, days, &day)
@@ -217,13 +217,14 @@ impl About {
             Self::EachYear((month, day)) if *day <= 12 && month != day => {
                 let date = jiff::civil::date(2024, *month, *day);
                 Some(format!(
-                    "{sentence:?} is about {} of each year: the month comes first",
+                    "{sentence:?} means {} of each year: the month comes first",
                     date.strftime("%-d %B")
                 ))
             }
             Self::Range(first, last) if matches!(day, Day::Open(_)) && *first != *last => {
                 Some(format!(
-                    "{sentence:?} is about each day of that time, Saturdays, Sundays and holidays too: for a season write {first}..{last} \
+                    "{sentence:?} covers each day of that time, Saturdays, Sundays and holidays too: for a season \
+                     write {first}..{last} \
                  mon-fri 08:00-14:00"
                 ))
             }
@@ -259,7 +260,7 @@ fn without_summer_time(zone: &str) -> Option<String> {
         "MST" => "America/Denver",
         _ => return None,
     };
-    Some(format!("{zone} has no summer time: an office there has {instead}"))
+    Some(format!("{zone} has no summer time; for an office there, you probably mean {instead}"))
 }
 
 /// The zone of this name, by the database in the program.
@@ -291,14 +292,14 @@ fn about(subject: &str) -> Result<About, String> {
         let days = first.until(last).map_or(RANGE_DAYS_MAX, |span| span.get_days());
         if !(0..RANGE_DAYS_MAX).contains(&days) {
             return Err(format!(
-                "a range ends behind its beginning and has at most {RANGE_DAYS_MAX} days"
+                "a range must end after it begins, and have at most {RANGE_DAYS_MAX} days"
             ));
         }
         return Ok(About::Range(first, last));
     }
     if subject.bytes().all(|byte| byte.is_ascii_digit()) {
         return Err(format!(
-            "{subject:?} is no date: write 2026-12-25, and format a spreadsheet's column so"
+            "{subject:?} is no date: write 2026-12-25, and give a spreadsheet's column that format"
         ));
     }
     if subject.len() == "12-25".len() && !subject.contains(['/', '.']) {
@@ -324,7 +325,7 @@ fn put_all<K: Ord>(
             }
             (Some(Day::Closed), Day::Closed) => {}
             (Some(Day::Open(hours)), Day::Open(more)) => hours.extend(more),
-            (Some(_), _) => return Err("the same day is said to be closed and open".to_owned()),
+            (Some(_), _) => return Err("the same day is both closed and open".to_owned()),
         }
     }
     Ok(())
@@ -467,7 +468,7 @@ mod tests {
             ("zone UTC; mon 9-5pm", "no hours: write"),
             ("zone UTC; mon 9:00-5:00pm", "no hours: write"),
             ("zone UTC; mon 09:00:30-10:00", "no hours: write"),
-            ("zone UTC; 46384 closed", "format a spreadsheet's column"),
+            ("zone UTC; 46384 closed", "give a spreadsheet's column that format"),
             ("zone UTC; 05/06 closed", "is no date: write"),
             ("zone UTC; 05.06.2027 closed", "is no date: write"),
             ("zone UTC; 25.12.2026 closed", "is no date: write 2026-12-25"),
@@ -475,7 +476,7 @@ mod tests {
             ("zone UTC; 2026-02-29 closed", "is no date"),
             ("zone UTC; 02-30 closed", "is no date"),
             ("zone UTC; 25-12 closed", "\"25-12\" is no date of each year: the month comes first"),
-            ("zone UTC; 2026-12-25..2026-12-24 closed", "ends behind its beginning"),
+            ("zone UTC; 2026-12-25..2026-12-24 closed", "must end after it begins"),
             ("zone UTC; 2026-01-01..2027-01-02 closed", "at most 366"),
             ("zone UTC; mon 09:00-10:00; mon closed", "closed and open"),
             ("zone UTC; 12-25 closed; 12-25 09:00-10:00", "closed and open"),

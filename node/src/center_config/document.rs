@@ -69,12 +69,15 @@ pub(super) struct Placed<T> {
 
 /// Tables that people may look for here.
 const ELSEWHERE: &[(&str, &str)] = &[
-    ("node", "the settings of a node are another file (docs/operating/configuration.md)"),
+    (
+        "node",
+        "the settings of a node are another file; see \"Node and relay settings\" in the manual",
+    ),
     (
         "list",
         "callers' numbers are personal data and have a file of their own (tandem callers export)",
     ),
-    ("skill", "skills need no table: they are there once somebody has or asks for one"),
+    ("skill", "skills need no table: a skill exists as soon as an agent or a requirement names it"),
     ("step", "write [[flow.step]], below the [[flow]] that it belongs to"),
     ("prompt", "prompts are files: add them with tandem prompt put"),
 ];
@@ -82,32 +85,33 @@ const ELSEWHERE: &[(&str, &str)] = &[
 /// Keys that people may try in a table, and where they belong.
 fn elsewhere(kind: Kind) -> &'static [(&'static str, &'static str)] {
     match kind {
-        Kind::Site => {
-            &[("state", "a site's state is no configuration: use tandem site open, drain or close")]
-        }
+        Kind::Site => &[(
+            "state",
+            "a site's state is not configuration: use tandem site open, drain or close",
+        )],
         Kind::Agent => &[
             (
                 "password",
-                "secrets do not belong into documents (tandem agent password NAME --file FILE)",
+                "secrets do not belong in configuration files (tandem agent password NAME --file FILE)",
             ),
-            ("skill", "say skills = { spanish = 7 }"),
+            ("skill", "write skills = { spanish = 7 }"),
             ("queue", "say queues = [\"sales\"]"),
-            ("tier", "say tiers = { sales = { level = 2, position = 1 } }"),
+            ("tier", "write tiers = { sales = { level = 2, position = 1 } }"),
         ],
         Kind::Trunk => &[
             (
                 "password",
-                "secrets do not belong into documents (tandem trunk password NAME --file FILE)",
+                "secrets do not belong in configuration files (tandem trunk password NAME --file FILE)",
             ),
-            ("addresses", "say hosts, or accept_from for sources that take no calls"),
-            ("calls_to", "say hosts and outbound = true"),
+            ("addresses", "write hosts, or accept_from for addresses that only send calls"),
+            ("calls_to", "write hosts, and outbound = true"),
         ],
         Kind::Phone => &[
             (
                 "password",
-                "secrets do not belong into documents (tandem phone password NAME --file FILE)",
+                "secrets do not belong in configuration files (tandem phone password NAME --file FILE)",
             ),
-            ("agent", "who sits at a phone is no configuration: use tandem phone seat"),
+            ("agent", "who sits at a phone is not configuration: use tandem phone seat"),
         ],
         Kind::Tenant | Kind::Calendar | Kind::Queue | Kind::Number | Kind::Flow => &[],
     }

@@ -150,7 +150,7 @@ impl Planned<'_> {
                 if !list.parse().is_ok_and(|list| self.state.has_list(self.tenant, &list)) =>
             {
                 vec![format!(
-                    "nobody is in list {list}, so every caller takes the way otherwise (tandem callers import)"
+                    "nobody is in list {list}, so every caller goes to the step's `otherwise` (tandem callers import)"
                 )]
             }
             Action::Say(_) if flow.steps.get(at).is_some_and(|step| flow.after(step).is_none()) => {

@@ -269,7 +269,7 @@ fn check_sites(said: &mut Said, tenant: TenantId, current: &Whole) {
     for (name, site) in &said.sites {
         if tenant != TenantId::DEFAULT {
             let text = format!(
-                "site {name} is all tenants': configure it without --tenant, in a file of its own"
+                "site {name} is shared by all tenants: configure it without --tenant, in a file of its own"
             );
             said.problems.push((site.at, text));
             continue;
@@ -290,7 +290,7 @@ fn check_tenants(said: &mut Said, tenant: TenantId) {
     let trunks = said.trunks.iter().map(|(name, row)| ("trunk", name, row.at));
     for (kind, name, at) in tenants.chain(trunks) {
         let text = format!(
-            "{kind} {name} is not a tenant's to change: configure it without --tenant, in a file of its own"
+            "{kind} {name} cannot be changed by a tenant: configure it without --tenant, in a file of its own"
         );
         said.problems.push((at, text));
     }

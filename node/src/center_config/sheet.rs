@@ -271,7 +271,7 @@ fn header<'a>(
         columns.push(found.unwrap_or(Column::Ignored));
     }
     if rows.is_empty() {
-        faults.push((header.number, "no agent stands below the columns' titles".to_owned()));
+        faults.push((header.number, "the file has column titles, but no agents".to_owned()));
     }
     if faults.is_empty() { Ok((columns, rows)) } else { Err(faults) }
 }

@@ -62,8 +62,8 @@ pub(super) fn of(
         warnings.push(Problem { place: None, message });
     }
     if plan.after.is_none() {
-        let message = "this configuration is too large to be kept in the history: there will be no way back \
-                       to it but your own files";
+        let message = "this configuration is too large to be kept in the history: `tandem config rollback` cannot \
+            return to it, so keep your files";
         warnings.push(Problem { place: None, message: message.to_owned() });
     }
     warnings
@@ -109,8 +109,8 @@ pub(crate) fn vain_callbacks(command: &Command, can_call_out: bool) -> Option<St
     let Command::ConfigureQueue { queue, rules, .. } = command else { return None };
     (rules.callback.key.is_some() && !can_call_out).then(|| {
         format!(
-            "callers of {} are told that they can be called back, and no node has a trunk to call them by \
-             ([[sip.trunk]] calls_to)",
+            "queue {} has a callback key, but no trunk takes outgoing calls; `tandem trunk set TRUNK --outbound` \
+             allows them",
             queue.name
         )
     })
@@ -145,11 +145,13 @@ pub(super) fn empty_lists(
         let name = &number.spec.number;
         for (list, rule) in number.rules.lists.iter().filter(|(list, _)| !is_known(list)) {
             let until = match rule {
-                ListUse::Only => "every caller is refused until somebody is",
-                ListUse::Refuse | ListUse::Priority(_) => "it changes nothing until somebody is",
+                ListUse::Only => "every caller is refused until the list has entries",
+                ListUse::Refuse | ListUse::Priority(_) => {
+                    "it changes nothing until the list has entries"
+                }
             };
             let message = format!(
-                "number {name} goes by list {list}, in which nobody is: {until} (tandem callers import)"
+                "number {name} uses list {list}, which is empty: {until} (tandem callers import)"
             );
             let at = said.at_key(Kind::Number, name, "list");
             warnings.push(Problem { place: at.and_then(|at| texts.place(at)), message });

@@ -43,7 +43,7 @@ enum NoAnswer {
     TimedOut,
     #[error("it cannot be reached: {0}")]
     Unreachable(String),
-    #[error("TLS failed: {0}; a private authority belongs into [ask] ca_file")]
+    #[error("TLS failed: {0}; add a private certificate authority to [ask] ca_file")]
     Tls(String),
     #[error("it answered {0}, not 200")]
     Status(StatusCode),

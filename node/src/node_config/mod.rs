@@ -276,7 +276,7 @@ impl Config {
 
 fn reachable(table: &'static str, key: &'static str, at: SocketAddr) -> Result<(), InvalidSetting> {
     if at.ip().is_unspecified() {
-        let problem = format!("{at} is no address that a peer can answer to");
+        let problem = format!("{at} is not an address that a peer can answer to");
         let remedy = "use the address of one interface";
         return Err(InvalidSetting { table, key, problem, remedy });
     }

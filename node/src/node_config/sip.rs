@@ -148,7 +148,7 @@ impl SipConfig {
         }
         let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
         if !digits(&self.country) || self.country.len() > 3 || self.country.starts_with('0') {
-            let problem = format!("{:?} is no code of a country", self.country);
+            let problem = format!("{:?} is not a country code", self.country);
             return invalid("country", problem, "write \"44\", without + and zeros");
         }
         for (key, prefix) in [
@@ -156,7 +156,7 @@ impl SipConfig {
             ("international_prefix", &self.international_prefix),
         ] {
             if !digits(prefix) || prefix.len() > 5 {
-                let problem = format!("{prefix:?} is nothing that is dialled before a number");
+                let problem = format!("{prefix:?} is not a dialling prefix");
                 return invalid(key, problem, "write its digits, such as \"0\" or \"00\"");
             }
         }

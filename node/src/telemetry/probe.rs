@@ -36,7 +36,7 @@ const REFUSALS: [(&str, &str); 7] = [
     ("no-lease", "the node hears no majority of the cluster; see tandem cluster status"),
     ("site-closed", "its site is closed; tandem site open opens it"),
     ("no-relay", "its relay does not answer; start tandem-relay, or read its log"),
-    ("full", "it has as many legs as it may, or its relay as many sessions"),
+    ("full", "it has reached its limit of legs, or its relay the limit of sessions"),
     ("stalled", "the node's threads do not answer; restart it"),
 ];
 /// Why a node that still takes callers in wants none, as it tells carriers who ask by OPTIONS.

@@ -101,7 +101,7 @@ impl BuildParts {
             .and_then(|file| check(&Arc::new(file)).map_err(|error| error.to_string()));
         let reason = match checked {
             Ok(info) if info == *current.info() => return Ok(SnapshotState::Whole),
-            Ok(_) => "it is another file than was built".to_owned(),
+            Ok(_) => "it is not the file that was built".to_owned(),
             Err(reason) => reason,
         };
         tracing::warn!(

@@ -39,7 +39,7 @@ impl<M: Machine> SnapshotReceiver<M> {
             return Err(SnapshotError::OtherCluster { expected, found });
         }
         if info.file_bytes > SNAPSHOT_FILE_BYTES {
-            return Err(damaged("its length is beyond any snapshot's"));
+            return Err(damaged("it is longer than any snapshot may be"));
         }
         let path = shelf.receiving_path(&info);
         let open_error = |error| SnapshotError::io("open", error);
@@ -53,7 +53,7 @@ impl<M: Machine> SnapshotReceiver<M> {
             .map_err(open_error)?;
         let offset = file.metadata().map_err(open_error)?.len();
         if offset > info.file_bytes {
-            return Err(damaged("more arrived before than it is long"));
+            return Err(damaged("more bytes had already arrived than its announced length"));
         }
         Ok(Self { shelf, info, path, file, offset, number, machine: PhantomData })
     }
@@ -80,7 +80,7 @@ impl<M: Machine> SnapshotReceiver<M> {
         }
         let end = offset + chunk.len() as u64;
         if end > self.info.file_bytes {
-            return Err(damaged("more bytes came than it is long"));
+            return Err(damaged("more bytes arrived than its announced length"));
         }
         self.file.write_all_at(chunk, offset).map_err(|e| SnapshotError::io("write", e))?;
         self.offset = end;
@@ -116,7 +116,7 @@ impl<M: Machine> SnapshotReceiver<M> {
             open_for_reading(&self.path).map_err(|error| SnapshotError::io("open", error))?;
         let (_machine, found) = load::<M>(&Arc::new(file), |_| Ok(()))?;
         if found != self.info {
-            return Err(damaged("it is another snapshot than its sender announced"));
+            return Err(damaged("it is not the snapshot that its sender announced"));
         }
         Ok(())
     }

@@ -427,7 +427,7 @@ async fn wrong_addresses_are_named() {
         (&status[..], &sip, 9, "no [api] address"),
         (&status[..], "127.0.0.1", 2, "port is missing"),
         (&["cluster", "join", &api], &api, 1, "no cluster address"),
-        (&["cluster", "join", &raft], &api, 1, "which is asked"),
+        (&["cluster", "join", &raft], &api, 1, "the node that you asked"),
         (&["cluster", "join", "127.0.0.1"], &api, 2, "port is missing"),
         (&["cluster", "remove", "9"], &api, 1, "not in this cluster"),
         (&["cluster", "remove", "9", "--yes"], &api, 1, "is not in this cluster"),

@@ -85,7 +85,7 @@ async fn one_reading_of_numbers() {
     let said = |words: &[&str]| String::from_utf8(desk.lab.tandem(&[0], words).stderr).unwrap();
     desk.json(&["queue", "put", "support"]);
     let warned = said(&["queue", "number", "+44 20 7946 0100", "--queue", "support"]);
-    assert!(warned.contains("is there as 02079460100 too, which leads to sales"), "{warned}");
+    assert!(warned.contains("also exists as 02079460100, which leads to sales"), "{warned}");
     let warned = said(&["callers", "list"]);
     assert!(warned.contains("2 callers of list earlier match nobody"), "{warned}");
     let call = desk.welcome("+442079460100", "+441632960004").await;

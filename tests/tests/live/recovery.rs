@@ -125,7 +125,7 @@ async fn a_backup_is_brought_back() {
     let taken = json(&lab, &[0], &["cluster", "backup", "monday"]);
     let backup = PathBuf::from(taken["directory"].as_str().unwrap());
     json(&lab, &[0], &["queue", "put", "after"]);
-    assert!(refused(&lab, &["cluster", "backup", "../monday"]).contains("no name"));
+    assert!(refused(&lab, &["cluster", "backup", "../monday"]).contains("cannot name a backup"));
     assert!(refused(&lab, &["cluster", "backup", "monday"]).contains("another name"));
 
     lab.cluster.stop_node(1).unwrap();

@@ -60,7 +60,7 @@ async fn a_command_says_whom_it_strands() {
             "calendar put office --zone UTC --hours mon-sun\t00:00-24:00",
         ),
         (&format!("{queue} --overflow closed=night"), "night, which no agent serves", queue),
-        (&format!("{queue} --callback-key 1"), "no node has a trunk to call them by", queue),
+        (&format!("{queue} --callback-key 1"), "no trunk takes outgoing calls", queue),
     ] {
         let warned = said(change);
         assert!(warned.contains(warning), "{change}: {warned}");
@@ -89,7 +89,7 @@ async fn a_plan_says_whom_it_strands() {
         ("queue number chat-us --queue night", "queue night will have nobody for all who call"),
         (&format!("calendar put office --zone UTC --hours {hours}"), "nobody for all who call"),
         ("queue put chats --hours office --overflow closed=night", "which no agent serves"),
-        ("queue put chats --hours office --callback-key 1", "no node has a trunk to call them by"),
+        ("queue put chats --hours office --callback-key 1", "no trunk takes outgoing calls"),
     ] {
         // The files of the changed center, tried on the center as it was.
         json(&lab, &[0], &change.split(' ').collect::<Vec<_>>());

@@ -83,7 +83,7 @@ pub struct NoChannel(String);
 
 impl fmt::Display for NoChannel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?} is no channel; there are voice, chat, email and task", self.0)
+        write!(f, "{:?} is not a channel; the channels are voice, chat, email and task", self.0)
     }
 }
 

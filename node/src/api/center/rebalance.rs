@@ -109,8 +109,8 @@ impl Api {
             return Ok(());
         }
         Err(Status::failed_precondition(format!(
-            "this would leave callers with nobody who could serve them ({}); nothing was changed: plan it \
-             otherwise, or insist on it (--strand)",
+            "this would leave callers with nobody who could serve them ({}); nothing was changed; change the \
+             plan, or add --strand to apply it anyway",
             parts.join("; ")
         )))
     }

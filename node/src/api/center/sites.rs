@@ -127,7 +127,7 @@ pub(crate) fn state_command(asked: &SetSiteStateRequest) -> Result<Command, Stat
         "closed" => SiteState::Closed,
         other => {
             return Err(Status::invalid_argument(format!(
-                "state {other:?} is none of open, draining, closed"
+                "state must be open, draining or closed, not {other:?}"
             )));
         }
     };

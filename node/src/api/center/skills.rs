@@ -46,7 +46,7 @@ impl Skills for Api {
             ("", true) => SkillUsers::Drop,
             (other, false) => SkillUsers::Replace(name("replace", other)?),
             (_, true) => {
-                let text = "say either what is asked for instead, or that it is asked for no more";
+                let text = "a skill is either replaced or dropped; give only one of the two";
                 return Err(Status::invalid_argument(text));
             }
         };

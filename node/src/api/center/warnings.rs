@@ -81,8 +81,8 @@ impl Api {
             .filter(|(_, queue)| queue != number.queue.as_str())
             .map(|(row, queue)| {
                 format!(
-                    "{} is there as {} too, which leads to {queue}: callers go by the spelling that their carrier \
-                     sends. Remove one of them (tandem queue remove-number)",
+                    "{} also exists as {}, which leads to {queue}, so a caller's queue depends on how the carrier \
+                     writes the number; remove one with `tandem queue remove-number`",
                     number.number, row.number
                 )
             })

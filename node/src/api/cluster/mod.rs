@@ -205,7 +205,7 @@ impl Cluster for Api {
                 other => other.to_string(),
             };
             Status::failed_precondition(format!(
-                "the backup was not made, and the node goes on ({why}); check [node] backup_dir and the space there"
+                "the backup failed ({why}), but the node keeps running; check [node] backup_dir and its free space"
             ))
         })?;
         tracing::info!(directory = %directory.display(), rows = report.rows, behind, "backed up");
@@ -239,7 +239,7 @@ fn backup_name(asked: &str) -> Result<String, Status> {
     match asked.parse::<Name>() {
         Ok(name) if !asked.starts_with('.') => Ok(name.to_string()),
         _ => Err(Status::invalid_argument(format!(
-            "{asked:?} is no name for a backup: use letters, digits, '-', '_', '+' and '.', not a '.' in front"
+            "{asked:?} cannot name a backup: use letters, digits, '-', '_', '+' and '.', and do not begin with '.'"
         ))),
     }
 }

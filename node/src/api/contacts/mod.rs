@@ -181,7 +181,8 @@ impl Contacts for Api {
         story.events.iter_mut().for_each(|event| event.caller.clear());
         if story.is_cut {
             reply.missing.push(
-                "the later entries of the log are missing: tandem events has them".to_owned(),
+                "the later entries of the log are left out here; `tandem events` shows them"
+                    .to_owned(),
             );
         }
         let (as_of, contact) = (Some(as_of), Some(contact));
@@ -201,7 +202,7 @@ impl Contacts for Api {
             "agent" => EndReason::AgentHungUp,
             other => {
                 return Err(Status::invalid_argument(format!(
-                    "by: {other:?} is none of operator, customer, agent"
+                    "by must be operator, customer or agent, not {other:?}"
                 )));
             }
         };
@@ -220,7 +221,9 @@ impl Contacts for Api {
         let (asked, within) = Self::admit_change(request)?;
         let called = name("to", &asked.to)?;
         let channel = channel(&asked.channel)?.written().ok_or_else(|| {
-            Status::invalid_argument("a call comes by SIP; channel must be chat, email or task")
+            Status::invalid_argument(
+                "channel must be chat, email or task; calls arrive only by SIP",
+            )
         })?;
         if asked.from.len() > NUMBER_LEN_MAX {
             let text = format!("from is longer than {NUMBER_LEN_MAX} bytes");
@@ -335,7 +338,11 @@ impl Api {
             let node = replica.0.nodes().get(&core.member.node)?;
             replica.0.queue().sites().get(&node.site).map(|site| site.name.clone())
         });
-        site.ok_or_else(|| Status::unavailable("this node does not know its site yet: name one"))
+        site.ok_or_else(|| {
+            Status::unavailable(
+                "this node does not know its own site yet; name a site in the request",
+            )
+        })
     }
 
     /// Refuses what only an agent's phone can say of a call.
@@ -473,7 +480,7 @@ pub(crate) fn contact_id(text: &str) -> Result<ContactId, Status> {
     };
     read().ok_or_else(|| {
         Status::invalid_argument(format!(
-            "{text:?} is no contact's id: they look like contact_0_123 (`tandem contact list`)"
+            "{text:?} is not a contact id; one looks like contact_0_123 (see `tandem contact list`)"
         ))
     })
 }

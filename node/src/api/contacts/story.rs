@@ -42,7 +42,7 @@ pub(crate) async fn of(
     (admitted, ended): (ClusterTime, ClusterTime),
 ) -> Result<Story, Status> {
     let broken = |error: StoreError| {
-        Status::unavailable(format!("this node's history: {error}; ask another node"))
+        Status::unavailable(format!("this node cannot read its history: {error}; ask another node"))
     };
     core.store.settle_history().await.map_err(broken)?;
     let applied = core.store.read(|_, applied| applied.map_or(0, |applied| applied.index));

@@ -175,7 +175,7 @@ impl Wanted {
         for kind in &asked.kinds {
             if !records::KINDS.contains(&kind.as_str()) {
                 return Err(Status::invalid_argument(format!(
-                    "{kind:?} is no kind of event: they are {}",
+                    "{kind:?} is not a kind of event; the kinds are {}",
                     records::KINDS.join(", ")
                 )));
             }
@@ -318,7 +318,7 @@ impl Watch {
     async fn page(&mut self, known: &FeedState) -> Result<Page, Ended> {
         let broken = |error: StoreError| {
             Ended::by(Status::unavailable(format!(
-                "this node's history: {error}; ask another node"
+                "this node cannot read its history: {error}; ask another node"
             )))
         };
         self.core.store.settle_history().await.map_err(broken)?;

@@ -122,7 +122,8 @@ fn step_within(until: Instant) -> Result<Duration, Status> {
 
 fn unfinished() -> Status {
     Status::unavailable(
-        "the audio was not stored in time, and no prompt has changed: repeat it, and it goes on where it stopped",
+        "the audio was not stored in time, and no prompt has changed; repeat the command, which continues where \
+         it stopped",
     )
 }
 

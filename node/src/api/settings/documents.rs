@@ -253,7 +253,7 @@ impl Api {
         let command = Command::ApplyConfiguration(Box::new(apply));
         if let Err(error) = command.check_size() {
             return Err(Status::invalid_argument(format!(
-                "{error}: apply the documents one after the other"
+                "{error}; apply the files one after the other"
             )));
         }
         let outcome = self.send(command, idempotency_key, within).await??;
@@ -282,7 +282,9 @@ pub(crate) async fn aside<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Status> {
     let done = tokio::task::spawn_blocking(work).await;
-    done.map_err(|error| Status::internal(format!("the documents could not be worked on: {error}")))
+    done.map_err(|error| {
+        Status::internal(format!("the configuration files could not be processed: {error}"))
+    })
 }
 
 fn asked(
@@ -303,8 +305,8 @@ pub(crate) fn sources(documents: Vec<api::ConfigDocument>) -> Result<Vec<Source>
     let size: usize = documents.iter().map(|document| document.text.len()).sum();
     if documents.len() > DOCUMENTS_MAX || size > DOCUMENTS_BYTES_MAX {
         return Err(Status::invalid_argument(format!(
-            "{} documents of {size} bytes are too many: at most {DOCUMENTS_MAX} of together \
-             {DOCUMENTS_BYTES_MAX} bytes are taken at a time; give them one after the other, without prune",
+            "{} files with {size} bytes in all are too many: one call takes at most {DOCUMENTS_MAX} files and \
+             {DOCUMENTS_BYTES_MAX} bytes; apply them one after the other, without --prune",
             documents.len()
         )));
     }
@@ -345,15 +347,15 @@ fn document_of(machine: &Machine, tenant: TenantId, version: u64) -> Option<Docu
 
 fn not_kept(version: u64) -> Status {
     Status::not_found(format!(
-        "version {version} is not kept: tandem config history shows those that are"
+        "version {version} is not kept; `tandem config history` lists the versions that are kept"
     ))
 }
 
 fn text_of(version: u64, document: Option<&Document>) -> Result<String, Status> {
     let document = document.ok_or_else(|| {
         Status::not_found(format!(
-            "version {version} is not kept with a document: tandem config history shows those that are (of a line with several \
-             versions only the last)"
+            "version {version} is not kept with its configuration; `tandem config history` shows which are, and \
+             of a range of versions only the last is"
         ))
     })?;
     center_config::unpack(document).ok_or_else(|| {

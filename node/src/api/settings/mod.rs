@@ -68,7 +68,7 @@ pub(crate) fn shown(kind: Kind, values: Values) -> BTreeMap<String, String> {
 fn thing(kind: &str, text: &str) -> Result<(Kind, Name), Status> {
     let found = Kind::ALL.into_iter().find(|known| known.word() == kind).ok_or_else(|| {
         Status::invalid_argument(format!(
-            "kind {kind:?} is none of {}",
+            "kind {kind:?} is unknown; use one of {}",
             Kind::ALL.map(Kind::word).join(", ")
         ))
     })?;
@@ -162,8 +162,7 @@ fn spec_asked(asked: &api::ChangeSettingsRequest) -> Result<SettingsSpec, Status
             Some(Asked::Remove(value)) => Edit::Remove(read(value)?),
             Some(Asked::Reset(true)) => Edit::Reset,
             Some(Asked::Reset(false)) | None => {
-                let text =
-                    format!("the change of {key} says nothing: give set, reset, add or remove");
+                let text = format!("the change of {key} is empty: give set, reset, add or remove");
                 return Err(Status::invalid_argument(text));
             }
         };

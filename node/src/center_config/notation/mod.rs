@@ -104,7 +104,10 @@ impl Notation {
                 text.split_once('=').ok_or(Unread::Form).and_then(|(key, rest)| {
                     let field = Setting::find(fields, key).ok_or_else(|| {
                         let keys: Vec<&str> = fields.iter().map(|field| field.key).collect();
-                        Unread::Because(format!("{key:?} is none of {}", keys.join(", ")))
+                        Unread::Because(format!(
+                            "{key:?} is unknown; use one of {}",
+                            keys.join(", ")
+                        ))
                     })?;
                     Ok(Value::table([(key, read(&field.shape, rest)?)]))
                 })

@@ -90,11 +90,11 @@ fn every_mistake_has_its_place() {
         ),
         (
             "[[site]]\nname = 'lon'\nstate = 'closed'\n",
-            "a.toml:3:1: there is no key state here: a site's state is no configuration",
+            "a.toml:3:1: there is no key state here: a site's state is not configuration",
         ),
         (
             "[[agent]]\nname = 'a'\nsite = 'lon'\npassword = 'x'\n",
-            "a.toml:4:1: there is no key password here: secrets do not belong into documents",
+            "a.toml:4:1: there is no key password here: secrets do not belong in configuration files",
         ),
         // Values.
         ("[[queue]]\nname = 'a b'\n", "a.toml:2:8: \"a b\" cannot be a name: "),

@@ -75,7 +75,7 @@ fn an_export_comes_back() {
 fn faults_have_their_lines() {
     for (sheet, expected) in [
         ("dan,lon\n", &[(1, "no line names the columns")][..]),
-        ("name,site\n", &[(1, "no agent stands below")]),
+        ("name,site\n", &[(1, "column titles, but no agents")]),
         (
             "Title\nname,skils,password\ndan,,\n",
             &[(2, "the nearest is skills"), (2, "tandem agent password")],

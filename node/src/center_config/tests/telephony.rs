@@ -64,7 +64,7 @@ fn trunks_are_the_clusters_and_phones_a_tenants() {
     assert!(theirs.contains("theirs") && !theirs.contains("desk") && !theirs.contains("carrier"));
     let refused = plan(&state, acme, &sources(&[TRUNK]), Prune::No).unwrap_err();
     assert!(
-        matches!(&refused, NoPlan::Documents(all) if all[0].message.contains("not a tenant's"))
+        matches!(&refused, NoPlan::Documents(all) if all[0].message.contains("cannot be changed by a tenant"))
     );
 
     let pruned = apply(&mut state, &[CENTER], Prune::Yes);

@@ -464,7 +464,7 @@ fn tenants_have_documents_of_their_own() {
     let refused = plan(&state, acme, &sources(&[site]), Prune::No).expect_err("not theirs");
     let NoPlan::Documents(problems) = refused else { panic!("{refused:?}") };
     assert!(
-        problems[0].to_string().starts_with("a.toml:1:1: site lon is all tenants'"),
+        problems[0].to_string().starts_with("a.toml:1:1: site lon is shared by all tenants"),
         "{problems:?}"
     );
 }

@@ -118,8 +118,8 @@ pub(crate) enum Advice {
     LeaveToTandem,
     /// The lease caps the timeouts.
     #[error(
-        "[cluster] lease_ms should be {lease_ms} or more on every node; how to lengthen it under calls is in \
-         docs/operating/configuration.md"
+        "[cluster] lease_ms should be {lease_ms} or more on every node; to lengthen it under calls, see \"Node \
+         and relay settings\" in the manual"
     )]
     LongerLease {
         /// The shortest that would do.

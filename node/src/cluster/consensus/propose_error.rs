@@ -16,7 +16,7 @@ pub enum ProposeError {
     )]
     Unknown,
     /// Too many commands are pending.
-    #[error("too many commands are on their way already: nothing was done; try again later")]
+    #[error("too many commands are in progress: nothing was done; try again later")]
     Overloaded,
     /// It does not fit a log entry.
     #[error(

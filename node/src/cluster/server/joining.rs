@@ -85,7 +85,7 @@ impl Membership {
         let node = NodeId(who.node);
         if node == core.member.node {
             return Err(Status::failed_precondition(format!(
-                "{address} is {node} itself, which is asked: name the newcomer's [cluster] listen, and \
+                "{address} is {node} itself, the node that you asked: name the newcomer's [cluster] listen, and \
                  ask a member with --node"
             )));
         }

@@ -81,7 +81,7 @@ impl Membership {
             {
                 tracing::warn!(
                     dir = %dir.display(),
-                    "the data directory was being made when that was interrupted, and nothing was promised from it: repeat \
+                    "the data directory was only partly created, because a command was interrupted: repeat \
                      the same `tandem cluster init` or `join`; for `recover` or `restore` stop this node first"
                 );
             }
@@ -399,8 +399,8 @@ impl Membership {
                 end(
                     &exit,
                     Exit::Bug(format!(
-                        "{part} panicked, and without it this node would only seem to work: the process ends, others take \
-                     its calls over; start it again, and report this with its log"
+                        "{part} panicked, and this node cannot work without it: the process ends, and other nodes \
+                         take its calls over; start it again, and report this with its log"
                     )),
                 );
             }

@@ -89,7 +89,7 @@ async fn until_calls_are_served(core: &Core, calls: &mut ProgressWatch) -> Resul
 
 fn call_control_hangs() -> Exit {
     Exit::Bug(
-        "the part that serves calls stands still, and others have taken its calls over; start this node again, and \
+        "call control has stopped responding, and other nodes have taken its calls over; start this node again, and \
          report this with its log"
             .into(),
     )

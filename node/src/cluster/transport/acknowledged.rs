@@ -143,7 +143,7 @@ fn read(metadata: &MetadataMap) -> Result<Option<Position>, Status> {
     "this node had acknowledged log entries up to {acknowledged}, and its log ends at {}: its disk \
      lost what it had reported as synced (a write cache without power protection, or an old image \
      that was restored), and may have lost votes with it; do not start this node again: replace \
-     the disk, and bring the machine back under a new number, in its own place (tandem cluster replace)",
+     the disk, and bring the machine back under a new number (tandem cluster replace)",
     .last.map_or_else(|| "its beginning".to_owned(), |last| last.to_string())
 )]
 pub(crate) struct Lost {

@@ -89,17 +89,18 @@ impl Member {
 /// The refusal of a node whose disk is not the one on record.
 pub fn wrong_disk(node: NodeId, expected: DiskId, found: DiskId) -> Status {
     refusal(format!(
-        "{node} belongs to {expected}, here is {found}: a node that lost its disk has forgotten \
-         what it promised and must come back under a new number, in its own place (tandem cluster replace); \
-         a new one needs a [node] id that no other has had"
+        "{node} joined with {expected}, but now has {found}: a node that lost its disk has forgotten its votes \
+         and its log, and must come back under a new number (tandem cluster replace); a new node needs a [node] \
+         id that no other has had"
     ))
 }
 
 /// The refusal of a node whose disk is on record as a member's but holds no membership.
 pub fn set_back(node: NodeId) -> Status {
     refusal(format!(
-        "{node} is a member with this disk, and the disk knows nothing of that: it was set back to an earlier state, has \
-         forgotten what it promised, and must come back under a new number, in its own place (tandem cluster replace)"
+        "{node} joined with this disk, but the disk has no record of that: it was set back to an earlier state, \
+         so the node has forgotten its votes and its log, and must come back under a new number (tandem cluster \
+         replace)"
     ))
 }
 
@@ -121,7 +122,7 @@ impl Claim {
             })
         };
         read().ok_or_else(|| {
-            refusal("the call does not say which nodes it is between: it is no Tandem node".into())
+            refusal("the request does not name its sender and receiver, so it does not come from a Tandem node".into())
         })
     }
 }
