@@ -206,15 +206,16 @@ impl CallControl {
     /// When to come back with [`Input::Timeout`], if nothing happens before.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Instant> {
+        let is_open = self.core.sip.gate() == Gate::Open;
         let due = [
             self.core.sip.poll_timeout(),
             self.core.timers.next(),
             self.core.removals.next_due(),
             self.registrar.next_due(),
-            self.core.trunks.next_due().filter(|_| self.core.sip.gate() == Gate::Open),
+            if is_open { self.core.trunks.next_due() } else { None },
         ];
         // While the node may act, its lease running out is an event of its own.
-        let lease = self.core.lease.filter(|_| self.core.sip.gate() == Gate::Open);
+        let lease = if is_open { self.core.lease } else { None };
         due.into_iter().flatten().chain(lease).min()
     }
 
@@ -331,7 +332,10 @@ impl CallControl {
     fn leg_changed(&mut self, now: Now, id: LegId, view: Option<LegView>) {
         let outdated = view.as_ref().is_some_and(|view| self.core.former.is_outdated(view));
         self.core.former_changed(id, view.as_ref());
-        let Some(incarnation) = self.core.incarnation.filter(|_| !outdated) else { return };
+        if outdated {
+            return;
+        }
+        let Some(incarnation) = self.core.incarnation else { return };
         match view {
             Some(view) if view.leg.owner == incarnation.owner => self.own_leg_changed(now, view),
             Some(view) => {

@@ -35,7 +35,6 @@ use crate::{
     unowned::Unowned,
 };
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct Core {
     pub(crate) settings: Settings,
@@ -44,7 +43,7 @@ pub(crate) struct Core {
     pub(crate) prng: Prng,
     pub(crate) incarnation: Option<Incarnation>,
     pub(crate) lease: Option<Instant>,
-    /// Since when this node may originate without a break.
+    /// This node has been allowed to send requests without a break since this time.
     pub(crate) acting_since: Option<Instant>,
     pub(crate) site: SiteState,
     /// Whether this node is being emptied.
@@ -62,7 +61,7 @@ pub(crate) struct Core {
     pub(crate) unanswered: Vec<ServerTx>,
     pub(crate) trunks: Trunks,
     pub(crate) unowned: Unowned,
-    /// The leg of the last of them that was looked up.
+    /// The last leg of `unowned` that was looked up in the log.
     pub(crate) last_looked_up: LegId,
     pub(crate) former: Former,
     pub(crate) turns: Turns,

@@ -59,14 +59,14 @@ pub struct Ticket(pub(crate) u64);
 pub enum Input {
     /// A SIP message came in.
     Received {
-        /// By this way.
+        /// The socket or connection by which it came.
         source: Flow,
         /// The message.
         message: Message,
     },
     /// Bytes came in that are no SIP message.
     Malformed {
-        /// By this way.
+        /// The socket or connection by which it came.
         source: Flow,
         /// What is wrong, with what can be answered.
         failure: Box<ParseFailure>,
@@ -78,17 +78,13 @@ pub enum Input {
     /// A leg changed in the log; `None`: its row is gone.
     LegChanged {
         leg: LegId,
-        /// As it is now.
+        /// The leg's present view.
         view: Option<Box<LegView>>,
     },
     /// A proposal came to an end.
     Proposed { ticket: Ticket, result: Result<Outcome, NoOutcome> },
     /// A relay answered, or did not.
-    Media {
-        /// To which request.
-        ticket: Ticket,
-        reply: MediaReply,
-    },
+    Media { ticket: Ticket, reply: MediaReply },
     /// Something happened to a session at a relay.
     MediaEvent {
         /// The leg of the session.
@@ -113,20 +109,14 @@ pub enum Input {
     PinFound { ticket: Ticket, pin: Option<AgentPin> },
     /// The leg that was looked up.
     LegFound {
-        /// For which question.
         ticket: Ticket,
-        /// As the node's copy of the log has it.
+        /// The leg's state in this node's copy of the log.
         state: LegState,
     },
     /// This node's epoch in the log began or ended. The views of the legs that it owns follow.
     Incarnation(Option<Grant>),
     /// The lease was renewed up to then.
-    Lease {
-        /// Of which epoch.
-        epoch: Epoch,
-        /// Until when.
-        until: Instant,
-    },
+    Lease { epoch: Epoch, until: Instant },
     /// The machine slept (suspended, or paused by its host) and woke up: no lease that was granted
     /// before counts any more, although `Now::instant` may not show the time that passed.
     Slept,
@@ -249,11 +239,11 @@ pub enum Output {
     Transmit(Transmit),
     /// Put a command into the log; answer with [`Input::Proposed`].
     Propose {
-        /// For the answer.
+        /// The answer comes back with this ticket.
         ticket: Ticket,
         /// The command.
         command: Command,
-        /// After so long the answer is [`NoOutcome`].
+        /// After this time, the answer is [`NoOutcome`].
         within: Duration,
     },
     /// Ask a relay; answer with [`Input::Media`].
@@ -264,7 +254,7 @@ pub enum Output {
     LookUpPin { ticket: Ticket, tenant: TenantId, number: String },
     /// Look a leg up; answer with [`Input::LegFound`].
     LookUpLeg {
-        /// For the answer.
+        /// The answer comes back with this ticket.
         ticket: Ticket,
         leg: LegId,
     },
@@ -289,13 +279,13 @@ impl std::fmt::Debug for Secrets {
 /// A request to a relay.
 #[derive(Debug)]
 pub struct MediaRequest {
-    /// For the answer.
+    /// The answer comes back with this ticket.
     pub ticket: Ticket,
     pub relay: RelayRecord,
     pub what: MediaOperation,
 }
 
-/// See [`MediaRequest`].
+/// What a [`MediaRequest`] asks a relay to do.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MediaOperation {
     /// Create or re-describe a session.
@@ -322,14 +312,14 @@ pub struct SessionSpec {
     pub remote: Option<Endpoint>,
     /// From which address the peer's packets may also come, and are answered there: the source of its signalling.
     pub learn_from: Option<String>,
-    /// From which networks they may come as well: those of its trunk.
+    /// Packets may also come from these networks, which are those of the leg's trunk.
     pub networks: Arc<[Network]>,
     pub codec: Codec,
     /// Its payload type.
     pub payload_type: u8,
     /// Payload type of telephone-event.
     pub dtmf_payload_type: Option<u8>,
-    /// By which other one the peer may send it.
+    /// Another payload type with which the peer may send telephone-event.
     pub dtmf_payload_type_received: Option<u8>,
     /// Length of the packets that the peer wants, once it is known.
     pub packet_ms: Option<u32>,
@@ -373,7 +363,7 @@ pub struct SignalledKey {
 }
 
 impl std::fmt::Debug for SignalledKey {
-    /// Without the key: it may be part of a PIN.
+    /// Leaves the key out, because it may be part of a PIN.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "SignalledKey(CSeq {})", self.cseq)
     }
@@ -395,7 +385,7 @@ pub enum Source {
     Peers(Vec<Peer>),
 }
 
-/// See [`Source::Tone`].
+/// The tones that [`Source::Tone`] plays.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tone {
     Done,
@@ -435,14 +425,11 @@ pub enum MediaReply {
 pub enum MediaEvent {
     /// Packets arrive.
     Flowing {
-        /// From where, if the relay says so.
+        /// The sender's address, if the relay reports it.
         from: Option<Endpoint>,
     },
     /// None are heard, and some come from where this peer was not expected to speak from.
-    Refused {
-        /// From where.
-        from: Endpoint,
-    },
+    Refused { from: Endpoint },
     /// None have for a while.
     Stopped,
     /// A key was pressed. Numbers rise within a leg; 0: the relay does not number presses.
@@ -465,7 +452,7 @@ pub enum MediaEvent {
 }
 
 impl std::fmt::Debug for MediaEvent {
-    /// Without keys: they may be part of a PIN.
+    /// Leaves the keys out, because they may be part of a PIN.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Flowing { from } => write!(f, "Flowing({from:?})"),

@@ -40,7 +40,7 @@ pub const REMOVALS_MAX: usize = 20_000;
 /// Calls that may belong to nobody, remembered until the log says so; further ones are not, and end when the peer repeats its
 /// answer, or by hand.
 pub const UNOWNED_MAX: usize = 4_096;
-/// So many of them are looked up with each renewal of the lease.
+/// How many calls that may belong to nobody are looked up with each renewal of the lease.
 pub const UNOWNED_AT_ONCE: usize = 50;
 
 /// Time to admit a caller.
@@ -127,7 +127,7 @@ pub const PIN_WITHIN: Duration = Duration::from_secs(30);
 /// Wrong PINs at one phone and node within ten minutes.
 /// At the limit: nobody can sign in there until those are over.
 pub const PIN_TRIES_MAX: u32 = 5;
-/// See [`PIN_TRIES_MAX`].
+/// The time within which wrong PINs count towards [`PIN_TRIES_MAX`].
 pub const PIN_LOCK: Duration = Duration::from_secs(600);
 /// For how long a leg stays before we hang up: a caller who is promised a callback hears a tone, and a phone learns that its
 /// transfer has succeeded.

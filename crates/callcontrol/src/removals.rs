@@ -85,7 +85,7 @@ impl Core {
         self.try_removal(Removal { relay, leg, epoch, tries: 0 });
     }
 
-    /// The same at a later time.
+    /// Removes a relay's session at a later time.
     pub(crate) fn remove_session_at(
         &mut self,
         relay: RelayRecord,

@@ -26,7 +26,7 @@ pub struct Settings {
     pub tcp: Option<SocketAddr>,
     /// Where peers reach the UDP socket, if that is another address.
     pub public_udp: Option<SocketAddr>,
-    /// The same for the TCP socket.
+    /// Where peers reach the TCP socket, if that is another address.
     pub public_tcp: Option<SocketAddr>,
     /// Realm of digest authentication and host of our URIs.
     pub realm: String,
@@ -38,7 +38,7 @@ pub struct Settings {
     pub relay: RelayRecord,
     /// How numbers are read.
     pub numbers: NumberPlan,
-    /// Whose calls are admitted.
+    /// The trunks whose calls are admitted.
     pub trunks: Vec<Trunk>,
     /// Session timers; `None`: not asked for.
     pub session_timer: Option<SessionTimerPolicy>,

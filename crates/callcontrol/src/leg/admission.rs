@@ -360,9 +360,9 @@ impl Core {
                 // Log the number as the carrier writes it. It is the center's own number, not personal data.
                 let asked =
                     called(&pending.request, &self.dialect(leg.trunk_name())).into_iter().next();
-                let why = match asked.filter(|_| status == StatusCode::NOT_FOUND) {
-                    Some(asked) => format!("{why}: {asked}"),
-                    None => why.to_owned(),
+                let why = match asked {
+                    Some(asked) if status == StatusCode::NOT_FOUND => format!("{why}: {asked}"),
+                    _ => why.to_owned(),
                 };
                 self.refuse_admission(now, leg, status, &why);
             }

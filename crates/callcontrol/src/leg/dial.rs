@@ -67,7 +67,7 @@ impl Leg {
         self.trunk.name.as_ref().or_else(logged)
     }
 
-    /// See [`Fact::Dials`].
+    /// What the log must be told before an INVITE goes to a configured trunk.
     pub(crate) fn dials(&self) -> Option<&Dials> {
         self.trunk.dialling.as_ref().map(|dialling| &dialling.dials)
     }

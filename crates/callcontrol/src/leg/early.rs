@@ -22,7 +22,6 @@ use crate::{
     replies::{Described, SDP, described},
 };
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct Early {
     pub(crate) pending: Pending,
@@ -67,7 +66,7 @@ impl Core {
         }
         // Section 3: the first RSeq is below 2^31.
         let rseq = is_reliable.then(|| self.prng.below(1 << 30));
-        let offered = ok.offered.filter(|_| has_audio);
+        let offered = if has_audio { ok.offered } else { None };
         let early = Early { pending: *pending, progress, rseq, unacknowledged: None, offered };
         // The INVITE needs its final response even when the leg's other transactions are dropped.
         self.sip.own_server_transaction(server_tx, NO_OWNER);
@@ -257,9 +256,10 @@ impl Leg {
     /// True for the leg of a lost node's caller who cannot have had a 200. Once they talk, the 200 may have left
     /// without the log's knowledge, so the takeover asks them.
     pub(crate) fn was_never_answered(&self) -> bool {
-        let view = self.view.as_ref().filter(|_| !self.needs_answer());
-        view.is_some_and(|view| {
-            matches!(view.goal, Goal::Treat | Goal::Return(_)) && view.leg.is_unanswered_caller()
-        })
+        !self.needs_answer()
+            && self.view.as_ref().is_some_and(|view| {
+                matches!(view.goal, Goal::Treat | Goal::Return(_))
+                    && view.leg.is_unanswered_caller()
+            })
     }
 }

@@ -193,7 +193,9 @@ impl Core {
     pub(crate) fn cancel_foreign(&mut self, now: Now, leg: &mut Leg) {
         let invitation = leg.view.as_ref().and_then(|view| view.leg.invitation.clone());
         let mut waiting = Vec::new();
-        if let Some(invitation) = invitation.filter(|_| leg.turn_to_invited()) {
+        if let Some(invitation) = invitation
+            && leg.turn_to_invited()
+        {
             let invite = self.invite_skeleton(leg, &invitation);
             self.cancel_foreign_others(now, leg);
             let hop = hop_of(self, leg);

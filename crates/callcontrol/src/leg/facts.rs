@@ -98,7 +98,8 @@ impl Core {
                 // The ringing stopped before this fact was sent.
                 continue;
             };
-            let reserved = ahead.filter(|_| matches!(fact, Fact::Report | Fact::Confirmed));
+            let reserved =
+                if matches!(fact, Fact::Report | Fact::Confirmed) { ahead } else { None };
             let ticket = self.ticket(TicketUse::Fact(leg.id));
             leg.telling = Some(Telling { ticket, fact, reserved });
             return self.output(Output::Propose { ticket, command, within: FACT_WITHIN });

@@ -174,7 +174,8 @@ impl Core {
         let media_type = request.headers.content_type().ok().flatten();
         let is_key = media_type
             .is_some_and(|it| it.is("application", "dtmf-relay") || it.is("application", "dtmf"));
-        let key = std::str::from_utf8(&request.body).ok().filter(|_| is_key).and_then(read_info);
+        let key =
+            if is_key { std::str::from_utf8(&request.body).ok().and_then(read_info) } else { None };
         let status = match key {
             Some(_) if leg.keys.signalled.len() >= SIGNALLED_KEYS_MAX => {
                 StatusCode::SERVICE_UNAVAILABLE

@@ -129,7 +129,7 @@ pub(crate) struct Pending {
     pub(crate) cancelled: Cancelled,
 }
 
-/// See [`Pending::cancelled`].
+/// Whether a caller gave up while their admission was pending.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Cancelled {
     No,
@@ -335,7 +335,7 @@ pub(crate) enum ConnectionState {
 /// How the peer of a leg is reached.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Reach {
-    /// At its Contact (or the first route), when that is an address.
+    /// The peer is reached at its Contact, or the first route, when that is an address.
     ByContact,
     /// Where its messages come from.
     BySource,
@@ -404,7 +404,7 @@ pub(crate) struct Leg {
     pub(crate) owner: Owner,
     pub(crate) epoch: LegEpoch,
     pub(crate) kind: Kind,
-    /// As the log knows it; `None` while it does not yet.
+    /// The leg as the log knows it; `None` until the log has it.
     pub(crate) view: Option<LegView>,
     pub(crate) stage: Stage,
     pub(crate) sip: SipSide,
@@ -638,9 +638,12 @@ impl Leg {
 
     /// The Contact of the phone by which this agent talks here.
     pub(crate) fn phone_of(&self, agent: AgentId) -> Option<&str> {
-        let row = &self.view.as_ref().filter(|_| self.is_established())?.leg;
+        let row = &self.view.as_ref()?.leg;
         let is_theirs = matches!(row.role, LegRole::Agent { agent: whose, .. } if whose == agent);
-        let invited = row.invitation.as_ref().filter(|_| is_theirs)?;
+        if !self.is_established() || !is_theirs {
+            return None;
+        }
+        let invited = row.invitation.as_ref()?;
         Some(self.sip.other_contact.as_deref().unwrap_or(&invited.target.contact_uri))
     }
 

@@ -111,8 +111,11 @@ fn is_private(name: PassedName, passed: &[PassedHeader]) -> bool {
 
 /// Answers an INVITE's Session-ID in our own name, unless the other side's has passed.
 pub(crate) fn answer_session_id(headers: &mut Headers, invite: &Request) {
+    if headers.has(&HeaderName::SessionId) {
+        return;
+    }
     let theirs = invite.headers.first(&HeaderName::SessionId).and_then(SipText::to_str);
-    let Some(theirs) = theirs.filter(|_| !headers.has(&HeaderName::SessionId)) else { return };
+    let Some(theirs) = theirs else { return };
     let ours = match theirs.split_once(';') {
         Some((uuid, rest)) if rest.contains("remote") => {
             format!("{NIL_UUID};remote={}", uuid.trim())

@@ -19,7 +19,7 @@ use crate::{core::Core, io::Now, limits::PRACKS_MAX, replies::address_of};
 #[derive(Debug)]
 pub(crate) struct Provisionals {
     invite_cseq: u32,
-    /// To tag and RSeq of each.
+    /// The To tag and the RSeq of each acknowledged response.
     acknowledged: Vec<(SipText, u32)>,
 }
 
@@ -54,11 +54,14 @@ impl Provisionals {
 impl Core {
     /// Handles what a provisional response says beyond "it rings".
     pub(crate) fn take_progress(&mut self, now: Now, leg: &mut Leg, response: &Response) {
-        let Some(tag) = response.to_tag().filter(|_| response.status != StatusCode::TRYING) else {
+        if response.status == StatusCode::TRYING {
+            return;
+        }
+        let Some(tag) = response.to_tag() else {
             return;
         };
         let is_reliable = response.headers.lists(&HeaderName::Require, "100rel");
-        if let Some(rseq) = response.headers.rseq().ok().flatten().filter(|_| is_reliable) {
+        if is_reliable && let Ok(Some(rseq)) = response.headers.rseq() {
             if !leg.trunk.provisionals.is_next(tag, rseq) {
                 return;
             }

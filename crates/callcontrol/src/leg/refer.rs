@@ -25,7 +25,7 @@ const SIPFRAG: SipText = SipText::from_static("message/sipfrag");
 #[derive(Debug)]
 pub(crate) struct Referral {
     cseq: u32,
-    /// Until it is accepted.
+    /// The REFER's transaction, until the REFER is accepted.
     unanswered: Option<ServerTx>,
 }
 

@@ -117,7 +117,9 @@ impl Core {
             parts.headers.push_address(HeaderName::ReferredBy, &us);
         }
         let sent = self.send_in_dialog(now, leg, Method::Refer, parts);
-        if let Some(returning) = leg.trunk.returning.as_mut().filter(|_| sent.is_some()) {
+        if sent.is_some()
+            && let Some(returning) = leg.trunk.returning.as_mut()
+        {
             (returning.progress, returning.refer) = (Progress::Sent, sent);
         }
     }
@@ -182,7 +184,8 @@ impl Core {
         let event = notify.headers.first(&HeaderName::Event).and_then(SipText::to_str);
         let mut event = event.unwrap_or_default().split(';').map(str::trim);
         let is_of_refer = event.next() == Some("refer");
-        let Some(returning) = leg.trunk.returning.as_ref().filter(|_| is_of_refer) else {
+        let returning = if is_of_refer { leg.trunk.returning.as_ref() } else { None };
+        let Some(returning) = returning else {
             // RFC 6665 section 4.1.3.
             return self.answer(now, server_tx, StatusCode::CALL_OR_TRANSACTION_DOES_NOT_EXIST);
         };

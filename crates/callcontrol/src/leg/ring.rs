@@ -130,7 +130,7 @@ impl Core {
         self.address_to_trunk(leg, invite)
     }
 
-    /// The same INVITE for any phone of the agent.
+    /// Builds the INVITE, which is the same for every phone of the agent.
     pub(crate) fn invite_to(
         &self,
         leg: &Leg,

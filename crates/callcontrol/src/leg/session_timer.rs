@@ -25,7 +25,8 @@ impl Core {
     /// A refresh is due, or overdue.
     pub(crate) fn session_due(&mut self, now: Now, leg: &mut Leg) {
         let Some(timer) = leg.sip.timer else { return };
-        let Some(acting_since) = self.acting_since.filter(|_| self.may_act(now)) else {
+        let acting_since = if self.may_act(now) { self.acting_since } else { None };
+        let Some(acting_since) = acting_since else {
             // Without a lease we cannot refresh, so a missing refresh must not end the session.
             return self.set_timer(leg.id, TimerKind::Session, now.instant + REFRESH_AGAIN);
         };

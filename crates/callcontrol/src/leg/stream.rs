@@ -24,9 +24,9 @@ use crate::{
 /// What this owner knows about a stream apart from its origin.
 #[derive(Debug, Default)]
 pub(crate) struct StreamState {
-    /// Since when no relay is known to send the stream.
+    /// No relay is known to have sent the stream since this time.
     silent_since: Option<Instant>,
-    /// Since when the media direction forbids sending.
+    /// The media direction has forbidden sending since this time.
     paused_since: Option<Instant>,
 }
 

@@ -46,7 +46,7 @@ pub(crate) struct VisitSide {
     waiting: VecDeque<(VisitEvent, u64)>,
     /// The report that is on its way, until the log has taken it.
     pub(crate) telling: Option<VisitReport>,
-    /// Of the last report.
+    /// What the last report said the caller had heard.
     told: HeardSoFar,
     recorded_seen: u64,
     secrets: BTreeMap<String, String>,
@@ -177,7 +177,10 @@ impl Leg {
 
     /// The playing that the relay has, while the caller must hear its end before their agent.
     pub(crate) fn tail(&self) -> Option<Source> {
-        let told = self.media.told.as_ref().filter(|_| self.visit.has_tail)?;
+        if !self.visit.has_tail {
+            return None;
+        }
+        let told = self.media.told.as_ref()?;
         matches!(told.source, Source::Play(_)).then(|| told.source.clone())
     }
 }

@@ -45,12 +45,12 @@ impl Registrar {
         source: &Flow,
         to_tag: &SipText,
     ) {
-        match user_in(&request.from).filter(|_| self.open.len() < REGISTERS_OPEN_MAX) {
-            Some(user) => {
+        match user_in(&request.from) {
+            Some(user) if self.open.len() < REGISTERS_OPEN_MAX => {
                 let stage = OpenStage::Inviting(to_tag.clone());
                 self.look_up(core, Open { server_tx, request, source: *source, user, stage });
             }
-            None => core.refuse_busy(now, server_tx, "too many phones wait for this node"),
+            _ => core.refuse_busy(now, server_tx, "too many phones wait for this node"),
         }
     }
 

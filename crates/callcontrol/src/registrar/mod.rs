@@ -84,7 +84,7 @@ impl Open {
 enum OpenStage {
     /// The phone is looked up.
     LookingUp,
-    /// The same for an INVITE, with the tag of our answer.
+    /// The phone that sent an INVITE is looked up. This is the tag of our answer.
     Inviting(SipText),
     /// The log is told; so many commands have not come back yet.
     Replicating { left: usize, plan: Plan, failed: Failed },
@@ -355,7 +355,9 @@ impl Registrar {
         }
         for (phone, watched) in plan.watch {
             let before = self.watch.get(&phone).map(|watched| watched.source);
-            if let Some(agent) = watched.seated.filter(|_| before != Some(watched.source)) {
+            if before != Some(watched.source)
+                && let Some(agent) = watched.seated
+            {
                 core.moved_phones.push((agent, phone.1.clone(), watched.source));
             }
             self.watch.add(phone, watched);

@@ -22,10 +22,9 @@ use crate::{
     },
 };
 
-/// See the module.
 #[derive(Debug, Default)]
 pub(super) struct Plan {
-    /// For the log; nothing else happens before it has taken them.
+    /// Nothing else happens before the log has taken these commands.
     pub(super) commands: Vec<Command>,
     pub(super) granted: Vec<Granted>,
     pub(super) watch: Vec<(Phone, Watched)>,
@@ -58,7 +57,7 @@ impl Refusal {
         }
     }
 
-    /// For the log.
+    /// The reason, as the node's log gives it.
     pub(super) fn why(self) -> &'static str {
         match self {
             Self::Malformed => "its credentials or Contact cannot be read",

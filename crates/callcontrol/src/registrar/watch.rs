@@ -20,7 +20,7 @@ pub(crate) type Phone = (PhoneId, String);
 #[derive(Debug, Clone)]
 pub(super) struct Watched {
     pub(super) tenant: TenantId,
-    /// Who sat at it when it last registered.
+    /// The agent who sat at the phone when it last registered.
     pub(super) seated: Option<AgentId>,
     /// The user that it registers as.
     pub(super) user: Name,

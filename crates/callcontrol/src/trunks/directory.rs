@@ -12,7 +12,6 @@ use tandem_routing::trunk::Trunk;
 
 use crate::leg::record;
 
-/// See the module.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Directory {
     /// It decides which commands may be proposed.

@@ -43,7 +43,6 @@ use crate::{
     settings::Network,
 };
 
-/// See the module.
 #[derive(Debug, Default)]
 pub(crate) struct Trunks {
     machine_version: u16,

@@ -20,11 +20,11 @@ use crate::{
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Query {
     pub name: String,
-    /// Without one, SRV records come first.
+    /// Without a port, SRV records are looked up first.
     pub port: Option<u16>,
     /// The labels of its SRV records, such as `_sip._udp`.
     pub service: &'static str,
-    /// That of our socket.
+    /// The address family of our socket.
     pub family: Family,
 }
 
@@ -77,7 +77,7 @@ impl Core {
                 let mut users = lines.filter(|line| self.queries(line).any(|it| it == *query));
                 let user = users.next().map(|line| line.trunk.name.clone());
                 drop(users);
-                if let Some(trunk) = user.filter(|_| is_new) {
+                if is_new && let Some(trunk) = user {
                     self.trunk_fails(&trunk, format!("{} cannot be looked up: {why}", query.name));
                 }
             }
@@ -144,8 +144,8 @@ impl Core {
     }
 
     fn queries<'a>(&'a self, line: &'a TrunkState) -> impl Iterator<Item = Query> + 'a {
-        let hosts = line.trunk.hosts.iter().filter(|_| line.listing.role != Role::Bystander);
-        hosts.filter_map(|host| self.query(line, host))
+        let hosts = if line.listing.role == Role::Bystander { &[] } else { &line.trunk.hosts[..] };
+        hosts.iter().filter_map(|host| self.query(line, host))
     }
 
     fn query(&self, line: &TrunkState, host: &Host) -> Option<Query> {

@@ -140,8 +140,10 @@ impl Core {
 
     /// Sends the checks that are due and judges the overdue ones. Returns when to look again.
     pub(super) fn check_peers(&mut self, now: Now, line: &mut TrunkState) -> Option<Instant> {
-        let every = line.trunk.check_every.filter(|_| line.listing.role != Role::Bystander)?;
-        let every = Duration::from_millis(every.0);
+        if line.listing.role == Role::Bystander {
+            return None;
+        }
+        let every = Duration::from_millis(line.trunk.check_every?.0);
         let mut peers = std::mem::take(&mut line.peers);
         let due = peers.iter_mut().filter_map(|peer| self.check(now, line, peer, every)).min();
         line.peers = peers;

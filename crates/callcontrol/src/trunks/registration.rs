@@ -31,7 +31,7 @@ use crate::{
 #[derive(Debug, Default)]
 pub(super) struct Account {
     pub(super) state: Registration,
-    /// The same in all our REGISTERs, with a rising CSeq (section 10.2.4).
+    /// All our REGISTERs have this Call-ID, with a rising CSeq (section 10.2.4).
     call_id: Option<CallId>,
     cseq: u32,
     /// When the next REGISTER is due; `None`: at once.
@@ -73,7 +73,10 @@ impl Account {
 impl Core {
     /// Sends the REGISTER that is due, and returns when to look again.
     pub(super) fn keep_registered(&mut self, now: Now, line: &mut TrunkState) -> Option<Instant> {
-        let lifetime_s = line.trunk.register_s.filter(|_| line.listing.role == Role::Registrar)?;
+        if line.listing.role != Role::Registrar {
+            return None;
+        }
+        let lifetime_s = line.trunk.register_s?;
         if let Some(open) = &line.account.open {
             let overdue = Some(open.sent).max(self.acting_since)? + TRUNK_ANSWERS_WITHIN;
             if now.instant < overdue {
