@@ -20,7 +20,7 @@ use tandem_raft_store::StoppedStore;
 
 use super::{BLOCK, Release, reading, samples_block, tar};
 use crate::{
-    center_config::json,
+    configuration::json,
     support::{Block, Lab, PATIENCE_MS},
 };
 

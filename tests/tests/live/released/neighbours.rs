@@ -16,7 +16,7 @@ use tokio::{sync::oneshot, task::JoinHandle};
 
 use super::{Release, reading};
 use crate::{
-    center_config::json,
+    configuration::json,
     events::newest_snapshot,
     losses::losses_of,
     support::{Center, Lab, Shift, programs},

@@ -15,7 +15,7 @@ use super::{
     samples_block, tar,
 };
 use crate::{
-    center_config::json,
+    configuration::json,
     support::{Block, Lab, PATIENCE_MS, programs},
     upgrade::until_equal,
 };

@@ -5,7 +5,7 @@ use std::{fs, path::Path, process::Command};
 use md5::{Digest, Md5};
 use serde_json::{Map, Value};
 
-use crate::{center_config::json, support::Lab};
+use crate::{configuration::json, support::Lab};
 
 /// The whole feed.
 pub(super) const EVENTS: &[&str] =
