@@ -274,7 +274,7 @@ async fn carry_out(
     request: &ChangeCallersRequest,
     done: usize,
 ) -> Result<ChangeCallersReply, CliError> {
-    let changed = session.change(&request, CallersClient::change).await;
+    let changed = session.change(request, CallersClient::change).await;
     if changed.is_err() && done > 0 {
         output::say(&format!("the first {done} callers are changed: repeat the whole command"));
     }

@@ -105,7 +105,7 @@ fn joined(reply: &JoinReply) -> String {
 async fn ask(session: &Session, request: &JoinRequest) -> Result<JoinReply, CliError> {
     let mut patient = session.clone();
     patient.allow(CATCH_UP);
-    patient.change(&request, ClusterClient::join).await
+    patient.change(request, ClusterClient::join).await
 }
 
 /// Asks which node would join; changes nothing. It runs first, so that a wrong address fails at once.

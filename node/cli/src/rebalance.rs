@@ -152,7 +152,7 @@ fn plan_number(text: &str) -> Result<u64, String> {
 }
 
 async fn look(session: &Session, request: &PlanRequest) -> Result<PlanPreview, CliError> {
-    session.look(&request, RebalanceClient::preview).await
+    session.look(request, RebalanceClient::preview).await
 }
 
 impl Change {

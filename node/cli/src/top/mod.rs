@@ -32,8 +32,6 @@ use tandem_node::rpc::{
 };
 use view::{Center, Line, Style};
 
-/// One quarter of an hour of ten thousand queues.
-const FIGURES_BYTES_MAX: usize = 16 * 1_024 * 1_024;
 /// Keys that may wait to be handled.
 const KEYS_MAX: usize = 64;
 /// Queues that Page Up and Page Down move by.
@@ -79,21 +77,13 @@ async fn look(session: &Session) -> Result<Center, CliError> {
 }
 
 async fn look_with(session: &Session, consistency: i32) -> Result<Center, CliError> {
-    let status = session
-        .look_around(|way| async move {
-            ClusterClient::new(way).status(StatusRequest { consistency }).await
-        })
-        .await?;
+    let status = session.look_around(&StatusRequest { consistency }, ClusterClient::status).await?;
     if status.cluster.is_empty() {
         return Err(CliError::Refused(
             "this node is no member of a cluster yet: run tandem cluster init or join".to_owned(),
         ));
     }
-    let sites = session
-        .look_around(|way| async move {
-            SitesClient::new(way).list(ListSitesRequest { consistency }).await
-        })
-        .await?;
+    let sites = session.look_around(&ListSitesRequest { consistency }, SitesClient::list).await?;
     let tenant = session.tenant();
     let mut request = ListQueuesRequest {
         consistency,
@@ -103,11 +93,7 @@ async fn look_with(session: &Session, consistency: i32) -> Result<Center, CliErr
     };
     let mut queues = Vec::new();
     loop {
-        let page = session.look_around(|way| {
-            let request = request.clone();
-            async { QueuesClient::new(way).list(request).await }
-        });
-        let page = page.await?;
+        let page = session.look_around(&request, QueuesClient::list).await?;
         queues.extend(page.queues);
         request.page_token = page.next_page_token;
         if request.page_token.is_empty() {
@@ -115,11 +101,8 @@ async fn look_with(session: &Session, consistency: i32) -> Result<Center, CliErr
         }
     }
     let request = IntervalsRequest { consistency, tenant, last: 1, ..IntervalsRequest::default() };
-    let quarter = session.look_around(|way| {
-        let (client, request) = (StatisticsClient::new(way), request.clone());
-        async { client.max_decoding_message_size(FIGURES_BYTES_MAX).intervals(request).await }
-    });
-    Ok(Center::new(super::cluster::with_states(status), sites.sites, queues, quarter.await?.queues))
+    let quarter = session.look_around(&request, StatisticsClient::intervals).await?;
+    Ok(Center::new(super::cluster::with_states(status), sites.sites, queues, quarter.queues))
 }
 
 /// The terminal as `top` needs it, until this is dropped.

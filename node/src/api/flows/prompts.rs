@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// A message with the longest prompt in it.
-pub const PROMPT_MESSAGE_BYTES_MAX: usize = PROMPT_BYTES_MAX + 64 * 1024;
+pub(crate) const PROMPT_MESSAGE_BYTES_MAX: usize = PROMPT_BYTES_MAX + 64 * 1024;
 /// Time for the parts of a prompt, if the caller sets no deadline.
 const UPLOAD_WITHIN: Duration = Duration::from_secs(60);
 
