@@ -39,7 +39,7 @@ fn objection(parser: &mut clap::Command, command: &str, option: &str) -> Option<
         | ErrorKind::MissingSubcommand
         | ErrorKind::DisplayHelp
         | ErrorKind::DisplayVersion => None,
-        ErrorKind::ValueValidation if option.ends_with(help::ANY) => None,
+        ErrorKind::ValueValidation | ErrorKind::InvalidValue if option.ends_with(help::ANY) => None,
         _ => Some(format!("{command} {option}: {error}")),
     }
 }

@@ -70,6 +70,7 @@ const MOMENTARY: &[&str] = &[
     // The cluster's time stands still while no node runs, so old intervals move on the clock.
     "start_utc_ms",
     // A node that starts checks its trunks anew.
+    "reached_by",
     "unreached_by",
     // Opening hours, by the time of day.
     "open",
