@@ -2,10 +2,14 @@
 
 use std::{
     future::Future,
+    path::PathBuf,
     time::{Duration, Instant},
 };
 
-use tandem_common::identity::Role;
+use tandem_common::{
+    identity::Role,
+    tls::{FileError, check_signature},
+};
 use tonic::{
     Code, Request, Response, Status,
     service::{Interceptor, interceptor::InterceptedService},
@@ -118,6 +122,7 @@ impl Interceptor for Patience {
 pub(super) struct Session {
     nodes: Vec<String>,
     tls: Tls,
+    certs: PathBuf,
     /// What the operator asked for.
     timeout: Option<Duration>,
     /// What this command takes otherwise.
@@ -133,6 +138,7 @@ impl Session {
         Ok(Self {
             nodes: connection.node.clone(),
             tls: tls.map_err(|error| CliError::Security(certificates(&error)))?,
+            certs: connection.certs.clone(),
             timeout: connection.timeout.map(Duration::from_secs),
             usual: USUAL_TIMEOUT,
             key: format!("cli-{:032x}", tandem_node::entropy::random_u128()),
@@ -304,9 +310,31 @@ impl Session {
         let left = until.saturating_duration_since(Instant::now());
         let mut client = C::on(ApiChannel::new(channel, Patience(left)));
         match tokio::time::timeout_at(until.into(), call(&mut client, request.clone())).await {
-            Ok(reply) => reply.map(Response::into_inner).map_err(|status| of_status(node, &status)),
+            Ok(reply) => {
+                reply.map(Response::into_inner).map_err(|status| self.diagnose(node, &status))
+            }
             Err(_) => Err(Failed::Lost(format!("{node} did not answer in time"))),
         }
+    }
+
+    /// What a status says of a try. With TLS 1.3 a node refuses our certificate after the handshake, and its alert can
+    /// be lost with the connection. So when a connection breaks, we check the certificate ourselves.
+    fn diagnose(&self, node: &str, status: &Status) -> Failed {
+        let failed = of_status(node, status);
+        let is_from_node = std::error::Error::source(status).is_none();
+        if is_from_node || matches!(failed, Failed::ForGood(_)) {
+            return failed;
+        }
+        let (ca, cert) = (self.certs.join("ca.pem"), self.certs.join("operator.pem"));
+        let text = match check_signature(&ca, &cert) {
+            Err(FileError::NotSigned { error, .. }) if is_expiry(&error) => format!(
+                "{node} closed the connection, and this operator's certificate has expired: issue operator.pem \
+                 anew (see \"Renew certificates\" in the manual), or correct this machine's clock"
+            ),
+            Err(FileError::NotSigned { error, .. }) => not_taken(node, &error.to_string()),
+            _ => return failed,
+        };
+        Failed::ForGood(CliError::Security(text))
     }
 
     /// Also the handshake is bounded: the system takes connections for a program that is frozen.
@@ -385,6 +413,18 @@ fn not_connected(node: &str, cause: &str) -> Failed {
     Failed::NotDone(format!("{node} cannot be reached: {cause}{hint}"))
 }
 
+fn is_expiry(error: &rustls::Error) -> bool {
+    use rustls::CertificateError::{Expired, ExpiredContext};
+    matches!(error, rustls::Error::InvalidCertificate(Expired | ExpiredContext { .. }))
+}
+
+fn not_taken(node: &str, cause: &str) -> String {
+    format!(
+        "{node} does not take this operator's certificate ({cause}): give the folder of its cluster's \
+         certificates with --certs"
+    )
+}
+
 /// What a status says of a try.
 pub(super) fn of_status(node: &str, status: &Status) -> Failed {
     let message = status.message();
@@ -407,11 +447,7 @@ pub(super) fn of_status(node: &str, status: &Status) -> Failed {
         return Failed::ForGood(CliError::Security(text));
     }
     if cause.contains("received fatal alert") {
-        let text = format!(
-            "{node} does not take this operator's certificate ({cause}): give the folder of its \
-             cluster's certificates with --certs"
-        );
-        return Failed::ForGood(CliError::Security(text));
+        return Failed::ForGood(CliError::Security(not_taken(node, &cause)));
     }
     match status.code() {
         Code::Unavailable => Failed::NotDone(text),

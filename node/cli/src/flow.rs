@@ -48,7 +48,8 @@ enum Command {
     /// Simulate a call to a number, and print what happens.
     ///
     /// No call is made, no external program is asked, and nothing is changed. The simulation
-    /// assumes that queues are staffed and not full, and that outside numbers answer.
+    /// assumes that queues are staffed and not full, and that outside numbers answer if a trunk
+    /// can call them.
     #[command(
         after_help = "Examples:\n  tandem flow test 100 --keys 2\n  tandem flow test 100 --keys '11000#' --answer gold\n  tandem flow test 100 --at '2026-12-24 18:00'\n  tandem flow test 100 --file menu.toml --closed"
     )]
