@@ -133,7 +133,7 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
         }
         Some(&"fix") if rest.is_empty() => fix(consent),
         Some(&"verify") if rest.is_empty() => {
-            test::run(test::TEST, consent, &["--only", "format,lint,unit,doc"])
+            test::run(test::TEST, consent, &["--only", "format,lint,unit,doc,timed"])
         }
         None | Some(&"help" | &"--help" | &"-h") => {
             print!("{HELP}");
@@ -143,10 +143,20 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
     }
 }
 
-/// Builds the programs that the demo and the live tests start. All builds select the whole workspace or
+/// Builds the programs that the demo and the live tests start; those make packages with xtask. All builds select the whole workspace or
 /// `tests/features`, so that what one command has built, another need not build again.
-pub(crate) const PROGRAMS: &[&str] =
-    &["build", "--workspace", "--bin", "tandem", "--bin", "tandem-relay", "--bin", "tandem-chaos"];
+pub(crate) const PROGRAMS: &[&str] = &[
+    "build",
+    "--workspace",
+    "--bin",
+    "tandem",
+    "--bin",
+    "tandem-relay",
+    "--bin",
+    "tandem-chaos",
+    "--bin",
+    "xtask",
+];
 
 fn demo(consent: Consent, rest: &[&str]) -> Result<(), Failure> {
     setup::run(consent, setup::For::Programs)?;

@@ -76,7 +76,7 @@ async fn prompts_are_put_heard_and_removed() {
     json(&lab, &[0], &["tenant", "put", "acme"]);
     assert_eq!(stored(&lab, "acme"), [""; 0]);
     assert_refused(&lab, &["play", "music", "--tenant", "acme"], 1, "no prompt \"music\"");
-    assert_refused(&lab, &["remove", "music", "--tenant", "acme"], 1, "no such prompt");
+    assert_refused(&lab, &["remove", "music", "--tenant", "acme"], 1, "no prompt music is stored");
 
     json(&lab, &[0], &["prompt", "remove", "music", "--language", "any"]);
     json(&lab, &[0], &["prompt", "remove", "closed"]);

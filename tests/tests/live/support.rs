@@ -55,7 +55,7 @@ pub(crate) fn programs() -> PathBuf {
     let folder = own.parent().unwrap().parent().unwrap().to_owned();
     for program in ["tandem", "tandem-relay"] {
         let built = folder.join(program).exists();
-        assert!(built, "{program} is not built: run `cargo build --workspace --bins` first");
+        assert!(built, "{program} is not built: run the tests with `cargo xtask test`");
     }
     folder
 }

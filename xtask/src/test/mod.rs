@@ -32,14 +32,21 @@ struct Job {
 }
 
 impl Job {
-    /// Runs a command with the run's seed, at the lane's priority.
-    fn run(&self, command: &mut Command) -> Result<(), Failure> {
+    /// Gives a command the run's seed and the lane's priority.
+    fn prepare(&self, mut command: Command) -> Command {
         let seed = self.seed.to_string();
         command.env("TANDEM_SEED", &seed).env("PROPTEST_RNG_SEED", &seed);
         match self.lane {
-            Lane::Waiting => run::check(command),
-            Lane::Computing => run::check(&mut run::at_idle_priority(command)),
+            Lane::Waiting => command,
+            Lane::Computing => run::at_idle_priority(&command),
         }
+    }
+
+    /// A cargo with these arguments, for this job.
+    fn cargo(&self, arguments: &[&str]) -> Result<Command, Failure> {
+        let mut command = self.prepare(run::cargo_command()?);
+        command.args(arguments);
+        Ok(command)
     }
 }
 
@@ -52,7 +59,7 @@ struct Outcome {
 
 /// Runs these stages, or the part of them that the options name.
 pub(crate) fn run(stages: &[Stage], consent: Consent, options: &[&str]) -> Result<(), Failure> {
-    let steps = || stages.iter().flat_map(|stage| stage.steps);
+    let steps = || stages.iter().flat_map(Stage::steps);
     let is_step = |name: &str| steps().any(|step| step.name == name);
     let (seed, wanted) = match options {
         [] => (seed()?, steps().map(|step| (step.name.to_owned(), Vec::new())).collect()),
@@ -73,7 +80,7 @@ pub(crate) fn run(stages: &[Stage], consent: Consent, options: &[&str]) -> Resul
             return steps::one_package(&job, package, filters);
         }
         ["--list"] => {
-            steps().for_each(|step| println!("{:<10} {}", step.name, step.what));
+            steps().for_each(|step| println!("{:<11} {}", step.name, step.what));
             return Ok(());
         }
         _ => {
@@ -102,9 +109,9 @@ pub(crate) fn run(stages: &[Stage], consent: Consent, options: &[&str]) -> Resul
     };
     let is_wanted = |step: &&Step| wanted.contains_key(step.name);
     for (index, stage) in stages.iter().enumerate() {
-        if stage.is_needed_later {
-            let mut rest = stages[index..].iter().flat_map(|stage| stage.steps);
-            if rest.any(|step| is_wanted(&step)) && !stage.steps.iter().all(run_step) {
+        if let Stage::Build(build) = stage {
+            let mut rest = stages[index..].iter().flat_map(Stage::steps);
+            if rest.any(|step| is_wanted(&step)) && !run_step(build) {
                 break;
             }
             continue;
@@ -112,7 +119,7 @@ pub(crate) fn run(stages: &[Stage], consent: Consent, options: &[&str]) -> Resul
         thread::scope(|scope| {
             for lane in [Lane::Waiting, Lane::Computing] {
                 let steps =
-                    stage.steps.iter().filter(is_wanted).filter(move |step| step.lane == lane);
+                    stage.steps().iter().filter(is_wanted).filter(move |step| step.lane == lane);
                 scope.spawn(|| {
                     for step in steps {
                         run_step(step);
@@ -130,7 +137,7 @@ fn report(outcomes: Vec<Outcome>, mut open: Failures, took: Duration) -> Result<
     println!();
     for Outcome { step, took, result, failed } in outcomes {
         let verdict = if result.is_ok() { "ok" } else { "FAILED" };
-        println!("   {step:<10} {verdict:<6} {:>5} s", took.as_secs());
+        println!("   {step:<11} {verdict:<6} {:>5} s", took.as_secs());
         for TestId { program, name } in &failed {
             println!("      {program} {name}");
         }

@@ -12,11 +12,11 @@ use crate::run::{self, Failure};
 /// Builds the test programs that a cargo command selects, and writes a list of them to a file.
 ///
 /// Tests start from that list, because a cargo would wait for the lock that the other lane holds while it builds.
-pub(super) fn build(selection: &[&str], list: &str) -> Result<(), Failure> {
+pub(super) fn build(job: &Job, selection: &[&str], list: &str) -> Result<(), Failure> {
     let file = fs::File::create(list_path(list)?).map_err(Failure::new)?;
-    let mut command = run::cargo_command()?;
-    command.args(["nextest", "list", "--list-type", "binaries-only", "--message-format", "json"]);
-    run::check(command.arg("--cargo-quiet").args(selection).stdout(file))
+    let mut command =
+        job.cargo(&["nextest", "list", "--cargo-quiet", "--list-type", "binaries-only"])?;
+    run::check(command.args(["--message-format", "json"]).args(selection).stdout(file))
 }
 
 fn list_path(list: &str) -> Result<PathBuf, Failure> {
@@ -25,8 +25,8 @@ fn list_path(list: &str) -> Result<PathBuf, Failure> {
 
 /// Runs those tests of a list of programs that a filter of nextest selects.
 pub(super) fn run_built(job: &mut Job, list: &str, filter: &str) -> Result<(), Failure> {
-    let mut command = run::cargo_command()?;
-    command.args(["nextest", "run", "--binaries-metadata"]).arg(list_path(list)?);
+    let mut command = job.cargo(&["nextest", "run", "--binaries-metadata"])?;
+    command.arg(list_path(list)?);
     run(job, &mut command, &crate::root(), filter)
 }
 
@@ -49,7 +49,7 @@ pub(super) fn run(
     let one = |test: &TestId| format!("(binary_id(={}) & test(={}))", test.program, test.name);
     let only: Vec<String> = job.only.iter().map(one).collect();
     let filter = if only.is_empty() { filter.to_owned() } else { only.join(" | ") };
-    let result = job.run(command.args(["--profile", profile, "--filterset", &filter]));
+    let result = run::check(command.args(["--profile", profile, "--filterset", &filter]));
     // Without a report no test ran, and the step has failed as a whole.
     job.failed = fs::read_to_string(report).map(|xml| failed_tests(&xml)).unwrap_or_default();
     result

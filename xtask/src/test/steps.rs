@@ -6,14 +6,24 @@ use crate::{
     run::{self, Failure},
 };
 
-/// Steps that run together. The next stage begins when both lanes have ended.
-pub(crate) struct Stage {
-    pub(super) steps: &'static [Step],
-    /// True for a build: it runs before any later step, and none of them runs if it fails.
-    pub(super) is_needed_later: bool,
+/// A stage begins when the one before it has ended.
+pub(crate) enum Stage {
+    /// It runs before any later step, and none of them runs if it fails.
+    Build(Step),
+    /// The steps of one lane run in their order, beside those of the other lane.
+    Lanes(&'static [Step]),
 }
 
-pub(super) struct Step {
+impl Stage {
+    pub(super) fn steps(&self) -> &[Step] {
+        match self {
+            Self::Build(step) => std::slice::from_ref(step),
+            Self::Lanes(steps) => steps,
+        }
+    }
+}
+
+pub(crate) struct Step {
     pub(super) name: &'static str,
     pub(super) what: &'static str,
     pub(super) lane: Lane,
@@ -36,169 +46,148 @@ const TOOLS: &[&str] =
 const FEATURES: &str = "tandem-features";
 
 // Filters in nextest's language.
-/// The packages whose tests depend on the real time that passes.
-const REAL_TIME: &str = "(binary_id(tandem-tests::live) | package(tandem-media-relay) | package(tandem-common) \
+/// The tests, besides the live ones, that depend on the real time that passes.
+const REAL_TIME: &str = "(package(tandem-media-relay) | package(tandem-common) \
     | package(tandem-node) & test(/^(cluster|edge|telemetry|incoming|relay|ticks|backups)::/) \
     | binary_id(tandem-raft-store::store) & test(/^(cluster|crash|bounds)::/) \
     | package(tandem-lab) | binary_id(tandem-phone::phone) | package(tandem-chaos))";
 /// The live tests that start the program `tandem-next`.
-const NEXT: &str = "(binary_id(tandem-tests::live) & (test(/^upgrade::/) \
-    | test(=quorum::a_node_that_serves_no_calls_is_given_up) | test(=monitoring::faults::bugs_are_seen)))";
-/// The scenarios that the seed chooses, and the test of the laboratory as a whole.
-const LABORATORY: &str =
-    "(binary_id(tandem-tests::live) & test(/^(scenarios::rotating|laboratory)::/))";
+const NEXT: &str = "(test(/^upgrade::/) | test(=quorum::a_node_that_serves_no_calls_is_given_up) \
+    | test(=monitoring::faults::bugs_are_seen))";
+/// The live tests of the scenarios that the seed chooses, and of the laboratory as a whole.
+const LABORATORY: &str = "test(/^(scenarios::rotating|laboratory)::/)";
 
 pub(crate) const TEST: &[Stage] = &[
-    Stage {
-        steps: &[
-            Step {
-                name: "format",
-                what: "the format of all code",
-                lane: Lane::Waiting,
-                run: |_| run::cargo(&["fmt", "--all", "--check"]),
-            },
-            Step {
-                name: "lint",
-                what: "lints on all code, as errors",
-                lane: Lane::Waiting,
-                run: |_| {
-                    let all = ["clippy", "--workspace", "--all-targets", "--keep-going", "--quiet"];
-                    run::cargo(&[&all[..], &["--", "--deny", "warnings"]].concat())
-                },
-            },
-        ],
-        is_needed_later: false,
-    },
-    Stage {
-        steps: &[Step {
-            name: "build",
-            what: "the programs and the tests",
+    Stage::Lanes(&[
+        Step {
+            name: "format",
+            what: "the format of all code",
             lane: Lane::Waiting,
-            run: |_| build(),
-        }],
-        is_needed_later: true,
-    },
-    Stage {
-        steps: &[
-            Step {
-                name: "unit",
-                what: "each package's tests, the simulation, and the house rules",
-                lane: Lane::Computing,
-                run: |job| nextest::run_built(job, "product", &format!("not {REAL_TIME}")),
+            run: |_| run::cargo(&["fmt", "--all", "--check"]),
+        },
+        Step {
+            name: "lint",
+            what: "lints on all code, as errors",
+            lane: Lane::Waiting,
+            run: |_| {
+                let all = ["clippy", "--workspace", "--all-targets", "--keep-going", "--quiet"];
+                run::cargo(&[&all[..], &["--", "--deny", "warnings"]].concat())
             },
-            Step {
-                name: "doc",
-                what: "the code's documentation and its examples",
-                lane: Lane::Computing,
-                run: doc,
+        },
+    ]),
+    Stage::Build(BUILD),
+    Stage::Lanes(&[
+        Step {
+            name: "unit",
+            what: "each package's tests, the simulation, and the house rules",
+            lane: Lane::Computing,
+            run: |job| {
+                product(job, &format!("not {REAL_TIME} and not binary_id(tandem-tests::live)"))
             },
-            Step {
-                name: "live",
-                what: "real clusters and calls under failures, and other tests in real time",
-                lane: Lane::Waiting,
-                run: |job| {
-                    released::build_newest()?;
-                    nextest::run_built(
-                        job,
-                        "product",
-                        &format!("{REAL_TIME} - {NEXT} - {LABORATORY}"),
-                    )
-                },
+        },
+        Step {
+            name: "doc",
+            what: "the code's documentation and its examples",
+            lane: Lane::Computing,
+            run: doc,
+        },
+        Step {
+            name: "live",
+            what: "real clusters and calls under failures",
+            lane: Lane::Waiting,
+            run: |job| {
+                released::build_newest()?;
+                nextest::run_built(job, "live", &format!("not ({NEXT} | {LABORATORY})"))
             },
-        ],
-        is_needed_later: false,
-    },
+        },
+    ]),
+    Stage::Lanes(&[Step {
+        name: "timed",
+        what: "the packages' tests that use sockets and real time",
+        lane: Lane::Waiting,
+        run: |job| product(job, REAL_TIME),
+    }]),
 ];
 
 pub(crate) const LONG: &[Stage] = &[
-    Stage {
-        steps: &[Step {
-            name: "build",
-            what: "the programs and the tools' tests",
+    Stage::Build(BUILD),
+    Stage::Lanes(&[
+        Step {
+            name: "laboratory",
+            what: "three chaos scenarios that the seed chooses",
             lane: Lane::Waiting,
-            run: |_| build_tools(),
-        }],
-        is_needed_later: true,
-    },
-    Stage {
-        steps: &[
-            Step {
-                name: "laboratory",
-                what: "three chaos scenarios that the seed chooses, and the tools' tests in real time",
-                lane: Lane::Waiting,
-                run: |job| {
-                    let filter = format!("{REAL_TIME} - package(tandem-tests) | {LABORATORY}");
-                    nextest::run_built(job, "tools", &filter)
-                },
-            },
-            Step {
-                name: "tools",
-                what: "the other tests of the test tools",
-                lane: Lane::Computing,
-                run: |job| {
-                    nextest::run_built(
-                        job,
-                        "tools",
-                        &format!("not {REAL_TIME} - package(tandem-tests)"),
-                    )
-                },
-            },
-            Step {
-                name: "mutants",
-                what: "bugs planted on purpose, each of which a test must catch",
-                lane: Lane::Computing,
-                run: mutants,
-            },
-        ],
-        is_needed_later: false,
-    },
-    Stage {
-        steps: &[Step {
+            run: |job| nextest::run_built(job, "live", LABORATORY),
+        },
+        Step {
+            name: "mutants",
+            what: "bugs planted on purpose, each of which a test must catch",
+            lane: Lane::Computing,
+            run: mutants,
+        },
+    ]),
+    Stage::Lanes(&[
+        Step {
             name: "next",
             what: "clusters that are upgraded to an imagined next release",
             lane: Lane::Waiting,
             run: |job| {
                 build_planted(job)?;
-                nextest::run_built(job, "tools", NEXT)
+                nextest::run_built(job, "live", NEXT)
             },
-        }],
-        is_needed_later: false,
-    },
+        },
+        Step {
+            name: "tools",
+            what: "the tests of the test tools",
+            lane: Lane::Computing,
+            run: |job| tools(job, &format!("not {REAL_TIME}")),
+        },
+    ]),
+    Stage::Lanes(&[Step {
+        name: "tools-timed",
+        what: "the tools' tests that use sockets and real time",
+        lane: Lane::Waiting,
+        run: |job| tools(job, REAL_TIME),
+    }]),
 ];
+
+const BUILD: Step = Step {
+    name: "build",
+    what: "the programs and the live tests",
+    lane: Lane::Waiting,
+    run: |job| {
+        run::cargo(&[PROGRAMS, &["--test", "live", "--quiet"]].concat())?;
+        nextest::build(job, &["--workspace", "--test", "live"], "live")
+    },
+};
 
 /// Puts an option before each package.
 fn each<'a>(option: &'a str, packages: &[&'a str]) -> Vec<&'a str> {
     packages.iter().flat_map(|package| [option, package]).collect()
 }
 
-fn build() -> Result<(), Failure> {
-    run::cargo(&[PROGRAMS, &["--quiet"]].concat())?;
+/// Builds the tests of all packages but the tools, and runs some.
+fn product(job: &mut Job, filter: &str) -> Result<(), Failure> {
     let selection = [&["--workspace", "--tests"], &each("--exclude", TOOLS)[..]].concat();
-    nextest::build(&selection, "product")
+    nextest::build(job, &selection, "product")?;
+    nextest::run_built(job, "product", filter)
 }
 
-fn build_tools() -> Result<(), Failure> {
-    run::cargo(&[PROGRAMS, &["--quiet"]].concat())?;
-    let packages = each("--package", &[TOOLS, &[FEATURES, "tandem-tests"]].concat());
-    nextest::build(&[&packages[..], &["--tests"]].concat(), "tools")
+/// Builds the tools' tests, and runs some.
+fn tools(job: &mut Job, filter: &str) -> Result<(), Failure> {
+    let selection = [&["--tests", "--package", FEATURES], &each("--package", TOOLS)[..]].concat();
+    nextest::build(job, &selection, "tools")?;
+    nextest::run_built(job, "tools", filter)
 }
 
 fn doc(job: &mut Job) -> Result<(), Failure> {
-    let mut pages = run::cargo_command()?;
-    pages.args(["doc", "--workspace", "--lib", "--no-deps", "--quiet", "--keep-going"]);
-    let pages = job.run(pages.env("RUSTDOCFLAGS", "--deny warnings"));
-    // nextest runs no examples. These packages have some.
-    let packages = [
-        "tandem-sip",
-        "tandem-raft-store",
-        "tandem-media-relay",
-        "tandem-phone",
-        "tandem-chaos",
-        "tandem-lab",
-    ];
-    let mut examples = run::cargo_command()?;
-    examples.args(["test", "--doc", "--quiet", "--no-fail-fast", "--package", FEATURES]);
-    pages.and(job.run(examples.args(each("--package", &packages))))
+    let mut pages =
+        job.cargo(&["doc", "--workspace", "--lib", "--no-deps", "--quiet", "--keep-going"])?;
+    let pages = run::check(pages.env("RUSTDOCFLAGS", "--deny warnings"));
+    // nextest runs no examples. The excluded packages have none, and would be built for nothing.
+    let mut examples = job.cargo(&["test", "--doc", "--workspace", "--quiet", "--no-fail-fast"])?;
+    pages.and(run::check(
+        examples.args(each("--exclude", &["tandem-bench", "tandem-day", "tandem-tests"])),
+    ))
 }
 
 /// What the copy with planted bugs is built with, for the mutants and for `tandem-next` alike.
@@ -213,19 +202,20 @@ const PLANTED: &[&str] = &[
 ];
 
 fn build_planted(job: &Job) -> Result<(), Failure> {
-    job.run(planted::cargo(&["build", "--quiet", "--bin", "tandem-next"])?.args(PLANTED))
+    let mut command = job.prepare(planted::cargo(&["build", "--quiet", "--bin", "tandem-next"])?);
+    run::check(command.args(PLANTED))
 }
 
 fn mutants(job: &mut Job) -> Result<(), Failure> {
     build_planted(job)?;
-    let mut command = planted::cargo(&["nextest", "run", "--cargo-quiet"])?;
+    let mut command = job.prepare(planted::cargo(&["nextest", "run", "--cargo-quiet"])?);
     nextest::run(job, command.args(PLANTED), &planted::copy_path()?, "test(planted)")
 }
 
 /// Builds the product's programs, and runs those tests of one package whose names contain one of the filters.
 pub(super) fn one_package(job: &Job, package: &str, filters: &[&str]) -> Result<(), Failure> {
     run::cargo(&[PROGRAMS, &["--quiet"]].concat())?;
-    let mut command = run::cargo_command()?;
-    command.args(["nextest", "run", "--cargo-quiet", "--tests", "--profile", "waiting"]);
-    job.run(command.args(each("--package", &[FEATURES, package])).args(filters))
+    let mut command =
+        job.cargo(&["nextest", "run", "--cargo-quiet", "--tests", "--profile", "waiting"])?;
+    run::check(command.args(each("--package", &[FEATURES, package])).args(filters))
 }

@@ -28,7 +28,7 @@ pub(super) fn make(version: &str, out: &Path) {
     xtask.arg("--programs").arg(scripts.path()).arg("--out").arg(out);
     // It takes the folder above for the repository.
     let made = xtask.env("CARGO_MANIFEST_DIR", env!("CARGO_MANIFEST_DIR")).output();
-    let made = made.expect("xtask is not built: run `cargo build --workspace --bins` first");
+    let made = made.expect("xtask is not built: run the tests with `cargo xtask test`");
     assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
 }
 
