@@ -1,6 +1,6 @@
 //! What a node tells of itself: its log, its metrics and health over HTTP, and traces for a collector.
 //!
-//! The server and the way to declare a metric are shared with the relay (`media-relay/src/telemetry`).
+//! The server and the way to declare a metric are shared with the relay (`common/src/telemetry`).
 
 mod center;
 pub mod log;

@@ -15,7 +15,7 @@ Every metric of node and relay. [operating/monitoring.md](operating/monitoring.m
   maximum, after the rate: `max by (queue) (rate(tandem_queue_answered_total[5m]))`.
 - Counters begin at 0 when the process starts. The cluster's rise by exactly what `tandem stats` counts.
 
-This page is generated from `node/src/metrics.rs` and `media-relay/src/telemetry`:
+This page is generated from `node/src/metrics.rs` and `media-relay/src/telemetry.rs`:
 `UPDATE=1 cargo test -p tandem-node reference`.
 ";
 

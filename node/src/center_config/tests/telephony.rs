@@ -27,7 +27,10 @@ fn faults_have_their_places() {
             PHONE.replace("desk", "amy"),
             "a.toml:1:1: phone amy: an agent or a phone already registers as amy",
         ),
-        (agent("cy", "1") + &agent("di", "1"), "a.toml:8:10: agent di: agent cy has the number 1"),
+        (
+            agent("cy", "1") + &agent("di", "1"),
+            "a.toml:8:10: agent di: agent cy already has the number 1",
+        ),
     ] {
         let found = problems(&state, &[&text], Prune::No);
         assert!(matches!(&found[..], [one] if one.contains(expected)), "{text}: {found:?}");
