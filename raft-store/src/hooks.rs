@@ -114,16 +114,19 @@ mod with_faults {
     use crate::faults::Faults;
 
     /// Asks a test's [`Faults`] at every place.
+    /// Without a plan the hooks do nothing. The nodes of live tests have them so, and must behave as shipped ones do.
     #[derive(Debug, Clone, Default)]
-    pub(crate) struct Hooks(pub(crate) Faults);
+    pub(crate) struct Hooks(pub(crate) Option<Faults>);
 
     impl Hooks {
         pub(crate) fn reached(&self, point: CrashPoint) {
-            self.0.reached(point);
+            if let Some(faults) = &self.0 {
+                faults.reached(point);
+            }
         }
 
         pub(crate) fn planted(&self, mistake: Planted) -> bool {
-            self.0.planted(mistake)
+            self.0.as_ref().is_some_and(|faults| faults.planted(mistake))
         }
 
         /// Writes half of something before a planned crash, so that it is torn.
@@ -132,17 +135,19 @@ mod with_faults {
             point: CrashPoint,
             write_half: impl FnOnce() -> Result<(), String>,
         ) -> Result<(), String> {
-            write_half()?;
-            self.0.reached(point);
+            if let Some(faults) = &self.0 {
+                write_half()?;
+                faults.reached(point);
+            }
             Ok(())
         }
 
         pub(crate) fn before_write(&self) -> Result<(), String> {
-            self.0.before_write()
+            self.0.as_ref().map_or(Ok(()), Faults::before_write)
         }
 
         pub(crate) fn before_mark(&self) -> Result<(), String> {
-            self.0.before_mark()
+            self.0.as_ref().map_or(Ok(()), Faults::before_mark)
         }
 
         pub(crate) fn around_sync(
@@ -150,7 +155,10 @@ mod with_faults {
             engine_dir: &Path,
             sync: impl FnOnce() -> Result<(), String>,
         ) -> Result<(), String> {
-            self.0.around_sync(engine_dir, sync)
+            match &self.0 {
+                Some(faults) => faults.around_sync(engine_dir, sync),
+                None => sync(),
+            }
         }
     }
 }

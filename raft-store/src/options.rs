@@ -40,9 +40,9 @@ pub struct Options {
     pub mark_interval: Duration,
     /// Called once if the store has to stop. The node ends the process there.
     pub on_fatal: FatalHandler,
-    /// Faults on purpose.
+    /// Faults on purpose; without a plan, the store behaves as a shipped one does.
     #[cfg(feature = "faults")]
-    pub faults: crate::faults::Faults,
+    pub faults: Option<crate::faults::Faults>,
 }
 
 impl Options {
@@ -61,7 +61,7 @@ impl Options {
             mark_interval: Duration::from_millis(limits::MARK_INTERVAL_MS),
             on_fatal: Arc::new(on_fatal),
             #[cfg(feature = "faults")]
-            faults: crate::faults::Faults::new(),
+            faults: None,
         }
     }
 

@@ -85,7 +85,7 @@ pub(crate) fn open(
 ) -> Result<TestStore, OpenError> {
     let fatals = Arc::new(Mutex::new(Vec::new()));
     let mut options = options(dir, start, &fatals);
-    options.faults = faults;
+    options.faults = Some(faults);
     open_with(&options, fatals, observer)
 }
 
@@ -96,8 +96,9 @@ pub(crate) fn open_with(
     observer: impl ApplyObserver<u64>,
 ) -> Result<TestStore, OpenError> {
     log_to_stderr();
-    let faults = options.faults.clone();
-    let opened = Store::open::<Table>(options, observer)?;
+    let mut options = options.clone();
+    let faults = options.faults.get_or_insert_default().clone();
+    let opened = Store::open::<Table>(&options, observer)?;
     let (log, machine, handle) = (opened.log, opened.machine, opened.handle);
     let closing = Closing(handle.clone());
     Ok(TestStore { log, machine, handle, faults, fatals, closing })
