@@ -46,7 +46,7 @@ pub fn write(value: &Value) -> String {
     value.as_text().map_or_else(|| to_toml(None, value).to_string(), str::to_owned)
 }
 
-/// Reads what [`write`] gives. It is not checked against its range.
+/// Reads what [`write()`] gives. It is not checked against its range.
 pub fn read(setting: &Setting, text: &str) -> Result<Value, String> {
     if setting.shape.is_text() {
         return Ok(text.into());
