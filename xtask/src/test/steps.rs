@@ -86,10 +86,10 @@ pub(crate) const TEST: &[Stage] = &[
             },
         },
         Step {
-            name: "doc",
-            what: "the code's documentation and its examples",
+            name: "examples",
+            what: "the examples in the code's documentation",
             lane: Lane::Computing,
-            run: doc,
+            run: examples,
         },
         Step {
             name: "live",
@@ -141,6 +141,12 @@ pub(crate) const LONG: &[Stage] = &[
             lane: Lane::Computing,
             run: |job| tools(job, &format!("not {REAL_TIME}")),
         },
+        Step {
+            name: "doc",
+            what: "the links in the code's documentation",
+            lane: Lane::Computing,
+            run: doc,
+        },
     ]),
     Stage::Lanes(&[Step {
         name: "tools-timed",
@@ -182,12 +188,13 @@ fn tools(job: &mut Job, filter: &str) -> Result<(), Failure> {
 fn doc(job: &mut Job) -> Result<(), Failure> {
     let mut pages =
         job.cargo(&["doc", "--workspace", "--lib", "--no-deps", "--quiet", "--keep-going"])?;
-    let pages = run::check(pages.env("RUSTDOCFLAGS", "--deny warnings"));
-    // nextest runs no examples. The excluded packages have none, and would be built for nothing.
+    run::check(pages.env("RUSTDOCFLAGS", "--deny warnings"))
+}
+
+/// nextest runs no examples. The excluded packages have none, and would be built for nothing.
+fn examples(job: &mut Job) -> Result<(), Failure> {
     let mut examples = job.cargo(&["test", "--doc", "--workspace", "--quiet", "--no-fail-fast"])?;
-    pages.and(run::check(
-        examples.args(each("--exclude", &["tandem-bench", "tandem-day", "tandem-tests"])),
-    ))
+    run::check(examples.args(each("--exclude", &["tandem-bench", "tandem-day", "tandem-tests"])))
 }
 
 /// What the copy with planted bugs is built with, for the mutants and for `tandem-next` alike.
