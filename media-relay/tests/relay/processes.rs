@@ -8,7 +8,7 @@ use std::{
 };
 
 use rustix::process::{Pid, Signal, kill_process};
-use tandem_common::identity::Role;
+use tandem_common::{config::Listen, identity::Role};
 use tandem_media_relay::process::PidFile;
 use tandem_proto::relay::v1::{PutOutcome, RetireRequest, relay_event};
 use tandem_rtp::{
@@ -226,6 +226,24 @@ async fn logs_hold_no_caller_data() {
     for secret in ["88.77.66", "39021234567", "Digit('", "\"digit\""] {
         assert!(!text.contains(secret), "{secret} is in the log: {text}");
     }
+}
+
+// Goal: a filter that names a module of release 0.2 still selects its lines, although the code has moved.
+#[tokio::test(flavor = "multi_thread")]
+async fn old_log_filters_work() {
+    let lab = Lab::new();
+    let mut settings = lab.settings("filtered");
+    settings.telemetry.relay_listen = Some(Listen::At(settings.relay.control));
+    let path = lab.folder.path().join("log");
+    let mut command = command(&write_config(&lab, &settings));
+    command.env("TANDEM_LOG", "off,tandem_media_relay::telemetry::http=info");
+    let mut child =
+        command.stderr(std::fs::File::create(&path).expect("a file")).spawn().expect("it starts");
+    let logged = || std::fs::read_to_string(&path).expect("a log");
+    until_now("the line", || logged().contains("metrics and health are served")).await;
+    assert_eq!(logged().lines().count(), 1);
+    signal(&child, Signal::TERM);
+    exit_code(&mut child).await;
 }
 
 // Goal: a relay without sessions that no node calls ends by itself; one that is called, or listened

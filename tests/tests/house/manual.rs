@@ -65,3 +65,26 @@ fn linked_headings_exist() {
     assert!(count > 10, "{count} links were read");
     assert_eq!(anchors("a\n## 4. Join: `x_y`, z\n"), ["4-join-x_y-z"]);
 }
+
+/// The titles in a source text that stand as `"Title" in the manual`.
+fn titles_named(source: &str) -> Vec<String> {
+    // A string may go on in the next line, and a comment too.
+    let joined = source.replace("\\\n", "").replace("\\\"", "\"").replace("///", "");
+    let joined = joined.split_whitespace().collect::<Vec<_>>().join(" ");
+    let ends = joined.match_indices("\" in the manual");
+    ends.filter_map(|(end, _)| Some(joined[..end].rsplit_once('"')?.1.to_owned())).collect()
+}
+
+// Goal: a message or a help page that sends its reader to the manual names a heading that exists.
+#[test]
+fn titles_in_messages_exist() {
+    let manual: String = pages().into_iter().map(|(_, text)| text).collect();
+    let headings = manual.lines().filter(|line| line.starts_with('#'));
+    let headings: Vec<&str> = headings.map(|line| line.trim_start_matches(['#', ' '])).collect();
+    let sources = files("rs").into_iter().filter(|path| !path.starts_with(root().join("tests")));
+    let mut titles: Vec<String> =
+        sources.flat_map(|path| titles_named(&fs::read_to_string(path).unwrap())).collect();
+    assert!(titles.len() > 10, "{} titles were read", titles.len());
+    titles.retain(|title| !headings.contains(&title.as_str()));
+    assert_eq!(titles, [""; 0]);
+}
