@@ -43,8 +43,10 @@ impl Visited {
         let visit = self.visit();
         let walk = &visit.walk;
         // Behind a voicemail the caller only hears the farewell.
-        let continued_as =
-            visit.continued_as.filter(|_| !matches!(visit.state, VisitState::Message { .. }));
+        let continued_as = match visit.state {
+            VisitState::Message { .. } => None,
+            _ => visit.continued_as,
+        };
         api::Visit {
             flow: walk.flow.clone(),
             step: visit.in_flow_since.map(|_| walk.step.clone()).unwrap_or_default(),
