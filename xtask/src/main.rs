@@ -90,8 +90,8 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
     let rest: Vec<&str> = words.iter().copied().skip(1).filter(|word| *word != "--yes").collect();
     match words.first() {
         Some(&"demo") => demo(consent, &rest),
-        Some(&"test") => test::run(test::TEST, consent, &rest),
-        Some(&"long") => test::run(test::LONG, consent, &rest),
+        Some(&"test") => test::run(&test::TEST, consent, &rest),
+        Some(&"long") => test::run(&test::LONG, consent, &rest),
         Some(&"package") => package::debian(consent, &rest),
         Some(&"image") => package::image(consent, &rest),
         Some(&"chaos") if !rest.is_empty() => chaos(consent, &rest),
@@ -133,7 +133,7 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
         }
         Some(&"fix") if rest.is_empty() => fix(consent),
         Some(&"verify") if rest.is_empty() => {
-            test::run(test::TEST, consent, &["--only", "format,lint,unit,doc,timed"])
+            test::run(&test::TEST, consent, &["--only", "format,lint,unit,examples,timed"])
         }
         None | Some(&"help" | &"--help" | &"-h") => {
             print!("{HELP}");

@@ -134,8 +134,8 @@ fn build(release: &Release, folder: &Path) -> Result<(), Failure> {
 /// The files of a commit of this repository.
 fn unpack(commit: &str, to: &Path) -> Result<(), Failure> {
     let archive = to.join("archive.tar");
-    let mut git = Command::new("git");
-    git.args(["archive", "--output"]).arg(&archive).arg(commit).current_dir(root());
+    let mut git = run::git();
+    git.args(["archive", "--output"]).arg(&archive).arg(commit);
     let done =
         git.output().map_err(|error| Failure::new(format!("git cannot be started: {error}")))?;
     if !done.status.success() {

@@ -116,10 +116,17 @@ pub(crate) fn live_tests() -> Result<PathBuf, Failure> {
     }
 }
 
+/// A git for this clone. Left to search, it would find a repository around unpacked sources, and refuse a clone that
+/// belongs to another user.
+pub(crate) fn git() -> Command {
+    let mut git = Command::new("git");
+    git.arg("--git-dir").arg(root().join(".git"));
+    git
+}
+
 /// The commit that is tested; none outside of a clone, or without git.
 pub(crate) fn commit() -> Option<String> {
-    let asked =
-        Command::new("git").args(["rev-parse", "HEAD"]).current_dir(root()).output().ok()?;
+    let asked = git().args(["rev-parse", "HEAD"]).output().ok()?;
     let commit = String::from_utf8(asked.stdout).ok()?;
     asked.status.success().then(|| commit.trim().to_owned())
 }

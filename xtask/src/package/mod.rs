@@ -5,10 +5,7 @@ mod image;
 mod licences;
 mod tree;
 
-use std::{
-    path::{Path, PathBuf},
-    process::Command,
-};
+use std::path::{Path, PathBuf};
 
 use crate::{
     Consent, root,
@@ -87,9 +84,9 @@ pub(crate) fn programs(consent: Consent, built: Option<&str>) -> Result<PathBuf,
 
 /// Tandem's version and the commit's time, so that to apt a later commit is an upgrade.
 fn version_of_commit() -> Result<String, Failure> {
-    let mut git = Command::new("git");
+    let mut git = run::git();
     git.args(["log", "-1", "--format=%cd", "--date=format-local:%Y%m%d.%H%M%S"]);
-    let time = run::output(git.env("TZ", "UTC").current_dir(root())).map_err(|failure| {
+    let time = run::output(git.env("TZ", "UTC")).map_err(|failure| {
         Failure::new(format!("{}; outside a clone, name a --version", failure.message))
     })?;
     Ok(format!("{}+{}", env!("CARGO_PKG_VERSION"), time.trim()))

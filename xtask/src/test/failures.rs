@@ -11,20 +11,22 @@ pub(super) struct TestId {
     pub(super) name: String,
 }
 
+/// The failed tests of each step. A step without any failed as a whole, or did not run.
+pub(super) type FailedSteps = BTreeMap<String, Vec<TestId>>;
+
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Failures {
     pub(super) seed: u64,
-    /// The failed tests of each step. A step without any failed as a whole, or did not run.
-    pub(super) steps: BTreeMap<String, Vec<TestId>>,
+    pub(super) steps: FailedSteps,
 }
 
-fn path() -> Result<PathBuf, Failure> {
-    Ok(run::target_dir()?.join("failed.txt"))
+fn path(suite: &str) -> Result<PathBuf, Failure> {
+    Ok(run::target_dir()?.join(format!("failed-{suite}.txt")))
 }
 
 impl Failures {
-    pub(super) fn read() -> Result<Self, Failure> {
-        let path = path()?;
+    pub(super) fn read(suite: &str) -> Result<Self, Failure> {
+        let path = path(suite)?;
         let unusable = |why: String| {
             Failure::usage(format!(
                 "{} {why}; run the tests without --failed first",
@@ -36,8 +38,8 @@ impl Failures {
         Self::parse(&text).ok_or_else(|| unusable("is damaged".to_owned()))
     }
 
-    pub(super) fn write(&self) -> Result<(), Failure> {
-        let path = path()?;
+    pub(super) fn write(&self, suite: &str) -> Result<(), Failure> {
+        let path = path(suite)?;
         fs::write(&path, self.text())
             .map_err(|error| Failure::new(format!("{} cannot be written: {error}", path.display())))
     }

@@ -12,9 +12,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use failures::{Failures, TestId};
+use failures::{FailedSteps, Failures, TestId};
 pub(crate) use steps::{LONG, TEST};
-use steps::{Lane, Stage, Step};
+use steps::{Lane, Stage, Step, Suite};
 
 use crate::{
     Consent,
@@ -57,17 +57,18 @@ struct Outcome {
     failed: Vec<TestId>,
 }
 
-/// Runs these stages, or the part of them that the options name.
-pub(crate) fn run(stages: &[Stage], consent: Consent, options: &[&str]) -> Result<(), Failure> {
+/// Runs a suite, or the part of it that the options name.
+pub(crate) fn run(suite: &Suite, consent: Consent, options: &[&str]) -> Result<(), Failure> {
+    let stages = suite.stages;
     let steps = || stages.iter().flat_map(Stage::steps);
     let is_step = |name: &str| steps().any(|step| step.name == name);
-    let (seed, wanted) = match options {
+    let (seed, wanted): (u64, FailedSteps) = match options {
         [] => (seed()?, steps().map(|step| (step.name.to_owned(), Vec::new())).collect()),
         ["--only", names] if names.split(',').all(is_step) => {
             (seed()?, names.split(',').map(|name| (name.to_owned(), Vec::new())).collect())
         }
         ["--failed"] => {
-            let Failures { seed, mut steps } = Failures::read()?;
+            let Failures { seed, mut steps } = Failures::read(suite.name)?;
             steps.retain(|name, _| is_step(name));
             if steps.is_empty() {
                 return Err(Failure::usage("no step of this command failed in the last run"));
@@ -129,11 +130,17 @@ pub(crate) fn run(stages: &[Stage], consent: Consent, options: &[&str]) -> Resul
         });
     }
     let outcomes = outcomes.into_inner().expect("no step panics while it holds the lock");
-    report(outcomes, Failures { seed, steps: wanted }, began.elapsed())
+    let open = report(outcomes, wanted.clone());
+    // Steps that did not run this time keep their failures.
+    let mut kept = Failures::read(suite.name).map(|earlier| earlier.steps).unwrap_or_default();
+    kept.retain(|name, _| !wanted.contains_key(name));
+    kept.extend(open.clone());
+    Failures { seed, steps: kept }.write(suite.name)?;
+    verdict(&open.into_keys().collect::<Vec<_>>(), began.elapsed())
 }
 
-/// Prints the summary, and keeps what has not passed for `--failed`.
-fn report(outcomes: Vec<Outcome>, mut open: Failures, took: Duration) -> Result<(), Failure> {
+/// Prints the summary, and returns those of the wanted steps that have not passed.
+fn report(outcomes: Vec<Outcome>, mut open: FailedSteps) -> FailedSteps {
     println!();
     for Outcome { step, took, result, failed } in outcomes {
         let verdict = if result.is_ok() { "ok" } else { "FAILED" };
@@ -142,21 +149,23 @@ fn report(outcomes: Vec<Outcome>, mut open: Failures, took: Duration) -> Result<
             println!("      {program} {name}");
         }
         match result {
-            Ok(()) => drop(open.steps.remove(step)),
+            Ok(()) => drop(open.remove(step)),
             Err(failure) => {
                 if failed.is_empty() {
                     println!("      {}", failure.message);
                 }
-                open.steps.insert(step.to_owned(), failed);
+                open.insert(step.to_owned(), failed);
             }
         }
     }
-    open.write()?;
-    if open.steps.is_empty() {
+    open
+}
+
+fn verdict(names: &[String], took: Duration) -> Result<(), Failure> {
+    if names.is_empty() {
         println!("\nall tests passed in {} s", took.as_secs());
         return Ok(());
     }
-    let names: Vec<&str> = open.steps.keys().map(String::as_str).collect();
     Err(Failure::new(format!(
         "after {} s, these steps have not passed: {}. The option --failed repeats only what failed, with the same seed",
         took.as_secs(),

@@ -6,6 +6,15 @@ use crate::{
     run::{self, Failure},
 };
 
+/// A command that runs tests.
+pub(crate) struct Suite {
+    pub(super) name: &'static str,
+    pub(super) stages: &'static [Stage],
+}
+
+pub(crate) const TEST: Suite = Suite { name: "test", stages: TEST_STAGES };
+pub(crate) const LONG: Suite = Suite { name: "long", stages: LONG_STAGES };
+
 /// A stage begins when the one before it has ended.
 pub(crate) enum Stage {
     /// It runs before any later step, and none of them runs if it fails.
@@ -57,7 +66,7 @@ const NEXT: &str = "(test(/^upgrade::/) | test(=quorum::a_node_that_serves_no_ca
 /// The live tests of the scenarios that the seed chooses, and of the laboratory as a whole.
 const LABORATORY: &str = "test(/^(scenarios::rotating|laboratory)::/)";
 
-pub(crate) const TEST: &[Stage] = &[
+const TEST_STAGES: &[Stage] = &[
     Stage::Lanes(&[
         Step {
             name: "format",
@@ -109,7 +118,7 @@ pub(crate) const TEST: &[Stage] = &[
     }]),
 ];
 
-pub(crate) const LONG: &[Stage] = &[
+const LONG_STAGES: &[Stage] = &[
     Stage::Build(BUILD),
     Stage::Lanes(&[
         Step {
@@ -146,6 +155,15 @@ pub(crate) const LONG: &[Stage] = &[
             what: "the links in the code's documentation",
             lane: Lane::Computing,
             run: doc,
+        },
+        Step {
+            name: "shipped",
+            what: "the programs compile without the features that only tests use",
+            lane: Lane::Computing,
+            run: |job| {
+                let programs = each("--package", &["tandem-cli", "tandem-media-relay"]);
+                run::check(job.cargo(&["check", "--quiet", "--locked"])?.args(programs))
+            },
         },
     ]),
     Stage::Lanes(&[Step {
