@@ -133,7 +133,8 @@ impl TestCall {
         script: Script,
     ) -> Result<Played, TestCallError> {
         let Self { mut machine, tenant } = self;
-        machine.queue = rows.into_idle_state(is_open);
+        machine.queue =
+            rows.into_idle_state(|calendar| calendar.tenant != tenant || is_open(calendar));
         let leg = LegId { group: machine.group, ordinal: machine.queue.reserve_ordinals(1) };
         machine.queue.commit();
         machine.commit_tables();
@@ -148,6 +149,7 @@ impl TestCall {
             number,
             leg,
             step: None,
+            is_typing: false,
             ending: Ending::HungUpOn,
             happenings: Vec::new(),
         };
@@ -166,6 +168,8 @@ struct Call {
     leg: LegId,
     /// What the caller's latest step does.
     step: Option<Action>,
+    /// True while the caller's keys go on with the digits of a `collect` step.
+    is_typing: bool,
     /// How the call ends if nothing else happens.
     ending: Ending,
     happenings: Vec<Happening>,
@@ -244,7 +248,13 @@ impl Call {
         let listens = self.machine.visit_view(self.leg()).map(|view| view.listens);
         let key = match listens {
             None | Some(Listens::To(_)) => None,
-            Some(_) => self.script.keys.pop_front(),
+            Some(ref listens) => {
+                let key = self.script.keys.pop_front();
+                let collects = matches!(listens, Listens::ToDigits | Listens::ToSecret { .. });
+                let is_digit = key.is_some_and(|key| key.is_ascii_digit());
+                self.is_typing = is_digit && (collects || self.is_typing);
+                key
+            }
         };
         let key = match key {
             None | Some(PAUSE) => return self.report(VisitEvent::Played { serial: visit.serial }),
@@ -255,7 +265,7 @@ impl Call {
         // A `#` behind the last digit is pressed at once, and not at the next step that listens.
         let first = self.visit().and_then(|visit| visit.trail.first());
         if key != '#' && matches!(first, Some((_, Mark::Typed(_) | Mark::TypedSecret))) {
-            self.script.keys.pop_front_if(|key| *key == '#');
+            self.is_typing &= self.script.keys.pop_front_if(|key| *key == '#').is_none();
         }
         Ok(())
     }
@@ -277,7 +287,7 @@ impl Call {
         self.apply_fact(leg, Box::new(answered), Command::LegAnswered)
     }
 
-    /// Tells what the queue does, and presses the next key if the queue takes it. Returns true when the caller leaves.
+    /// Tells what the queue does, and presses the next key that the queue takes. Returns true when the caller leaves.
     fn wait(&mut self) -> Result<bool, TestCallError> {
         let queue = self.queue().ok_or(TestCallError::Unfinished)?.clone();
         self.ending = Ending::Queued(queue.name.to_string());
@@ -287,20 +297,24 @@ impl Call {
             Some(treatment) => Happening::Treated { treatment, callback_key, language },
             None => Happening::Note("hears the tune".to_owned()),
         });
-        let Some(&key) = self.script.keys.front() else { return Ok(false) };
+        // As in a real call, surplus digits of an entry are no keys of the queue.
+        if std::mem::take(&mut self.is_typing) {
+            while self.script.keys.pop_front_if(|key| key.is_ascii_digit()).is_some() {}
+        }
+        let is_taken = |key: &char| {
+            Some(*key) == callback_key
+                || treatment.as_ref().is_some_and(|treatment| treatment.exit_keys.contains_key(key))
+        };
+        let Some(at) = self.script.keys.iter().position(is_taken) else { return Ok(false) };
+        let Some(key) = self.script.keys.drain(..=at).next_back() else { return Ok(false) };
         if Some(key) == callback_key {
-            self.script.keys.pop_front();
             self.happenings.push(Happening::Mark(Mark::Pressed(key)));
             self.ask_for_callback(key)?;
             return Ok(false);
         }
-        let leaves = treatment.is_some_and(|treatment| treatment.exit_keys.contains_key(&key));
-        if leaves {
-            self.ending = Ending::HungUpOn;
-            self.script.keys.pop_front();
-            self.report(VisitEvent::Key(key))?;
-        }
-        Ok(leaves)
+        self.ending = Ending::HungUpOn;
+        self.report(VisitEvent::Key(key))?;
+        Ok(true)
     }
 
     fn ask_for_callback(&mut self, key: char) -> Result<(), Rejection> {

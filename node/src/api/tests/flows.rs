@@ -133,11 +133,14 @@ fn press(log: &mut Log, leg: LegId, keys: &str) -> ContactId {
 fn calls_are_played_as_text() {
     let log = center();
     let at = |when, request| api::TestFlowRequest { when: Some(when), ..request };
+    let one_digit_too_many = format!("11000#{}9", "4".repeat(tandem_flow::limits::DIGITS_MAX));
     let week_before = When::AtUtcMs(MONDAY - 7 * 24 * HOUR + 10 * HOUR);
     for (asked, end, words) in [
         (call("100", ""), "queued support", "presses nothing|hears no-input, welcome (en)"),
         (call("100", ",2"), "queued support", "hears please-hold (fr); fr lacks please-hold"),
         (call("100", "29"), "voicemail support", "presses 9|step message of flow leave"),
+        (call("100", "2,59"), "voicemail support", "presses 9|step message of flow leave"),
+        (call("100", &one_digit_too_many), "queued support", "gives no answer here"),
         (call("100", "26"), "queued support", "presses 6|gets no callback, because"),
         (call("100", "3"), "queued day", "is transferred to 200|number 200 has no flow"),
         (at(When::Open(false), call("100", "4")), "queued support", "day is closed|takes the way"),
