@@ -251,7 +251,8 @@ impl Session {
             match self.call_one(node, deadline, request, &call).await {
                 Err(Failed::NotDone(text))
                     if !needs_a_person(&text)
-                        && begun.elapsed() < USUAL_TIMEOUT.min(self.patience()) =>
+                        && begun.elapsed() + ROUND_PAUSE + LEAST_TRY
+                            < USUAL_TIMEOUT.min(self.patience()) =>
                 {
                     tokio::time::sleep(ROUND_PAUSE).await;
                 }
@@ -319,10 +320,11 @@ impl Session {
 
     /// What a status says of a try. With TLS 1.3 a node refuses our certificate after the handshake, and its alert can
     /// be lost with the connection. So when a connection breaks, we check the certificate ourselves.
-    fn diagnose(&self, node: &str, status: &Status) -> Failed {
+    pub(super) fn diagnose(&self, node: &str, status: &Status) -> Failed {
         let failed = of_status(node, status);
         let is_from_node = std::error::Error::source(status).is_none();
-        if is_from_node || matches!(failed, Failed::ForGood(_)) {
+        if is_from_node || status.message() == TIME_IS_OVER || matches!(failed, Failed::ForGood(_))
+        {
             return failed;
         }
         let (ca, cert) = (self.certs.join("ca.pem"), self.certs.join("operator.pem"));
@@ -331,6 +333,8 @@ impl Session {
                 "{node} closed the connection, and this operator's certificate has expired: issue operator.pem \
                  anew (see \"Renew certificates\" in the manual), or correct this machine's clock"
             ),
+            // This machine's clock may be behind, so it proves nothing about the node's view.
+            Err(FileError::NotSigned { error, .. }) if is_too_early(&error) => return failed,
             Err(FileError::NotSigned { error, .. }) => not_taken(node, &error.to_string()),
             _ => return failed,
         };
@@ -418,6 +422,11 @@ fn is_expiry(error: &rustls::Error) -> bool {
     matches!(error, rustls::Error::InvalidCertificate(Expired | ExpiredContext { .. }))
 }
 
+fn is_too_early(error: &rustls::Error) -> bool {
+    use rustls::CertificateError::{NotValidYet, NotValidYetContext};
+    matches!(error, rustls::Error::InvalidCertificate(NotValidYet | NotValidYetContext { .. }))
+}
+
 fn not_taken(node: &str, cause: &str) -> String {
     format!(
         "{node} does not take this operator's certificate ({cause}): give the folder of its cluster's \
@@ -426,7 +435,7 @@ fn not_taken(node: &str, cause: &str) -> String {
 }
 
 /// What a status says of a try.
-pub(super) fn of_status(node: &str, status: &Status) -> Failed {
+fn of_status(node: &str, status: &Status) -> Failed {
     let message = status.message();
     let text = if message == TIME_IS_OVER {
         format!(

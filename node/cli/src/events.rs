@@ -14,7 +14,7 @@ use tonic::{Code, Status};
 
 use super::{
     CliError, Connection,
-    connect::{Failed, Session, block_on, of_status},
+    connect::{Failed, Session, block_on},
     output::{self, Form, duration},
     queue_log,
 };
@@ -46,10 +46,10 @@ pub(super) struct Arguments {
     #[arg(long, value_enum)]
     format: Option<Format>,
     /// Show only events that name this queue.
-    #[arg(long, default_value = "")]
+    #[arg(long, default_value = "", hide_default_value = true)]
     queue: String,
     /// Show only events that name this agent.
-    #[arg(long, default_value = "")]
+    #[arg(long, default_value = "", hide_default_value = true)]
     agent: String,
     /// Show events of all tenants, not only those of --tenant.
     #[arg(long)]
@@ -273,7 +273,7 @@ impl Follow {
             Code::ResourceExhausted => {
                 Left::Again(CliError::Unavailable(format!("{node}: {}", status.message())))
             }
-            _ => left(of_status(node, status)),
+            _ => left(self.session.diagnose(node, status)),
         }
     }
 
