@@ -34,7 +34,7 @@ enum Command {
     #[command(after_help = "Examples:\n  tandem agent list\n  tandem agent list amy --output json")]
     List {
         /// Show only this agent.
-        #[arg(default_value = "")]
+        #[arg(default_value = "", hide_default_value = true)]
         name: String,
         #[command(flatten)]
         reading: Reading,
@@ -139,7 +139,7 @@ enum Command {
         /// Name of the agent.
         name: String,
         /// Why the agent is not ready, such as "break".
-        #[arg(long, default_value = "")]
+        #[arg(long, default_value = "", hide_default_value = true)]
         reason: String,
     },
     /// Give an agent more time for after-contact work, up to what the queue allows.

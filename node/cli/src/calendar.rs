@@ -144,8 +144,8 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
 fn put(reply: &PutCalendarReply) -> String {
     reply.notes.iter().for_each(|note| output::say(&format!("note: {note}")));
     format!(
-        "done; {} spans are known until {}, and go on by themselves",
-        reply.spans, reply.known_until
+        "done; the opening hours are computed until {}, and are extended automatically",
+        reply.known_until
     )
 }
 

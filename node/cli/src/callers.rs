@@ -50,7 +50,7 @@ enum Command {
         #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..=10_000))]
         limit: u32,
         /// Start after this caller. To get the next page, give the last caller of the previous one.
-        #[arg(long, value_name = "CALLER", default_value = "")]
+        #[arg(long, value_name = "CALLER", default_value = "", hide_default_value = true)]
         after: String,
         #[command(flatten)]
         reading: Reading,

@@ -34,7 +34,7 @@ enum Command {
     )]
     List {
         /// Show only contacts of this queue.
-        #[arg(long, default_value = "")]
+        #[arg(long, default_value = "", hide_default_value = true)]
         queue: String,
         /// Show only callers who have been on hold for longer than their queue's --hold-max.
         #[arg(long)]
@@ -92,7 +92,7 @@ enum Command {
         id: String,
         /// Number to call back, 4 to 15 digits. Without this option, the caller's own number is
         /// called.
-        #[arg(long, value_name = "NUMBER", default_value = "")]
+        #[arg(long, value_name = "NUMBER", default_value = "", hide_default_value = true)]
         to: String,
     },
     #[command(flatten)]
@@ -109,10 +109,10 @@ enum Command {
         #[arg(long, value_enum)]
         channel: Written,
         /// Sender of the contact. It is used like a caller's number.
-        #[arg(long, default_value = "")]
+        #[arg(long, default_value = "", hide_default_value = true)]
         from: String,
         /// Site at which the contact arrived [default: the site of the node that answers].
-        #[arg(long, default_value = "")]
+        #[arg(long, default_value = "", hide_default_value = true)]
         site: String,
     },
     /// Accept a chat, an e-mail or a task for the agent to whom it is offered.
@@ -131,8 +131,7 @@ enum Command {
     End {
         /// ID of the contact, such as contact_0_123.
         id: String,
-        /// Who ended the contact. You need not report calls: they end when the customer or the
-        /// agent hangs up.
+        /// Who ended the contact. Use customer or agent to report the end of a chat, an e-mail or a task.
         #[arg(long, value_enum, default_value_t = By::Operator)]
         by: By,
     },

@@ -16,7 +16,7 @@ pub(super) struct Arguments {
     /// ID of the contact, such as contact_0_123. `tandem contact list` shows the IDs.
     id: String,
     /// Explain only why this agent did or did not get the contact.
-    #[arg(long, default_value = "")]
+    #[arg(long, default_value = "", hide_default_value = true)]
     agent: String,
     /// Show at most this many agents.
     #[arg(long, default_value_t = 200)]
@@ -108,7 +108,7 @@ pub(super) fn standing(contact: &Contact, ahead: Option<u64>) -> String {
             contact.id,
             contact.state,
             contact.queue,
-            ahead.map(|ahead| format!("; {ahead} go before it")).unwrap_or_default(),
+            ahead.map(|ahead| format!("; contacts ahead of it: {ahead}")).unwrap_or_default(),
             match contact.also.join(", ") {
                 also if also.is_empty() => also,
                 also => format!(". It waits in {also} as well, by the rules there"),

@@ -67,8 +67,8 @@ enum Command {
 struct Test {
     /// The called number.
     number: String,
-    /// Keys that the caller presses, in order. A comma lets one wait for a key time out. After the
-    /// last key the caller is silent.
+    /// Keys that the caller presses, in order. A comma stands for silence until the step stops
+    /// waiting. After the last key the caller is silent.
     #[arg(long, default_value = "", hide_default_value = true)]
     keys: String,
     /// The caller's number [default: withheld].

@@ -214,7 +214,7 @@ pub(crate) struct Connection {
     /// Format of the result on standard output.
     #[arg(long, value_enum, default_value_t = Form::Table, global = true, help_heading = CONNECTION_HEADING)]
     output: Form,
-    /// Seconds to keep trying [default: 15; `cluster join`, `replace`, `promote` and `backup`: 330].
+    /// Seconds to keep trying [default: 15; `events`: 60; `cluster join`, `replace`, `promote` and `backup`: 330].
     #[arg(long, value_name = "SECONDS", global = true, help_heading = CONNECTION_HEADING, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     timeout: Option<u64>,
 }

@@ -98,6 +98,7 @@ enum Command {
     )]
     SetNumber {
         /// The number that callers dial.
+        #[arg(value_name = "NUMBER")]
         name: String,
         #[command(flatten)]
         settings: Set<NumberEntry>,
@@ -106,6 +107,7 @@ enum Command {
     #[command(after_help = "Example:\n  tandem queue show-number 8000")]
     ShowNumber {
         /// The number that callers dial.
+        #[arg(value_name = "NUMBER")]
         name: String,
         #[command(flatten)]
         reading: Reading,

@@ -32,13 +32,13 @@ enum Command {
     /// Show which contacts a plan would move, and the expected waits before and after. Changes
     /// nothing.
     #[command(
-        after_help = "Examples:\n  tandem rebalance preview --weight lon=20 --weight fra=80\n  tandem rebalance preview --weight lon=50 --agent amy=+sales --agent bob=-sales"
+        after_help = "Examples:\n  tandem rebalance preview --weight lon=20 --weight par=80\n  tandem rebalance preview --weight lon=50 --agent amy=+sales --agent bob=-sales"
     )]
     Preview(Change),
     /// Carry out a plan in steps. New contacts, waiting contacts and agents' queues move together,
     /// and contacts keep their arrival times. Shows the preview and asks for confirmation.
     #[command(
-        after_help = "Examples:\n  tandem rebalance apply --weight lon=20 --weight fra=80 --steps 4 --every 30\n  tandem rebalance apply --agent bob=-sales --yes"
+        after_help = "Examples:\n  tandem rebalance apply --weight lon=20 --weight par=80 --steps 4 --every 30\n  tandem rebalance apply --agent bob=-sales --yes"
     )]
     Apply {
         #[command(flatten)]
@@ -215,13 +215,13 @@ fn preview(reply: &PlanPreview) -> String {
     let stranded = reply.stranded_queues.iter().map(|row| {
         let numbers = match row.numbers.len() {
             0 => String::new(),
-            count => format!(", and all who call {count} numbers: {}", row.numbers.join(" ")),
+            _ => format!(", and all who call {}", row.numbers.join(" ")),
         };
         format!("\nnobody could serve in {}: {} waiting{numbers}", row.queue, row.waiting)
     });
     format!(
-        "{} waiting contacts would move, {} agents would serve other queues; {} contacts would be left with \
-         nobody at work{}\n\n{table}",
+        "waiting contacts that would move: {}; agents whose queues would change: {}; contacts left with \
+         nobody at work: {}{}\n\n{table}",
         reply.moved,
         reply.agents,
         reply.stranded,

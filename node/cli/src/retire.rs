@@ -50,7 +50,7 @@ pub(super) async fn run(
 /// Asks the person; without one, `--yes` is needed.
 fn is_confirmed(queue: &str) -> Result<bool, CliError> {
     if !std::io::stdin().is_terminal() {
-        return Err(CliError::Refused("nobody can be asked here: give --yes to do it".to_owned()));
+        return Err(CliError::Refused("nothing was changed, because there is no terminal to ask in; add --yes to remove the queue".to_owned()));
     }
     output::say(&format!("type the queue's name to remove {queue}, anything else to leave it:"));
     let mut line = String::new();
@@ -70,8 +70,8 @@ fn effects(request: &RetireQueueRequest, preview: &RetirePreview) -> String {
     };
     format!(
         "removing {}:\n  {} contacts that wait {waiting}; {} conversations go on to their end\n  its numbers \
-         {numbers}: {}\n  overflow rules that lead to it are dropped, of: {}\n  {} agents serve it no \
-         more{abroad}",
+         {numbers}: {}\n  queues that lose an overflow rule to it: {}\n  agents who stop serving \
+         it: {}{abroad}",
         request.name,
         preview.waiting,
         preview.connected,

@@ -32,10 +32,10 @@ pub(super) struct Arguments {
     #[arg(long, requires = "subject", conflicts_with_all = ["queue", "agent"])]
     flow: Option<String>,
     /// Show only this queue, and no sites.
-    #[arg(long, default_value = "")]
+    #[arg(long, default_value = "", hide_default_value = true)]
     queue: String,
     /// Show only this agent, and no queues or sites.
-    #[arg(long, default_value = "", conflicts_with = "queue")]
+    #[arg(long, default_value = "", hide_default_value = true, conflicts_with = "queue")]
     agent: String,
     /// Show all agents, and no queues or sites.
     #[arg(long, conflicts_with_all = ["queue", "agent"])]

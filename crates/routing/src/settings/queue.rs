@@ -127,7 +127,7 @@ settings! { QUEUE:
     GREETING = Setting::new("greeting", PROMPTS).option("greeting").since(FLOWS_SINCE);
     /// The prompts that callers hear as music while they wait or are on hold. Without any, they hear the built-in tune.
     MUSIC = Setting::new("music", PROMPTS).option("music").since(FLOWS_SINCE);
-    /// What is announced to waiting callers: their place in line, their expected wait, or the callback key.
+    /// What is announced to waiting callers: their `place` in line, their expected `wait`, or the `callback` key.
     ANNOUNCE = Setting::new("announce", List(&OneOf(&ANNOUNCED), Order::Unique, ANNOUNCED.len()))
         .option("announce").since(FLOWS_SINCE);
     /// The time between two announcements to a waiting caller.

@@ -104,10 +104,10 @@ pub(super) struct Meant {
     #[arg(long, value_name = "VERSION")]
     base: Option<u64>,
     /// Reason for the change, recorded in the history.
-    #[arg(long, default_value = "")]
+    #[arg(long, default_value = "", hide_default_value = true)]
     comment: String,
     /// Author of the change, recorded in the history.
-    #[arg(long, env = "USER", default_value = "")]
+    #[arg(long, env = "USER", default_value = "", hide_default_value = true)]
     author: String,
     /// Do not ask for confirmation.
     #[arg(long)]
@@ -246,7 +246,7 @@ pub(super) fn applied(reply: &ConfigApplied) -> String {
     match reply.changes {
         0 => format!("nothing to change: version {} is what is asked for", reply.version),
         _ => format!(
-            "done: version {} is in force; tandem config history shows the way back",
+            "done: version {} is in force; `tandem config history` lists the versions to roll back to",
             reply.version
         ),
     }

@@ -165,7 +165,10 @@ pub(super) fn version(reply: &ConfigHistory) -> String {
     let head = history(reply);
     let Some(row) = reply.versions.first() else { return head };
     let rest = match (row.kept, row.against) {
-        (false, _) => "it is kept without a document".to_owned(),
+        (false, _) => {
+            "this version's configuration is not kept, so it cannot be shown or rolled back to"
+                .to_owned()
+        }
         (true, 0) => "none before it is kept with a document to compare it with; \
                       tandem config export --of shows it"
             .to_owned(),

@@ -290,7 +290,7 @@ pub(super) fn may_be_missed(core: &Core, node: NodeId, voters: &[NodeId]) -> Res
     let left = || voters.iter().filter(|voter| **voter != node);
     let up = left().filter(|voter| core.is_up(**voter)).count();
     may_decide(left().count() as u64, up as u64)
-        .map_err(|why| Status::failed_precondition(format!("{node} must vote: {why}")))
+        .map_err(|why| Status::failed_precondition(format!("the vote of {node} is needed: {why}")))
 }
 
 /// An error when `up` of `voters` are no majority.
