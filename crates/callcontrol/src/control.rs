@@ -478,6 +478,7 @@ impl Core {
             TimerKind::Keys => self.keys_due(now, leg),
             TimerKind::Tone => self.tone_due(now, leg),
             TimerKind::Tail => self.tail_is_over(leg),
+            TimerKind::NewSocket => self.stop_awaiting_new_socket(leg),
             TimerKind::Digit => self.typing_is_over(leg),
         }
     }

@@ -66,6 +66,7 @@ impl MediaSide {
             refused: None,
             unanswered: None,
             successor: None,
+            offer_failed: false,
             successors_refused: 0,
         }
     }
@@ -269,6 +270,7 @@ impl Core {
         self.note(Note::MediaMoved { leg: leg.id, from: from.id.clone(), to: to.id });
         leg.media.local = None;
         leg.media.failures = 0;
+        leg.media.offer_failed = false;
         leg.media.falls_silent(now);
         leg.media.told = None;
         leg.media.begin_stream(now, leg.epoch, &mut self.prng);
@@ -444,8 +446,12 @@ pub(crate) fn source(leg: &Leg, at: &Name) -> Source {
     if let Some(source) = leg.dialled.as_ref().and_then(|dialled| dialled.source()) {
         return source;
     }
-    let treatment =
-        || leg.visit_view().map_or(Source::Music, |it| Source::Play(it.play.clone().into()));
+    let treatment = || match leg.visit_view().map(|visit| &visit.play) {
+        // Re-INVITEs take turns, so a prompt that began now could be over before the caller can hear it.
+        Some(play) if !play.pieces.is_empty() && leg.awaits_new_socket() => Source::Silence,
+        Some(play) => Source::Play(play.clone().into()),
+        None => Source::Music,
+    };
     match leg.view.as_ref().map(|view| &view.goal) {
         _ if leg.asks.tone_until.is_some() => Source::Tone(Tone::Refused),
         Some(Goal::Treat | Goal::Return(_)) => treatment(),

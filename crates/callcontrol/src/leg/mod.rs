@@ -378,6 +378,8 @@ pub(crate) struct MediaSide {
     pub(crate) unanswered: Option<RelayRecord>,
     /// The replacement for a relay that is about to stop.
     pub(crate) successor: Option<Successor>,
+    /// True when the peer has refused a re-INVITE, or left it unanswered, since the leg came to this relay.
+    pub(crate) offer_failed: bool,
     /// How many relays refused to be the successor.
     pub(crate) successors_refused: usize,
 }
@@ -475,6 +477,8 @@ pub(crate) enum TimerKind {
     Progress,
     /// The last of a prompt has been heard.
     Tail,
+    /// The peer should have answered the offer of a new socket.
+    NewSocket,
     /// The next digit of a caller's number should have come.
     Digit,
 }
@@ -680,5 +684,14 @@ impl Leg {
     pub(crate) fn has_moved(&self) -> bool {
         let next = self.media.next_local();
         next.is_some() && self.sip.stated.is_some() && next != self.sip.stated.as_ref()
+    }
+
+    /// True until the peer has answered the offer of the relay's new socket. Many phones and carriers drop
+    /// audio from an address that they have not been told.
+    pub(crate) fn awaits_new_socket(&self) -> bool {
+        let Self { sip, media, .. } = self;
+        let known = sip.reinvite.as_ref().map_or(&sip.stated, |sent| &sent.stated_before);
+        let is_new = known.is_some() && *known != media.local && media.successor.is_none();
+        is_new && self.is_established() && !media.offer_failed
     }
 }

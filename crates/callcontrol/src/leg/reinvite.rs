@@ -19,7 +19,7 @@ use super::{
 use crate::{
     core::Core,
     io::Now,
-    limits::{REFRESH_PARTS, REINVITE_AGAIN},
+    limits::{NEW_SOCKET_AWAITED, REFRESH_PARTS, REINVITE_AGAIN},
     replies::{Described, SDP, address_of, described},
 };
 
@@ -70,6 +70,9 @@ impl Core {
                 leg.sip.stated = leg.media.next_local().cloned();
                 leg.sip.glare.ours_began();
                 leg.sip.reinvite = Some(Box::new(sent));
+                if leg.awaits_new_socket() {
+                    self.set_timer(leg.id, TimerKind::NewSocket, now.instant + NEW_SOCKET_AWAITED);
+                }
             }
             // No socket or reserved numbers yet. Their arrival or the timer retries.
             None => {
@@ -77,6 +80,12 @@ impl Core {
                 self.set_timer(leg.id, TimerKind::Reinvite, now.instant + REINVITE_AGAIN);
             }
         }
+    }
+
+    /// The peer has not accepted the new socket. It may still take audio from any address, so its prompts begin.
+    pub(crate) fn stop_awaiting_new_socket(&mut self, leg: &mut Leg) {
+        leg.media.offer_failed = true;
+        self.sync_media(leg);
     }
 
     fn reinvite_later(&mut self, now: Now, leg: &mut Leg, why: ReinviteReason, wait: Duration) {
@@ -206,6 +215,9 @@ impl Core {
     ) {
         if !leg.is_established() {
             return;
+        }
+        if matches!(settled, Settled::Kept | Settled::Unknown) {
+            self.stop_awaiting_new_socket(leg);
         }
         if leg.takeover.is_some() {
             return self.takeover_settled(now, leg, settled, status);

@@ -21,6 +21,7 @@ use crate::{
         center::NUMBER,
         log::{TENANT, name},
         playing::SOUND_MS,
+        ua::Respond,
     },
 };
 
@@ -281,6 +282,26 @@ fn the_step_begins_again_on_another_relay() {
         assert_eq!(world.heard(), format!("welcome {MENU} {MENU} please-hold"), "it {how}");
         world.is_served();
         world.end();
+    }
+}
+
+// Goal: on a new relay, the step begins when the caller's phone has answered the re-INVITE, whatever its answer is, or
+// has had its time.
+#[test]
+fn the_step_waits_until_the_phone_knows_the_new_relay() {
+    for answer in [Respond::Ok, Respond::Status(488), Respond::Silent] {
+        let mut world = center(LANGUAGES);
+        world.call(CAROL);
+        world.comes_to("menu");
+        world.run(2 * SOUND_MS);
+        world.ua(CAROL).plan.reinvited = answer;
+        world.crash_node(1, true);
+        world.crash_relay(1, 60_000);
+        world.expect(5_000, "another node has her", |w| owner_of(w, CAROL) != 1);
+        world.run(1_500);
+        let again = format!("welcome {MENU} {MENU}");
+        assert_eq!(world.heard() == again, answer != Respond::Silent, "{answer:?}");
+        world.expect(2_000, "she hears the menu again", |w| w.heard() == again);
     }
 }
 
