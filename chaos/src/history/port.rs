@@ -277,8 +277,10 @@ fn agent_value(rows: &[api::Agent], subject: &Subject) -> Value {
     }
 }
 
+/// A list that was read while entries were applied does not say which of them its row shows.
 fn seen(value: Value, as_of: Option<api::AsOf>) -> Answer {
-    Answer::Seen { value, index: as_of.map(|as_of| as_of.index) }
+    let at_one_index = as_of.filter(|as_of| as_of.last_index == as_of.index);
+    Answer::Seen { value, index: at_one_index.map(|as_of| as_of.index) }
 }
 
 /// Agents of histories have no contact that a change could wait for.

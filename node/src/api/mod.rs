@@ -109,6 +109,7 @@ impl Api {
         let as_of = AsOf {
             node: core.member.node.0,
             index,
+            last_index: index,
             cluster_time_ms: time,
             leader: core.leader().map_or(0, |leader| leader.0),
             silent_ms: core.leader_silent_ms(),

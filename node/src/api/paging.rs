@@ -184,13 +184,14 @@ impl Api {
         mut on: impl FnMut(View<'_>, &Look) -> Result<Option<R>, Status>,
     ) -> Result<(AsOf, R), Status> {
         let first = self.look(tenant, consistency, |view| on(view, &Look::begin())).await?;
-        let (as_of, mut found) = first;
+        let (mut as_of, mut found) = first;
         loop {
             if let Some(found) = found {
                 return Ok((as_of, found));
             }
             tokio::task::yield_now().await;
-            (_, found) = self.look(tenant, 0, |view| on(view, &Look::begin())).await?;
+            let later = self.look(tenant, 0, |view| on(view, &Look::begin())).await?;
+            (as_of.last_index, found) = (later.0.index, later.1);
         }
     }
 }

@@ -218,6 +218,7 @@ impl FeedState {
         let as_of = api::AsOf {
             node: core.member.node.0,
             index: applied,
+            last_index: applied,
             cluster_time_ms: time,
             leader: core.leader().map_or(0, |leader| leader.0),
             silent_ms: core.leader_silent_ms(),
