@@ -144,6 +144,8 @@ pub async fn trunk(cluster: &LocalCluster, world: &World, site: usize) -> Result
     let address = trunk_address(cluster, site)?;
     let config = CallerConfig {
         failover_after_ms: Some(1_000),
+        // A node that dies after its 100 Trying sends nothing more.
+        progress_after_ms: Some(15_000),
         ..CallerConfig::new(
             &format!("trunk-{}", cluster.plan().sites.get(site).context("no such site")?.name),
             address,

@@ -19,15 +19,15 @@ const SAMPLES_PER_MS: i64 = 8;
 /// Samples of one packet: 20 ms.
 const PACKET_SAMPLES: i64 = 160;
 
-/// Streams that a receiver could not go on playing.
+/// Streams that a receiver could not go on playing, where the scenario holds packets up for `late_ms` at most.
 #[must_use]
-pub fn breaks(evidence: &Evidence) -> Vec<Problem> {
+pub fn breaks(evidence: &Evidence, late_ms: u64) -> Vec<Problem> {
     let callers = evidence.callers.iter().map(|caller| &caller.report);
     let reports = callers.chain(evidence.legs.iter().map(|leg| &leg.report));
-    reports.flat_map(breaks_of).collect()
+    reports.flat_map(|report| breaks_of(report, late_ms.max(TIMESTAMP_OFF_MS_MAX))).collect()
 }
 
-fn breaks_of(report: &CallReport) -> Vec<Problem> {
+fn breaks_of(report: &CallReport, off_ms_max: u64) -> Vec<Problem> {
     let slept_ms = report.media.own_stall_us / 1_000;
     let mut problems = Vec::new();
     let mut add = |at_us: RunTime, what: String| {
@@ -41,7 +41,7 @@ fn breaks_of(report: &CallReport) -> Vec<Problem> {
         for found in &stream.breaks {
             if found.missing > SEQUENCE_JUMP_MAX {
                 add(found.at_us, format!("a jump over {} sequence numbers", found.missing));
-            } else if let Some(off_ms) = off_ms(found, slept_ms) {
+            } else if let Some(off_ms) = off_ms(found, off_ms_max + slept_ms) {
                 add(found.at_us, format!("the timestamp is {off_ms} ms off the time that passed"));
             }
         }
@@ -51,12 +51,12 @@ fn breaks_of(report: &CallReport) -> Vec<Problem> {
 
 /// How far a timestamp is off the time between the arrivals, if too far. A phone that slept takes what
 /// came meanwhile all at once: so much more is nobody's fault.
-fn off_ms(found: &StreamBreak, slept_ms: u64) -> Option<i64> {
+fn off_ms(found: &StreamBreak, off_ms_max: u64) -> Option<i64> {
     let packets = i64::try_from(found.missing).ok()?.saturating_add(1);
     let step = packets.saturating_mul(PACKET_SAMPLES).saturating_add(found.timestamp_off_samples);
     let elapsed_ms = i64::try_from(found.elapsed_us / 1_000).ok()?;
     let off_ms = (step / SAMPLES_PER_MS).saturating_sub(elapsed_ms);
-    (off_ms.unsigned_abs() > TIMESTAMP_OFF_MS_MAX + slept_ms).then_some(off_ms)
+    (off_ms.unsigned_abs() > off_ms_max).then_some(off_ms)
 }
 
 /// SSRCs that began where no fault explains a new source: within a call the cluster keeps one, also
@@ -122,7 +122,7 @@ mod tests {
             (500, 0, 1_000, 1),
         ] {
             let run = with_break(missing, off_samples, elapsed_ms);
-            let count = breaks(&run.evidence).len();
+            let count = breaks(&run.evidence, 0).len();
             assert_eq!(count, found, "{missing} {off_samples} {elapsed_ms}");
         }
     }
@@ -134,7 +134,7 @@ mod tests {
             // 99 packets overflowed while the phone slept: 2 s of the stream in 20 ms.
             let mut run = with_break(99, 0, 20);
             run.evidence.callers[0].report.media.own_stall_us = slept_ms * 1_000;
-            assert_eq!(breaks(&run.evidence).len(), found, "{slept_ms}");
+            assert_eq!(breaks(&run.evidence, 0).len(), found, "{slept_ms}");
         }
     }
 
@@ -143,7 +143,7 @@ mod tests {
     fn wide_jumps_are_found() {
         for (missing, found) in [(SEQUENCE_JUMP_MAX, 0), (SEQUENCE_JUMP_MAX + 1, 1)] {
             let run = with_break(missing, 0, (missing + 1) * 20);
-            assert_eq!(breaks(&run.evidence).len(), found, "{missing}");
+            assert_eq!(breaks(&run.evidence, 0).len(), found, "{missing}");
         }
     }
 
@@ -151,9 +151,9 @@ mod tests {
     #[test]
     fn timestamps_back_are_found() {
         let mut run = with_break(0, 0, 20);
-        assert_eq!(breaks(&run.evidence), []);
+        assert_eq!(breaks(&run.evidence, 0), []);
         run.evidence.callers[0].report.media.ssrcs[0].timestamps_back = 1;
-        assert_eq!(breaks(&run.evidence).len(), 1);
+        assert_eq!(breaks(&run.evidence, 0).len(), 1);
     }
 
     // Goal: a second source after a fault is explained, long after it and without one it is not.

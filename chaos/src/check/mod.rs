@@ -196,7 +196,7 @@ pub fn judge(evidence: &Evidence, allowances: &Allowances) -> Judgement {
         ghosts::ghosts(evidence, allowances),
         audio::too_long(&gaps),
         audio::sequence_faults(evidence),
-        continuity::breaks(evidence),
+        continuity::breaks(evidence, allowances.at_once_ms_max),
         conversation::one_way(evidence, &conversations),
         conversation::late(evidence, &conversations),
         conversation::strangers(evidence),

@@ -48,6 +48,8 @@ pub enum Cause {
     /// An agent had answered the earlier caller, or their phone had rung, and had hung up while a link was
     /// in trouble: the log could not be told, and the caller was that agent's as far as it knew.
     EndUntold,
+    /// The earlier caller came when a node had just been lost, and may have been offered to one of its agents.
+    OfferedAtLostNode,
 }
 
 /// What a node could not tell while a link was in trouble has reached the log so long after its end at
@@ -146,7 +148,19 @@ fn cause(evidence: &Evidence, caller: &CallerLeg, at: RunTime, confirmed_ms: u64
             _ => false,
         }
     });
-    if is_running { Cause::TakeoverRunning } else { Cause::Order }
+    // Until the others give the node up, its idle agents get offers, and their phones cannot ring.
+    let came_unnoticed = |fault: &Fault| {
+        let noticed = fault.seen_us.unwrap_or(fault.made_us).plus_ms(confirmed_ms);
+        let came_after = caller.promised_us().is_some_and(|promised| promised >= fault.made_us);
+        fault.kind.loses_node() && came_after && at <= noticed
+    };
+    if is_running {
+        Cause::TakeoverRunning
+    } else if evidence.faults.iter().any(came_unnoticed) {
+        Cause::OfferedAtLostNode
+    } else {
+        Cause::Order
+    }
 }
 
 /// True when a phone that rang for this caller was done with while a link was in trouble, and the log may
@@ -273,6 +287,21 @@ mod tests {
             run.fault(FaultKind::KillNode, 0, 2_500);
             run.reinvite_caller(0, 1, taken_ms);
             assert_eq!(causes(&run), [cause], "{taken_ms}");
+        }
+    }
+
+    // Goal: a lost node at another site excuses only a caller who came before it was given up, and only until then.
+    #[test]
+    fn an_offer_at_a_lost_node() {
+        for (lost_ms, noticed_ms, cause) in [
+            (900, 3_200, Cause::OfferedAtLostNode),
+            (900, 2_800, Cause::Order),
+            (1_200, 3_200, Cause::Order),
+        ] {
+            let mut run = two(2_000, (3_600, 4_000), (3_000, 3_500));
+            run.fault(FaultKind::KillNode, 2, lost_ms);
+            run.evidence.faults[0].seen_us = Some(RunTime::from_ms(noticed_ms));
+            assert_eq!(causes(&run), [cause], "{lost_ms} {noticed_ms}");
         }
     }
 

@@ -202,13 +202,28 @@ fn run_all(scenarios: &[Scenario], times: u32, at: &Where, output: Output) -> Re
     Ok(violated.max(u8::from(broken > 0)))
 }
 
+/// Loop devices and control groups belong to the whole machine, and are named after a process id that is the same in
+/// every room. So runs that may make them take turns, for as long as they hold this file.
+fn wait_for_the_machine() -> Result<fs::File> {
+    const TURN: &str = "/run/tandem-chaos.lock";
+    let file = fs::File::create(TURN).with_context(|| format!("{TURN} cannot be made"))?;
+    if file.try_lock().is_err() {
+        eprintln!("  waiting for another run that needs root to end");
+        file.lock().with_context(|| format!("{TURN} cannot be locked"))?;
+    }
+    Ok(file)
+}
+
 /// One run with its folder: verdict.json, evidence.json, report.html, and the cluster's own files under
 /// run/.
 fn one(scenario: &Scenario, folder: &str, at: &Where) -> Result<(Ran, PathBuf)> {
     let folder = RunFolder::take(&at.base.join(folder))?;
-    // The group of a process's limits is named after it.
-    let groups = format!("tandem-lab-{}-", std::process::id());
-    let before = Before::look(vec![folder.file("").display().to_string(), groups]);
+    let mut marks = vec![folder.file("").display().to_string()];
+    let turn = scenario.needs_root().then(wait_for_the_machine).transpose()?;
+    if turn.is_some() {
+        marks.push(format!("tandem-lab-{}-", std::process::id()));
+    }
+    let before = Before::look(marks);
     let (mut plan, wan) = match scenario.center.network {
         Network::Wan => {
             let (plan, wan) = wan::build(&folder.run(), &at.programs, scenario.center.sites)?;

@@ -162,7 +162,8 @@ impl Stage<'_> {
     /// Makes a fault of disk, clock or limit, and proves that it works where the cluster cannot.
     pub(super) async fn spoil(&mut self, action: &Action, site: usize) -> Result<(Fault, usize)> {
         match action {
-            Action::PowerLoss => return self.lose_power(site, Crash::Clean).await,
+            // The disks follow when all nodes of the step are dead, because each takes a moment.
+            Action::PowerLoss => return self.inject(FaultKind::KillNode, site).await,
             Action::TornWrite { seed } => {
                 self.cut_power_in_a_write(site).await?;
                 return self.lose_power(site, Crash::TornLast { seed: *seed }).await;
@@ -281,6 +282,8 @@ impl Stage<'_> {
             ensure!(Instant::now() < deadline, "nothing was written at {}", self.name(site));
             time::sleep(PENDING_LOOK_EVERY).await;
         }
+        // A real node loses power with its disk. This one would notice the failed write, and end by itself.
+        self.cluster.freeze_node(site)?;
         self.machines.order(site, Order::CutPower)?;
         self.machines.order(site, Order::Heal)?;
         Ok(())
@@ -288,9 +291,14 @@ impl Stage<'_> {
 
     async fn lose_power(&mut self, site: usize, leaves: Crash) -> Result<(Fault, usize)> {
         let killed = self.inject(FaultKind::KillNode, site).await?;
+        self.lose_unsynced(site, leaves)?;
+        Ok(killed)
+    }
+
+    pub(super) fn lose_unsynced(&mut self, site: usize, leaves: Crash) -> Result<()> {
         let lost = self.machines.lose_power(site, leaves)?;
         self.notes.push(format!("{}: {lost}", self.name(site)));
-        Ok(killed)
+        Ok(())
     }
 
     /// RocksDB reserves room for its log ahead, so a node that runs may not notice for hours. One that is

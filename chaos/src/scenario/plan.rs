@@ -200,8 +200,11 @@ pub struct Allow {
     pub gap_ms: Option<u64>,
     /// Longest pause where the relay was lost or out of reach, milliseconds.
     pub relay_loss_gap_ms: Option<u64>,
-    /// From the loss of a node to the last re-INVITE of a talking leg, milliseconds.
+    /// From the loss of a node to the last re-INVITE of a talking leg, or the BYE to a phone that answered too late,
+    /// milliseconds.
     pub takeover_ms: Option<u64>,
+    /// For how long an agent's INVITE or a packet of audio may be held up, milliseconds.
+    pub late_ms: Option<u64>,
     /// Why.
     #[serde(default)]
     pub because: String,
@@ -316,7 +319,7 @@ impl Scenario {
         let added_ms = self.step.iter().map(|step| step.fault.added_round_trip_ms()).max();
         let slowest = Allowances::for_timing(timing, round_trip_ms + added_ms.unwrap_or(0));
         Allowances {
-            at_once_ms_max: slowest.at_once_ms_max,
+            at_once_ms_max: self.allow.late_ms.unwrap_or(slowest.at_once_ms_max),
             confirmed_ms_max: slowest.confirmed_ms_max,
             gap_ms_max: self.allow.gap_ms.unwrap_or(usual.gap_ms_max),
             relay_loss_gap_ms_max: self
@@ -324,6 +327,7 @@ impl Scenario {
                 .relay_loss_gap_ms
                 .unwrap_or(usual.relay_loss_gap_ms_max),
             takeover_ms_max: self.allow.takeover_ms.unwrap_or(usual.takeover_ms_max),
+            ghost_silence_ms_max: self.allow.takeover_ms.unwrap_or(usual.ghost_silence_ms_max),
             ..usual
         }
     }
@@ -402,10 +406,10 @@ lasts_ms = 2000
         let usual = Allowances::for_timing(Timing::default(), 1);
         let scenario = Scenario::parse(GOOD).unwrap();
         assert_eq!(scenario.allowances(Timing::default(), 1), usual);
-        let text = format!("{GOOD}[allow]\ngap_ms = 900\nbecause = \"it is far\"\n");
+        let text = format!("{GOOD}[allow]\ngap_ms = 900\nlate_ms = 800\nbecause = \"it is far\"\n");
         let scenario = Scenario::parse(&text).unwrap();
         let allowed = scenario.allowances(Timing::default(), 1);
-        assert_eq!(allowed, Allowances { gap_ms_max: 900, ..usual });
+        assert_eq!(allowed, Allowances { gap_ms_max: 900, at_once_ms_max: 800, ..usual });
         let slower = GOOD.replace("[center]", "[center]\nnetwork = \"wan\"").replace(
             r#"fault = { kind = "kill_node" }"#,
             r#"fault = { kind = "impair", delay_ms = 250, jitter_ms = 50 }"#,

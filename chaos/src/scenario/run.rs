@@ -4,7 +4,7 @@
 use std::{path::Path, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result, bail};
-use tandem_lab::wan::LinkState;
+use tandem_lab::{disk::image::Crash, wan::LinkState};
 use tandem_phone::{AnswerPolicy, World, WorldOptions};
 use tokio::{
     task::block_in_place,
@@ -266,6 +266,9 @@ impl Stage<'_> {
                 before.push((met, wan.done(met)?));
             }
             noted.push(self.make(&step.fault, *site).await?);
+        }
+        if step.fault == Action::PowerLoss {
+            sites.iter().try_for_each(|site| self.lose_unsynced(*site, Crash::Clean))?;
         }
         self.enter(life, Phase::Injected)?;
         if step.fault.shows_on_the_router() {
