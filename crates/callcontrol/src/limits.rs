@@ -82,7 +82,7 @@ pub const TAKEOVER_AGAIN_MAX: Duration = Duration::from_secs(30);
 pub const TAKEOVER_GIVE_UP: Duration = Duration::from_secs(1_800);
 /// How long a caller's prompt waits for the answer to the re-INVITE that names a new relay.
 /// At the limit: the prompt begins.
-pub const NEW_SOCKET_AWAITED: Duration = Duration::from_secs(2);
+pub const NEW_SOCKET_AWAITED: Duration = Duration::from_secs(3);
 /// Pause before a re-INVITE that got no answer, or could not be sent, is tried again.
 pub const REINVITE_AGAIN: Duration = Duration::from_secs(15);
 /// Pause between two questions to a silent peer whether the call still stands.

@@ -33,7 +33,9 @@ use crate::{
         MediaEvent, MediaOperation, MediaReply, MediaRequest, Note, Now, Output, Peer, SessionSpec,
         Source, Tone,
     },
-    limits::{MEDIA_AGAIN, MEDIA_AGAIN_MAX, MEDIA_TRIES, REFUSED_AUDIO_TOLD_AFTER},
+    limits::{
+        MEDIA_AGAIN, MEDIA_AGAIN_MAX, MEDIA_TRIES, NEW_SOCKET_AWAITED, REFUSED_AUDIO_TOLD_AFTER,
+    },
 };
 
 impl MediaSide {
@@ -167,6 +169,9 @@ impl Core {
         leg.media.local = Some(local);
         if let Some(told) = &mut leg.media.told {
             told.local_port = leg.media.local.as_ref().map(|local| local.port);
+        }
+        if leg.awaits_new_socket() {
+            self.set_timer(leg.id, TimerKind::NewSocket, now.instant + NEW_SOCKET_AWAITED);
         }
         match leg.stage {
             Stage::Allocating(_) => return self.admit(now, leg),

@@ -19,7 +19,7 @@ use super::{
 use crate::{
     core::Core,
     io::Now,
-    limits::{NEW_SOCKET_AWAITED, REFRESH_PARTS, REINVITE_AGAIN},
+    limits::{REFRESH_PARTS, REINVITE_AGAIN},
     replies::{Described, SDP, address_of, described},
 };
 
@@ -70,9 +70,6 @@ impl Core {
                 leg.sip.stated = leg.media.next_local().cloned();
                 leg.sip.glare.ours_began();
                 leg.sip.reinvite = Some(Box::new(sent));
-                if leg.awaits_new_socket() {
-                    self.set_timer(leg.id, TimerKind::NewSocket, now.instant + NEW_SOCKET_AWAITED);
-                }
             }
             // No socket or reserved numbers yet. Their arrival or the timer retries.
             None => {

@@ -285,11 +285,11 @@ fn the_step_begins_again_on_another_relay() {
     }
 }
 
-// Goal: on a new relay, the step begins when the caller's phone has answered the re-INVITE, whatever its answer is, or
-// has had its time.
+// Goal: on a new relay, the step begins when the caller's phone has accepted or refused the re-INVITE, or has had its
+// time.
 #[test]
 fn the_step_waits_until_the_phone_knows_the_new_relay() {
-    for answer in [Respond::Ok, Respond::Status(488), Respond::Silent] {
+    for answer in [Respond::Ok, Respond::Status(488), Respond::Status(491), Respond::Silent] {
         let mut world = center(LANGUAGES);
         world.call(CAROL);
         world.comes_to("menu");
@@ -300,8 +300,9 @@ fn the_step_waits_until_the_phone_knows_the_new_relay() {
         world.expect(5_000, "another node has her", |w| owner_of(w, CAROL) != 1);
         world.run(1_500);
         let again = format!("welcome {MENU} {MENU}");
-        assert_eq!(world.heard() == again, answer != Respond::Silent, "{answer:?}");
-        world.expect(2_000, "she hears the menu again", |w| w.heard() == again);
+        let is_settled = matches!(answer, Respond::Ok | Respond::Status(488));
+        assert_eq!(world.heard() == again, is_settled, "{answer:?}");
+        world.expect(3_000, "she hears the menu again", |w| w.heard() == again);
     }
 }
 
