@@ -124,7 +124,7 @@ fn gaps_of<'a>(
 ) -> impl Iterator<Item = HeardGap> + 'a {
     let report = end.report();
     let long = report.media.gaps.iter().filter(|gap| gap.honest_ms() > allowances.pause_ms_min);
-    let heard = long.filter(move |gap| is_heard(report, partners, gap));
+    let heard = long.filter(move |gap| is_heard(report, partners, gap, allowances));
     heard.map(move |gap| {
         let mut faults = evidence.faults.iter().enumerate();
         // The last fault before the pause's end that can have caused it.
@@ -146,7 +146,7 @@ fn gaps_of<'a>(
     })
 }
 
-fn is_heard(report: &CallReport, partners: &[End<'_>], gap: &Gap) -> bool {
+fn is_heard(report: &CallReport, partners: &[End<'_>], gap: &Gap, allowances: &Allowances) -> bool {
     match gap.kind {
         GapKind::AtStart => false,
         // What follows a partner's hanging up is theirs: until the other side is told, which takes
@@ -159,10 +159,13 @@ fn is_heard(report: &CallReport, partners: &[End<'_>], gap: &Gap) -> bool {
                 report.end,
                 Some(EndCause::HungUpThere { .. } | EndCause::DialogLost { .. })
             );
+            // They may hang up too, or the run may end, before a node is back that could tell them.
+            let is_yet_to_be_told = gap.honest_ms() <= allowances.ghost_silence_ms_max
+                && partners.iter().any(|partner| had_left(partner.report(), gap));
             let partner_left =
                 partners.iter().any(|partner| partner.report().end == Some(EndCause::HungUpHere));
             // A partner's silence after hanging up is theirs.
-            !(was_left && partner_left)
+            !((was_left || is_yet_to_be_told) && partner_left)
         }
     }
 }
