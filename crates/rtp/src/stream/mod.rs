@@ -206,7 +206,7 @@ impl OutgoingStream {
         emit: &mut impl FnMut(&[u8]),
     ) {
         self.keep_to_the_line(now);
-        self.interrupt_run(now, payload_type, emit);
+        self.interrupt_run(now);
         let (start, step) = self.generated_start(now);
         if step == SequenceChange::Jump {
             self.marker = Marker::Set;
@@ -217,8 +217,7 @@ impl OutgoingStream {
         });
         match claimed {
             Ok(index) => self.send_audio(payload_type, index, start, frame, emit),
-            // Only when the piece flushed just now took the last number below the bound; the next
-            // frame begins a new SSRC.
+            // The next frame begins a new SSRC.
             Err(_) => self.unsent_pieces += 1,
         }
     }

@@ -136,17 +136,12 @@ impl OutgoingStream {
         Ok(())
     }
 
-    /// Lets a generated frame in: what was collected goes out first, and the run goes on later with
-    /// new numbers, in its own time, behind the frame.
-    pub(super) fn interrupt_run(
-        &mut self,
-        now: MonotonicTime,
-        payload_type: PayloadType,
-        emit: &mut impl FnMut(&[u8]),
-    ) {
-        self.flush_partial(&mut Out { now, payload_type, emit });
+    /// Lets a generated frame in. The run goes on later with new numbers, in its own time, behind the frame.
+    pub(super) fn interrupt_run(&mut self, now: MonotonicTime) {
         let frame_end = self.generated_start(now).0 + SLOT;
         if let Some(run) = &mut self.run {
+            // Silence fills in only after a second, and a part of a slot from back then would sound as a click.
+            self.unsent_pieces += u64::from(run.partial.take().is_some());
             run.renumber = Renumber::AtNext;
             run.start_min = frame_end;
         }

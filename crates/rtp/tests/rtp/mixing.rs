@@ -166,3 +166,16 @@ fn tones_have_their_cadence() {
         assert_eq!(heard, bursts, "{tone:?} {serial}");
     }
 }
+
+// Goal: when a phone with packets of 10 ms falls silent in the middle of a frame, that half frame is not played later.
+#[test]
+fn half_a_frame_does_not_come_back() {
+    for talk_ms in [200, 210] {
+        let mut room = Room::new(&[(Pcmu, 20), (Pcmu, 10)]);
+        room.join_all();
+        room.run(talk_ms);
+        room.parties[1].level = 0.0;
+        room.run(40);
+        assert_eq!(room.listen(2_000)[0], [], "after {talk_ms} ms");
+    }
+}
