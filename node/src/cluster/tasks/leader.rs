@@ -56,9 +56,9 @@ pub(crate) async fn run(core: Arc<Core>) {
         }
         let missed = interruptions.missed(now);
         if leading_since.is_none() {
+            // The leases begin anew in this very turn: the callers of a dead leader are waiting for its lease to end.
             core.lease_table.forget();
             (leading_since, known) = (Some(now), missed);
-            continue;
         }
         // Time without a quorum does not count against other nodes' leases.
         if missed != known {
