@@ -274,6 +274,12 @@ mod tests {
         for round in 1..=1_000 {
             if round % 2 == 0 {
                 pause(&node, &mut prng);
+            } else {
+                // A request that was paused can hide a sleep of the pause's length, so its lease must be replaced first.
+                let renewed_at = node.clocks.time() + node.one_renewal();
+                while node.clocks.time() < renewed_at {
+                    node.goes_on();
+                }
             }
             node.acts_within(ms(500) + node.one_renewal());
             for _ in 0..prng.below(30) {
