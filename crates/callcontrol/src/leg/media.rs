@@ -68,7 +68,7 @@ impl MediaSide {
             refused: None,
             unanswered: None,
             successor: None,
-            offer_failed: false,
+            reinvite_failed: false,
             successors_refused: 0,
         }
     }
@@ -275,7 +275,7 @@ impl Core {
         self.note(Note::MediaMoved { leg: leg.id, from: from.id.clone(), to: to.id });
         leg.media.local = None;
         leg.media.failures = 0;
-        leg.media.offer_failed = false;
+        leg.media.reinvite_failed = false;
         leg.media.falls_silent(now);
         leg.media.told = None;
         leg.media.begin_stream(now, leg.epoch, &mut self.prng);

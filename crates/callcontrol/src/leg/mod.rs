@@ -379,7 +379,7 @@ pub(crate) struct MediaSide {
     /// The replacement for a relay that is about to stop.
     pub(crate) successor: Option<Successor>,
     /// True when the peer has refused a re-INVITE, or left it unanswered, since the leg came to this relay.
-    pub(crate) offer_failed: bool,
+    pub(crate) reinvite_failed: bool,
     /// How many relays refused to be the successor.
     pub(crate) successors_refused: usize,
 }
@@ -692,6 +692,6 @@ impl Leg {
         let Self { sip, media, .. } = self;
         let known = sip.reinvite.as_ref().map_or(&sip.stated, |sent| &sent.stated_before);
         let is_new = known.is_some() && *known != media.local && media.successor.is_none();
-        is_new && self.is_established() && !media.offer_failed
+        is_new && self.is_established() && !media.reinvite_failed
     }
 }

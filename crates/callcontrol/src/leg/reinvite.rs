@@ -81,7 +81,7 @@ impl Core {
 
     /// The peer has not accepted the new socket. It may still take audio from any address, so its prompts begin.
     pub(crate) fn stop_awaiting_new_socket(&mut self, leg: &mut Leg) {
-        leg.media.offer_failed = true;
+        leg.media.reinvite_failed = true;
         self.sync_media(leg);
     }
 
