@@ -312,6 +312,21 @@ mod tests {
         assert_eq!(judged(&run), [], "never heard anything");
     }
 
+    // Goal: silence that lasts to one's own end is excused only after the partner has hung up, and only for so long.
+    #[test]
+    fn silence_until_one_is_told() {
+        let most_ms = Allowances::default().ghost_silence_ms_max;
+        for (from_ms, length_ms, problems) in
+            [(7_000, most_ms, 0), (7_000, most_ms + 1, 1), (6_000, most_ms, 1)]
+        {
+            let mut run = Run::default();
+            let caller = run.caller("sales", 1_000, from_ms + length_ms);
+            run.talk(caller, "ann", 2_000, 3_000, 7_000);
+            run.gap(caller, from_ms, length_ms, 0, GapKind::AtEnd);
+            assert_eq!(too_long(&judged(&run)).len(), problems, "{from_ms} {length_ms}");
+        }
+    }
+
     // Goal: one sequence number used again is found.
     #[test]
     fn reused_numbers_are_found() {

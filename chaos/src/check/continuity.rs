@@ -19,12 +19,12 @@ const SAMPLES_PER_MS: i64 = 8;
 /// Samples of one packet: 20 ms.
 const PACKET_SAMPLES: i64 = 160;
 
-/// Streams that a receiver could not go on playing, where the scenario holds packets up for `late_ms` at most.
+/// Streams that a receiver could not go on playing.
 #[must_use]
-pub fn breaks(evidence: &Evidence, late_ms: u64) -> Vec<Problem> {
+pub fn breaks(evidence: &Evidence, off_ms_max: u64) -> Vec<Problem> {
     let callers = evidence.callers.iter().map(|caller| &caller.report);
     let reports = callers.chain(evidence.legs.iter().map(|leg| &leg.report));
-    reports.flat_map(|report| breaks_of(report, late_ms.max(TIMESTAMP_OFF_MS_MAX))).collect()
+    reports.flat_map(|report| breaks_of(report, off_ms_max)).collect()
 }
 
 fn breaks_of(report: &CallReport, off_ms_max: u64) -> Vec<Problem> {
@@ -122,7 +122,7 @@ mod tests {
             (500, 0, 1_000, 1),
         ] {
             let run = with_break(missing, off_samples, elapsed_ms);
-            let count = breaks(&run.evidence, 0).len();
+            let count = breaks(&run.evidence, TIMESTAMP_OFF_MS_MAX).len();
             assert_eq!(count, found, "{missing} {off_samples} {elapsed_ms}");
         }
     }
@@ -134,7 +134,7 @@ mod tests {
             // 99 packets overflowed while the phone slept: 2 s of the stream in 20 ms.
             let mut run = with_break(99, 0, 20);
             run.evidence.callers[0].report.media.own_stall_us = slept_ms * 1_000;
-            assert_eq!(breaks(&run.evidence, 0).len(), found, "{slept_ms}");
+            assert_eq!(breaks(&run.evidence, TIMESTAMP_OFF_MS_MAX).len(), found, "{slept_ms}");
         }
     }
 
@@ -143,7 +143,7 @@ mod tests {
     fn wide_jumps_are_found() {
         for (missing, found) in [(SEQUENCE_JUMP_MAX, 0), (SEQUENCE_JUMP_MAX + 1, 1)] {
             let run = with_break(missing, 0, (missing + 1) * 20);
-            assert_eq!(breaks(&run.evidence, 0).len(), found, "{missing}");
+            assert_eq!(breaks(&run.evidence, TIMESTAMP_OFF_MS_MAX).len(), found, "{missing}");
         }
     }
 
@@ -151,9 +151,9 @@ mod tests {
     #[test]
     fn timestamps_back_are_found() {
         let mut run = with_break(0, 0, 20);
-        assert_eq!(breaks(&run.evidence, 0), []);
+        assert_eq!(breaks(&run.evidence, TIMESTAMP_OFF_MS_MAX), []);
         run.evidence.callers[0].report.media.ssrcs[0].timestamps_back = 1;
-        assert_eq!(breaks(&run.evidence, 0).len(), 1);
+        assert_eq!(breaks(&run.evidence, TIMESTAMP_OFF_MS_MAX).len(), 1);
     }
 
     // Goal: a second source after a fault is explained, long after it and without one it is not.

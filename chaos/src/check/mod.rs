@@ -79,6 +79,8 @@ pub struct Allowances {
     pub ghost_ring_ms_max: u64,
     /// An agent who answered may hear nobody for so long, milliseconds.
     pub ghost_silence_ms_max: u64,
+    /// How far an RTP timestamp may be from where the arrivals put it, milliseconds.
+    pub timestamp_off_ms_max: u64,
 }
 
 impl Default for Allowances {
@@ -93,6 +95,7 @@ impl Default for Allowances {
             ghost_start_ms_max: 500,
             ghost_ring_ms_max: 5_000,
             ghost_silence_ms_max: 5_000,
+            timestamp_off_ms_max: continuity::TIMESTAMP_OFF_MS_MAX,
         }
     }
 }
@@ -196,7 +199,7 @@ pub fn judge(evidence: &Evidence, allowances: &Allowances) -> Judgement {
         ghosts::ghosts(evidence, allowances),
         audio::too_long(&gaps),
         audio::sequence_faults(evidence),
-        continuity::breaks(evidence, allowances.at_once_ms_max),
+        continuity::breaks(evidence, allowances.timestamp_off_ms_max),
         conversation::one_way(evidence, &conversations),
         conversation::late(evidence, &conversations),
         conversation::strangers(evidence),

@@ -14,7 +14,7 @@ use tandem_phone::RunTime;
 use crate::faults::{Fault, FaultKind};
 
 use super::{
-    Allowances, CallerLeg, Conversation, Evidence, Problem, conversation::first_of,
+    AgentLeg, Allowances, CallerLeg, Conversation, Evidence, Problem, conversation::first_of,
     evidence::taken_over_us,
 };
 
@@ -151,8 +151,11 @@ fn cause(evidence: &Evidence, caller: &CallerLeg, at: RunTime, confirmed_ms: u64
     // Until the others give the node up, its idle agents get offers, and their phones cannot ring.
     let came_unnoticed = |fault: &Fault| {
         let noticed = fault.seen_us.unwrap_or(fault.made_us).plus_ms(confirmed_ms);
-        let came_after = caller.promised_us().is_some_and(|promised| promised >= fault.made_us);
-        fault.kind.loses_node() && came_after && at <= noticed
+        let came = caller.promised_us().filter(|promised| *promised >= fault.made_us);
+        fault.kind.loses_node()
+            && at <= noticed
+            && came
+                .is_some_and(|came| had_idle_agent(evidence, &fault.site, &caller.line, came, at))
     };
     if is_running {
         Cause::TakeoverRunning
@@ -161,6 +164,18 @@ fn cause(evidence: &Evidence, caller: &CallerLeg, at: RunTime, confirmed_ms: u64
     } else {
         Cause::Order
     }
+}
+
+/// True when an agent of that site and line was without a call at some moment of that time.
+fn had_idle_agent(evidence: &Evidence, site: &str, line: &str, from: RunTime, to: RunTime) -> bool {
+    let is_busy = |agent: &str| {
+        evidence.legs.iter().filter(|leg| leg.agent == agent).any(|AgentLeg { report, .. }| {
+            let ended = report.let_go_us.or(report.ended_us);
+            report.started_us <= from && ended.is_none_or(|ended| ended >= to)
+        })
+    };
+    let mut agents = evidence.agents.iter();
+    agents.any(|agent| agent.site == site && agent.lines.contains(line) && !is_busy(&agent.name))
 }
 
 /// True when a phone that rang for this caller was done with while a link was in trouble, and the log may
@@ -290,18 +305,23 @@ mod tests {
         }
     }
 
-    // Goal: a lost node at another site excuses only a caller who came before it was given up, and only until then.
+    // Goal: a lost node at another site excuses only a caller who came before it was given up, only until then, and
+    // only if it had an idle agent.
     #[test]
     fn an_offer_at_a_lost_node() {
-        for (lost_ms, noticed_ms, cause) in [
-            (900, 3_200, Cause::OfferedAtLostNode),
-            (900, 2_800, Cause::Order),
-            (1_200, 3_200, Cause::Order),
+        for (lost_ms, noticed_ms, busy_until_ms, cause) in [
+            (900, 3_200, 2_000, Cause::OfferedAtLostNode),
+            (900, 3_200, 3_100, Cause::Order),
+            (900, 2_800, 2_000, Cause::Order),
+            (1_200, 3_200, 2_000, Cause::Order),
         ] {
             let mut run = two(2_000, (3_600, 4_000), (3_000, 3_500));
+            run.evidence.agents[2].site = "site2".to_owned();
+            let other = run.caller("support", 100, busy_until_ms);
+            run.talk(other, "cat", 300, 400, busy_until_ms);
             run.fault(FaultKind::KillNode, 2, lost_ms);
             run.evidence.faults[0].seen_us = Some(RunTime::from_ms(noticed_ms));
-            assert_eq!(causes(&run), [cause], "{lost_ms} {noticed_ms}");
+            assert_eq!(causes(&run), [cause], "{lost_ms} {noticed_ms} {busy_until_ms}");
         }
     }
 

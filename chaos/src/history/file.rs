@@ -224,7 +224,11 @@ mod tests {
             returned_us: returned.map(RunTime::from_us),
             outcome,
         };
-        let seen = Answer::Seen { value: Value::Text("a".to_owned()), index: Some(12) };
+        let seen = Answer::Seen {
+            value: Value::Text("a".to_owned()),
+            index: Some(12),
+            last_index: Some(13),
+        };
         let swap = Action::CompareAndSet { from: "a".to_owned(), to: "b".to_owned() };
         let enter = Action::LogIn(Presence::NotReady("lunch".to_owned()));
         History {

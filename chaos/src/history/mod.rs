@@ -203,6 +203,9 @@ pub enum Answer {
         value: Value,
         /// The log index that the reading is based on, where the answer names it.
         index: Option<u64>,
+        /// A list is read while entries are applied, so its row may be that of any index up to this later one.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        last_index: Option<u64>,
     },
 }
 

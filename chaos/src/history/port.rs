@@ -277,10 +277,9 @@ fn agent_value(rows: &[api::Agent], subject: &Subject) -> Value {
     }
 }
 
-/// A list that was read while entries were applied does not say which of them its row shows.
 fn seen(value: Value, as_of: Option<api::AsOf>) -> Answer {
-    let at_one_index = as_of.filter(|as_of| as_of.last_index == as_of.index);
-    Answer::Seen { value, index: at_one_index.map(|as_of| as_of.index) }
+    let last_index = as_of.filter(|it| it.last_index > it.index).map(|it| it.last_index);
+    Answer::Seen { value, index: as_of.map(|it| it.index), last_index }
 }
 
 /// Agents of histories have no contact that a change could wait for.

@@ -206,12 +206,21 @@ fn run_all(scenarios: &[Scenario], times: u32, at: &Where, output: Output) -> Re
 /// every room. So runs that may make them take turns, for as long as they hold this file.
 fn wait_for_the_machine() -> Result<fs::File> {
     const TURN: &str = "/run/tandem-chaos.lock";
+    /// The longest scenario takes a few minutes.
+    const WAIT_S_MAX: u64 = 900;
     let file = fs::File::create(TURN).with_context(|| format!("{TURN} cannot be made"))?;
-    if file.try_lock().is_err() {
-        eprintln!("  waiting for another run that needs root to end");
-        file.lock().with_context(|| format!("{TURN} cannot be locked"))?;
+    for waited_s in 0..WAIT_S_MAX {
+        match file.try_lock() {
+            Ok(()) => return Ok(file),
+            Err(fs::TryLockError::WouldBlock) if waited_s == 0 => {
+                eprintln!("  waiting for another run that needs root to end");
+            }
+            Err(fs::TryLockError::WouldBlock) => {}
+            Err(error) => return Err(error).with_context(|| format!("{TURN} cannot be locked")),
+        }
+        std::thread::sleep(std::time::Duration::from_secs(1));
     }
-    Ok(file)
+    anyhow::bail!("another run has held {TURN} for {WAIT_S_MAX} s: end it, and try again")
 }
 
 /// One run with its folder: verdict.json, evidence.json, report.html, and the cluster's own files under

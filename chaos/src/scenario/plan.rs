@@ -200,11 +200,14 @@ pub struct Allow {
     pub gap_ms: Option<u64>,
     /// Longest pause where the relay was lost or out of reach, milliseconds.
     pub relay_loss_gap_ms: Option<u64>,
-    /// From the loss of a node to the last re-INVITE of a talking leg, or the BYE to a phone that answered too late,
-    /// milliseconds.
+    /// From the loss of a node to the last re-INVITE of a talking leg, milliseconds.
     pub takeover_ms: Option<u64>,
-    /// For how long an agent's INVITE or a packet of audio may be held up, milliseconds.
+    /// For how long an agent whose caller has gone may hear nobody, milliseconds.
+    pub agent_silence_ms: Option<u64>,
+    /// For how long an agent's INVITE may be held up, milliseconds.
     pub late_ms: Option<u64>,
+    /// For how long a packet of audio may be held up, milliseconds.
+    pub audio_late_ms: Option<u64>,
     /// Why.
     #[serde(default)]
     pub because: String,
@@ -327,7 +330,8 @@ impl Scenario {
                 .relay_loss_gap_ms
                 .unwrap_or(usual.relay_loss_gap_ms_max),
             takeover_ms_max: self.allow.takeover_ms.unwrap_or(usual.takeover_ms_max),
-            ghost_silence_ms_max: self.allow.takeover_ms.unwrap_or(usual.ghost_silence_ms_max),
+            ghost_silence_ms_max: self.allow.agent_silence_ms.unwrap_or(usual.ghost_silence_ms_max),
+            timestamp_off_ms_max: self.allow.audio_late_ms.unwrap_or(usual.timestamp_off_ms_max),
             ..usual
         }
     }
@@ -410,6 +414,9 @@ lasts_ms = 2000
         let scenario = Scenario::parse(&text).unwrap();
         let allowed = scenario.allowances(Timing::default(), 1);
         assert_eq!(allowed, Allowances { gap_ms_max: 900, at_once_ms_max: 800, ..usual });
+        let text = format!("{GOOD}[allow]\ntakeover_ms = 20000\nbecause = \"it is far\"\n");
+        let allowed = Scenario::parse(&text).unwrap().allowances(Timing::default(), 1);
+        assert_eq!(allowed, Allowances { takeover_ms_max: 20_000, ..usual });
         let slower = GOOD.replace("[center]", "[center]\nnetwork = \"wan\"").replace(
             r#"fault = { kind = "kill_node" }"#,
             r#"fault = { kind = "impair", delay_ms = 250, jitter_ms = 50 }"#,

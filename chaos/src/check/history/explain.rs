@@ -212,7 +212,7 @@ fn hint(
     operations: &[&Operation],
     possible: &BTreeSet<String>,
 ) -> Option<String> {
-    let Outcome::Ok(Answer::Seen { value, index }) = &culprit.outcome else { return None };
+    let Outcome::Ok(Answer::Seen { value, index, .. }) = &culprit.outcome else { return None };
     if possible.contains(&in_words(value)) {
         let index = (*index)?;
         return Some(format!(
@@ -302,7 +302,7 @@ fn deed(operation: &Operation, outcome: &Outcome) -> String {
     };
     match outcome {
         Outcome::Ok(Answer::Done) => asked,
-        Outcome::Ok(Answer::Seen { value, index }) => {
+        Outcome::Ok(Answer::Seen { value, index, .. }) => {
             let index = index.map(|index| format!(" at index {index}")).unwrap_or_default();
             format!("{asked} {}{index}", in_words(value))
         }

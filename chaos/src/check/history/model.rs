@@ -63,12 +63,11 @@ pub struct Log {
 }
 
 impl Log {
-    fn read(self, index: Option<u64>) -> Option<Self> {
-        match index {
-            None => Some(self),
-            Some(index) if index >= self.least => Some(Self { seen: index, least: index }),
-            Some(_) => None,
-        }
+    /// Of the indexes that a reading may have seen, the first that fits leaves most room for later readings.
+    fn read(self, index: Option<u64>, last_index: Option<u64>) -> Option<Self> {
+        let Some(index) = index else { return Some(self) };
+        let seen = index.max(self.least);
+        (seen <= last_index.unwrap_or(index)).then_some(Self { seen, least: seen })
     }
 
     fn changed(self) -> Self {
@@ -142,8 +141,8 @@ impl<T: Clone + PartialEq> Row<T> {
         Self { holds, log: Log::default(), remembered: Remembered::default() }
     }
 
-    fn read(&self, fits: bool, index: Option<u64>) -> Option<Self> {
-        let log = self.log.read(index).filter(|_| fits)?;
+    fn read(&self, fits: bool, index: Option<u64>, last_index: Option<u64>) -> Option<Self> {
+        let log = self.log.read(index, last_index).filter(|_| fits)?;
         Some(Self { log, ..self.clone() })
     }
 
@@ -228,13 +227,15 @@ impl Model for Register {
         let key = self.keys.of(operation);
         match &operation.action {
             Action::Read => {
-                let Outcome::Ok(Answer::Seen { value, index }) = outcome else { return None };
+                let Outcome::Ok(Answer::Seen { value, index, last_index }) = outcome else {
+                    return None;
+                };
                 let shown = match value {
                     Value::Absent => NOTHING,
                     Value::Text(text) => self.id(text),
                     Value::Count(_) | Value::Presence(_) => return None,
                 };
-                row.read(shown == row.holds, *index)
+                row.read(shown == row.holds, *index, *last_index)
             }
             Action::Write(text) => {
                 row.change(key, outcome, Effect { reply: Reply::Done, to: Some(self.id(text)) })
@@ -318,11 +319,12 @@ impl Model for Attendance {
         let done = |to: Presence| Effect { reply: Reply::Done, to: Some(to) };
         let effect = match &operation.action {
             Action::Read => {
-                let Outcome::Ok(Answer::Seen { value: Value::Presence(shown), index }) = outcome
+                let Outcome::Ok(Answer::Seen { value: Value::Presence(shown), index, last_index }) =
+                    outcome
                 else {
                     return None;
                 };
-                return row.read(*shown == row.holds, *index);
+                return row.read(*shown == row.holds, *index, *last_index);
             }
             Action::LogIn(to) => done(to.clone()),
             Action::LogOut => done(Presence::LoggedOut),
@@ -383,11 +385,12 @@ impl Model for Counter {
     ) -> Option<Self::State> {
         match &operation.action {
             Action::Read => {
-                let Outcome::Ok(Answer::Seen { value: Value::Count(shown), index }) = outcome
+                let Outcome::Ok(Answer::Seen { value: Value::Count(shown), index, last_index }) =
+                    outcome
                 else {
                     return None;
                 };
-                row.read(*shown == row.holds, *index)
+                row.read(*shown == row.holds, *index, *last_index)
             }
             Action::Add(amount) => {
                 let to = Some(row.holds.saturating_add(*amount));
@@ -474,6 +477,17 @@ mod tests {
             let rows = script.rows();
             let all = fitting(&Register::of(&rows), &rows) == rows.len();
             assert_eq!(all, fits, "{before} {after} {changed}");
+        }
+    }
+
+    // Goal: a list that was read across several indexes fits when one of them does.
+    #[test]
+    fn a_range_of_indexes() {
+        for (first, last, fits) in [(4, 5, false), (5, 6, true), (6, 9, true)] {
+            let mut script = Script::register();
+            script.write("a").sees_at("a", 5).write("b").sees_between("b", first, last);
+            let rows = script.rows();
+            assert_eq!(fitting(&Register::of(&rows), &rows) == rows.len(), fits, "{first} {last}");
         }
     }
 

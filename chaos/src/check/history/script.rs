@@ -57,7 +57,7 @@ impl Script {
     }
 
     fn seen(&mut self, value: Value, index: Option<u64>) -> &mut Self {
-        self.add_row(Action::Read, Outcome::Ok(Answer::Seen { value, index }))
+        self.add_row(Action::Read, Outcome::Ok(Answer::Seen { value, index, last_index: None }))
     }
 
     pub(super) fn write(&mut self, text: &str) -> &mut Self {
@@ -70,6 +70,12 @@ impl Script {
 
     pub(super) fn sees(&mut self, text: &str) -> &mut Self {
         self.seen(Value::Text(text.to_owned()), None)
+    }
+
+    pub(super) fn sees_between(&mut self, text: &str, first: u64, last: u64) -> &mut Self {
+        let value = Value::Text(text.to_owned());
+        let seen = Answer::Seen { value, index: Some(first), last_index: Some(last) };
+        self.add_row(Action::Read, Outcome::Ok(seen))
     }
 
     pub(super) fn sees_at(&mut self, text: &str, index: u64) -> &mut Self {

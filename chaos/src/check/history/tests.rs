@@ -85,7 +85,7 @@ fn seen(dice: &mut Dice, value: Value) -> Outcome {
         return Outcome::Unknown;
     }
     let index = dice.percent(30).then(|| dice.below(4));
-    Outcome::Ok(Answer::Seen { value, index })
+    Outcome::Ok(Answer::Seen { value, index, last_index: None })
 }
 
 fn text(dice: &mut Dice) -> String {
@@ -266,7 +266,8 @@ fn simulated(
             _ => {
                 let text = texts.get(&operation.subject).cloned();
                 let value = text.map_or(Value::Absent, Value::Text);
-                operation.outcome = Outcome::Ok(Answer::Seen { value, index: Some(index) });
+                operation.outcome =
+                    Outcome::Ok(Answer::Seen { value, index: Some(index), last_index: None });
             }
         }
     }
@@ -349,7 +350,8 @@ fn stale_read(history: &mut History, dice: &mut Dice) -> Option<()> {
         return None;
     }
     let value = Value::Text(text.clone());
-    history.operations[at].outcome = Outcome::Ok(Answer::Seen { value, index: None });
+    history.operations[at].outcome =
+        Outcome::Ok(Answer::Seen { value, index: None, last_index: None });
     Some(())
 }
 
