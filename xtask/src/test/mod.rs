@@ -1,12 +1,13 @@
 //! `cargo xtask test` and `cargo xtask long`: runs the steps, and reports each one's time and all failures.
 
 mod failures;
+mod leftovers;
 mod nextest;
 mod steps;
 
 use std::{
     env,
-    process::Command,
+    process::{self, Command},
     sync::Mutex,
     thread,
     time::{Duration, Instant},
@@ -32,10 +33,11 @@ struct Job {
 }
 
 impl Job {
-    /// Gives a command the run's seed and the lane's priority.
+    /// Gives a command the run's seed and mark, and the lane's priority.
     fn prepare(&self, mut command: Command) -> Command {
         let seed = self.seed.to_string();
         command.env("TANDEM_SEED", &seed).env("PROPTEST_RNG_SEED", &seed);
+        command.env(leftovers::STARTED_BY, process::id().to_string());
         match self.lane {
             Lane::Waiting => command,
             Lane::Computing => run::at_idle_priority(&command),
@@ -59,6 +61,7 @@ struct Outcome {
 
 /// Runs a suite, or the part of it that the options name.
 pub(crate) fn run(suite: &Suite, consent: Consent, options: &[&str]) -> Result<(), Failure> {
+    leftovers::end()?;
     let stages = suite.stages;
     let steps = || stages.iter().flat_map(Stage::steps);
     let is_step = |name: &str| steps().any(|step| step.name == name);
