@@ -8,7 +8,7 @@ use tandem_chaos::{
         digests::{DigestSeen, compare},
         losses::Loss,
     },
-    cluster::Api,
+    cluster::{Api, Timing},
     faults::FaultKind,
 };
 use tandem_phone::{AnswerPolicy, Call};
@@ -63,7 +63,10 @@ impl Watch {
 
 /// A center on the released program, whose nodes keep little of their log: two callers talk, one waits.
 async fn center(old: &str) -> (Center, [Call; 2]) {
-    let mut lab = Lab::prepare();
+    // When the released program is elected, it begins to count leases up to 200 ms later than today's. That must fit into
+    // the pause that a lost site may cause. Nodes on one machine share a clock, so they need hardly any margin.
+    let timing = Timing { heartbeat_ms: 25, lease_margin_ms: 10, ..Timing::default() };
+    let mut lab = Lab::prepare_with(timing);
     lab.keep_little();
     for site in 0..3 {
         lab.cluster.install(site, old).unwrap();
