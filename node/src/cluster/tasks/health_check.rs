@@ -116,15 +116,20 @@ fn room(dir: &Path) -> Option<DiskSpace> {
 #[derive(Debug, Default)]
 struct SyncMeter {
     seen: Counters,
+    /// The mean of the last check in which a sync ended.
+    mean_us: u64,
 }
 
 impl SyncMeter {
-    /// Their mean duration, or that of a running sync if it is longer; `None` if there was no sync.
+    /// Their latest mean duration, or that of a running sync if it is longer; `None` if there was no sync.
     fn check(&mut self, now: Counters) -> Option<Duration> {
         let took = now.sync_us.saturating_sub(self.seen.sync_us);
         let mean = took.checked_div(now.syncs.saturating_sub(self.seen.syncs));
         self.seen = now;
-        let pending = (now.sync_us_pending > 0).then_some(now.sync_us_pending);
+        self.mean_us = mean.unwrap_or(self.mean_us);
+        // A running sync may take far longer than it has so far. If its age alone counted, a stalled disk would look
+        // fast after each sync, and get a leadership that it cannot take.
+        let pending = (now.sync_us_pending > 0).then(|| now.sync_us_pending.max(self.mean_us));
         mean.max(pending).map(Duration::from_micros)
     }
 }
@@ -134,7 +139,7 @@ mod tests {
     use super::*;
 
     // Goal: a check gives the mean of the syncs since the last check, gives nothing without syncs, and sees a sync that
-    // hangs.
+    // hangs. A sync that has only just begun does not make a slow disk look fast.
     #[test]
     fn syncs_are_measured_between_checks() {
         let counters = |syncs, sync_us, sync_us_pending| Counters {
@@ -151,6 +156,10 @@ mod tests {
             (counters(12, 30_000, 0), None),
             (counters(12, 30_000, 900_000), Some(900_000)),
             (counters(13, 31_000, 0), Some(1_000)),
+            (counters(14, 6_031_000, 0), Some(6_000_000)),
+            (counters(14, 6_031_000, 750_000), Some(6_000_000)),
+            (counters(14, 6_031_000, 7_000_000), Some(7_000_000)),
+            (counters(15, 6_033_000, 500), Some(2_000)),
         ] {
             assert_eq!(meter.check(now), expected_us.map(Duration::from_micros), "{now:?}");
         }
