@@ -142,7 +142,10 @@ impl<T: Clone + PartialEq> Row<T> {
     }
 
     fn read(&self, fits: bool, index: Option<u64>, last_index: Option<u64>) -> Option<Self> {
-        let log = self.log.read(index, last_index).filter(|_| fits)?;
+        if !fits {
+            return None;
+        }
+        let log = self.log.read(index, last_index)?;
         Some(Self { log, ..self.clone() })
     }
 
