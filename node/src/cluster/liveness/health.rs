@@ -64,9 +64,10 @@ impl Health {
         if is_full { Duration::MAX } else { (self.sync / DISK_FACTOR).max(self.late) }
     }
 
-    /// Whether this node is slow and the other is much faster.
+    /// Whether this node is slow and the other is much faster. A node with a slow disk is no successor: it must sync
+    /// its vote before it can lead, and the cluster has no leader meanwhile.
     pub(crate) fn yields_to(&self, other: &Self) -> bool {
-        self.delay() >= SLOW && other.delay() <= self.delay() / FASTER
+        self.is_slow() && other.delay() <= self.delay() / FASTER && other.sync < SLOW * DISK_FACTOR
     }
 
     /// Whether this node has a higher priority and is healthy.
@@ -142,6 +143,9 @@ mod tests {
             (fit(500, 1, 9_000), fit(130, 1, 9_000), false),
             (fit(1, 200, 9_000), fit(1, 50, 9_000), true),
             (fit(2_000, 1, 9_000), fit(1, 100, 9_000), false),
+            (fit(24_000, 1, 9_000), fit(490, 1, 9_000), true),
+            (fit(24_000, 1, 9_000), fit(6_000, 1, 9_000), false),
+            (fit(1, 1, 63), fit(6_000, 1, 9_000), false),
             (fit(1, 1, 63), fit(30, 1, 9_000), true),
             (fit(1, 1, 63), fit(1, 1, 63), false),
         ] {
