@@ -7,7 +7,7 @@ mod steps;
 
 use std::{
     env,
-    process::{self, Command},
+    process::Command,
     sync::Mutex,
     thread,
     time::{Duration, Instant},
@@ -27,6 +27,8 @@ use crate::{
 struct Job {
     lane: Lane,
     seed: u64,
+    /// What tells this run's processes from those of other runs.
+    mark: String,
     /// The tests to repeat; all of the step's tests if it is empty.
     only: Vec<TestId>,
     failed: Vec<TestId>,
@@ -37,7 +39,7 @@ impl Job {
     fn prepare(&self, mut command: Command) -> Command {
         let seed = self.seed.to_string();
         command.env("TANDEM_SEED", &seed).env("PROPTEST_RNG_SEED", &seed);
-        command.env(leftovers::STARTED_BY, process::id().to_string());
+        command.env(leftovers::STARTED_BY, &self.mark);
         match self.lane {
             Lane::Waiting => command,
             Lane::Computing => run::at_idle_priority(&command),
@@ -62,6 +64,7 @@ struct Outcome {
 /// Runs a suite, or the part of it that the options name.
 pub(crate) fn run(suite: &Suite, consent: Consent, options: &[&str]) -> Result<(), Failure> {
     leftovers::end()?;
+    let mark = leftovers::this_run()?;
     let stages = suite.stages;
     let steps = || stages.iter().flat_map(Stage::steps);
     let is_step = |name: &str| steps().any(|step| step.name == name);
@@ -80,7 +83,8 @@ pub(crate) fn run(suite: &Suite, consent: Consent, options: &[&str]) -> Result<(
         }
         ["--package" | "-p", package, filters @ ..] => {
             setup::run(consent, setup::For::Tests)?;
-            let job = Job { lane: Lane::Waiting, seed: seed()?, only: vec![], failed: vec![] };
+            let job =
+                Job { lane: Lane::Waiting, seed: seed()?, mark, only: vec![], failed: vec![] };
             return steps::one_package(&job, package, filters);
         }
         ["--list"] => {
@@ -101,7 +105,7 @@ pub(crate) fn run(suite: &Suite, consent: Consent, options: &[&str]) -> Result<(
     let outcomes = Mutex::new(Vec::new());
     let run_step = |step: &Step| {
         let only = wanted.get(step.name).cloned().unwrap_or_default();
-        let mut job = Job { lane: step.lane, seed, only, failed: Vec::new() };
+        let mut job = Job { lane: step.lane, seed, mark: mark.clone(), only, failed: Vec::new() };
         run::step(&format!("{}: {}", step.name, step.what));
         let began = Instant::now();
         let result = (step.run)(&mut job);
