@@ -21,8 +21,9 @@ cargo xtask COMMAND
   demo [--yes] [--stay]   build, then run a three-site cluster that answers real calls and survives
                           losses; --stay keeps it up afterwards
   test                    format, lints, the product's tests and live clusters; goes on after a failure
-  long                    the tests of the tests: planted bugs, the test tools, upgrades to an imagined
-                          release, and three of the long chaos scenarios; CI runs test, then long
+  long                    planted bugs, the test tools, the manual's procedures, long random searches,
+                          upgrades to an imagined release, and three more chaos scenarios; CI runs
+                          test, then long
   package ...             Debian packages of node and relay, in target/packages or --out FOLDER;
                           --version V, else Tandem's version and the commit's time
   image ...               the container image tandem:latest, or --tag NAME, by Docker and without

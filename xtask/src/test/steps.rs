@@ -65,6 +65,12 @@ const NEXT: &str = "(test(/^upgrade::/) | test(=quorum::a_node_that_serves_no_ca
     | test(=monitoring::faults::bugs_are_seen))";
 /// The live tests of the scenarios that the seed chooses, and of the laboratory as a whole.
 const LABORATORY: &str = "test(/^(scenarios::rotating|laboratory)::/)";
+/// The live tests that do what the manual's pages say. They build Debian packages.
+const MANUAL: &str = "test(/^pages::/)";
+/// The searches through random and damaged input that take the most processor time.
+const SEARCHES: &str = "(test(=damage::changed_bytes_and_cut_files_are_found_or_harmless) \
+    | test(=power_loss::planted_mistakes_are_found) | test(=corpus_tests::mutation::mutants) \
+    | test(=histories::the_judge_agrees_on_odd_histories))";
 
 const TEST_STAGES: &[Stage] = &[
     Stage::Lanes(&[
@@ -91,7 +97,10 @@ const TEST_STAGES: &[Stage] = &[
             what: "each package's tests, the simulation, and the house rules",
             lane: Lane::Computing,
             run: |job| {
-                product(job, &format!("not {REAL_TIME} and not binary_id(tandem-tests::live)"))
+                product(
+                    job,
+                    &format!("not ({REAL_TIME} | {SEARCHES} | binary_id(tandem-tests::live))"),
+                )
             },
         },
         Step {
@@ -106,7 +115,7 @@ const TEST_STAGES: &[Stage] = &[
             lane: Lane::Waiting,
             run: |job| {
                 released::build_newest()?;
-                nextest::run_built(job, "live", &format!("not ({NEXT} | {LABORATORY})"))
+                nextest::run_built(job, "live", &format!("not ({NEXT} | {LABORATORY} | {MANUAL})"))
             },
         },
     ]),
@@ -128,10 +137,22 @@ const LONG_STAGES: &[Stage] = &[
             run: |job| nextest::run_built(job, "live", LABORATORY),
         },
         Step {
+            name: "manual",
+            what: "the manual's procedures, done as they are written",
+            lane: Lane::Waiting,
+            run: |job| nextest::run_built(job, "live", MANUAL),
+        },
+        Step {
             name: "mutants",
             what: "bugs planted on purpose, each of which a test must catch",
             lane: Lane::Computing,
             run: mutants,
+        },
+        Step {
+            name: "searches",
+            what: "the longest searches through random and damaged input",
+            lane: Lane::Computing,
+            run: |job| product(job, SEARCHES),
         },
     ]),
     Stage::Lanes(&[
