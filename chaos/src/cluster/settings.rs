@@ -29,6 +29,17 @@ impl Timing {
         lease_margin_ms: 200,
     };
 
+    /// For the loss of a leader's site on one machine. The election, the margin and the takeover must fit into a second
+    /// together, and the default's slowest election leaves no room for a late process. These nodes share a clock, so they
+    /// need hardly any margin.
+    pub const QUICK: Self = Self {
+        heartbeat_ms: 25,
+        election_min_ms: 150,
+        election_max_ms: 300,
+        lease_ms: 1_000,
+        lease_margin_ms: 10,
+    };
+
     /// For nodes as far from each other as the world allows, or behind bad links.
     pub const FAR: Self = Self {
         heartbeat_ms: 100,

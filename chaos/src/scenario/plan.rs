@@ -137,6 +137,8 @@ pub enum Times {
     /// What suits the network.
     #[default]
     Usual,
+    /// [`Timing::QUICK`].
+    Quick,
     /// [`Timing::FAR`].
     Far,
 }
@@ -147,6 +149,7 @@ impl Times {
     pub const fn of(self, usual: Timing) -> Timing {
         match self {
             Self::Usual => usual,
+            Self::Quick => Timing::QUICK,
             Self::Far => Timing::FAR,
         }
     }

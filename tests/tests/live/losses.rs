@@ -4,6 +4,7 @@ use std::{fs, time::Duration};
 
 use tandem_chaos::{
     check::{self, Allowances, Evidence, losses::Loss},
+    cluster::Timing,
     faults::{Fault, FaultKind},
 };
 use tandem_phone::{AnswerPolicy, Vanish};
@@ -139,7 +140,8 @@ async fn the_leaders_site_is_lost_with_its_relay() {
 }
 
 async fn lose_a_site(victim: Victim) {
-    let mut center = Center::start(6, AnswerPolicy::answer_after(100), Shift::Ready).await;
+    let lab = Lab::start_with(Timing::QUICK).await;
+    let mut center = Center::start_in(lab, 6, AnswerPolicy::answer_after(100), Shift::Ready).await;
     center.fill(6, 6).await;
     let leader = center.lab.cluster.leader().await.unwrap();
     let site = match victim {

@@ -63,10 +63,8 @@ impl Watch {
 
 /// A center on the released program, whose nodes keep little of their log: two callers talk, one waits.
 async fn center(old: &str) -> (Center, [Call; 2]) {
-    // When the released program is elected, it begins to count leases up to 200 ms later than today's. That must fit into
-    // the pause that a lost site may cause. Nodes on one machine share a clock, so they need hardly any margin.
-    let timing = Timing { heartbeat_ms: 25, lease_margin_ms: 10, ..Timing::default() };
-    let mut lab = Lab::prepare_with(timing);
+    // When the released program is elected, it begins to count leases up to 200 ms later than today's.
+    let mut lab = Lab::prepare_with(Timing::QUICK);
     lab.keep_little();
     for site in 0..3 {
         lab.cluster.install(site, old).unwrap();
