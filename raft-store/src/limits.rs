@@ -52,8 +52,9 @@ pub const ENTRY_OVERHEAD_BYTES: usize = 128;
 pub const GROUP_BYTES: usize = 4 * MIB;
 /// One group of the writer thread: operations taken from the queue before it syncs.
 pub const GROUP_OPS: usize = 4_096;
-/// Bytes of log entries in one answer to replication (`limited_get_log_entries`).
-pub const REPLICATION_READ_BYTES: usize = MIB;
+/// Bytes of log entries in one answer to replication (`limited_get_log_entries`). A request must be answered within
+/// a few seconds, also on a link of 1 Mbit/s. Requests are pipelined, so small ones cost no round trips.
+pub const REPLICATION_READ_BYTES: usize = MIB / 16;
 /// Bytes of log entries read ahead for apply.
 pub const APPLY_READ_BYTES: usize = MIB;
 /// Entries read ahead for apply.
