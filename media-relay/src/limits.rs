@@ -79,11 +79,13 @@ pub const LINK_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 pub const LINK_KEEP_ALIVE: Duration = Duration::from_millis(500);
 /// Time between two pings.
 pub const LINK_PING_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a relay's offer to pass audio on to a third one holds. It repeats the offer with every ping.
+pub const DETOUR_LASTS: Duration = Duration::from_secs(3);
 /// First wait before a link is dialled again.
 pub const LINK_BACKOFF_MIN: Duration = Duration::from_millis(50);
 /// Longest wait before a link is dialled again.
 pub const LINK_BACKOFF_MAX: Duration = Duration::from_secs(1);
-/// Time that a link without flows stays open.
+/// Time that a link stays open when it has no flows and leads to no relay of the cluster.
 pub const LINK_LINGER: Duration = Duration::from_secs(30);
 /// Time after which the same refusal of a link is told again in the log.
 pub const REFUSAL_TOLD_EVERY: Duration = Duration::from_secs(60);
@@ -137,6 +139,7 @@ const _: () = assert!(
     "a packet and its two legs fit the smallest datagram that QUIC allows (1200 bytes of UDP)"
 );
 const _: () = assert!(LINK_KEEP_ALIVE.as_millis() * 3 < LINK_IDLE_TIMEOUT.as_millis());
+const _: () = assert!(LINKS_MAX < 256, "each link has a route of one byte");
 const _: () = assert!(LINK_BACKOFF_MIN.as_millis() < LINK_BACKOFF_MAX.as_millis());
 const _: () = assert!(LINK_SEND_BUFFER > 16 * 1_200, "one batch of a busy millisecond fits");
 const _: () = assert!(LINK_CHUNK > 8 * (RTP_PACKET_MAX + DATAGRAM_HEAD_MAX));

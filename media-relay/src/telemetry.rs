@@ -41,6 +41,8 @@ tandem_common::declare!(MEDIA, "Relay: audio of phones and trunks", Process {
         "Packets from phones and trunks that never arrived, by their sequence numbers. Loss = lost / (lost + received).";
     DROPPED: Counter "tandem_media_dropped_packets_total" [reason]
         "Packets that the relay threw away: malformed, source (a stranger's), payload-type, direction, late, no-session, duplicate, rate, unbridged, send-error.";
+    LEGS_ENDED: Counter "tandem_media_legs_ended_total" [audio]
+        "Legs that were sent 3 s of audio or more, by whether their phone or trunk was heard, or silent: it sent less than 1 s.";
     MOS: Histogram(SCORES) "tandem_media_mos" []
         "Estimated opinion score of each leg that ended with 50 packets or more, 1 to 4.41: the E-model (ITU-T G.107) for G.711, with the leg's loss and a delay of 40 ms + round trip / 2 + 2 x jitter.";
     JITTER: Histogram(JITTERS) "tandem_media_jitter_seconds" [] "Jitter (RFC 3550) of what the phone or trunk sent, at the end of each such leg.";
@@ -49,7 +51,8 @@ tandem_common::declare!(MEDIA, "Relay: audio of phones and trunks", Process {
 });
 
 tandem_common::declare!(LINKS, "Relay: links to other relays", Process {
-    LINK_UP: Gauge "tandem_link_up" [peer] "1 while the connection to the relay named peer stands. A link exists from its first call on.";
+    LINK_UP: Gauge "tandem_link_up" [peer] "1 while the connection to the relay named peer stands. Each relay keeps a link to every other one.";
+    LINK_DETOURED: Gauge "tandem_link_detoured" [peer] "1 while the link fails and its audio goes through a third relay.";
     LINK_FLOWS: Gauge "tandem_link_flows" [peer] "Legs of this relay that are bridged over the link.";
     LINK_ROUND_TRIP: Gauge "tandem_link_round_trip_seconds" [peer] "QUIC's smoothed round trip, while the link is up.";
     LINK_SENT: Counter "tandem_link_sent_packets_total" [peer] "Audio packets sent over the link.";
@@ -67,7 +70,11 @@ pub const GROUPS: &[Group] = &[PROCESS, MEDIA, LINKS];
 
 /// Counts the quality of a leg whose session has ended.
 pub(crate) fn leg_ended(leg: &LegStatistics) {
-    if leg.received < PACKETS_LEAST {
+    let is_silent = leg.received < PACKETS_LEAST;
+    if leg.sent >= 3 * PACKETS_LEAST {
+        LEGS_ENDED.add(&[if is_silent { "silent" } else { "heard" }], 1);
+    }
+    if is_silent {
         return;
     }
     let (round_trip_us, jitter_us) = (u64::from(leg.round_trip_us), u64::from(leg.jitter_us));
@@ -125,6 +132,7 @@ impl Probe {
         for link in &links {
             let peer = &[link.relay_id.as_str()];
             page.flag(&LINK_UP, peer, link.up);
+            page.flag(&LINK_DETOURED, peer, !link.through.is_empty());
             page.number(&LINK_FLOWS, peer, link.flows.into());
             page.number(&LINK_SENT, peer, link.sent);
             page.number(&LINK_RECEIVED, peer, link.received);
@@ -162,6 +170,10 @@ impl Source for Probe {
         page.flag(&READY, &[], self.ready().is_ok());
         page.number(&SESSIONS, &[], self.plane.session_count() as u64);
         page.number(&SESSIONS_MAX, &[], vitals.sessions_max.into());
+        // A series that begins with its first count hides that count from `increase`.
+        for audio in ["heard", "silent"] {
+            LEGS_ENDED.add(&[audio], 0);
+        }
         page.number(&RECEIVED, &[], counters.received.get());
         page.number(&SENT, &[], counters.sent.get());
         memory.lost = memory.lost.max(self.plane.lost_packets());

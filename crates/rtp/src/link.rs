@@ -3,7 +3,8 @@
 //! *Datagrams* carry media as in RTP over QUIC (draft-ietf-avtcore-rtp-over-quic, section on
 //! encapsulation in datagrams): a flow id as a QUIC variable-length integer, then one RTP or RTCP
 //! packet. The flow id is the destination leg's ordinal and one bit for RTCP. From version 2 on, the
-//! sending leg's ordinal stands before it, as another such integer.
+//! sending leg's ordinal stands before it, as another such integer. From version 3 on, one byte stands first:
+//! the [`Route`].
 //!
 //! *One bidirectional stream* carries control messages: two bytes of length, one of type, the body.
 //! Both sides begin with a [`Hello`]. Unknown types are skipped, so that a later version can add
@@ -21,18 +22,21 @@ use crate::{
 /// Name of this protocol in the TLS handshake (RFC 7301).
 pub const ALPN: &[u8] = b"tandem-link/1";
 /// Versions of the messages below that this build speaks.
-pub const VERSIONS: VersionRange = VersionRange { lowest: 1, highest: 2 };
+pub const VERSIONS: VersionRange = VersionRange { lowest: 1, highest: 3 };
 /// Longest flow id, in bytes.
 pub const FLOW_ID_LEN_MAX: usize = 8;
 /// Most bytes of a datagram before its packet.
-pub const DATAGRAM_HEAD_MAX: usize = 2 * FLOW_ID_LEN_MAX;
+pub const DATAGRAM_HEAD_MAX: usize = 1 + 2 * FLOW_ID_LEN_MAX;
 
 /// The first version whose datagrams name the sending leg.
 const NAMES_SENDER_SINCE: u16 = 2;
+/// The first version whose relays pass datagrams on to a third one.
+pub const PASSES_ON_SINCE: u16 = 3;
 const MAGIC: [u8; 4] = *b"TNDM";
 const TYPE_HELLO: u8 = 1;
 const TYPE_PING: u8 = 2;
 const TYPE_PONG: u8 = 3;
+const TYPE_REACHES: u8 = 4;
 /// Length and type.
 const HEAD_LEN: usize = 3;
 
@@ -77,9 +81,19 @@ impl FlowId {
     }
 }
 
+/// Whom a datagram is for: the relay that gets it, or the one that this relay has offered under the number.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Route(pub u8);
+
+impl Route {
+    /// For the relay that gets the datagram.
+    pub const DIRECT: Self = Self(0);
+}
+
 /// A datagram that was read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Datagram<'a> {
+    pub route: Route,
     /// Ordinal of the sending leg; version 1 does not say.
     pub sender: Option<u64>,
     pub flow: FlowId,
@@ -88,12 +102,14 @@ pub struct Datagram<'a> {
 
 /// Writes a datagram of the newest version into `buffer` and returns its length, or `None` when it does not fit.
 pub fn write_datagram(
+    route: Route,
     sender: LegId,
     flow: FlowId,
     packet: &[u8],
     buffer: &mut [u8],
 ) -> Option<usize> {
-    let mut len = 0;
+    *buffer.first_mut()? = route.0;
+    let mut len = 1;
     for value in [sender.ordinal(), flow.value()] {
         let (bytes, used) = encode_varint(value);
         buffer.get_mut(len..len + used)?.copy_from_slice(bytes.get(..used)?);
@@ -106,14 +122,23 @@ pub fn write_datagram(
 /// Where, in what [`write_datagram`] wrote, the datagram of `version` begins. So a datagram can wait for a
 /// connection whose version is not known yet.
 pub fn datagram_start(version: u16, written: &[u8]) -> usize {
-    if version >= NAMES_SENDER_SINCE {
-        return 0;
-    }
-    decode_varint(written).map_or(0, |(_, rest)| written.len() - rest.len())
+    let behind_route = written.get(1..).unwrap_or_default();
+    let sent = match version {
+        PASSES_ON_SINCE.. => written,
+        NAMES_SENDER_SINCE => behind_route,
+        _ => decode_varint(behind_route).map_or(behind_route, |(_, rest)| rest),
+    };
+    written.len() - sent.len()
 }
 
 /// Reads a datagram of a connection that agreed on `version`.
 pub fn parse_datagram(version: u16, bytes: &[u8]) -> Result<Datagram<'_>, LinkError> {
+    let (route, bytes) = if version >= PASSES_ON_SINCE {
+        let (route, rest) = bytes.split_first().ok_or(LinkError::Truncated)?;
+        (Route(*route), rest)
+    } else {
+        (Route::DIRECT, bytes)
+    };
     let (sender, rest) = if version >= NAMES_SENDER_SINCE {
         let (sender, rest) = decode_varint(bytes).ok_or(LinkError::Truncated)?;
         (Some(sender), rest)
@@ -122,7 +147,7 @@ pub fn parse_datagram(version: u16, bytes: &[u8]) -> Result<Datagram<'_>, LinkEr
     };
     let (value, packet) = decode_varint(rest).ok_or(LinkError::Truncated)?;
     let kind = if value & 1 == 0 { FlowKind::Rtp } else { FlowKind::Rtcp };
-    Ok(Datagram { sender, flow: FlowId { ordinal: value >> 1, kind }, packet })
+    Ok(Datagram { route, sender, flow: FlowId { ordinal: value >> 1, kind }, packet })
 }
 
 /// RFC 9000 section 16: the two highest bits give the length. `value` is below 2^62.
@@ -178,8 +203,20 @@ pub enum ControlMessage {
     Ping(u64),
     /// Answers a [`Ping`](Self::Ping).
     Pong(u64),
+    /// The sender's link to a third relay works. It says so with every ping.
+    Reaches(Reaches),
     /// A message of a later version, to be skipped.
     Unknown(u8),
+}
+
+/// An offer to pass datagrams on to a third relay.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Reaches {
+    /// What such datagrams carry.
+    pub route: Route,
+    /// From the sender to the third relay.
+    pub round_trip_us: u64,
+    pub relay: RelayId,
 }
 
 /// Who is at the other end.
@@ -239,6 +276,12 @@ impl ControlMessage {
                 body.extend(number.to_be_bytes());
                 TYPE_PONG
             }
+            Self::Reaches(Reaches { route, round_trip_us, relay }) => {
+                body.push(route.0);
+                body.extend(round_trip_us.to_be_bytes());
+                put_text(relay.as_str(), &mut body);
+                TYPE_REACHES
+            }
             Self::Unknown(kind) => *kind,
         };
         out.extend((body.len() as u16).to_be_bytes());
@@ -261,6 +304,12 @@ impl ControlMessage {
             TYPE_HELLO => Self::Hello(Hello::decode(body)?),
             TYPE_PING => Self::Ping(take_u64(&mut &*body)?),
             TYPE_PONG => Self::Pong(take_u64(&mut &*body)?),
+            TYPE_REACHES => {
+                let rest = &mut &*body;
+                let ([route], round_trip_us) = (take(rest)?, take_u64(rest)?);
+                let relay = RelayId::new(take_text(rest)?)?;
+                Self::Reaches(Reaches { route: Route(route), round_trip_us, relay })
+            }
             other => Self::Unknown(other),
         };
         Ok(Some((message, HEAD_LEN + len)))
@@ -274,12 +323,8 @@ impl Hello {
         out.extend(self.versions.highest.to_be_bytes());
         out.extend(self.group.to_be_bytes());
         out.extend(self.incarnation.to_be_bytes());
-        for text in [self.cluster.as_str(), self.relay.as_str()] {
-            let text = text.as_bytes();
-            let text = text.get(..CLUSTER_ID_LEN_MAX).unwrap_or(text);
-            out.push(text.len() as u8);
-            out.extend(text);
-        }
+        put_text(&self.cluster, out);
+        put_text(self.relay.as_str(), out);
     }
 
     /// Fields that a later version may append are skipped.
@@ -296,6 +341,13 @@ impl Hello {
         let relay = RelayId::new(take_text(rest)?)?;
         Ok(Self { versions: VersionRange { lowest, highest }, cluster, group, relay, incarnation })
     }
+}
+
+fn put_text(text: &str, out: &mut Vec<u8>) {
+    let text = text.as_bytes();
+    let text = text.get(..CLUSTER_ID_LEN_MAX).unwrap_or(text);
+    out.push(text.len() as u8);
+    out.extend(text);
 }
 
 fn take<const N: usize>(rest: &mut &[u8]) -> Result<[u8; N], LinkError> {
@@ -361,16 +413,17 @@ mod tests {
         assert_eq!(decode_varint(&[]), None);
     }
 
-    // Goal: the bytes of both versions stay as they are: released relays speak them.
+    // Goal: the bytes of all versions stay as they are: released relays speak them.
     #[test]
     fn datagram_samples() {
         let leg = |ordinal| LegId::new(0, ordinal).expect("in range");
         let mut buffer = [0; 16];
         let flow = FlowId::towards(leg(5), FlowKind::Rtp);
-        let len = write_datagram(leg(300), flow, b"rtp", &mut buffer).expect("fits");
+        let len = write_datagram(Route(7), leg(300), flow, b"rtp", &mut buffer).expect("fits");
         let sent = |version| &buffer[datagram_start(version, &buffer[..len])..len];
         assert_eq!(sent(1), b"\x0artp");
         assert_eq!(sent(2), b"\x41\x2c\x0artp");
+        assert_eq!(sent(3), b"\x07\x41\x2c\x0artp");
     }
 
     // Goal: both sides come to the same version, or to none.
@@ -403,6 +456,11 @@ mod tests {
             ControlMessage::Hello(hello()),
             ControlMessage::Ping(7),
             ControlMessage::Pong(u64::MAX),
+            ControlMessage::Reaches(Reaches {
+                route: Route(3),
+                round_trip_us: 9_000,
+                relay: hello().relay,
+            }),
             ControlMessage::Unknown(200),
         ] {
             let mut bytes = Vec::new();
@@ -444,7 +502,7 @@ mod tests {
     }
 
     proptest! {
-        // Goal: any packet to any leg arrives under its flow, in both versions; a full buffer is told.
+        // Goal: any packet to any leg arrives under its flow, in all versions; a full buffer is told.
         #[test]
         fn datagram_round_trip(
             sender in 0..LEG_ORDINAL_END,
@@ -456,13 +514,13 @@ mod tests {
             let flow = FlowId::towards(LegId::new(0, ordinal).expect("in range"), kind);
             let mut buffer = [0; 1_200];
             let from = LegId::new(0, sender).expect("in range");
-            let len = write_datagram(from, flow, &packet, &mut buffer).expect("fits");
-            for (version, sender) in [(1, None), (2, Some(sender))] {
+            let len = write_datagram(Route(9), from, flow, &packet, &mut buffer).expect("fits");
+            for (version, route, sender) in [(1, 0, None), (2, 0, Some(sender)), (3, 9, Some(sender))] {
                 let sent = &buffer[datagram_start(version, &buffer[..len])..len];
-                let expected = Datagram { sender, flow, packet: &packet };
+                let expected = Datagram { route: Route(route), sender, flow, packet: &packet };
                 prop_assert_eq!(parse_datagram(version, sent), Ok(expected));
             }
-            prop_assert_eq!(write_datagram(from, flow, &packet, &mut buffer[..len - 1]), None);
+            prop_assert_eq!(write_datagram(Route(9), from, flow, &packet, &mut buffer[..len - 1]), None);
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Reading of the settings file, with errors that say where and what instead.
 
 use std::{
-    fs, io,
+    io,
     path::{Path, PathBuf},
 };
 
@@ -46,7 +46,7 @@ impl From<toml::de::Error> for ConfigError {
 /// Reads and checks the tables `[relay]` and `[tls]` of `path`; paths inside them are looked up
 /// beside it.
 pub fn load(path: &Path) -> Result<Settings, ConfigError> {
-    let text = fs::read(path)
+    let text = tandem_common::text::read_small(path)
         .and_then(|bytes| tandem_common::text::decode(&bytes))
         .map_err(|error| ConfigError::Unreadable { path: path.to_owned(), error })?;
     let mut settings = parse(&text)?;
@@ -123,12 +123,21 @@ mod tests {
     fn paths_are_beside_the_file() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("tandem.toml");
-        fs::write(&path, GOOD.replace("\"node.key\"", "\"/etc/node.key\"")).expect("written");
+        std::fs::write(&path, GOOD.replace("\"node.key\"", "\"/etc/node.key\"")).expect("written");
         let settings = load(&path).expect("good settings");
         assert_eq!(settings.tls.ca, folder.path().join("ca.pem"));
         assert_eq!(settings.tls.key, Path::new("/etc/node.key"));
         assert_eq!(settings.relay.data_dir, folder.path().join("relay"));
         let error = load(&folder.path().join("none.toml")).expect_err("no such file");
         assert!(error.to_string().contains("none.toml"), "{error}");
+    }
+
+    // Goal: a damaged settings file is read or refused.
+    #[test]
+    fn damaged_input() {
+        let sample = GOOD;
+        tandem_seed::survives_damage(sample.as_ref(), |bytes| {
+            parse(&String::from_utf8_lossy(bytes)).is_ok()
+        });
     }
 }

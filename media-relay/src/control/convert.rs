@@ -269,6 +269,15 @@ fn beep(beep: BeepProto) -> Beep {
     Beep { tone, serial: beep.serial }
 }
 
+/// Another relay, and where it takes links.
+pub fn neighbour(
+    named: &tandem_proto::relay::v1::Neighbour,
+) -> Result<(RelayId, SocketAddr), String> {
+    let relay = RelayId::new(&named.relay_id).map_err(|error| format!("relay_id: {error}"))?;
+    let link = named.link.as_ref().ok_or("link is missing: say where the relay takes links")?;
+    Ok((relay, endpoint_from("link", link)?))
+}
+
 /// A peer; the link that it needs is added to `links`.
 fn peer(
     field: &str,

@@ -17,7 +17,8 @@ use tandem_proto::relay::v1::{
     DescribeReply, DescribeRequest, EventsRequest, PutOutcome, PutResult, PutSessionsReply,
     PutSessionsRequest, PutSoundReply, PutSoundRequest, RelayEvent, RemoveResult,
     RemoveSessionsReply, RemoveSessionsRequest, RetireReply, RetireRequest, Session,
-    SessionStatisticsReply, SessionStatisticsRequest, WitnessReply, WitnessRequest,
+    SessionStatisticsReply, SessionStatisticsRequest, SetNeighboursReply, SetNeighboursRequest,
+    WitnessReply, WitnessRequest,
 };
 use tandem_rtp::{
     ids::{NodeId, RelayId},
@@ -27,8 +28,8 @@ use tokio_stream::Stream;
 use tonic::{Request, Response, Status, service::Interceptor};
 
 use crate::{
-    limits::SESSIONS_PER_CALL_MAX,
-    link::endpoint_proto,
+    limits::{LINKS_MAX, SESSIONS_PER_CALL_MAX},
+    link::{LinkFull, endpoint_proto},
     media::{MediaPlane, PutRefused, Removed},
     relay::Vitals,
     sounds::{SoundPart, SoundRefused, SoundStore},
@@ -194,6 +195,21 @@ impl Relay for Control {
     ) -> Result<Response<WitnessReply>, Status> {
         let reply = self.witness.watch(request.into_inner()).map_err(Status::invalid_argument)?;
         Ok(Response::new(reply))
+    }
+
+    async fn set_neighbours(
+        &self,
+        request: Request<SetNeighboursRequest>,
+    ) -> Result<Response<SetNeighboursReply>, Status> {
+        let named = request.into_inner().neighbours;
+        let full = |full: LinkFull| Status::resource_exhausted(full.to_string());
+        if named.len() > LINKS_MAX {
+            return Err(full(LinkFull::Links { max: LINKS_MAX }));
+        }
+        let neighbours: Result<Vec<_>, _> = named.iter().map(convert::neighbour).collect();
+        let neighbours = neighbours.map_err(Status::invalid_argument)?;
+        self.vitals.links.set_neighbours(&neighbours).map_err(full)?;
+        Ok(Response::new(SetNeighboursReply {}))
     }
 
     async fn retire(

@@ -1,21 +1,24 @@
 //! One connection of a link: who is there, datagrams in, and the small conversation beside them.
 
-use std::{sync::Weak, time::Duration};
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 
 use quinn::{Connecting, Connection, Incoming, RecvStream, SendStream, VarInt};
 use rustls::pki_types::CertificateDer;
 use tandem_rtp::{
     ids::RelayId,
     limits::LINK_MESSAGE_MAX,
-    link::{ControlMessage, Hello, LinkError, VERSIONS, dials},
+    link::{ControlMessage, Hello, LinkError, PASSES_ON_SINCE, VERSIONS, dials},
 };
 use thiserror::Error;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
-use super::{LinkIdentity, LinkPeer};
+use super::{LinkIdentity, LinkPeer, Links};
 use crate::{
     limits::{LINK_HANDSHAKE_TIMEOUT, LINK_PING_INTERVAL},
-    media::{GROUP, MediaPlane},
+    media::GROUP,
 };
 use tandem_common::identity::{IdentityError, PeerIdentity, Role};
 
@@ -240,40 +243,49 @@ fn judge(connection: &Connection, own: &LinkIdentity, theirs: &Hello) -> Result<
     Ok(Who { relay: theirs.relay.clone(), incarnation: theirs.incarnation, version })
 }
 
-/// Hands every datagram to the packet path, until the connection ends.
-pub(super) async fn receive(
-    connection: &Connection,
-    version: u16,
-    peer: &LinkPeer,
-    plane: Weak<MediaPlane>,
-) {
+/// Hands every datagram to the packet path or to a third relay, until the connection ends.
+pub(super) async fn receive(connection: &Connection, version: u16, peer: &LinkPeer, links: &Links) {
     while let Ok(datagram) = connection.read_datagram().await {
-        let Some(plane) = plane.upgrade() else { return };
         peer.outbox.counts().received.increment();
-        plane.handle_link_datagram(version, &datagram);
+        links.deliver(version, &datagram);
     }
 }
 
-/// Pings and answers pings, until the stream ends.
-pub(super) async fn converse(control: Control) -> LinkRefused {
+/// Pings, answers pings, and exchanges offers of detours, until the stream ends.
+pub(super) async fn converse(
+    control: Control,
+    version: u16,
+    peer: &Arc<LinkPeer>,
+    links: &Links,
+) -> LinkRefused {
     let Control { mut send, mut receive, mut pending } = control;
     let mut ping = interval(LINK_PING_INTERVAL);
     ping.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut number = 0;
+    let (mut asked, mut answered) = (0, 0);
     loop {
-        let reply = tokio::select! {
+        let mut replies = Vec::new();
+        tokio::select! {
             _ = ping.tick() => {
-                number += 1;
-                Some(ControlMessage::Ping(number))
+                peer.is_doubted.store(answered < asked, Ordering::Release);
+                asked += 1;
+                replies.push(ControlMessage::Ping(asked));
+                if version >= PASSES_ON_SINCE {
+                    replies.extend(links.offers_to(peer).into_iter().map(ControlMessage::Reaches));
+                }
             }
             message = read_message(&mut receive, &mut pending) => match message {
-                Ok(ControlMessage::Ping(number)) => Some(ControlMessage::Pong(number)),
+                Ok(ControlMessage::Ping(number)) => replies.push(ControlMessage::Pong(number)),
+                Ok(ControlMessage::Pong(number)) => {
+                    answered = number;
+                    peer.is_doubted.fetch_and(answered < asked, Ordering::AcqRel);
+                }
+                Ok(ControlMessage::Reaches(reaches)) => links.consider(peer, &reaches),
                 Ok(ControlMessage::Hello(_)) => return LinkRefused::NoHello,
-                Ok(ControlMessage::Pong(_) | ControlMessage::Unknown(_)) => None,
+                Ok(ControlMessage::Unknown(_)) => {}
                 Err(error) => return error,
             },
-        };
-        if let Some(reply) = reply {
+        }
+        for reply in replies {
             let written = timeout(Duration::from_secs(2), write_message(&mut send, &reply));
             match written.await {
                 Ok(Ok(())) => {}

@@ -4,6 +4,7 @@
 //!   (`congestion.rs`).
 //! - `outbox.rs`: packets that wait for a link: collected for a millisecond, dropped by age.
 //! - `peer.rs`: another relay, and the connection to it that is in use.
+//! - `detour.rs`: the way through a third relay, while a link fails.
 //! - `connection.rs`: handshake, hello, the tasks of one connection.
 //! - this file: which links there are, who dials, and when again.
 //!
@@ -13,6 +14,7 @@
 
 mod congestion;
 mod connection;
+mod detour;
 mod endpoint;
 mod outbox;
 mod peer;
@@ -21,14 +23,17 @@ use std::{
     collections::HashMap,
     io,
     net::SocketAddr,
-    sync::{Arc, Weak},
+    sync::{Arc, Weak, atomic::Ordering},
     thread,
     time::Instant,
 };
 
 use parking_lot::Mutex;
 use tandem_proto::relay::v1::{Endpoint as EndpointProto, LinkStatus};
-use tandem_rtp::{ids::RelayId, link::dials};
+use tandem_rtp::{
+    ids::{LegId, RelayId},
+    link::{Datagram, Reaches, Route, dials, parse_datagram},
+};
 use thiserror::Error;
 use tokio::{
     runtime,
@@ -44,7 +49,7 @@ use crate::{
         LINK_BACKOFF_MAX, LINK_BACKOFF_MIN, LINK_HANDSHAKE_TIMEOUT, LINK_HANDSHAKES_MAX,
         LINK_LINGER, LINKS_MAX, REFUSAL_TOLD_EVERY,
     },
-    media::MediaPlane,
+    media::{GROUP, MediaPlane},
     tls::{TlsError, TlsMaterial},
 };
 
@@ -211,6 +216,70 @@ impl Links {
         Ok(flow)
     }
 
+    /// Keeps links to these relays also while no call needs them, and no longer to others. A call then need not wait
+    /// for a handshake, and a failed link has a detour at once.
+    pub fn set_neighbours(
+        self: &Arc<Self>,
+        neighbours: &[(RelayId, SocketAddr)],
+    ) -> Result<(), LinkFull> {
+        let mut peers = self.peers.lock();
+        for peer in peers.values() {
+            let is_named = neighbours.iter().any(|(relay, _)| *relay == peer.relay);
+            peer.is_neighbour.store(is_named, Ordering::Release);
+        }
+        for (relay, address) in neighbours.iter().filter(|(relay, _)| *relay != self.identity.relay)
+        {
+            let peer = self.entry(&mut peers, relay)?;
+            peer.is_neighbour.store(true, Ordering::Release);
+            peer.set_address(*address);
+        }
+        Ok(())
+    }
+
+    /// The relays to which we can pass on this peer's datagrams.
+    fn offers_to(&self, peer: &LinkPeer) -> Vec<Reaches> {
+        let offer = |third: &Arc<LinkPeer>| Reaches {
+            route: third.route,
+            round_trip_us: third.round_trip_us(),
+            relay: third.relay.clone(),
+        };
+        let peers = self.peers.lock();
+        peers
+            .values()
+            .filter(|third| third.relay != peer.relay && third.works())
+            .map(offer)
+            .collect()
+    }
+
+    fn consider(&self, through: &Arc<LinkPeer>, reaches: &Reaches) {
+        if let Some(peer) = self.peers.lock().get(&reaches.relay) {
+            peer.detour.consider(through, reaches);
+        }
+    }
+
+    /// Handles a datagram that came over a link of this version.
+    fn deliver(&self, version: u16, bytes: &[u8]) {
+        let Ok(Datagram { route, sender, flow, packet }) = parse_datagram(version, bytes) else {
+            return self.counters.dropped_malformed.increment();
+        };
+        let Ok(sender) = sender.map(|ordinal| LegId::new(GROUP, ordinal)).transpose() else {
+            return self.counters.dropped_malformed.increment();
+        };
+        if route == Route::DIRECT {
+            if let Some(plane) = self.plane.upgrade() {
+                plane.handle_link_packet(sender, flow, packet);
+            }
+            return;
+        }
+        let third = self.peers.lock().values().find(|third| third.route == route).cloned();
+        match third.zip(sender) {
+            Some((third, from)) => {
+                third.outbox.push(self.clock.now(), Route::DIRECT, from, flow, packet)
+            }
+            None => self.counters.dropped_no_session.increment(),
+        }
+    }
+
     /// Where this relay takes links.
     pub fn address(&self) -> SocketAddr {
         self.endpoint.address()
@@ -232,10 +301,10 @@ impl Links {
         if let Some(peer) = peers.get(relay) {
             return Ok(Arc::clone(peer));
         }
-        if peers.len() >= LINKS_MAX {
-            return Err(LinkFull::Links { max: LINKS_MAX });
-        }
-        let peer = LinkPeer::new(relay, self.clock, self.flows_max);
+        let mut routes = (1..=u8::MAX).take(LINKS_MAX).map(Route);
+        let route = routes.find(|route| peers.values().all(|peer| peer.route != *route));
+        let route = route.ok_or(LinkFull::Links { max: LINKS_MAX })?;
+        let peer = LinkPeer::new(relay, route, self.clock, self.flows_max);
         peers.insert(relay.clone(), Arc::clone(&peer));
         let keep = Arc::clone(self).keep(Arc::clone(&peer));
         self.runtime.spawn(keep);
@@ -260,7 +329,7 @@ impl Links {
                 return;
             }
             let address = *peer.address.lock();
-            let due = dials(&self.identity.relay, &peer.relay) && peer.flows() > 0;
+            let due = dials(&self.identity.relay, &peer.relay) && peer.is_needed();
             let Some(address) = address.filter(|_| due && !peer.is_up()) else {
                 // Woken by a flow, a new address, or to look again.
                 if timeout(LINK_BACKOFF_MAX, peer.wake.notified()).await.is_ok() {
@@ -348,12 +417,11 @@ impl Links {
     ) {
         let Established { connection, who, control } = established;
         tracing::info!(relay = %peer.relay, version = who.version, "link up");
-        let plane = self.plane.clone();
         let started = Instant::now();
         tokio::select! {
-            () = connection::receive(&connection, who.version, peer, plane) => {}
+            () = connection::receive(&connection, who.version, peer, self) => {}
             () = peer.outbox.flush_into(&connection, who.version) => {}
-            error = connection::converse(control) => {
+            error = connection::converse(control, who.version, peer, self) => {
                 tracing::debug!(relay = %peer.relay, %error, "the link's control stream ended");
             }
             () = peer.moved_from(dialled) => {}
@@ -391,7 +459,7 @@ impl Links {
     /// Forgets a peer without flows; false when a flow came meanwhile.
     fn forget(&self, peer: &LinkPeer) -> bool {
         let mut peers = self.peers.lock();
-        if peer.flows() > 0 || peer.is_up() {
+        if peer.is_needed() || peer.is_up() {
             return false;
         }
         peers.remove(&peer.relay);
@@ -400,7 +468,7 @@ impl Links {
 }
 
 fn lingered(peer: &LinkPeer, since: &mut Option<Instant>) -> bool {
-    if peer.flows() > 0 {
+    if peer.is_needed() {
         *since = None;
         return false;
     }

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use tandem_rtp::{
     ids::LegId,
     limits::RTP_PACKET_MAX,
-    link::{DATAGRAM_HEAD_MAX, FlowId, datagram_start, write_datagram},
+    link::{DATAGRAM_HEAD_MAX, FlowId, Route, datagram_start, write_datagram},
     rate::{Admission, TokenBucket},
     time::MonotonicTime,
 };
@@ -75,11 +75,21 @@ impl Outbox {
         &self.counts
     }
 
+    /// True while a connection takes from the queue.
+    pub(super) fn is_open(&self) -> bool {
+        self.takers.load(Ordering::Acquire) > 0
+    }
+
     /// Queues a packet.
-    pub(super) fn push(&self, now: MonotonicTime, from: LegId, flow: FlowId, packet: &[u8]) {
-        if self.takers.load(Ordering::Acquire) == 0
-            || !self.queue.lock().push(now, from, flow, packet)
-        {
+    pub(super) fn push(
+        &self,
+        now: MonotonicTime,
+        route: Route,
+        from: LegId,
+        flow: FlowId,
+        packet: &[u8],
+    ) {
+        if !self.is_open() || !self.queue.lock().push(now, route, from, flow, packet) {
             self.counts.dropped.increment();
             return;
         }
@@ -145,13 +155,20 @@ impl Outbox {
 
 impl Queue {
     /// Queues a packet; false when it must be dropped.
-    fn push(&mut self, now: MonotonicTime, from: LegId, flow: FlowId, packet: &[u8]) -> bool {
+    fn push(
+        &mut self,
+        now: MonotonicTime,
+        route: Route,
+        from: LegId,
+        flow: FlowId,
+        packet: &[u8],
+    ) -> bool {
         let full = self.waiting.len() >= LINK_QUEUE_MAX;
         if full || self.rate.admit(now) == Admission::Refused {
             return false;
         }
         let mut datagram = [0; RTP_PACKET_MAX + DATAGRAM_HEAD_MAX];
-        let written = write_datagram(from, flow, packet, &mut datagram);
+        let written = write_datagram(route, from, flow, packet, &mut datagram);
         let Some(bytes) = written.and_then(|len| datagram.get(..len)) else { return false };
         // Cut from a large chunk: one allocation for some hundred packets.
         if self.chunk.capacity() < bytes.len() {
@@ -201,11 +218,11 @@ mod tests {
     fn packets_wait_only_for_a_link() {
         let outbox = Outbox::new(RelayClock::start(), 2);
         let now = outbox.clock.now();
-        outbox.push(now, leg(7), flow(1), b"early");
+        outbox.push(now, Route::DIRECT, leg(7), flow(1), b"early");
         assert_eq!(outbox.counts.dropped.get(), 1);
         let taker = Taker::new(&outbox);
         for i in 0..100u8 {
-            outbox.push(now, leg(7), flow(u64::from(i)), &[i; 172]);
+            outbox.push(now, Route::DIRECT, leg(7), flow(u64::from(i)), &[i; 172]);
         }
         // Two flows: 300 packets per second, a fifth of them at once.
         assert_eq!(outbox.counts.dropped.get(), 1 + 40);
@@ -213,9 +230,13 @@ mod tests {
             let queue = outbox.queue.lock();
             assert_eq!(queue.waiting.len(), 60);
             for (i, (_, datagram)) in queue.waiting.iter().enumerate() {
-                let expected =
-                    Datagram { sender: Some(7), flow: flow(i as u64), packet: &[i as u8; 172] };
-                assert_eq!(parse_datagram(2, datagram), Ok(expected));
+                let expected = Datagram {
+                    route: Route::DIRECT,
+                    sender: Some(7),
+                    flow: flow(i as u64),
+                    packet: &[i as u8; 172],
+                };
+                assert_eq!(parse_datagram(3, datagram), Ok(expected));
             }
         }
         drop(taker);
@@ -229,7 +250,7 @@ mod tests {
         let outbox = Outbox::new(RelayClock::start(), 10_000);
         let _taker = Taker::new(&outbox);
         for _ in 0..LINK_QUEUE_MAX + 10 {
-            outbox.push(outbox.clock.now(), leg(7), flow(1), &[0; 20]);
+            outbox.push(outbox.clock.now(), Route::DIRECT, leg(7), flow(1), &[0; 20]);
         }
         assert_eq!(outbox.counts.dropped.get(), 10);
     }

@@ -4,7 +4,7 @@ use std::{
     net::SocketAddr,
     sync::{
         Arc,
-        atomic::{AtomicU32, Ordering},
+        atomic::{AtomicBool, AtomicU32, Ordering},
     },
 };
 
@@ -12,13 +12,14 @@ use parking_lot::Mutex;
 use tandem_proto::relay::v1::LinkStatus;
 use tandem_rtp::{
     ids::{LegId, RelayId},
-    link::{FlowId, FlowKind},
+    link::{FlowId, FlowKind, Route},
     time::MonotonicTime,
 };
 use tokio::sync::Notify;
 
 use super::{
     connection::{self, Established},
+    detour::Detour,
     outbox::Outbox,
 };
 use crate::clock::RelayClock;
@@ -30,6 +31,13 @@ pub(super) struct LinkPeer {
     /// Rings when the address changed or the first flow came.
     pub(super) wake: Notify,
     flows: AtomicU32,
+    /// What a third relay's datagrams carry when we are to pass them on to this one.
+    pub(super) route: Route,
+    /// True when the node has named this relay, so that the link stands also without flows.
+    pub(super) is_neighbour: AtomicBool,
+    /// True while a ping is overdue. A link that fails in one direction takes twice as long to end.
+    pub(super) is_doubted: AtomicBool,
+    pub(super) detour: Detour,
     pub(super) outbox: Outbox,
     current: Mutex<Current>,
 }
@@ -58,12 +66,21 @@ pub struct LinkFlow {
 }
 
 impl LinkPeer {
-    pub(super) fn new(relay: &RelayId, clock: RelayClock, flows_max: u32) -> Arc<Self> {
+    pub(super) fn new(
+        relay: &RelayId,
+        route: Route,
+        clock: RelayClock,
+        flows_max: u32,
+    ) -> Arc<Self> {
         Arc::new(Self {
             relay: relay.clone(),
             address: Mutex::new(None),
             wake: Notify::new(),
             flows: AtomicU32::new(0),
+            route,
+            is_neighbour: AtomicBool::new(false),
+            is_doubted: AtomicBool::new(false),
+            detour: Detour::default(),
             outbox: Outbox::new(clock, flows_max),
             current: Mutex::new(Current::default()),
         })
@@ -82,6 +99,31 @@ impl LinkPeer {
         self.flows.load(Ordering::Acquire)
     }
 
+    pub(super) fn is_needed(&self) -> bool {
+        self.flows() > 0 || self.is_neighbour.load(Ordering::Acquire)
+    }
+
+    /// True while the link stands and answers.
+    pub(super) fn works(&self) -> bool {
+        self.outbox.is_open() && !self.is_doubted.load(Ordering::Acquire)
+    }
+
+    pub(super) fn round_trip_us(&self) -> u64 {
+        let current = self.current.lock();
+        current.connection.as_ref().map_or(0, |connection| connection.rtt().as_micros() as u64)
+    }
+
+    /// Notes where the relay takes links.
+    pub(super) fn set_address(&self, address: SocketAddr) {
+        *self.address.lock() = Some(address);
+        self.wake.notify_one();
+    }
+
+    /// The third relay that carries this link's audio now, and the route there.
+    fn detour_in_use(&self) -> Option<(Arc<Self>, Route)> {
+        if self.works() { None } else { self.detour.way() }
+    }
+
     pub(super) fn is_up(&self) -> bool {
         self.current.lock().connection.is_some()
     }
@@ -94,6 +136,7 @@ impl LinkPeer {
             old.close(connection::CLOSE_REPLACED, b"replaced by a newer link");
         }
         current.incarnation = established.who.incarnation;
+        self.is_doubted.store(false, Ordering::Release);
     }
 
     /// Ends the use of a connection, unless a newer one is in use already.
@@ -118,6 +161,7 @@ impl LinkPeer {
     }
 
     pub(super) fn status(&self) -> LinkStatus {
+        let through = self.detour_in_use().map(|(through, _)| through.relay.to_string());
         let current = self.current.lock();
         let path = current.connection.as_ref().map(|connection| connection.stats().path);
         let counts = self.outbox.counts();
@@ -132,6 +176,7 @@ impl LinkPeer {
             dropped: counts.dropped.get(),
             flows: self.flows(),
             last_down: current.last_down.clone(),
+            through: through.unwrap_or_default(),
         }
     }
 }
@@ -144,17 +189,16 @@ impl LinkFlow {
 
     /// Notes where the other relay takes links.
     pub fn set_address(&self, address: SocketAddr) {
-        let mut known = self.peer.address.lock();
-        if *known != Some(address) {
-            *known = Some(address);
-        }
-        drop(known);
-        self.peer.wake.notify_one();
+        self.peer.set_address(address);
     }
 
     /// Sends a packet of one leg to another on the other relay, or drops it by the rules of the outbox.
     pub fn send(&self, now: MonotonicTime, from: LegId, to: LegId, packet: &[u8]) {
-        self.peer.outbox.push(now, from, FlowId::towards(to, FlowKind::Rtp), packet);
+        let flow = FlowId::towards(to, FlowKind::Rtp);
+        match self.peer.detour_in_use() {
+            Some((through, route)) => through.outbox.push(now, route, from, flow, packet),
+            None => self.peer.outbox.push(now, Route::DIRECT, from, flow, packet),
+        }
     }
 }
 

@@ -21,7 +21,7 @@ use parking_lot::{Mutex, RwLock};
 use tandem_rtp::{
     fence::EpochFence,
     ids::{LegId, NodeId},
-    link::{Datagram, FlowKind, parse_datagram},
+    link::{FlowId, FlowKind},
     recording::RecordingMemory,
     session::{Channel, Sender, SessionEvent, SessionTimes, Shared},
     sounds::Sounds,
@@ -142,16 +142,9 @@ impl MediaPlane {
         self.table.read().len()
     }
 
-    /// Handles a datagram that came from another relay, over a link of this version.
-    pub fn handle_link_datagram(&self, version: u16, bytes: &[u8]) {
-        let Ok(Datagram { sender, flow, packet }) = parse_datagram(version, bytes) else {
-            return self.counters.dropped_malformed.increment();
-        };
-        let sender = match sender.map(|ordinal| LegId::new(GROUP, ordinal)) {
-            None => Sender::Tagged,
-            Some(Ok(leg)) => Sender::Leg(leg),
-            Some(Err(_)) => return self.counters.dropped_malformed.increment(),
-        };
+    /// Handles a packet that came from another relay. Version 1 of the link names no sender.
+    pub fn handle_link_packet(&self, sender: Option<LegId>, flow: FlowId, packet: &[u8]) {
+        let sender = sender.map_or(Sender::Tagged, Sender::Leg);
         match (LegId::new(GROUP, flow.ordinal()), flow.kind()) {
             (Ok(leg), FlowKind::Rtp) => self.deliver_to_leg(self.clock.now(), sender, leg, packet),
             _ => self.counters.dropped_no_session.increment(),

@@ -5,6 +5,7 @@ use std::{net::SocketAddr, sync::atomic::Ordering, time::Duration};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
 use tandem_common::identity::Role;
 use tandem_media_relay::{Relay, Settings};
+use tandem_proto::relay::v1::{Neighbour, SetNeighboursRequest};
 use tandem_rtp::{
     continuity::TimeCheck,
     ids::RelayId,
@@ -15,7 +16,7 @@ use crate::support::{
     certificates::Authority,
     lossy::{Faults, LossyProxy},
     phone::{Phone, audio},
-    relays::{Lab, Node, remote_peer},
+    relays::{Lab, Node, endpoint, remote_peer},
     until, until_now,
 };
 
@@ -217,6 +218,52 @@ async fn cut_links_come_back() {
     let (before, after): (Vec<u32>, Vec<u32>) = numbers.iter().partition(|n| **n < 50);
     assert!(before.len() >= 35 && after.len() >= 35, "{} and {}", before.len(), after.len());
     assert!(heard.rtp().count() > numbers.len() + 20, "silence was sent meanwhile");
+}
+
+// Goal: while a link is cut, its audio goes through a third relay that has no call of its own, and afterwards
+// directly again.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_third_relay_carries_a_cut_link() {
+    let lab = Lab::new();
+    let names = ["a", "b", "c"];
+    let relays = names.map(|name| lab.start(name));
+    let faults = Faults { loss_permille: 0, delay: Duration::ZERO, seed: 1 };
+    let proxy = LossyProxy::start(relays[1].link_address(), faults);
+    let mut nodes = Vec::new();
+    for (own, relay) in names.iter().zip(&relays) {
+        let named = names.iter().zip(&relays).map(|(name, other)| {
+            let link =
+                if (*own, *name) == ("a", "b") { proxy.address } else { other.link_address() };
+            Neighbour { relay_id: (*name).to_owned(), link: Some(endpoint(link)) }
+        });
+        let mut node = lab.node(relay.control_address()).await;
+        let request = SetNeighboursRequest { neighbours: named.collect() };
+        node.client.set_neighbours(request).await.expect("an answer");
+        nodes.push(node);
+    }
+    let links = |relay: usize| relays[relay].vitals().links.status();
+    let all_up = || (0..3).all(|relay| links(relay).iter().filter(|link| link.up).count() == 2);
+    until_now("all links are up", all_up).await;
+    let phones = [Phone::new(), Phone::new()];
+    let wanted = nodes[0].session(1, &phones[0], remote_peer(2, "b", proxy.address));
+    let to_a = nodes[0].put_done(wanted).await;
+    let wanted = nodes[1].session(2, &phones[1], remote_peer(1, "a", relays[0].link_address()));
+    nodes[1].put_done(wanted).await;
+
+    proxy.cut.store(true, Ordering::Release);
+    until_now("the detour is in use", || links(0)[0].through == "c").await;
+    phones[0].speak(to_a, 1, 0, 50);
+    proxy.cut.store(false, Ordering::Release);
+    until_now("the link works again", || all_up() && links(0)[0].through.is_empty()).await;
+    let passed_on = links(2)[1].sent;
+    phones[0].speak(to_a, 1, 200, 50);
+
+    assert!(passed_on >= 35 && links(2)[1].sent <= 50, "{:?}", links(2));
+    let [_, listener] = phones;
+    let heard = listener.hang_up();
+    assert_eq!(heard.judge(TimeCheck::On), Ok(1));
+    let (during, after): (Vec<u32>, Vec<u32>) = heard.numbers().iter().partition(|n| **n < 50);
+    assert!(during.len() >= 35 && after.len() >= 35, "{} and {}", during.len(), after.len());
 }
 
 // Goal: when one relay is started anew, its old link is reset and a new one made; whichever side

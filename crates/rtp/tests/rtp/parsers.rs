@@ -8,7 +8,9 @@ use tandem_rtp::{
     continuity::{ContinuityJudge, TimeCheck},
     dtmf::EventPayload,
     ids::{PayloadType, Ssrc},
-    link::{ControlMessage, FlowId, FlowKind, Hello, VERSIONS, parse_datagram, write_datagram},
+    link::{
+        ControlMessage, FlowId, FlowKind, Hello, Route, VERSIONS, parse_datagram, write_datagram,
+    },
     packet::RtpPacket,
     rtcp::{Compound, CompoundBuilder, NtpTime, ReportBlock, SenderInfo},
     session::{Channel, Sender},
@@ -53,8 +55,8 @@ fn corpus() -> Vec<Vec<u8>> {
     }
     let mut datagram = [0; 400];
     let flow = FlowId::towards(crate::support::leg(77_000), FlowKind::Rtp);
-    let len =
-        write_datagram(crate::support::leg(300), flow, &corpus[3], &mut datagram).expect("fits");
+    let len = write_datagram(Route(1), crate::support::leg(300), flow, &corpus[3], &mut datagram)
+        .expect("fits");
     corpus.push(datagram[..len].to_vec());
     let hello = ControlMessage::Hello(Hello {
         versions: VERSIONS,
@@ -68,28 +70,6 @@ fn corpus() -> Vec<Vec<u8>> {
     ControlMessage::Ping(3).encode(&mut bytes);
     corpus.push(bytes);
     corpus
-}
-
-fn mutate(dice: &mut Dice, mut bytes: Vec<u8>) -> Vec<u8> {
-    for _ in 0..=dice.below(4) {
-        let at = dice.below(bytes.len() as u64) as usize;
-        match dice.below(6) {
-            0 if !bytes.is_empty() => bytes[at] ^= 1 << dice.below(8),
-            1 if !bytes.is_empty() => bytes[at] = [0, 1, 0x7f, 0x80, 0xff][dice.below(5) as usize],
-            2 => bytes.truncate(at),
-            3 if !bytes.is_empty() => {
-                bytes.remove(at);
-            }
-            4 => bytes.insert(at, dice.next_u64() as u8),
-            _ => {
-                let room = 2_048usize.saturating_sub(bytes.len());
-                let len = (dice.below(64) as usize).min(room);
-                let value = dice.next_u64() as u8;
-                bytes.extend(std::iter::repeat_n(value, len));
-            }
-        }
-    }
-    bytes
 }
 
 fn parse_everything(bytes: &[u8]) -> usize {
@@ -107,7 +87,7 @@ fn parse_everything(bytes: &[u8]) -> usize {
             read += 1;
         }
     }
-    for datagram in [1, 2].into_iter().flat_map(|version| parse_datagram(version, bytes)) {
+    for datagram in [1, 2, 3].into_iter().flat_map(|version| parse_datagram(version, bytes)) {
         assert!(datagram.packet.len() < bytes.len());
         read += 1;
     }
@@ -130,7 +110,7 @@ fn parsers_survive_mutations() {
     let mut read = 0;
     let mut dice = Dice::new(seed());
     for round in 0..ROUNDS {
-        let bytes = mutate(&mut dice, corpus[(round % corpus.len() as u64) as usize].clone());
+        let bytes = dice.damage(corpus[(round % corpus.len() as u64) as usize].clone());
         read += usize::from(parse_everything(&bytes) > 0);
     }
     assert!(read as u64 > ROUNDS / 2, "only {read} of {ROUNDS} mutations were read at all");
@@ -148,7 +128,7 @@ fn sessions_survive_mutations() {
     for round in 0..ROUNDS {
         // Threads may hand in their moments a little out of order.
         let now = ms(round + dice.below(4));
-        let bytes = mutate(&mut dice, corpus[(round % corpus.len() as u64) as usize].clone());
+        let bytes = dice.damage(corpus[(round % corpus.len() as u64) as usize].clone());
         let mut record = Record::default();
         let channel = if dice.percent(20) { Channel::Rtcp } else { Channel::Rtp };
         let from = if dice.percent(90) { PHONE } else { "192.0.2.10:4001" };
