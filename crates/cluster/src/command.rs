@@ -95,7 +95,7 @@ pub enum Command {
         /// The binding to remove; empty means all of the phone's bindings.
         contact_uri: String,
     },
-    /// An agent's phone that was in doubt showed a sign of life.
+    /// An agent's phone that was in doubt, or had failed, showed a sign of life.
     DeviceAlive { agent: AgentId },
     /// What an agent's phone proves itself with.
     PutCredential {
@@ -144,6 +144,10 @@ pub enum Command {
     LegVisits(LegFact<VisitReport>),
     /// Switches a tenant's announcement for everybody on, or off.
     Announce { tenant: TenantId, prompt: Option<Name> },
+    /// An owner whom the leg's peer does not answer gives the leg to the node that the peer knows.
+    SendLegHome(LegFact<()>),
+    /// An agent's phone neither sends audio nor answers. [`Command::LegConfirmed`] says that it is back.
+    LegSilent(LegFact<()>),
 }
 
 /// A node that is let into the cluster.

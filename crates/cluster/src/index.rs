@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tandem_flow::play::SoundId;
 use tandem_routing::{
     limits::CONFIRM_HOLD_MS,
-    name::Name,
+    name::{CallerNumber, Name},
     table::Table,
     time::{ClusterTime, Millis},
 };
@@ -18,7 +18,7 @@ use crate::{
     node::{IdempotencyRow, Node},
     prompt::Sound,
     trunk::TrunkLeg,
-    visit::{Announcement, Visit},
+    visit::{Announcement, RecordedPart, Visit},
 };
 
 /// What runs out.
@@ -72,7 +72,10 @@ pub(crate) struct Index {
     pub(crate) calls_by_trunk: BTreeMap<Name, usize>,
     /// No zeros are kept.
     pub(crate) callers_in_flows: BTreeMap<TenantId, u32>,
-    pub(crate) recorded_bytes: usize,
+    /// The visits of callers who show their number.
+    visits_by_caller: BTreeSet<(TenantId, CallerNumber, ContactId)>,
+    /// No zeros are kept.
+    pub(crate) recorded_bytes: BTreeMap<TenantId, usize>,
 }
 
 impl Index {
@@ -149,7 +152,32 @@ impl Index {
         }
     }
 
+    /// The visits of the same caller, this one included.
+    pub(crate) fn visits_like(&self, visit: &Visit) -> impl Iterator<Item = ContactId> {
+        let from = (visit.tenant, visit.caller.clone(), ContactId::default());
+        let is_like = |(tenant, caller, _): &&(TenantId, CallerNumber, ContactId)| {
+            *tenant == visit.tenant && *caller == visit.caller
+        };
+        self.visits_by_caller.range(from..).take_while(is_like).map(|(.., contact)| *contact)
+    }
+
+    pub(crate) fn add_recorded(&mut self, row: &RecordedPart) {
+        if !row.audio.0.is_empty() {
+            *self.recorded_bytes.entry(row.tenant).or_default() += row.audio.0.len();
+        }
+    }
+
+    pub(crate) fn remove_recorded(&mut self, row: &RecordedPart) {
+        let bytes = self.recorded_bytes.remove(&row.tenant).unwrap_or_default();
+        if bytes > row.audio.0.len() {
+            self.recorded_bytes.insert(row.tenant, bytes - row.audio.0.len());
+        }
+    }
+
     pub(crate) fn add_visit(&mut self, row: &Visit) {
+        if !row.caller.is_withheld() {
+            self.visits_by_caller.insert((row.tenant, row.caller.clone(), row.contact));
+        }
         self.expiries.extend(row.until.map(|at| (at, Expiry::Visit(row.contact))));
         if row.in_flow_since.is_some() {
             *self.callers_in_flows.entry(row.tenant).or_default() += 1;
@@ -157,6 +185,7 @@ impl Index {
     }
 
     pub(crate) fn remove_visit(&mut self, row: &Visit) {
+        self.visits_by_caller.remove(&(row.tenant, row.caller.clone(), row.contact));
         if let Some(at) = row.until {
             self.expiries.remove(&(at, Expiry::Visit(row.contact)));
         }

@@ -116,6 +116,11 @@ pub enum Control {
         /// When the leg came into this state.
         since: ClusterTime,
     },
+    /// An agent's, whose phone neither sends audio nor answers. It may still come back.
+    Silent {
+        /// When the leg came into this state.
+        since: ClusterTime,
+    },
 }
 
 /// SIP transport of a leg or binding.

@@ -25,6 +25,7 @@ pub mod passed;
 pub mod phone;
 pub mod playing;
 pub mod prompt;
+pub mod reach;
 pub mod records;
 pub mod refounding;
 pub mod seal;

@@ -172,6 +172,13 @@ pub const VISIT_BACKSTOP_MS: u64 = 20_000;
 pub const PHRASE_MS_MAX: u64 = 10_000;
 /// Audio of all voicemails that wait, about nine hours. At the limit: `voicemail` takes its way `otherwise`.
 pub const RECORDED_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// Voicemails of one caller that wait. At the limit: `voicemail` takes its way `otherwise`.
+pub const MESSAGES_PER_CALLER_MAX: usize = 20;
+/// Calls to outside numbers that flows make at once for one caller's number. A number that is forwarded back to the
+/// center would cause them without end. At the limit: `transfer` takes its way `otherwise`.
+pub const TRANSFERS_PER_CALLER_MAX: usize = 10;
+/// Stored audio is G.711.
+pub const AUDIO_BYTES_PER_S: u64 = 8_000;
 /// Parts of one recording. Relays send two a second.
 pub const RECORDED_PARTS_MAX: u32 = 512;
 /// Contacts that one entry looks at when the announcement for everybody is switched on.

@@ -477,7 +477,7 @@ impl Machine {
         self.trunk_legs.iter().for_each(|row| index.add_trunk_leg(row));
         self.visits.iter().for_each(|row| index.add_visit(row));
         self.announcements.iter().for_each(|row| index.add_announcement(row));
-        index.recorded_bytes = self.recorded.iter().map(|row| row.audio.0.len()).sum();
+        self.recorded.iter().for_each(|row| index.add_recorded(row));
         self.index = index;
     }
 
@@ -583,6 +583,8 @@ impl Machine {
             Command::Prompt(command) => self.prompt_command(command),
             Command::LegVisits(fact) => self.leg_visits(proposer, fact, events),
             Command::Announce { tenant, prompt } => self.announce(*tenant, prompt.as_ref()),
+            Command::SendLegHome(fact) => self.send_leg_home(proposer, fact, events),
+            Command::LegSilent(fact) => self.leg_silent(proposer, fact),
         }
         .map(|reply| match reply {
             Reply::Queue(tandem_routing::command::Reply::Done) => Reply::Done,

@@ -13,6 +13,7 @@ use crate::{
     node::DUTY_SINCE,
     phone::{Code, PHONES_SINCE, PhoneCommand},
     prompt::{Languages, PROMPTS_SINCE, PromptCommand},
+    reach::REACH_SINCE,
     trunk::{Health, Registration, TRUNKS_SINCE},
     visit::VisitEvent,
 };
@@ -113,6 +114,7 @@ impl Command {
                 | VisitEvent::SecretIsOver => FLOWS_SINCE,
             },
             Self::Announce { .. } => FLOWS_SINCE,
+            Self::SendLegHome(_) | Self::LegSilent(_) => REACH_SINCE,
         }
     }
 

@@ -12,12 +12,13 @@ use crate::{
     conversation::{LastRequests, Return},
     ids::{LegId, NodeId, OfferNumber},
     leg::{
-        Codec, EndCause, EndingFrom, Endpoint, Invitation, Leg, LegPhase, LegRole, MediaRecord,
-        Transport,
+        Codec, Control, EndCause, EndingFrom, Endpoint, Invitation, Leg, LegPhase, LegRole,
+        MediaRecord, Transport,
     },
     machine::Machine,
     node::RelayRecord,
     playing::VisitView,
+    reach::Home,
     signalling::SipView,
     visit::VisitState,
 };
@@ -41,6 +42,12 @@ pub struct LegView {
     pub done: LastRequests,
     pub sip: SipView,
     pub visit: Option<Box<VisitView>>,
+    /// Where the leg goes if its peer does not answer a new owner. A change of it alone brings no new view.
+    pub home: Option<Box<Home>>,
+    /// For how long a new owner leaves a conversation on a relay that it cannot reach.
+    pub stay: Option<Millis>,
+    /// How long a call to an outside number may last.
+    pub length_max: Option<Millis>,
 }
 
 /// What the owner of a leg should make true.
@@ -130,6 +137,10 @@ impl Machine {
             done,
             sip,
             visit: self.visit_view(leg),
+            home: self.home_of(leg).map(Box::new),
+            stay: self.stay_of(leg),
+            length_max: (leg.role == LegRole::Outside)
+                .then(|| self.queue.outside_call_max(leg.tenant)),
         })
     }
 
@@ -195,8 +206,9 @@ impl Machine {
                 None => Goal::End { from: EndingFrom::Active, cause: EndCause::PeerHungUp },
             };
         }
-        let bridge = self.agents_leg(leg.contact).and_then(|other| self.bridge(other));
-        bridge.map_or(Goal::Treat, Goal::talk)
+        let agent = self.agents_leg(leg.contact);
+        let heard = agent.filter(|agent| !matches!(agent.control, Control::Silent { .. }));
+        heard.and_then(|agent| self.bridge(agent)).map_or(Goal::Treat, Goal::talk)
     }
 
     fn agent_goal(&self, leg: &Leg) -> Goal {

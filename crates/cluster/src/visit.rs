@@ -252,6 +252,14 @@ rows! {
         };
 }
 
+/// How much voicemail of a tenant waits.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct VoicemailRoom {
+    pub used: Millis,
+    /// From this much on, no further message begins: the tenant's quota, or what the store has left for it.
+    pub most: Millis,
+}
+
 /// A visit that is over: a row of the history.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndedVisit {

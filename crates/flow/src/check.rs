@@ -1,6 +1,6 @@
 //! Checks a whole flow before it is applied: every way leads somewhere, and no caller can be kept in it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::graph::{Action, Collect, Flow, Secrecy, Step};
 
@@ -166,9 +166,12 @@ impl Flow {
 
     fn reached_by(&self, start: usize, is_taken: impl Fn(&Exit<'_>) -> bool) -> BTreeSet<usize> {
         let (mut reached, mut open) = (BTreeSet::new(), vec![start]);
+        // Of steps with one name, the first counts.
+        let named = self.steps.iter().enumerate().rev().map(|(at, step)| (step.name.as_str(), at));
+        let place_of: BTreeMap<&str, usize> = named.collect();
         while let Some(step) = open.pop().and_then(|at| self.steps.get(at)) {
             let ways = self.ways(step).into_iter().filter(&is_taken);
-            let places = ways.filter_map(|way| self.place(way.to));
+            let places = ways.filter_map(|way| place_of.get(way.to).copied());
             open.extend(places.filter(|at| reached.insert(*at)));
         }
         reached

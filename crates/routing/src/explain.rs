@@ -80,6 +80,18 @@ pub fn why_not(state: &State, contact: &Contact, agent: &Agent) -> Option<WhyNot
     seen.iter().map(|seen| why_not_in(state, seen, agent)).max_by_key(nearness)
 }
 
+/// Why an agent whose work has not changed since did not get a contact that has ended in the line. Capacities, sites,
+/// phones and other contacts may have changed unseen, so they are no reasons.
+#[must_use]
+pub fn why_not_then(state: &State, contact: &Contact, agent: &Agent) -> Option<WhyNot> {
+    match why_not(state, contact, agent)? {
+        why @ (WhyNot::ServesOtherQueues | WhyNot::Lacks(_) | WhyNot::InReserve(_)) => Some(why),
+        _ => what_they_do(state, agent, contact.channel).filter(|why| {
+            !matches!(why, WhyNot::HasNoRoom { .. } | WhyNot::NoPhone(_) | WhyNot::Finishes)
+        }),
+    }
+}
+
 /// How near an agent is to a contact by a reason: what they cannot do keeps them further apart than what they
 /// do at the moment.
 fn nearness(reason: &WhyNot) -> u8 {

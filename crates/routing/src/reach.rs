@@ -46,6 +46,8 @@ impl<'a> Reach<'a> {
 
     /// True when a caller of this queue, who asks for this besides, comes to somebody.
     pub(crate) fn is_anybody(&mut self, queue: QueueId, own: &SharedRequirement) -> bool {
+        /// Behind so many queues somebody is assumed, because this is asked of every queue.
+        const QUEUES_FOLLOWED_MAX: usize = 256;
         let asked = (queue, own.clone());
         if let Some(known) = self.known.get(&asked) {
             return *known;
@@ -54,7 +56,7 @@ impl<'a> Reach<'a> {
         let mut found = false;
         while !found && let Some(queue) = next.pop() {
             if seen.insert(queue) {
-                found = self.is_served(queue, own);
+                found = self.is_served(queue, own) || seen.len() > QUEUES_FOLLOWED_MAX;
                 next.extend(self.leads_to(queue));
             }
         }

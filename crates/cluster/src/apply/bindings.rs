@@ -11,6 +11,7 @@ use crate::{
     leg::Transport,
     limits::{BINDINGS_PER_AGENT_MAX, DIALOG_TEXT_LEN_MAX},
     machine::Machine,
+    reach::REACH_SINCE,
     seal::Sealed,
 };
 
@@ -49,6 +50,10 @@ impl Machine {
         self.bindings.insert(row);
         if let Some(agent) = self.agent_at(put.phone).map(|row| row.id) {
             self.queue.set_device(agent, DeviceState::Registered, events);
+            // Some phones do not answer the checks.
+            if self.header().machine_version >= REACH_SINCE {
+                self.queue.phone_is_back(agent, events);
+            }
         }
         Ok(Reply::Done)
     }
@@ -126,6 +131,9 @@ impl Machine {
         let row = self.queue.agents().get(&agent).ok_or(Rejection::AgentMustExist)?;
         if row.device == DeviceState::Recovering && !self.bindings_of(agent).is_empty() {
             self.queue.set_device(agent, DeviceState::Registered, events);
+        }
+        if self.header().machine_version >= REACH_SINCE {
+            self.queue.phone_is_back(agent, events);
         }
         Ok(Reply::Done)
     }

@@ -239,6 +239,17 @@ impl Machine {
         Ok(Reply::Done)
     }
 
+    /// The caller hears music until the agent's phone is back or given up.
+    pub(crate) fn leg_silent(&mut self, proposer: Owner, fact: &LegFact<()>) -> Outcome {
+        let leg = self.owned(proposer, fact)?;
+        if !matches!((leg.role, &leg.phase), (LegRole::Agent { .. }, LegPhase::Active)) {
+            return Err(Rejection::LegPhaseMustFit { leg: leg.id });
+        }
+        let since = self.queue.now();
+        self.update_leg(fact.leg, |leg| leg.control = Control::Silent { since });
+        Ok(Reply::Done)
+    }
+
     fn take_report(
         &mut self,
         proposer: Owner,
@@ -351,8 +362,7 @@ impl Machine {
         called: Name,
     ) -> Option<Invitation> {
         let target = self.phone_of(agent.id)?;
-        let edge = Some(target.edge).filter(|edge| self.is_current_epoch(*edge));
-        let by = edge.or_else(|| self.pick_node(agent.site))?;
+        let by = self.edge_of(&target).or_else(|| self.pick_node(agent.site))?;
         Some(Invitation { target, agent: agent.name.clone(), caller, called, by })
     }
 

@@ -12,7 +12,7 @@ use tandem_routing::{
 use crate::{
     command::{LegFact, Outcome, Rejection, Reply},
     ids::{NodeId, PhoneId, SiteId},
-    leg::{Control, Leg, LegPhase, LegRole, Owner},
+    leg::{Control, EndingFrom, Leg, LegPhase, LegRole, Owner},
     limits::{CSEQ_BLOCK, SDP_VERSION_BLOCK},
     machine::Machine,
     node::{Node, RelayRecord},
@@ -39,7 +39,9 @@ impl Machine {
         while self.takeover_left > 0 {
             self.takeover_left -= 1;
             if let Some(leg) = self.next_orphan() {
-                self.hand_over(&leg, events);
+                if let Some(taker) = self.pick_node(self.site_of(leg.owner)) {
+                    self.hand_over(&leg, taker, events);
+                }
             } else if let Some((phone, uri)) = self.next_dead_connection() {
                 self.drop_connection(phone, &uri, events);
             } else {
@@ -59,12 +61,36 @@ impl Machine {
         if leg.phase != LegPhase::Active {
             return Err(Rejection::LegPhaseMustFit { leg: leg.id });
         }
-        let site = self.nodes.get(&proposer.node).map(|row| row.site).unwrap_or_default();
-        if self.pick_node(site).is_none_or(|taker| taker.node == proposer.node) {
-            return Err(Rejection::AnotherNodeMustServe);
-        }
-        self.hand_over(&leg, events);
+        let taker = self.pick_node(self.site_of(proposer));
+        let taker =
+            taker.filter(|taker| *taker != proposer).ok_or(Rejection::AnotherNodeMustServe)?;
+        self.hand_over(&leg, taker, events);
         Ok(Reply::Done)
+    }
+
+    /// An owner whom the peer does not answer hands a leg to the node that the peer knows. That may be only to say BYE.
+    pub(crate) fn send_leg_home(
+        &mut self,
+        proposer: Owner,
+        fact: &LegFact<()>,
+        events: &mut Vec<Event>,
+    ) -> Outcome {
+        let leg = self.owned(proposer, fact)?.clone();
+        if !matches!(
+            leg.phase,
+            LegPhase::Active | LegPhase::Ending { from: EndingFrom::Active, .. }
+        ) {
+            return Err(Rejection::LegPhaseMustFit { leg: leg.id });
+        }
+        let home = self.home_of(&leg).and_then(|home| self.nodes.get(&home.node));
+        let home = home.map(|node| Owner { node: node.id, epoch: node.epoch });
+        let home = home.filter(|home| *home != proposer).ok_or(Rejection::AnotherNodeMustServe)?;
+        self.hand_over(&leg, home, events);
+        Ok(Reply::Done)
+    }
+
+    fn site_of(&self, owner: Owner) -> SiteId {
+        self.nodes.get(&owner.node).map(|row| row.site).unwrap_or_default()
     }
 
     fn next_orphan(&self) -> Option<Leg> {
@@ -73,9 +99,7 @@ impl Machine {
         legs.first().and_then(|(_, id)| self.legs.get(id)).cloned()
     }
 
-    fn hand_over(&mut self, leg: &Leg, events: &mut Vec<Event>) {
-        let site = self.nodes.get(&leg.owner.node).map(|row| row.site).unwrap_or_default();
-        let Some(owner) = self.pick_node(site) else { return };
+    fn hand_over(&mut self, leg: &Leg, owner: Owner, events: &mut Vec<Event>) {
         let since = self.queue.now();
         self.update_leg(leg.id, |row| {
             row.owner = owner;

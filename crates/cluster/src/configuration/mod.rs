@@ -209,6 +209,7 @@ pub fn subject(command: &QueueCommand) -> Option<String> {
         | QueueCommand::ExpireDue
         | QueueCommand::ContinueWork
         | QueueCommand::AnchorWall { .. }
+        | QueueCommand::SetWall { .. }
         // Callers' numbers are personal data: no document and no version holds them.
         | QueueCommand::ChangeList { .. }
         | QueueCommand::SetPriority { .. }

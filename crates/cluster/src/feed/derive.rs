@@ -632,7 +632,8 @@ impl<'a> Noting<'a> {
             | QueueCommand::Release { .. }
             | QueueCommand::ApplyPlan { .. }
             | QueueCommand::UndoPlan { .. }
-            | QueueCommand::AnchorWall { .. } => return,
+            | QueueCommand::AnchorWall { .. }
+            | QueueCommand::SetWall { .. } => return,
         };
         let name = name.clone();
         self.push(tenant, What::Configured { thing, name });

@@ -7,6 +7,7 @@ use tandem_flow::{
 use tandem_routing::{
     command::Command as QueueCommand,
     name::{Name, NameError},
+    settings::center::QUOTA_PROMPTS_S,
     table::Row,
     time::Millis,
 };
@@ -20,10 +21,11 @@ use crate::{
     ids::TenantId,
     index::Index,
     limits::{
-        PROMPT_AT_ONCE_BYTES_MAX, PROMPT_BYTES_MAX, PROMPT_PART_BYTES, PROMPT_UPLOAD_IDLE_MS,
-        PROMPTS_BYTES_MAX, PROMPTS_MAX,
+        AUDIO_BYTES_PER_S, PROMPT_AT_ONCE_BYTES_MAX, PROMPT_BYTES_MAX, PROMPT_PART_BYTES,
+        PROMPT_UPLOAD_IDLE_MS, PROMPTS_BYTES_MAX, PROMPTS_MAX,
     },
     machine::Machine,
+    visit::ANNOUNCEMENT_PROMPT,
 };
 
 impl Machine {
@@ -133,6 +135,21 @@ impl Machine {
         Ok(())
     }
 
+    /// The announcement for everybody is exempt: it is recorded in emergencies.
+    fn check_prompt_quota(&self, prompt: &Prompt) -> Result<(), Rejection> {
+        if prompt.name.as_str() == ANNOUNCEMENT_PROMPT {
+            return Ok(());
+        }
+        let seconds_with_it = || {
+            let stays = |row: &&Prompt| row.tenant == prompt.tenant && row.key() != prompt.key();
+            let all = self.prompts.iter().filter(stays).chain([prompt]);
+            let sounds = all.filter_map(|row| self.sounds.get(&row.sound));
+            sounds.map(|sound| u64::from(sound.bytes)).sum::<u64>().div_ceil(AUDIO_BYTES_PER_S)
+        };
+        let quota = (&QUOTA_PROMPTS_S, "prompt-seconds");
+        self.queue.check_quota(prompt.tenant, quota, seconds_with_it).map_err(Rejection::Queue)
+    }
+
     fn put_prompt(&mut self, prompt: &Prompt) -> Result<(), Rejection> {
         self.check_prompt(prompt)?;
         let sound = self.sounds.get(&prompt.sound).ok_or(PromptRejection::UploadMustBeWhole)?;
@@ -141,6 +158,7 @@ impl Machine {
             SoundState::Unnamed { .. } => 1,
             SoundState::Named { prompts } => prompts + 1,
         };
+        self.check_prompt_quota(prompt)?;
         self.put_sound(Sound { state: SoundState::Named { prompts }, ..*sound });
         self.drop_prompt(&prompt.key());
         self.prompts.insert(prompt.clone());

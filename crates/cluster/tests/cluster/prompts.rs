@@ -15,6 +15,7 @@ use tandem_flow::{
 };
 use tandem_routing::{
     command::Command as QueueCommand,
+    settings::{Change, Edit, IfMissing, Kind, SettingsSpec, Value},
     table::{TableTag, table_byte},
 };
 
@@ -144,6 +145,21 @@ fn limits_refuse_at_the_first_part() {
     assert_eq!(begin(&mut sim, 255, PROMPT_BYTES_MAX), Err(full.into()));
     assert_eq!(parts_after(&mut sim, PROMPT_UPLOAD_IDLE_MS), 0);
     begin(&mut sim, 255, PROMPT_BYTES_MAX).unwrap();
+}
+
+// Goal: a tenant's prompts together are no longer than its quota. One that replaces another counts in its place.
+#[test]
+fn prompts_have_a_quota() {
+    let mut sim = Sim::center();
+    let changes = vec![Change { key: "prompts_s".into(), edit: Edit::Set(Value::Whole(3)) }];
+    let (kind, if_missing) = (Kind::Tenant, IfMissing::Create);
+    let spec = Box::new(SettingsSpec { kind, name: name("default"), changes, if_missing });
+    sim.queue(QueueCommand::ChangeSettings { tenant: TENANT, spec }).unwrap();
+    put(&mut sim, TENANT, "one", "", &audio(1, 16_000));
+    let longer = audio(2, 24_000);
+    put(&mut sim, TENANT, "one", "", &longer);
+    let refusal = send(&mut sim, naming(TENANT, "two", "", &longer)).unwrap_err();
+    assert!(refusal.to_string().contains("--prompt-seconds N"), "{refusal}");
 }
 
 // Goal: a removed tenant's prompts go with it, but not content that another tenant names too.

@@ -192,6 +192,21 @@ impl State {
         self.run_work(events);
     }
 
+    /// The agents who would be at work if their phone showed a sign of life.
+    pub fn agents_waiting_for_phone(&self) -> impl Iterator<Item = &Agent> {
+        self.index.waiting_for_phone.iter().filter_map(|id| self.agents.get(id))
+    }
+
+    /// An agent's phone answers again. If they are not ready only because it had failed, they are ready.
+    pub fn phone_is_back(&mut self, id: AgentId, events: &mut Vec<Event>) {
+        let failed = WorkState::NotReady(NotReadyReason::DeviceFailed);
+        let is_waiting = |agent: &Agent| agent.work == failed && agent.next_not_ready.is_none();
+        if self.agents.get(&id).is_some_and(is_waiting) {
+            self.enter(id, &Readiness::Ready, events);
+            self.run_work(events);
+        }
+    }
+
     pub(super) fn agent(&self, tenant: TenantId, name: &Name) -> Result<&Agent, Rejection> {
         self.agent_named(tenant, name).ok_or_else(|| Rejection::AgentMustExist(name.clone()))
     }

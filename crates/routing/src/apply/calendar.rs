@@ -31,12 +31,28 @@ impl State {
         calendar.is_open(utc)
     }
 
-    /// Anchors wall time, and moves the deadlines that depend on UTC.
+    /// Brings wall time a little nearer to a clock.
     pub(super) fn anchor_wall(&mut self, clock: UtcMillis) -> Reply {
         let now = self.counters.now;
+        let Some(anchor) = self.counters.wall else { return self.set_wall(clock) };
+        self.move_anchor(anchor.slewed(now, clock));
+        Reply::Done
+    }
+
+    /// Sets wall time at once. If it goes back, the closings that are to come again are due again.
+    pub(super) fn set_wall(&mut self, utc: UtcMillis) -> Reply {
+        let begins_anew = self.utc().is_none_or(|was| utc < was);
+        self.move_anchor(WallAnchor { at: self.counters.now, utc });
+        if begins_anew {
+            let ids: Vec<CalendarId> = self.calendars.iter().map(|row| row.id).collect();
+            ids.into_iter().for_each(|id| self.begin_hours(id));
+        }
+        Reply::Done
+    }
+
+    /// Moves the deadlines that depend on UTC too.
+    fn move_anchor(&mut self, after: WallAnchor) {
         let before = self.counters.wall;
-        let after =
-            before.map_or(WallAnchor { at: now, utc: clock }, |anchor| anchor.slewed(now, clock));
         self.counters.wall = Some(after);
         for calendar in self.calendars.iter() {
             if let Some(deadline) = Index::calendar_deadline(calendar, before) {
@@ -44,11 +60,6 @@ impl State {
             }
             self.index.deadlines.extend(Index::calendar_deadline(calendar, Some(after)));
         }
-        if before.is_none() {
-            let ids: Vec<CalendarId> = self.calendars.iter().map(|row| row.id).collect();
-            ids.into_iter().for_each(|id| self.begin_hours(id));
-        }
-        Reply::Done
     }
 
     pub(super) fn put_calendar_spec(

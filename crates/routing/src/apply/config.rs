@@ -25,6 +25,9 @@ use crate::{
     state::State,
 };
 
+/// The machine version since which a site that opens gets its share of those who wait already.
+const OPENED_SITE_SHARES_SINCE: u16 = 7;
+
 impl State {
     pub(super) fn put_site(&mut self, name: &Name, region: &Name) -> Result<Reply, Rejection> {
         if let Some(id) = self.index.site_by_name.get(name).copied() {
@@ -50,8 +53,15 @@ impl State {
         state: SiteState,
     ) -> Result<Reply, Rejection> {
         let id = self.site_id(name)?;
+        let opens = state == SiteState::Open
+            && self.sites.get(&id).is_some_and(|site| site.state != SiteState::Open);
         self.update_site(id, |site| site.state = state);
-        self.spread_again(Respread::OnlyStranded);
+        if opens && self.goes_by(OPENED_SITE_SHARES_SINCE) {
+            self.forget_shares();
+            self.spread_again(Respread::ByWeight);
+        } else {
+            self.spread_again(Respread::OnlyStranded);
+        }
         Ok(Reply::SiteChanged { moved: 0, unfinished: Unfinished::No })
     }
 

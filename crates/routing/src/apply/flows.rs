@@ -15,6 +15,7 @@ use crate::{
     requirement::{BoundRequirement, NamedRequirement},
     settings::{
         Kind, Value, Values,
+        center::QUOTA_FLOWS,
         flow::{flow_of, pairs},
         number, queue,
     },
@@ -132,7 +133,10 @@ impl State {
         values: &Values,
     ) -> Result<(), Rejection> {
         if self.flow_named(tenant, name.as_str()).is_none() {
-            check::room("flows", self.index.extras.flows.len(), FLOWS_MAX)?;
+            let flows = &self.index.extras.flows;
+            check::room("flows", flows.len(), FLOWS_MAX)?;
+            let with_it = || flows.keys().filter(|(owner, _)| *owner == tenant).count() as u64 + 1;
+            self.check_quota(tenant, (&QUOTA_FLOWS, "flows"), with_it)?;
         }
         let unfit = || Rejection::SettingsMustFit { kind: Kind::Flow, name: name.clone() };
         let named = |text: &str| text.parse::<Name>().map_err(|_| unfit());

@@ -140,6 +140,7 @@ impl State {
             }
             Command::ApplyPlan { tenant, plan } => self.apply_plan(*tenant, plan, events),
             Command::AnchorWall { utc } => Ok(self.anchor_wall(*utc)),
+            Command::SetWall { utc } => Ok(self.set_wall(*utc)),
             Command::PutCalendar { tenant, calendar } => self.put_calendar_spec(*tenant, calendar),
             Command::RemoveCalendar { tenant, calendar } => {
                 self.remove_calendar_named(*tenant, calendar)

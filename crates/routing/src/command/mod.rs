@@ -241,6 +241,8 @@ pub enum Command {
     RemovePhone { tenant: TenantId, phone: Name },
     /// Removes a call flow. [`Command::ChangeSettings`] creates one.
     RemoveFlow { tenant: TenantId, flow: Name },
+    /// Sets wall time at once to what most nodes' clocks say. Proposed by the leader.
+    SetWall { utc: UtcMillis },
 }
 
 impl Command {
@@ -291,6 +293,7 @@ impl Command {
             Self::ChangeSettings { spec, .. } => spec.kind.since(),
             Self::RemoveTrunk { .. } | Self::RemovePhone { .. } => TELEPHONY_SINCE,
             Self::RemoveFlow { .. } => crate::settings::FLOWS_SINCE,
+            Self::SetWall { .. } => 7,
         }
     }
 }

@@ -266,6 +266,14 @@ pub enum LogoutAfter {
 }
 
 impl Agent {
+    /// True when they are logged in, and their phone has failed or is in doubt.
+    #[must_use]
+    pub fn waits_for_phone(&self) -> bool {
+        let has_failed = matches!(self.work, WorkState::NotReady(NotReadyReason::DeviceFailed));
+        self.login != LoginState::LoggedOut
+            && (has_failed || self.device == DeviceState::Recovering)
+    }
+
     /// What requirements ask of them.
     #[must_use]
     pub fn abilities(&self) -> Abilities<'_> {

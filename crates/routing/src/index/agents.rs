@@ -43,11 +43,13 @@ impl Index {
             channel_agents.follow(agent, channel);
         }
         self.deadlines.extend(agent_deadlines(agent));
+        self.waiting_for_phone.extend(agent.waits_for_phone().then_some(agent.id));
     }
 
     pub(crate) fn remove_agent(&mut self, agent: &Agent) {
         self.change_load(Some(&IndexedAgent::of(agent)), None);
         self.agent_by_name.remove(&(agent.tenant, agent.name.clone()));
+        self.waiting_for_phone.remove(&agent.id);
         for channel in agent.capacity.channels().iter() {
             self.agents_by_channel[channel as usize].remove(agent.id);
         }
@@ -60,6 +62,11 @@ impl Index {
     pub(crate) fn change_agent(&mut self, before: &IndexedAgent, agent: &Agent) {
         let after = IndexedAgent::of(agent);
         self.change_load(Some(before), Some(&after));
+        if after.waits_for_phone {
+            self.waiting_for_phone.insert(agent.id);
+        } else if before.waits_for_phone {
+            self.waiting_for_phone.remove(&agent.id);
+        }
         let is_there =
             |indexed: &IndexedAgent| (indexed.logged_in, indexed.reached, indexed.takes_no_more);
         if !before.takes.is_empty()

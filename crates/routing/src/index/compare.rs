@@ -46,6 +46,7 @@ pub(crate) struct Comparable<'a> {
     joined: &'a BTreeMap<QueueId, u32>,
     calls_aside: &'a BTreeSet<(QueueId, WaitKey)>,
     inflow: &'a Inflow,
+    waiting_for_phone: &'a BTreeSet<AgentId>,
     boards: BTreeMap<(usize, Order), Vec<ReadyKey>>,
     shut: BTreeSet<Option<Attribute>>,
     seats: BTreeMap<(usize, AgentId), ComparableSeat<'a>>,
@@ -125,6 +126,7 @@ impl Index {
             joined: &self.joined,
             calls_aside: &self.calls_aside,
             inflow: &self.inflow,
+            waiting_for_phone: &self.waiting_for_phone,
             private: self
                 .private
                 .iter()

@@ -130,6 +130,8 @@ pub(crate) struct IndexedAgent {
     pub(crate) ends_at: Option<ClusterTime>,
     /// When they count as gone, unless their phone comes back.
     pub(crate) missed_until: Option<ClusterTime>,
+    /// A copy of [`Agent::waits_for_phone`].
+    pub(crate) waits_for_phone: bool,
 }
 
 impl IndexedAgent {
@@ -144,6 +146,7 @@ impl IndexedAgent {
             takes: agent.takes(),
             ends_at: agent.work.ends_at(),
             missed_until: agent.missed_until,
+            waits_for_phone: agent.waits_for_phone(),
         }
     }
 }

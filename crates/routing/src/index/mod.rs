@@ -126,6 +126,8 @@ pub(crate) struct Index {
     /// they wait for one agent.
     calls_aside: BTreeSet<(QueueId, WaitKey)>,
     pub(crate) inflow: Inflow,
+    /// Agents who would be at work if their phone showed a sign of life.
+    pub(crate) waiting_for_phone: BTreeSet<AgentId>,
     /// Callback contacts, by the dialled number and the number to call back.
     pub(crate) callbacks: BTreeMap<(Name, CallerNumber), ContactId>,
 }

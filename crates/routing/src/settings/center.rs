@@ -2,7 +2,8 @@
 
 use super::{
     Setting, Shape,
-    Shape::{Hours, Map, Name, OneOf, Whole},
+    Shape::{Hours, Map, Millis, Name, OneOf, Whole},
+    queue::HOUR_MS,
 };
 use crate::limits::SITE_WEIGHT_MAX;
 
@@ -21,6 +22,19 @@ settings! { TENANT:
     /// How many contacts the tenant may have at once, waiting or talking. Further callers hear busy (486). For a caller
     /// who enters a call flow, the callers in flows count too.
     QUOTA_CONTACTS = Setting::new("contacts", COUNT).unset_means("no quota").option("contacts");
+    /// How many call flows the tenant may have.
+    QUOTA_FLOWS = Setting::new("flows", COUNT).unset_means("no quota").option("flows").since(7);
+    /// How long all of the tenant's prompts may be together, in seconds.
+    QUOTA_PROMPTS_S = Setting::new("prompts_s", COUNT)
+        .unset_means("no quota").option("prompt-seconds").since(7);
+    /// How long all of the tenant's voicemails that wait may be together, in seconds. At the quota no further message
+    /// begins, and callers take the step's way `otherwise`. A message that has begun is kept whole.
+    QUOTA_VOICEMAIL_S = Setting::new("voicemail_s", COUNT)
+        .unset_means("no quota").option("voicemail-seconds").since(7);
+    /// How long a call that Tandem has made to an outside number may last. After a transfer it holds two of the
+    /// carrier's channels, and no agent is there to end it.
+    OUTSIDE_CALL_MAX_MS = Setting::new("outside_call_max_ms", Millis(60_000, 168 * HOUR_MS))
+        .default(12 * HOUR_MS).option("outside-call-max").since(7);
     /// The not-ready reason that an agent gives by dialling `*51` and a digit, as `1=lunch`.
     BREAK_REASONS = Setting::new("break_reasons", Map(&DIGIT, &Name(None), 10))
         .option_as("break-reason", "DIGIT=REASON").since(6);
@@ -38,6 +52,11 @@ settings! { SITE:
         .default(SITE_WEIGHT_MAX as u64).option("weight");
     /// How many contacts the site's agents may have at once, ringing or talking.
     CONTACTS_MAX = Setting::new("contacts_max", COUNT).unset_means("no cap").option("contacts-max");
+    /// When the site is lost or cut off, a conversation inside it stays on the site's relay for up to this long, unless
+    /// the agent's phone answers another site. That keeps it in a site that is only cut off, but the caller hears
+    /// silence if the site has died with its agents. 0: callers are moved to another site at once.
+    KEEP_CONVERSATIONS_MS = Setting::new("keep_conversations_ms", Millis(0, 900_000))
+        .default(0).option("keep-conversations").since(7);
 }
 
 settings! { CALENDAR:

@@ -150,8 +150,8 @@ settings! { AFTER_DECLINE_FIELDS:
     REFUSED_MS = Setting::new("refused_ms", Millis(0, HOUR_MS)).default(0).option("after-refused");
     /// How long an agent pauses after their phone was busy. 0: not ready until made ready again.
     BUSY_MS = Setting::new("busy_ms", Millis(0, HOUR_MS)).default(0).option("after-busy");
-    /// How long an agent pauses after their phone was unreachable or gave an error. 0: not ready until made ready
-    /// again.
+    /// How long an agent pauses after their phone was unreachable or gave an error. 0: not ready until the phone
+    /// answers again.
     UNREACHABLE_MS = Setting::new("unreachable_ms", Millis(0, HOUR_MS))
         .default(0).option("after-unreachable");
 }

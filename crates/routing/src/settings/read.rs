@@ -2,6 +2,7 @@
 
 use super::{Kind, Setting, Value, agent, center, number, queue};
 use crate::{
+    command::Rejection,
     entity::{Agent, Number, Queue},
     ids::TenantId,
     name::Name,
@@ -72,10 +73,44 @@ impl State {
     /// The not-ready reason that a tenant's agents give by `*51` and this digit.
     #[must_use]
     pub fn break_reason(&self, tenant: TenantId, digit: char) -> Option<Name> {
-        // A tenant with extras has a row, the default tenant too.
-        let name = &self.tenants.get(&tenant)?.name;
-        let reasons = self.extra(Kind::Tenant, tenant, name, &center::BREAK_REASONS)?;
+        let reasons = self.of_tenant(tenant, &center::BREAK_REASONS)?;
         reasons.get(digit.encode_utf8(&mut [0; 4]))?.as_text()?.parse().ok()
+    }
+
+    /// One of the quotas that are kept as extras; `None` when the tenant has none.
+    #[must_use]
+    pub fn quota_of(&self, tenant: TenantId, quota: &Setting) -> Option<u64> {
+        self.of_tenant(tenant, quota)?.as_whole()
+    }
+
+    /// Checks that a tenant may have so much under one of those quotas. `option` is what raises it.
+    ///
+    /// # Errors
+    /// [`Rejection::QuotaMustHaveRoom`].
+    pub fn check_quota(
+        &self,
+        tenant: TenantId,
+        (quota, option): (&Setting, &str),
+        wanted: impl FnOnce() -> u64,
+    ) -> Result<(), Rejection> {
+        match self.tenants.get(&tenant).zip(self.quota_of(tenant, quota)) {
+            Some((row, most)) if wanted() > most => {
+                let most = u32::try_from(most).unwrap_or(u32::MAX);
+                Err(Rejection::QuotaMustHaveRoom(row.name.clone(), option.to_owned(), most))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    #[must_use]
+    pub fn outside_call_max(&self, tenant: TenantId) -> Millis {
+        let given = self.of_tenant(tenant, &center::OUTSIDE_CALL_MAX_MS).and_then(Value::as_whole);
+        given.map_or(center::OUTSIDE_CALL_MAX_MS.millis(), Millis)
+    }
+
+    fn of_tenant(&self, tenant: TenantId, setting: &Setting) -> Option<&Value> {
+        // A tenant with extras has a row, the default tenant too.
+        self.extra(Kind::Tenant, tenant, &self.tenants.get(&tenant)?.name, setting)
     }
 
     fn of_queue(&self, row: &Queue, setting: &Setting) -> Option<&Value> {

@@ -172,7 +172,13 @@ impl Author {
                 let number = self.dice.one(&NUMBERS);
                 self.number(number)
             }
-            79 if self.dice.percent(30) => format!("clock {}s", self.dice.below(1_500)),
+            79 if self.dice.percent(30) => {
+                let seconds = self.dice.below(1_500);
+                format!(
+                    "{} {seconds}s",
+                    if seconds.is_multiple_of(3) { "clock-jumps" } else { "clock" }
+                )
+            }
             79 if self.dice.percent(40) => self.calendar(),
             79 if self.dice.percent(40) => {
                 let quota = self.dice.one(&["", " contacts=3", " contacts=9 numbers=7"]);

@@ -22,6 +22,7 @@ use crate::{
     conversation::{Conversation, LastRequests, Stage},
     ids::{ContactId, LegId, TenantId},
     leg::{EndCause, LegPhase, LegRole},
+    limits::TRANSFERS_PER_CALLER_MAX,
     limits::VISIT_BACKSTOP_MS,
     machine::Machine,
     visit::{Visit, VisitState},
@@ -235,7 +236,7 @@ impl Machine {
 
     fn dial_for_flow(&mut self, visit: &Visit, to: &str) -> Option<LegId> {
         let number = CallerNumber::new(to);
-        if !number.is_dialable() {
+        if !number.is_dialable() || self.has_too_many_outside_calls(visit) {
             return None;
         }
         let site = self.queue.site_named(&visit.ingress)?.id;
@@ -249,6 +250,12 @@ impl Machine {
             site,
             near: self.legs.get(&visit.leg).map(|leg| leg.owner),
         })
+    }
+
+    fn has_too_many_outside_calls(&self, visit: &Visit) -> bool {
+        let is_outside = |id: &ContactId| self.legs_of(*id).any(|leg| leg.role == LegRole::Outside);
+        self.header().machine_version >= super::CALLER_LIMITS_SINCE
+            && self.index.visits_like(visit).filter(is_outside).count() >= TRANSFERS_PER_CALLER_MAX
     }
 
     /// How long this leg rings, if a flow's `transfer` made it.

@@ -8,13 +8,14 @@ use tandem_flow::{
     trail::Mark,
     walk::{Input, Speech, SpeechEnd},
 };
-use tandem_routing::{Comes, command::Event, time::Millis};
+use tandem_routing::{Comes, command::Event, settings::center::QUOTA_VOICEMAIL_S, time::Millis};
 
+use super::CALLER_LIMITS_SINCE;
 use crate::{
-    ids::ContactId,
-    limits::{RECORDED_BYTES_MAX, RECORDED_PARTS_MAX},
+    ids::{ContactId, TenantId},
+    limits::{AUDIO_BYTES_PER_S, MESSAGES_PER_CALLER_MAX, RECORDED_BYTES_MAX, RECORDED_PARTS_MAX},
     machine::Machine,
-    visit::{ANNOUNCEMENT_PROMPT, RecordedPart, Visit, VisitState, VoicemailDraft},
+    visit::{ANNOUNCEMENT_PROMPT, RecordedPart, Visit, VisitState, VoicemailDraft, VoicemailRoom},
 };
 
 /// The μ-law magnitude of about -38 dB. A line on which nobody speaks stays below.
@@ -22,7 +23,41 @@ const VOICE_MIN: u8 = 0x20;
 /// So many samples of a part must be louder: 20 ms, more than a click has.
 const VOICE_SAMPLES_MIN: usize = 160;
 
+/// The last tenth of the store is for those who are speaking already, and for announcements.
+const MESSAGES_BYTES_MAX: usize = RECORDED_BYTES_MAX / 10 * 9;
+
 impl Machine {
+    #[must_use]
+    pub fn voicemail_room(&self, tenant: TenantId) -> VoicemailRoom {
+        let length = |bytes: usize| Millis(bytes as u64 * 1_000 / AUDIO_BYTES_PER_S);
+        let used = self.index.recorded_bytes.get(&tenant).copied().unwrap_or_default();
+        let in_store = length(used + MESSAGES_BYTES_MAX.saturating_sub(self.recorded_bytes()));
+        let quota = self.queue.quota_of(tenant, &QUOTA_VOICEMAIL_S);
+        let most = quota.map_or(in_store, |seconds| in_store.min(Millis(seconds * 1_000)));
+        VoicemailRoom { used: length(used), most }
+    }
+
+    /// The tenants that have voicemail.
+    pub fn tenants_with_voicemail(&self) -> impl Iterator<Item = TenantId> {
+        self.index.recorded_bytes.keys().copied()
+    }
+
+    fn recorded_bytes(&self) -> usize {
+        self.index.recorded_bytes.values().sum()
+    }
+
+    fn may_record(&self, visit: &Visit, is_announcement: bool) -> bool {
+        if self.header().machine_version < CALLER_LIMITS_SINCE {
+            return self.recorded_bytes() < MESSAGES_BYTES_MAX;
+        }
+        if is_announcement {
+            return self.recorded_bytes() < RECORDED_BYTES_MAX;
+        }
+        let VoicemailRoom { used, most } = self.voicemail_room(visit.tenant);
+        let messages = self.index.visits_like(visit).filter(|id| self.recorded.contains(&(*id, 0)));
+        used < most && messages.count() < MESSAGES_PER_CALLER_MAX
+    }
+
     pub(super) fn begin_voicemail(
         &mut self,
         visit: &mut Visit,
@@ -30,8 +65,7 @@ impl Machine {
         phrases: Vec<Phrase>,
         events: &mut Vec<Event>,
     ) {
-        // The last tenth is for those who are speaking already.
-        if self.index.recorded_bytes >= RECORDED_BYTES_MAX / 10 * 9 {
+        if !self.may_record(visit, queue.is_none()) {
             return self.walk_on(visit, Input::Refused, events);
         }
         visit.state = VisitState::Voicemail(VoicemailDraft {
@@ -50,12 +84,13 @@ impl Machine {
         recording.length += Millis(audio.length_ms());
         let loud = audio.0.iter().filter(|sample| !**sample & 0x7f >= VOICE_MIN);
         recording.has_voice |= loud.count() >= VOICE_SAMPLES_MIN;
-        self.index.recorded_bytes += audio.0.len();
-        self.recorded.insert(RecordedPart { contact, part, tenant, audio: audio.clone() });
+        let row = RecordedPart { contact, part, tenant, audio: audio.clone() };
+        self.index.add_recorded(&row);
+        self.recorded.insert(row);
         // A new relay begins its own count of the length.
         if recording.length.0 >= RECORDING_MS_MAX.into()
             || recording.parts >= RECORDED_PARTS_MAX
-            || self.index.recorded_bytes >= RECORDED_BYTES_MAX
+            || self.recorded_bytes() >= RECORDED_BYTES_MAX
         {
             self.finish_voicemail(visit, events);
         }
@@ -120,10 +155,10 @@ impl Machine {
     pub(super) fn take_recording(&mut self, contact: ContactId) -> Audio {
         let audio = self.recording_of(contact);
         let mut part = 0;
-        while self.recorded.remove(&(contact, part)).is_some() {
+        while let Some(row) = self.recorded.remove(&(contact, part)) {
+            self.index.remove_recorded(row);
             part += 1;
         }
-        self.index.recorded_bytes -= audio.0.len();
         audio
     }
 }

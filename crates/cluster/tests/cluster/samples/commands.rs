@@ -77,6 +77,7 @@ pub(crate) fn label(command: &Command) -> &'static str {
             QueueCommand::UndoPlan { .. } => "queue.undo_plan",
             QueueCommand::RetireQueue { .. } => "queue.retire_queue",
             QueueCommand::AnchorWall { .. } => "queue.anchor_wall",
+            QueueCommand::SetWall { .. } => "queue.set_wall",
             QueueCommand::PutCalendar { .. } => "queue.put_calendar",
             QueueCommand::RemoveCalendar { .. } => "queue.remove_calendar",
             QueueCommand::PutTenant { .. } => "queue.put_tenant",
@@ -108,6 +109,8 @@ pub(crate) fn label(command: &Command) -> &'static str {
         Command::LegPressed(_) => "leg_pressed",
         Command::SetDuty { .. } => "set_duty",
         Command::HandOverLeg(_) => "hand_over_leg",
+        Command::SendLegHome(_) => "send_leg_home",
+        Command::LegSilent(_) => "leg_silent",
         // Their samples are in `conversations`.
         Command::Converse { .. } => "converse",
         Command::LegAsks(_) => "leg_asks",
@@ -128,7 +131,7 @@ pub(crate) fn label(command: &Command) -> &'static str {
 }
 
 /// How many labels there are: a command whose sample is missing below is noticed.
-pub(crate) const LABELS: usize = 74;
+pub(crate) const LABELS: usize = 77;
 
 pub(crate) fn queue_commands() -> Vec<QueueCommand> {
     let (tenant, contact) = (TENANT, ContactId { group: GROUP, ordinal: Ordinal(77) });
@@ -281,6 +284,7 @@ pub(crate) fn queue_commands() -> Vec<QueueCommand> {
             to: Target::Queue(name("support")),
         },
         QueueCommand::AnchorWall { utc: UtcMillis(1_795_000_000_000) },
+        QueueCommand::SetWall { utc: UtcMillis(1_795_000_000_000) },
         QueueCommand::PutCalendar {
             tenant,
             calendar: CalendarSpec {
@@ -409,6 +413,8 @@ pub(crate) fn commands() -> Vec<Command> {
         Command::LegPressed(LegFact { leg, epoch, fact: '1' }),
         Command::SetDuty { node: NodeId(2), duty: DutySpec::Draining },
         Command::HandOverLeg(LegFact { leg, epoch, fact: () }),
+        Command::SendLegHome(LegFact { leg, epoch, fact: () }),
+        Command::LegSilent(LegFact { leg, epoch, fact: () }),
     ];
     commands.extend(super::trunks::commands());
     commands.extend(queue_commands().into_iter().map(Command::Queue));

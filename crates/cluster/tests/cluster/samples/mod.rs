@@ -116,6 +116,7 @@ fn log_entries_keep_their_encoding() {
     let mut of_3 = Samples::read("batch-1-since-3.hex");
     let mut of_5 = Samples::read("batch-1-since-5.hex");
     let mut of_6 = Samples::read("batch-1-since-6.hex");
+    let mut of_7 = Samples::read("batch-1-since-7.hex");
     let mut seen = std::collections::BTreeSet::new();
     for command in commands() {
         let label = label(&command);
@@ -123,7 +124,8 @@ fn log_entries_keep_their_encoding() {
             ..3 => &mut released,
             3..5 => &mut of_3,
             5 => &mut of_5,
-            6.. => &mut of_6,
+            6 => &mut of_6,
+            7.. => &mut of_7,
         };
         seen.insert(label);
         let batch = batch(command);

@@ -158,6 +158,10 @@ impl Center {
                 let utc = UtcMillis(millis(&line.word("what it says")?)?);
                 Ok(self.apply(&Command::AnchorWall { utc }))
             }
+            "clock-jumps" => {
+                let utc = UtcMillis(millis(&line.word("what it says")?)?);
+                Ok(self.apply(&Command::SetWall { utc }))
+            }
             "remove-calendar" => {
                 let calendar = line.word("the calendar").and_then(|word| parsed(&word))?;
                 Ok(self.apply(&Command::RemoveCalendar { tenant: TENANT, calendar }))

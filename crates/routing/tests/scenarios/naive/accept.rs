@@ -27,6 +27,7 @@ impl Judge {
     pub(crate) fn accepts(&self, group: GroupId, command: &Command, state: &State) -> bool {
         match command {
             Command::AnchorWall { .. }
+            | Command::SetWall { .. }
             | Command::ExpireDue
             | Command::ContinueWork
             | Command::PutSite { .. }

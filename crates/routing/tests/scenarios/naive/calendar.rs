@@ -51,6 +51,15 @@ impl Judge {
         }
     }
 
+    pub(super) fn set_wall(&mut self, clock: UtcMillis) {
+        if self.utc().is_some_and(|utc| utc <= clock.0) {
+            self.wall = Some((self.now, clock.0));
+        } else {
+            self.wall = None;
+            self.anchor_wall(clock);
+        }
+    }
+
     /// The state under test has given it an id already.
     pub(super) fn put_calendar(&mut self, spec: &CalendarSpec, id: Option<CalendarId>) {
         let Some(id) = id else { return };

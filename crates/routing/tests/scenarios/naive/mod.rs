@@ -31,7 +31,7 @@ use tandem_routing::{
     entity::{
         Agent, AgentInterval, Channel, Contact, ContactState, DeviceState, Direction, EndReason,
         LoginState, LogoutAfter, NotReadyReason, Number, Plan, Queue, QueueInterval, Site,
-        SiteInterval, Tally, Unreached, WorkState,
+        SiteInterval, SiteState, Tally, Unreached, WorkState,
     },
     ids::{
         AgentId, CalendarId, ContactId, GroupId, OfferNumber, Ordinal, QueueId, SiteId, SkillId,
@@ -145,6 +145,7 @@ impl Judge {
                 self.copy_configuration(state);
             }
             Command::AnchorWall { utc } => self.anchor_wall(*utc),
+            Command::SetWall { utc } => self.set_wall(*utc),
             Command::PutCalendar { tenant, calendar } => {
                 self.copy_configuration(state);
                 let mut rows = state.calendars().iter().filter(|row| row.tenant == *tenant);
@@ -197,8 +198,12 @@ impl Judge {
                 }
             }
             Command::SetSiteState { site, state } => {
-                self.site(site).state = *state;
-                self.move_waiting(false);
+                let before = std::mem::replace(&mut self.site(site).state, *state);
+                let opens = *state == SiteState::Open && before != SiteState::Open;
+                if opens {
+                    self.queues.values_mut().for_each(|queue| queue.assigned.clear());
+                }
+                self.move_waiting(opens);
             }
             Command::SetSiteCap { site, contacts_max } => {
                 self.site(site).contacts_max = *contacts_max;
