@@ -126,7 +126,20 @@ impl CallControl {
                     self.core.note(Note::SessionsLost { relay, legs: there.len() });
                 }
                 for leg in there {
-                    self.with_leg(leg, |core, leg| core.session_lost(now, leg));
+                    self.with_leg(leg, |core, leg| {
+                        leg.give_up_stay();
+                        core.session_lost(now, leg);
+                    });
+                }
+            }
+            Input::RelayUnreachable { relay } => {
+                self.core.leaving.ends(&relay);
+                for leg in self.legs_at(&relay) {
+                    self.with_leg(leg, |core, leg| {
+                        if !leg.is_staying(now) {
+                            core.session_lost(now, leg);
+                        }
+                    });
                 }
             }
             Input::PhoneFound { ticket, account } => match self.core.tickets.remove(&ticket) {
@@ -146,11 +159,15 @@ impl CallControl {
                     self.with_leg(leg, |core, leg| core.pin_found(now, leg, pin.as_ref()));
                 }
             }
-            Input::LegFound { ticket, state } => {
-                if let Some(TicketUse::Unowned(leg)) = self.core.tickets.remove(&ticket) {
-                    self.core.unowned_found(now, leg, state);
+            Input::LegFound { ticket, state } => match self.core.tickets.remove(&ticket) {
+                Some(TicketUse::Unowned(leg)) => self.core.unowned_found(now, leg, &state),
+                Some(TicketUse::Stray(server_tx)) => self.core.stray_found(now, server_tx, &state),
+                Some(TicketUse::Home(leg)) => {
+                    self.with_leg(leg, |core, leg| core.home_found(now, leg, &state));
                 }
-            }
+                _ => {}
+            },
+            Input::FailedPhones(failed) => self.core.failed_phones_found(now, &failed),
             Input::Incarnation(grant) => self.new_incarnation(now, grant),
             Input::Lease { epoch, until } => self.core.renewed(now, epoch, until),
             Input::Slept => self.core.slept(now),
@@ -211,6 +228,7 @@ impl CallControl {
             self.core.sip.poll_timeout(),
             self.core.timers.next(),
             self.core.removals.next_due(),
+            self.core.awaiting_leg.next_due(),
             self.registrar.next_due(),
             if is_open { self.core.trunks.next_due() } else { None },
         ];
@@ -245,6 +263,7 @@ impl CallControl {
             former: core.former.len(),
             registers_open: self.registrar.open(),
             registrations: self.registrar.watched(),
+            phone_checks: core.phone_checks.open(),
         }
     }
 
@@ -392,6 +411,7 @@ impl CallControl {
                 let leg = self.core.adopted_leg(now, view);
                 self.insert(leg);
                 self.with_leg(id, |core, leg| core.adopt(now, leg));
+                self.leg_has_come(now, id);
             }
         }
     }
@@ -452,6 +472,7 @@ impl CallControl {
             self.with_leg(leg, |core, leg| core.timer(now, leg, kind));
         }
         self.core.removals_due(now);
+        self.core.strays_due(now);
         self.registrar.time_passed(&mut self.core, now);
     }
 }
@@ -469,7 +490,12 @@ impl Core {
             TimerKind::Media => self.sync_media(leg),
             TimerKind::Reinvite => self.reinvite_due(now, leg),
             TimerKind::Session => self.session_due(now, leg),
+            TimerKind::TooLong => self.end_long_call(now, leg),
             TimerKind::PeerProbe => self.probe_peer(now, leg),
+            TimerKind::Unanswered => {
+                self.report_if_silent(now, leg);
+                self.look_for_home(now, leg);
+            }
             TimerKind::EndTone => self.reconcile(now, leg),
             TimerKind::Heard => self.confirm_if_heard(leg),
             TimerKind::Progress => self.progress_due(now, leg),
@@ -495,6 +521,7 @@ impl Core {
             }
             _ => {
                 self.follow_visit(leg);
+                self.end_stay_if_over(now, leg);
                 self.sync_media(leg);
                 self.ask_if_doubted(now, leg);
             }
@@ -505,11 +532,13 @@ impl Core {
     /// has then is told anew.
     fn correct_the_log(&mut self, leg: &mut Leg) {
         let wanted = leg.view.as_ref().is_some_and(|view| view.leg.phase == LegPhase::Active);
-        if wanted
-            && leg.is_established()
-            && leg.unheard().next().is_none()
-            && !record::is_current(leg)
-        {
+        if !wanted || !leg.is_established() || leg.unheard().next().is_some() {
+            return;
+        }
+        let control = leg.view.as_ref().map(|view| view.leg.control);
+        if matches!(control, Some(Control::Silent { .. })) && !leg.sip.is_reported_silent {
+            self.tell(leg, Fact::Confirmed);
+        } else if !record::is_current(leg) {
             self.tell(leg, Fact::Report);
         }
     }

@@ -25,8 +25,9 @@ use crate::{
     former::Former,
     incarnation::Incarnation,
     io::{Note, Output, Ticket},
-    leg::{Leg, Stage, TimerKind, phone_calls::WrongPins, successor::Leaving},
+    leg::{Leg, Stage, TimerKind, home::AwaitingLeg, phone_calls::WrongPins, successor::Leaving},
     limits::DEPARTED_MAX,
+    phone_checks::PhoneChecks,
     removals::Removals,
     settings::Settings,
     timers::Timers,
@@ -63,6 +64,8 @@ pub(crate) struct Core {
     pub(crate) unowned: Unowned,
     /// The last leg of `unowned` that was looked up in the log.
     pub(crate) last_looked_up: LegId,
+    pub(crate) awaiting_leg: AwaitingLeg,
+    pub(crate) phone_checks: PhoneChecks,
     pub(crate) former: Former,
     pub(crate) turns: Turns,
     pub(crate) removals: Removals,
@@ -102,6 +105,10 @@ pub(crate) enum TicketUse {
     Unwatch,
     /// A call that may belong to nobody.
     Unowned(LegId),
+    /// The node that the peer of this leg knows.
+    Home(LegId),
+    /// The leg that a request in an unknown dialog names.
+    Stray(ServerTx),
     /// Nobody waits for the answer.
     Nothing,
 }
@@ -142,6 +149,8 @@ impl Core {
             trunks: Trunks::default(),
             unowned: Unowned::new(),
             last_looked_up: LegId::default(),
+            awaiting_leg: AwaitingLeg::default(),
+            phone_checks: PhoneChecks::default(),
             former: Former::default(),
             turns: Turns::default(),
             removals: Removals::default(),

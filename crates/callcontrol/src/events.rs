@@ -4,7 +4,7 @@ use tandem_cluster::{ids::LegId, node::Duty};
 use tandem_routing::entity::SiteState;
 use tandem_sip::{
     dialog::DialogId,
-    message::{HeaderName, Message, Method, Request, Response, StatusCode},
+    message::{Message, Method, Request, Response, StatusCode},
     text::SipText,
     transaction::{ClientTx, Event, Flow, Output as SipOutput, Owner, ServerTx, TransactionId},
 };
@@ -13,8 +13,11 @@ use crate::{
     CallControl,
     core::Core,
     io::{Note, Now, Output},
-    leg::{ConnectionState, Ending, Leg, Stage},
-    limits::RETRY_AFTER_S,
+    leg::{
+        ConnectionState, Ending, Leg, Stage,
+        home::{Standing, StrayRequest},
+        reinvite::is_peers_own,
+    },
 };
 
 impl CallControl {
@@ -97,7 +100,11 @@ impl CallControl {
                 Some(leg) => self.with_leg(leg, |core, leg| {
                     core.in_dialog_request(now, leg, server_tx, &request, source, to_tag);
                 }),
-                None => self.core.answer_lost(now, server_tx, &request),
+                None => {
+                    let (source, to_tag) = (*source, to_tag.clone());
+                    self.core
+                        .stray_request(now, StrayRequest { server_tx, request, source, to_tag });
+                }
             };
         }
         match request.method {
@@ -125,7 +132,9 @@ impl CallControl {
         owner: Owner,
         response: Option<&Response>,
     ) {
-        if self.core.trunk_responds(now, client_tx, response) {
+        if self.core.trunk_responds(now, client_tx, response)
+            || self.core.checked_phone_responds(now, client_tx, response)
+        {
             return;
         }
         if let Some(orphan) = self.core.orphans.get(&client_tx) {
@@ -142,24 +151,8 @@ impl CallControl {
 }
 
 impl Core {
-    fn leg_of_request(&self, request: &Request) -> Option<LegId> {
+    pub(crate) fn leg_of_request(&self, request: &Request) -> Option<LegId> {
         self.dialogs.get(&DialogId::of_request(request)?).copied()
-    }
-
-    /// A request inside a dialog that this node does not act for. 481 ends a call at its peer, so it
-    /// is said only where that is true, or where the peer ends it anyway.
-    fn answer_lost(&mut self, now: Now, server_tx: ServerTx, request: &Request) {
-        let departed = DialogId::of_request(request).is_some_and(|id| self.departed.contains(&id));
-        if !departed || request.method == Method::Bye {
-            let status = StatusCode::CALL_OR_TRANSACTION_DOES_NOT_EXIST;
-            return self.answer(now, server_tx, status);
-        }
-        // Another node acts for the call and will say so to the peer itself.
-        let status = StatusCode::SERVER_INTERNAL_ERROR;
-        if let Ok(response) = self.sip.response_for(server_tx, status) {
-            let response = response.with_header(HeaderName::RetryAfter, RETRY_AFTER_S.into());
-            self.respond(now, server_tx, &response);
-        }
     }
 
     /// A carrier asks whether to send calls here.
@@ -180,6 +173,14 @@ impl Core {
     ) {
         leg.sip.connection_state =
             if response.is_some() { ConnectionState::Open } else { ConnectionState::Closed };
+        if let Some(status) = response.map(|response| response.status) {
+            if leg.sip.standing == Standing::Unanswered {
+                leg.sip.standing = Standing::NotAccepted;
+            }
+            if is_peers_own(status) {
+                self.phone_is_heard(leg);
+            }
+        }
         let inviting = match &leg.stage {
             Stage::Inviting(invite) | Stage::Ending(Ending::Cancelling(invite)) => {
                 Some(invite.client_tx)

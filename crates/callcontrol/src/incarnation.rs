@@ -16,6 +16,7 @@ use crate::{
     io::{Grant, NoOutcome, Note, Now, Output},
     leg::Cancelled,
     limits::{FACT_WITHIN, LEG_IDS_BLOCK, LEG_IDS_LOW},
+    phone_checks::PhoneChecks,
 };
 
 /// One run of this node under one epoch.
@@ -53,6 +54,7 @@ impl CallControl {
         self.registrar.forget_all(&mut self.core, now);
         self.core.sip.drop_all_client_transactions();
         self.core.orphans.clear();
+        self.core.phone_checks = PhoneChecks::default();
         self.core.trunks.start_again(now);
         self.core.lease = None;
         self.core.incarnation = grant.map(|grant| Incarnation {
@@ -72,6 +74,7 @@ impl Core {
             self.lease = self.lease.max(Some(until));
             self.judge_lease(now);
             self.look_up_next_unowned();
+            self.look_for_failed_phones(now);
         }
     }
 

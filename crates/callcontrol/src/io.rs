@@ -17,7 +17,7 @@ use std::{
 };
 
 use tandem_cluster::{
-    binding::{Binding, Credential},
+    binding::{Binding, Credential, PhoneTarget},
     command::{Command, Outcome},
     ids::{AgentId, Epoch, LegEpoch, LegId, NodeId, PhoneId, TenantId},
     leg::{Codec, EndingFrom, Endpoint, LegPhase, MediaDirection, StreamOrigin},
@@ -101,8 +101,10 @@ pub enum Input {
     },
     /// A relay that was about to end stays after all.
     RelayStays { relay: Name },
-    /// A relay runs anew: all its sessions are gone.
+    /// A relay has ended, or runs anew: all its sessions are gone.
     RelayRestarted { relay: Name },
+    /// A relay whose node is lost has not answered for a while. It is dead, or cut off with its sessions.
+    RelayUnreachable { relay: Name },
     /// The phone that was looked up; `None`: there is no such phone.
     PhoneFound { ticket: Ticket, account: Option<Box<PhoneAccount>> },
     /// The PIN that was looked up; `None`: no agent has that number and a PIN.
@@ -113,6 +115,8 @@ pub enum Input {
         /// The leg's state in this node's copy of the log.
         state: LegState,
     },
+    /// The failed phones that this node should check, by their agents.
+    FailedPhones(Vec<(AgentId, PhoneTarget)>),
     /// This node's epoch in the log began or ended. The views of the legs that it owns follow.
     Incarnation(Option<Grant>),
     /// The lease was renewed up to then.
@@ -153,12 +157,12 @@ pub enum NoOutcome {
 }
 
 /// How the log knows a leg.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LegState {
     /// Its peer has not answered yet, or is being told that the call is over.
     Unanswered,
     /// Its peer has answered.
-    Answered,
+    Answered(Box<LegView>),
     /// It has no row.
     Gone {
         /// The epoch of this node in the same copy of the log.
@@ -170,16 +174,16 @@ impl LegState {
     /// What `node`'s copy of the log knows of a leg.
     #[must_use]
     pub fn of(machine: &Machine, node: NodeId, leg: LegId) -> Self {
-        match machine.legs().get(&leg).map(|leg| &leg.phase) {
-            Some(LegPhase::Active | LegPhase::Ending { from: EndingFrom::Active, .. }) => {
-                Self::Answered
+        let Some(view) = machine.view(leg) else {
+            let row = machine.nodes().get(&node);
+            return Self::Gone { epoch: row.map(|row| row.epoch).unwrap_or_default() };
+        };
+        match view.leg.phase {
+            LegPhase::Active | LegPhase::Ending { from: EndingFrom::Active, .. } => {
+                Self::Answered(Box::new(view))
             }
-            Some(LegPhase::Inviting | LegPhase::Ending { from: EndingFrom::Inviting, .. }) => {
+            LegPhase::Inviting | LegPhase::Ending { from: EndingFrom::Inviting, .. } => {
                 Self::Unanswered
-            }
-            None => {
-                let row = machine.nodes().get(&node);
-                Self::Gone { epoch: row.map(|row| row.epoch).unwrap_or_default() }
             }
         }
     }
@@ -258,6 +262,8 @@ pub enum Output {
         ticket: Ticket,
         leg: LegId,
     },
+    /// Ask [`Machine::phones_to_check`]; answer with [`Input::FailedPhones`].
+    LookUpFailedPhones,
     /// Look a trunk's host up in DNS (RFC 3263); answer with [`Input::Resolved`].
     Resolve(Query),
     /// Ask a flow's program; answer with [`Input::Answered`] within the question's time.
@@ -500,6 +506,8 @@ pub struct Load {
     pub registers_open: usize,
     /// Phones whose registration is watched.
     pub registrations: usize,
+    /// Checks of failed phones that have no answer yet.
+    pub phone_checks: usize,
 }
 
 /// Something to log and count. No caller data.
@@ -507,6 +515,8 @@ pub struct Load {
 pub enum Note {
     /// A caller is in the queue and was answered.
     CallAnswered { leg: LegId },
+    /// A call to an outside number is hung up at its tenant's limit.
+    LastedTooLong { leg: LegId },
     /// A caller was refused, who came from there.
     CallRefused { status: u16, why: String, from: Option<SocketAddr> },
     /// A peer's audio comes from elsewhere than its description says, and is taken.

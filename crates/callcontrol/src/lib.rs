@@ -22,6 +22,7 @@ mod incarnation;
 pub mod io;
 mod leg;
 pub mod limits;
+mod phone_checks;
 mod rates;
 mod registrar;
 mod removals;

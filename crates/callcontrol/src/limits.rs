@@ -75,6 +75,36 @@ pub const TAKEOVER_AGAIN: Duration = Duration::from_millis(1_000);
 /// A caller in doubt whose audio still flows after so long is there, whatever their signalling does: relays notice
 /// silence within 5 s.
 pub const HEARD_AFTER: Duration = Duration::from_secs(7);
+/// Time for a peer to answer its new owner, or a probe.
+/// At the limit: the leg goes to the node that the peer knows, and the caller of a silent phone hears music.
+pub const PEER_ANSWERS_WITHIN: Duration = Duration::from_secs(2);
+/// How often an owner whom the peer has not accepted looks whether the peer's own node is back.
+pub const HOME_LOOK_EVERY: Duration = Duration::from_millis(500);
+/// Time for a leg to come to the node at which its peer's request waits.
+/// At the limit: 500, or 481 for a BYE.
+pub const LEG_COMES_WITHIN: Duration = Duration::from_secs(4);
+/// Requests that wait for their leg to come to this node.
+/// At the limit: further ones are answered at once.
+pub const AWAITING_LEG_MAX: usize = 4_096;
+/// A relay reports a peer as silent after so long without audio.
+pub const AUDIO_MISSED_AFTER: Duration = Duration::from_secs(5);
+/// Time for the relay of a site that was cut off to answer again, once its phones do.
+/// At the limit: the conversation moves to another relay.
+pub const RELAY_RETURNS_WITHIN: Duration = Duration::from_secs(5);
+/// How often a node looks for failed phones that it should check.
+pub const PHONE_LOOK_EVERY: Duration = Duration::from_secs(1);
+/// Pause before a failed phone is checked. It is four times as long after each further failure.
+pub const PHONE_CHECK_AFTER: Duration = Duration::from_secs(2);
+/// Longest pause before a failed phone is checked.
+pub const PHONE_CHECK_AFTER_MAX: Duration = Duration::from_secs(300);
+/// A phone's failures are forgotten when it has worked for so long.
+pub const PHONE_FAILURES_KEPT: Duration = Duration::from_secs(600);
+/// Checks of failed phones that a node begins in a second.
+/// At the limit: the others wait.
+pub const PHONE_CHECKS_AT_ONCE: usize = 200;
+/// An INVITE that is sent by UDP (RFC 3261 section 18.1.1). Many NATs and firewalls drop the fragments of a larger one.
+/// At the limit: History-Info is left out first, then Diversion, then User-to-User.
+pub const UDP_REQUEST_BYTES_MAX: usize = 1_300;
 /// Longest pause between tries.
 pub const TAKEOVER_AGAIN_MAX: Duration = Duration::from_secs(30);
 /// Unanswered takeover of a leg without a session timer.

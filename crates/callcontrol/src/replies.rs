@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use bytes::Bytes;
-use tandem_cluster::ids::LegId;
+use tandem_cluster::ids::{GroupId, LegId, Ordinal};
 use tandem_sip::{
     dialog::{bad_extension_response, unsupported_options},
     message::{
@@ -191,6 +191,13 @@ fn bare_uri(host: Host, port: Option<u16>) -> Uri {
 pub(crate) fn address_of(uri: &Uri) -> Option<SocketAddr> {
     let sip = uri.as_sip()?;
     Some(SocketAddr::new(sip.host.address()?, sip.port.unwrap_or(5060)))
+}
+
+/// The leg whose Contact this is. Anybody can write one.
+pub(crate) fn leg_of_contact(uri: &Uri) -> Option<LegId> {
+    let user = uri.as_sip()?.user_decoded()?;
+    let (group, ordinal) = str::from_utf8(&user).ok()?.strip_prefix("leg-")?.split_once('-')?;
+    Some(LegId { group: GroupId(group.parse().ok()?), ordinal: Ordinal(ordinal.parse().ok()?) })
 }
 
 /// Where the sender of a request says that it listens.

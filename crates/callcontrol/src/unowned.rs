@@ -13,7 +13,7 @@ use std::{collections::BTreeMap, ops::Bound};
 
 use tandem_cluster::ids::{GroupId, LegId, Ordinal};
 use tandem_sip::{
-    dialog::{Dialog, DialogRole, RequestParts},
+    dialog::{Dialog, DialogId, DialogRole, RequestParts},
     message::{Headers, Method, Request, Response},
     transaction::{Flow, Hop},
 };
@@ -52,7 +52,9 @@ pub(crate) type Unowned = BTreeMap<LegId, PeerCall>;
 impl CallControl {
     /// A response that no transaction waits for.
     pub(crate) fn stray_response(&mut self, now: Now, source: &Flow, response: Box<Response>) {
-        let Some(leg) = self.core.invited_by_us(&response) else { return };
+        let Some(leg) = self.core.invited_by_us(&response) else {
+            return self.core.ack_for_departed(now, source, &response);
+        };
         // What belongs to a leg of ours is not unowned.
         if self.legs.contains_key(&leg) || self.core.unowned.contains_key(&leg) {
             return;
@@ -76,6 +78,18 @@ impl Core {
         if let Some(dialog) = leg.sip.dialog.clone() {
             let known_by = KnownBy::Dialog(Box::new(dialog), leg.trunk.provisionals.invite_cseq());
             self.remember_unowned(leg.id, PeerCall { known_by, hop });
+        }
+    }
+
+    /// Acknowledges the 2xx to a re-INVITE whose leg has left this node meanwhile. The new owner cannot, and the peer
+    /// would hang up without it (RFC 3261 section 13.3.1.4).
+    fn ack_for_departed(&mut self, now: Now, source: &Flow, response: &Response) {
+        let is_departed =
+            DialogId::of_response(response).is_some_and(|id| self.departed.contains(&id));
+        let is_answer = response.status.is_success() && response.cseq.method == Method::Invite;
+        if is_answer && is_departed && self.may_act(now) {
+            let hop = self.hop_by(*source);
+            self.ack_stray(&invite_of(response), &hop, response);
         }
     }
 
@@ -103,10 +117,10 @@ impl Core {
     }
 
     /// The leg of a call that may belong to nobody was looked up.
-    pub(crate) fn unowned_found(&mut self, now: Now, leg: LegId, state: LegState) {
-        match state {
+    pub(crate) fn unowned_found(&mut self, now: Now, leg: LegId, state: &LegState) {
+        match *state {
             // Its owner has the peer's dialog.
-            LegState::Answered => {
+            LegState::Answered(_) => {
                 self.unowned.remove(&leg);
             }
             // A state from before this epoch may lack what the epoch before it told the log.
@@ -122,16 +136,7 @@ impl Core {
     fn end_unowned(&mut self, now: Now, leg: LegId, PeerCall { known_by, hop }: PeerCall) {
         match known_by {
             KnownBy::Answer(response) => {
-                // What a dialog takes from the INVITE stands in its answer as well.
-                let invite = Request::new(
-                    Method::Invite,
-                    response.to.uri.clone(),
-                    response.from.clone(),
-                    response.to.clone(),
-                    response.call_id.clone(),
-                    response.cseq.number,
-                );
-                self.end_stray(now, &invite, &hop, &response);
+                self.end_stray(now, &invite_of(&response), &hop, &response);
             }
             KnownBy::Dialog(mut dialog, invite_cseq) => {
                 if dialog.role() == DialogRole::Uac {
@@ -174,6 +179,18 @@ impl Core {
         let token = token(cluster_key, leg, Purpose::CallId);
         format!("{:x}.{:x}.{token}@{realm}", leg.group.0, leg.ordinal.0)
     }
+}
+
+/// What a dialog takes from an INVITE stands in its answer as well.
+fn invite_of(response: &Response) -> Request {
+    Request::new(
+        Method::Invite,
+        response.to.uri.clone(),
+        response.from.clone(),
+        response.to.clone(),
+        response.call_id.clone(),
+        response.cseq.number,
+    )
 }
 
 /// The leg that a Call-ID of our form names. Anybody can write one.

@@ -40,6 +40,8 @@ impl Core {
                     && !leg.is_given_away()
                     && self.has_played_end_tone(now, leg, cause)
                 {
+                    // A phone behind a NAT may have turned to another node during the call.
+                    self.await_peer(now, leg);
                     self.say_bye(now, leg, &[reason(cause)]);
                 }
             }
@@ -177,16 +179,27 @@ impl Core {
         hop: &Hop,
         response: &Response,
     ) -> Option<Request> {
-        // The peer may have had PRACKs in this dialog.
-        let cseqs = cseqs_after(invite.cseq.number.saturating_add(PRACKS_MAX as u32));
-        let mut dialog = Dialog::uac(invite, response, cseqs, Security::Plain).ok()?;
-        let mut ack = dialog.ack(invite.cseq.number, &invite.headers, None);
-        self.sip.send_ack(&mut ack, hop);
+        let (mut dialog, ack) = self.ack_stray(invite, hop, response)?;
         let bye = dialog.request(Method::Bye, RequestParts::default()).ok()?;
         if let Err(error) = self.sip.send_request(now.instant, bye, hop, NO_OWNER) {
             self.note(Note::Unexpected { what: format!("a BYE was not sent: {error}") });
         }
         Some(ack)
+    }
+
+    /// Acknowledges a 2xx for which we have no dialog.
+    pub(crate) fn ack_stray(
+        &mut self,
+        invite: &Request,
+        hop: &Hop,
+        response: &Response,
+    ) -> Option<(Dialog, Request)> {
+        // The peer may have had PRACKs in this dialog.
+        let cseqs = cseqs_after(invite.cseq.number.saturating_add(PRACKS_MAX as u32));
+        let dialog = Dialog::uac(invite, response, cseqs, Security::Plain).ok()?;
+        let mut ack = dialog.ack(invite.cseq.number, &invite.headers, None);
+        self.sip.send_ack(&mut ack, hop);
+        Some((dialog, ack))
     }
 
     /// Cancels the INVITE that a lost node may have sent for this leg, and probes the phone.

@@ -46,6 +46,10 @@ pub(crate) enum Fact {
     Asks,
     /// This node is draining, and another node should take the leg.
     GivenAway,
+    /// The peer has not accepted this node, and the node that it knows should take the leg.
+    SentHome,
+    /// An agent's phone neither sends audio nor answers.
+    Silent,
     /// An INVITE is about to go to a configured trunk.
     Dials,
     /// The peer sent headers for the contact's other legs.
@@ -95,7 +99,7 @@ impl Core {
         while let Some(fact) = leg.facts.pop_front() {
             let ahead = leg.sip.dialog.as_ref().map(|dialog| Reserved::ahead(&leg.sip, dialog));
             let Some(command) = self.command_of(leg, fact, ahead) else {
-                // The ringing stopped before this fact was sent.
+                // The ringing or the silence stopped before this fact was sent.
                 continue;
             };
             let reserved =
@@ -144,6 +148,9 @@ impl Core {
                 Command::LegVisits(LegFact { leg: id, epoch, fact: leg.visit.telling.clone()? })
             }
             Fact::GivenAway => Command::HandOverLeg(LegFact { leg: id, epoch, fact: () }),
+            Fact::SentHome => Command::SendLegHome(LegFact { leg: id, epoch, fact: () }),
+            Fact::Silent if !leg.sip.is_reported_silent => return None,
+            Fact::Silent => Command::LegSilent(LegFact { leg: id, epoch, fact: () }),
             Fact::Ended(how) => Command::LegEnded(LegFact { leg: id, epoch, fact: how }),
             Fact::Dials => {
                 Command::LegDials(LegFact { leg: id, epoch, fact: Box::new(leg.dials()?.clone()) })
@@ -190,6 +197,10 @@ impl Core {
                 self.note(Note::ProposalRefused { leg: Some(leg.id), why: rejection.to_string() });
                 self.never_taken(leg, told.fact);
                 self.reconcile(now, leg);
+            }
+            // Until all nodes are upgraded, the caller of a silent phone gets no music.
+            Ok(Err(Rejection::VersionMustBeInForce { .. })) if told.fact == Fact::Silent => {
+                self.tell_next(leg);
             }
             Ok(Err(rejection @ Rejection::AnotherNodeMustServe)) => {
                 self.note(Note::ProposalRefused { leg: Some(leg.id), why: rejection.to_string() });
@@ -242,7 +253,7 @@ impl Core {
         }
         match told.fact {
             Fact::Ended(_) | Fact::Failed(_) => leg.ownership = Ownership::Over,
-            Fact::GivenAway => {
+            Fact::GivenAway | Fact::SentHome => {
                 leg.ownership = Ownership::Lost;
                 return;
             }

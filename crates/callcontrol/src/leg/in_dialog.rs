@@ -15,6 +15,7 @@ use super::{
     Kind, Leg, Stage, TimerKind,
     admission::{local_media, sip_transport},
     facts::Fact,
+    home::Standing,
 };
 use crate::{
     core::Core,
@@ -39,6 +40,8 @@ impl Core {
             // RFC 3261 section 12.2.2.
             return self.answer(now, server_tx, StatusCode::SERVER_INTERNAL_ERROR);
         }
+        leg.sip.standing = Standing::Known;
+        self.phone_is_heard(leg);
         self.take_source(now, leg, source, contact_address(request));
         match request.method {
             // A BYE is accepted whatever extensions it requires.

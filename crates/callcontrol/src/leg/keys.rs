@@ -238,4 +238,13 @@ mod tests {
             assert_eq!(read_info(body), key, "{body}");
         }
     }
+
+    // Goal: the damaged body of an INFO is read or refused.
+    #[test]
+    fn damaged_input() {
+        let sample = "Signal=5\r\nDuration=160\r\n";
+        tandem_seed::survives_damage(sample.as_ref(), |bytes| {
+            read_info(&String::from_utf8_lossy(bytes)).is_some()
+        });
+    }
 }

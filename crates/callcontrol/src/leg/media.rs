@@ -152,6 +152,7 @@ impl Core {
                     }
                     return;
                 }
+                leg.give_up_stay();
                 self.media_failed(now, leg);
                 if leg.media.failures > MEDIA_TRIES {
                     // The port may have been reassigned, so accept any port.
@@ -164,6 +165,7 @@ impl Core {
 
     fn media_ready(&mut self, now: Now, leg: &mut Leg, local: Endpoint) {
         leg.media.failures = 0;
+        leg.end_stay(now);
         leg.keys_are_passed();
         leg.media.stream_is_sent();
         leg.media.local = Some(local);
@@ -226,9 +228,9 @@ impl Core {
             }
         }
         // Without a lease we may have lost the leg, and a second sender would disturb its audio.
-        if !own && leg.media.failures >= tries && self.may_act(now) {
-            self.move_media(now, leg);
-            return self.sync_media(leg);
+        let is_lost = !own && leg.media.failures >= tries && self.may_act(now);
+        if is_lost && !self.stays_on_relay(now, leg) {
+            return self.move_media(now, leg);
         }
         let doublings = (leg.media.failures - 1).min(8);
         let wait = (MEDIA_AGAIN * 2_u32.pow(doublings)).min(MEDIA_AGAIN_MAX);
@@ -257,12 +259,14 @@ impl Core {
     }
 
     /// Moves the media of a leg to our own relay.
-    fn move_media(&mut self, now: Now, leg: &mut Leg) {
+    pub(super) fn move_media(&mut self, now: Now, leg: &mut Leg) {
         let from = self.change_relay(now, leg, self.home_relay());
         leg.media.unanswered = None;
+        leg.give_up_stay();
         // The old relay may be unreachable only for us and still be sending. One stream from two relays would
         // jump back and forth at the receiver, so ours starts a new stream.
         self.remove_session(from, leg.id, leg.epoch);
+        self.sync_media(leg);
     }
 
     fn change_relay(&mut self, now: Now, leg: &mut Leg, to: RelayRecord) -> RelayRecord {
@@ -309,6 +313,7 @@ impl Core {
                 leg.media.refused = None;
                 leg.sip.silent_since = None;
                 self.clear_timer(leg.id, TimerKind::PeerProbe);
+                self.phone_is_heard(leg);
                 // Arriving audio proves that the caller is there, whatever their signalling does.
                 if leg.takeover.is_some() {
                     self.tell(leg, Fact::Confirmed);

@@ -8,7 +8,9 @@ pub(crate) mod dial;
 pub(crate) mod early;
 pub(crate) mod ending;
 pub(crate) mod facts;
+pub(crate) mod home;
 pub(crate) mod in_dialog;
+pub(crate) mod isolation;
 pub(crate) mod keys;
 pub(crate) mod media;
 pub(crate) mod passing;
@@ -64,6 +66,8 @@ use asks::PhoneRequests;
 use dial::TrunkSide;
 use early::Early;
 use facts::{Fact, Telling};
+use home::Standing;
+use isolation::Stay;
 use keys::Keys;
 use phone_calls::Dialled;
 use stream::StreamState;
@@ -248,6 +252,8 @@ pub(crate) struct Takeover {
     pub(crate) tries: u32,
     /// The peer address at which this takeover holds a turn.
     pub(crate) turn: Option<IpAddr>,
+    /// Present if the relay's site wants its conversations left there.
+    pub(crate) stay: Option<Stay>,
 }
 
 impl Takeover {
@@ -257,7 +263,7 @@ impl Takeover {
             Cause::Adopted => TakeoverStep::Media,
             Cause::Doubted => TakeoverStep::Again,
         };
-        Self { cause, began: now.instant, step, tries: 0, turn: None }
+        Self { cause, began: now.instant, step, tries: 0, turn: None, stay: None }
     }
 }
 
@@ -312,6 +318,11 @@ pub(crate) struct SipSide {
     pub(crate) probe: Option<PeerProbe>,
     /// When we sent the first probe that got neither a response nor audio.
     pub(crate) silent_since: Option<Instant>,
+    /// True from our report that the phone is silent until the phone is heard again.
+    pub(crate) is_reported_silent: bool,
+    pub(crate) standing: Standing,
+    /// True when the leg has come back to this node while it drains, because the peer admits no other.
+    pub(crate) admits_no_other: bool,
     /// Whether our last request got to the peer.
     pub(crate) connection_state: ConnectionState,
     /// A re-INVITE that waits until it may be sent.
@@ -459,8 +470,12 @@ pub(crate) enum TimerKind {
     Reinvite,
     /// Refresh the session, or end it.
     Session,
+    /// A call to an outside number has lasted as long as it may.
+    TooLong,
     /// Ask a silent peer.
     PeerProbe,
+    /// The peer should have answered a probe or its new owner.
+    Unanswered,
     /// The callback confirmation tone is over.
     EndTone,
     /// Check whether an unconfirmed caller still sends audio.
@@ -503,7 +518,7 @@ impl MediaSide {
 }
 
 impl TimerKind {
-    pub(crate) const ALL: [Self; 17] = [
+    pub(crate) const ALL: [Self; 20] = [
         Self::Ok,
         Self::Ring,
         Self::Unheard,
@@ -512,6 +527,8 @@ impl TimerKind {
         Self::Reinvite,
         Self::Session,
         Self::PeerProbe,
+        Self::Unanswered,
+        Self::TooLong,
         Self::EndTone,
         Self::Heard,
         Self::Refused,
@@ -520,6 +537,7 @@ impl TimerKind {
         Self::Tone,
         Self::Progress,
         Self::Tail,
+        Self::NewSocket,
         Self::Digit,
     ];
 }
@@ -552,6 +570,9 @@ impl SipSide {
             last_ack: None,
             probe: None,
             silent_since: None,
+            is_reported_silent: false,
+            standing: Standing::Known,
+            admits_no_other: false,
             connection_state: ConnectionState::Open,
             wanted: None,
             not_before: None,
@@ -614,7 +635,7 @@ impl Leg {
 
     /// True while another node may already own the leg. We must not start anything new.
     pub(crate) fn is_given_away(&self) -> bool {
-        self.unheard().any(|fact| fact == Fact::GivenAway)
+        self.unheard().any(|fact| matches!(fact, Fact::GivenAway | Fact::SentHome))
     }
 
     /// False while the log has yet to decide on a phone's answer.
@@ -630,7 +651,7 @@ impl Leg {
     /// Since when the log doubts that the peer is still there.
     pub(crate) fn doubted_since(&self) -> Option<ClusterTime> {
         match self.view.as_ref()?.leg.control {
-            Control::Held => None,
+            Control::Held | Control::Silent { .. } => None,
             Control::Recovering { since } | Control::Deserted { since } => Some(since),
         }
     }

@@ -11,6 +11,7 @@
 //! nothing for which privacy was asked.
 
 use tandem_cluster::{
+    leg::Transport,
     limits::{PASSED_BYTES_MAX, PASSED_HEADERS_MAX},
     passed::{PassedHeader, PassedIn, PassedName},
     signalling::Shown,
@@ -22,7 +23,7 @@ use tandem_sip::{
 };
 
 use super::{Kind, Leg, facts::Fact};
-use crate::{core::Core, trunks::TrunkState};
+use crate::{core::Core, limits::UDP_REQUEST_BYTES_MAX, trunks::TrunkState};
 
 use PassedName::{AssertedIdentity, Diversion, HistoryInfo, Privacy, SessionId, UserToUser};
 
@@ -106,6 +107,18 @@ fn is_private(name: PassedName, passed: &[PassedHeader]) -> bool {
             asks(&["history", "header"]) || values(Diversion).chain(values(HistoryInfo)).any(marks)
         }
         Privacy | SessionId | UserToUser => false,
+    }
+}
+
+/// Leaves out passed headers, the least important first, until an INVITE fits into a datagram that no router splits.
+pub(crate) fn fit_into_datagram(invite: &mut Request, transport: Transport) {
+    for name in [HistoryInfo, Diversion, UserToUser].map(header_name) {
+        if transport == Transport::Udp
+            && invite.headers.has(&name)
+            && invite.to_bytes().len() > UDP_REQUEST_BYTES_MAX
+        {
+            invite.headers.remove(&name);
+        }
     }
 }
 

@@ -12,12 +12,18 @@ use tandem_sip::{
 };
 
 use super::{
-    AudioState, ConnectionState, Kind, Leg, PeerProbe, ReinviteReason, TimerKind, reinvite::Settled,
+    AudioState, ConnectionState, Kind, Leg, PeerProbe, ReinviteReason, TakeoverStep, TimerKind,
+    facts::Fact,
+    home::Standing,
+    reinvite::{Settled, is_peers_own},
 };
 use crate::{
     core::Core,
     io::Now,
-    limits::{PEER_PROBE_EVERY, PEER_SILENT_AFTER, PHONE_RECONNECTS_WITHIN},
+    limits::{
+        AUDIO_MISSED_AFTER, PEER_ANSWERS_WITHIN, PEER_PROBE_EVERY, PEER_SILENT_AFTER,
+        PHONE_RECONNECTS_WITHIN,
+    },
 };
 
 impl Core {
@@ -48,6 +54,7 @@ impl Core {
             let asked = now.instant;
             leg.sip.probe = question.map(|client_tx| PeerProbe { client_tx, asked });
             leg.sip.silent_since.get_or_insert(asked);
+            self.set_timer(leg.id, TimerKind::Unanswered, asked + PEER_ANSWERS_WITHIN);
         }
         let next =
             gives_up.filter(|at| *at > now.instant).unwrap_or(now.instant + PEER_PROBE_EVERY);
@@ -60,10 +67,16 @@ impl Core {
         if !leg.is_established() {
             return;
         }
-        match status.map(Settled::by) {
+        // A proxy's timeout is ours (RFC 3261 section 8.1.3.1).
+        match status.filter(|status| status.code() != 408).map(Settled::by) {
             Some(Settled::Gone) => self.ended(leg, LegEnd::PeerGone),
             // The peer knows the dialog. The timer will ask again.
-            Some(_) => leg.sip.silent_since = None,
+            Some(_) => {
+                leg.sip.silent_since = None;
+                if status.is_some_and(is_peers_own) {
+                    self.staying_peer_answered(now, leg);
+                }
+            }
             None if leg.media.audio == AudioState::Receiving => leg.sip.silent_since = None,
             // Our gate held back the request or its retransmissions.
             None if !self.could_ask_for(now, now.instant - probe.asked) => {
@@ -77,6 +90,35 @@ impl Core {
                     self.hang_up(now, leg, LegEnd::PeerSilent);
                 }
             }
+        }
+    }
+
+    /// Tells the log of an agent's phone that neither sends audio nor answers, so that its caller hears music.
+    pub(crate) fn report_if_silent(&mut self, now: Now, leg: &mut Leg) {
+        let ignores_probe =
+            leg.sip.silent_since.is_some_and(|since| now.instant - since >= PEER_ANSWERS_WITHIN);
+        let is_asked = leg.takeover.as_ref().is_some_and(|takeover| {
+            matches!(takeover.step, TakeoverStep::Asking | TakeoverStep::Again)
+        });
+        let ignores_takeover = is_asked && leg.sip.standing == Standing::Unanswered;
+        let has_stopped = matches!(leg.media.audio, AudioState::Stopped { .. });
+        let wait = if has_stopped { Duration::ZERO } else { AUDIO_MISSED_AFTER };
+        if matches!(leg.kind, Kind::Agent(_))
+            && leg.is_established()
+            && !leg.sip.is_reported_silent
+            && (ignores_probe || ignores_takeover)
+            && leg.media.is_silent_for(now, wait)
+            && self.could_ask_for(now, PEER_ANSWERS_WITHIN)
+        {
+            leg.sip.is_reported_silent = true;
+            self.tell(leg, Fact::Silent);
+        }
+    }
+
+    /// Audio or a message has come from the peer, so a caller who hears music for its silence hears it again.
+    pub(crate) fn phone_is_heard(&mut self, leg: &mut Leg) {
+        if std::mem::take(&mut leg.sip.is_reported_silent) && leg.is_established() {
+            self.tell(leg, Fact::Confirmed);
         }
     }
 

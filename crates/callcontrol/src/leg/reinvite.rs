@@ -11,15 +11,16 @@ use tandem_sip::{
 };
 
 use super::{
-    ConnectionState, Leg, Reach, Reinvite, ReinviteReason, TakeoverStep, TimerKind,
+    AudioState, ConnectionState, Leg, Reach, Reinvite, ReinviteReason, TakeoverStep, TimerKind,
     admission::{leg_transport, media_at, sip_transport},
     facts::Fact,
+    home::Standing,
     ring::{hop_of, listens_at},
 };
 use crate::{
     core::Core,
     io::Now,
-    limits::{REFRESH_PARTS, REINVITE_AGAIN},
+    limits::{AUDIO_MISSED_AFTER, REFRESH_PARTS, REINVITE_AGAIN},
     replies::{Described, SDP, address_of, described},
 };
 
@@ -49,6 +50,12 @@ impl Settled {
             _ => Self::Kept,
         }
     }
+}
+
+/// False for what a proxy on the way says when it gets no answer from the peer, or cannot ask it.
+pub(crate) fn is_peers_own(status: StatusCode) -> bool {
+    let is_absent = matches!(status.code(), 480 | 482 | 483);
+    status.is_final() && Settled::by(status) != Settled::Unknown && !is_absent
 }
 
 impl Core {
@@ -169,6 +176,7 @@ impl Core {
             leg.sip.stated.clone_from(&reinvite.stated_before);
         }
         if settled == Settled::Accepted {
+            leg.sip.standing = Standing::Known;
             self.peer_took_offer(now, leg);
             self.take_new_session(now, leg, &reinvite, response);
             leg.sip.refreshed = now.instant;
@@ -257,6 +265,11 @@ impl Core {
             self.reinvite_later(now, leg, ReinviteReason::NewMedia, REINVITE_AGAIN);
         } else {
             leg.sip.stated = None;
+            // An earlier owner may have moved the session without telling the peer. Audio that has never arrived does
+            // not stop, so the relay would report nothing.
+            if leg.media.audio != AudioState::Receiving {
+                self.set_timer(leg.id, TimerKind::PeerProbe, now.instant + AUDIO_MISSED_AFTER);
+            }
         }
     }
 
@@ -319,11 +332,11 @@ impl Core {
     }
 
     /// True when this node is draining and should hand the leg over. A phone on a connection stays, because
-    /// only this node can reach it while the connection lasts.
+    /// only this node can reach it while the connection lasts. So does one behind a NAT, once it has come back.
     pub(crate) fn gives_away(&self, leg: &Leg) -> bool {
         let may_go =
             leg.view.is_some() && leg.sip.ok.is_none() && leg.sip.transport == Transport::Udp;
-        self.duty != Duty::Serving && may_go
+        self.duty != Duty::Serving && may_go && !leg.sip.admits_no_other
     }
 
     /// Time to try a re-INVITE again.
@@ -354,6 +367,10 @@ impl Core {
             return;
         }
         let moved = leg.sip.peer != peer;
+        if moved {
+            // A probe to the old address says nothing about the peer.
+            (leg.sip.probe, leg.sip.silent_since) = (None, None);
+        }
         leg.sip.peer = peer;
         leg.sip.connection = source.connection;
         leg.sip.transport = transport;
@@ -361,6 +378,11 @@ impl Core {
             // Its audio may come from the new address, and a node that takes over needs that address.
             self.sync_media(leg);
             self.tell(leg, Fact::Report);
+        }
+        if moved && leg.sip.standing == Standing::Unanswered && leg.sip.reinvite.is_some() {
+            // Its copies would go to the old address for half a minute.
+            self.sip.drop_client_transactions(leg.owner);
+            self.reinvite_failed(now, leg);
         }
         if leg.takeover.as_ref().is_some_and(|takeover| takeover.step == TakeoverStep::Again) {
             // The peer is reachable again, so skip the backoff.

@@ -90,13 +90,15 @@ impl Core {
             session_timer::offer(&mut request.headers, policy, None);
         }
         self.describe_call(leg, &mut request);
+        let whole = request.clone();
+        passing::fit_into_datagram(&mut request, leg.sip.transport);
         let hop = hop_of(self, leg);
         match self.sip.send_request(now.instant, request.clone(), &hop, leg.owner) {
             Ok(client_tx) => {
                 self.set_timer(leg.id, TimerKind::Unheard, now.instant + PHONE_REACTS_WITHIN);
                 self.watch_trunk(now, leg);
                 leg.sip.stated = leg.media.local.clone();
-                let others = self.invite_others(now, leg, &request);
+                let others = self.invite_others(now, leg, &whole);
                 leg.stage = Stage::Inviting(Box::new(Invite {
                     client_tx,
                     request,
@@ -260,6 +262,7 @@ impl Core {
         leg.sip.timer = session_timer::judge_response(response).ok().flatten();
         leg.sip.refreshed = now.instant;
         self.start_session_timer(leg);
+        self.limit_length(now, leg);
         if !self.take_answer(now, leg, &invite.offered, response) {
             self.note(Note::PhoneFailed { leg: leg.id, status: Some(response.status.code()) });
             self.say_bye(now, leg, &[]);
@@ -271,6 +274,9 @@ impl Core {
         // This includes an answer that crossed our CANCEL after the ring time. The log decides whether it
         // counts.
         leg.stage = Stage::Established;
+        if let Some(LegRole::Agent { agent, .. }) = leg.view.as_ref().map(|view| view.leg.role) {
+            self.phone_checks.forget(agent);
+        }
         self.sync_media(leg);
         let ring_ms = (now.instant - invite.sent).as_millis();
         let ring_ms = u64::try_from(ring_ms).unwrap_or(u64::MAX);

@@ -88,6 +88,7 @@ impl Core {
             let contact = self.contact(leg.id, sip_transport(at.transport));
             request.headers.remove(&HeaderName::Contact);
             request.headers.push_address(HeaderName::Contact, &contact);
+            super::passing::fit_into_datagram(&mut request, at.transport);
             let hop = self.hop(sip_transport(at.transport), at.peer, None);
             match self.sip.send_request(now.instant, request.clone(), &hop, leg.owner) {
                 Ok(client_tx) => {

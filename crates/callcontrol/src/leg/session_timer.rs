@@ -1,13 +1,15 @@
 //! Session timers (RFC 4028): a session that nobody refreshes ends, so that a lost BYE leaves no call
 //! open for ever.
 
+use std::time::Duration;
+
 use tandem_cluster::command::LegEnd;
-use tandem_sip::dialog::session_timer::TimerDue;
+use tandem_sip::dialog::session_timer::{Side, TimerDue};
 
 use super::{Leg, ReinviteReason, TimerKind};
 use crate::{
     core::Core,
-    io::Now,
+    io::{Note, Now},
     limits::{REFRESH_AGAIN, REFRESH_WITHIN},
 };
 
@@ -22,6 +24,25 @@ impl Core {
         }
     }
 
+    /// Starts the time of a call to an outside number. A new owner starts it anew.
+    pub(crate) fn limit_length(&mut self, now: Now, leg: &Leg) {
+        if let Some(length) = leg.view.as_ref().and_then(|view| view.length_max) {
+            self.set_timer(
+                leg.id,
+                TimerKind::TooLong,
+                now.instant + Duration::from_millis(length.0),
+            );
+        }
+    }
+
+    pub(crate) fn end_long_call(&mut self, now: Now, leg: &mut Leg) {
+        if !self.may_act(now) {
+            return self.set_timer(leg.id, TimerKind::TooLong, now.instant + REFRESH_AGAIN);
+        }
+        self.note(Note::LastedTooLong { leg: leg.id });
+        self.hang_up(now, leg, LegEnd::PeerHungUp);
+    }
+
     /// A refresh is due, or overdue.
     pub(crate) fn session_due(&mut self, now: Now, leg: &mut Leg) {
         let Some(timer) = leg.sip.timer else { return };
@@ -30,6 +51,10 @@ impl Core {
             // Without a lease we cannot refresh, so a missing refresh must not end the session.
             return self.set_timer(leg.id, TimerKind::Session, now.instant + REFRESH_AGAIN);
         };
+        if timer.refresher == Side::Remote && leg.is_staying(now) {
+            // The peer still refreshes at the node that is cut off.
+            leg.sip.refreshed = now.instant;
+        }
         match timer.due(leg.sip.refreshed) {
             TimerDue::Refresh(at) if at <= now.instant => {
                 let ends = timer.ends(leg.sip.refreshed).max(acting_since + REFRESH_WITHIN);

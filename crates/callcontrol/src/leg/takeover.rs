@@ -10,6 +10,8 @@
 //! - 403, 488 and similar: the call stays. A refused takeover never ends a call.
 //! - No response: retry until the session timer expires, or for half a minute if the peer also sends no
 //!   audio.
+//!
+//! `home` has what happens when the peer accepts only another node, and `isolation` when the leg stays on its relay.
 
 use tandem_cluster::{
     command::LegEnd,
@@ -25,13 +27,15 @@ use tandem_sip::{
 
 use super::{
     AudioState, Cause, Kind, Leg, MediaSide, Reach, ReinviteReason, SipSide, Stage, Takeover,
-    TakeoverStep, TimerKind, facts::Fact, record, reinvite::Settled, ring::phone_address,
+    TakeoverStep, TimerKind, facts::Fact, isolation::Stay, record, reinvite::Settled,
+    ring::phone_address,
 };
 use crate::{
     core::Core,
     io::{Note, Now},
     limits::{
-        HEARD_AFTER, PEER_SILENT_AFTER, TAKEOVER_AGAIN, TAKEOVER_AGAIN_MAX, TAKEOVER_GIVE_UP,
+        HEARD_AFTER, PEER_ANSWERS_WITHIN, PEER_SILENT_AFTER, TAKEOVER_AGAIN, TAKEOVER_AGAIN_MAX,
+        TAKEOVER_GIVE_UP,
     },
     replies::address_of,
     turns::Turn,
@@ -46,16 +50,22 @@ impl Core {
             Some(LegPhase::Inviting | LegPhase::Ending { from: EndingFrom::Inviting, .. }) => {
                 self.cancel_foreign(now, leg);
             }
-            Some(LegPhase::Ending { from: EndingFrom::Active, .. }) => self.reconcile(now, leg),
+            Some(LegPhase::Ending { from: EndingFrom::Active, .. }) => {
+                self.await_peer(now, leg);
+                self.reconcile(now, leg);
+            }
             _ if leg.sip.dialog.is_none() => self.ended(leg, LegEnd::PeerSilent),
             _ if leg.was_never_answered() => self.ended(leg, LegEnd::PeerSilent),
             _ => {
                 // A caller whose 200 the log has not heard of.
                 leg.sip.dialog.iter_mut().for_each(Dialog::confirm);
-                leg.takeover = Some(Takeover::begin(now, Cause::Adopted));
+                let stay = Stay::of(now, leg);
+                leg.takeover = Some(Takeover { stay, ..Takeover::begin(now, Cause::Adopted) });
+                self.await_peer(now, leg);
                 (leg.doubted, leg.asked) = (leg.doubted_since(), leg.doubted_since());
                 leg.adopt_referral();
                 self.start_session_timer(leg);
+                self.limit_length(now, leg);
                 self.adopt_visit(now, leg);
                 self.sync_media(leg);
                 self.follow_visit(leg);
@@ -102,7 +112,13 @@ impl Core {
             .invitation
             .as_ref()
             .map(|invitation| phone_address(&invitation.target, self.settings.udp));
-        let (peer, transport) = known.or(invited).unwrap_or((self.settings.udp, Transport::Udp));
+        // A NAT may have given the phone another port for this node.
+        let registered = view.home.as_ref().and_then(|home| home.phone.as_ref());
+        let registered = registered
+            .filter(|phone| phone.edge == row.owner)
+            .map(|phone| phone_address(phone, self.settings.udp));
+        let (peer, transport) =
+            registered.or(known).or(invited).unwrap_or((self.settings.udp, Transport::Udp));
         let next_hop = dialog.as_ref().and_then(|dialog| address_of(dialog.next_hop()));
         let reach = match row.role {
             LegRole::Caller | LegRole::Outside => Reach::of_trunk(next_hop, peer),
@@ -136,7 +152,7 @@ impl Core {
         };
         let since = match view.leg.control {
             Control::Recovering { since } | Control::Deserted { since } => since,
-            Control::Held => now.cluster,
+            Control::Held | Control::Silent { .. } => now.cluster,
         };
         media.adopt_stream(now, record.origin, since);
         match &view.relay {
@@ -189,6 +205,10 @@ impl Core {
             Turn::Now => {
                 takeover.step = TakeoverStep::Asking;
                 takeover.turn = Some(peer);
+                // The peer's time to answer begins now, however long the relay or the turn has taken.
+                if takeover.tries == 0 && takeover.cause == Cause::Adopted {
+                    self.set_timer(id, TimerKind::Unanswered, now.instant + PEER_ANSWERS_WITHIN);
+                }
             }
         }
         self.reinvite(now, leg, ReinviteReason::Takeover);

@@ -370,6 +370,8 @@ fn the_peer_refreshes_the_session() {
         world.add_caller("carol", 1);
         world.add_agent("amy", 2);
         world.ua("amy").plan.expires = Some("90;refresher=uas".into());
+        // A phone that answers a check would get the caller again.
+        world.ua("amy").plan.asked = Respond::Silent;
         world.ua("carol").invite(NUMBER);
         world.expect(10_000, "they talk", |w| w.connected() == 1);
         for _ in 0..10 {

@@ -16,6 +16,7 @@ mod flows;
 mod kept_seeds;
 mod phones;
 mod planned;
+mod reach;
 mod registrar;
 mod shapes;
 mod takeover;

@@ -8,7 +8,7 @@ use crate::world::{
     center::NUMBER,
     checks::{assert_at_rest, assert_talks, unexpected},
     net::Net,
-    ua::{Answer, OnCancel, Reaction, State},
+    ua::{Answer, OnCancel, Reaction, Respond, State},
 };
 
 /// Carol waits at node 1; amy's phone is at node 2, bob is called when she does not answer.
@@ -45,6 +45,8 @@ fn a_phone_that_does_not_take_the_call() {
     for (what, reaction, within) in rows {
         let mut world = world(1);
         world.ua("amy").plan.invited = reaction;
+        // A broken phone that answers a check makes its agent ready again.
+        world.ua("amy").plan.asked = Respond::Silent;
         world.ua("carol").invite(NUMBER);
         world.run(700);
         world.add_agent("bob", 3);
@@ -338,6 +340,8 @@ fn a_phone_that_comes_back() {
     world.run(10_000);
     world.ua("amy").alive = true;
     world.ua("amy").plan.invited = Reaction::Rings(10);
+    // Otherwise amy would be ready again, and get a new call.
+    world.ua("amy").plan.asked = Respond::Silent;
     world.expect(10_000, "a copy arrives", |w| w.see("amy").open() == 1);
     world.expect(100, "it is cancelled", |w| w.see("amy").call().status == Some(487));
     world.run(60_000);

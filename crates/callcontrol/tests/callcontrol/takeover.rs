@@ -338,10 +338,15 @@ fn a_node_that_stops_within_its_lease() {
 }
 
 // Goal: in-dialog requests of a peer that still speaks to the node that lost the leg: a BYE is
-// answered, anything else is not told that its call is over.
+// answered, anything else is not told that its call is over. Here no leg goes home, because not all nodes are upgraded.
 #[test]
 fn requests_to_the_node_that_lost_the_leg() {
-    let mut world = talking(11);
+    let mut world = World::of_last_release(11, Net::clean(), 3_600_000).with_queue();
+    world.add_caller("carol", 1);
+    world.add_agent("amy", 2);
+    world.ua("carol").invite(NUMBER);
+    world.expect(10_000, "they talk", |w| w.connected() == 1 && w.see("carol").is_up());
+    world.run(3_000);
     // The carrier refuses the taker's re-INVITE, and goes on speaking to node 1.
     world.ua("carol").plan.reinvited = Respond::Status(488);
     world.freeze_node(1, 2_500);

@@ -37,6 +37,7 @@ struct ServerEntry {
     response: Option<Bytes>,
     timers: RunningTimers,
     reporting: Reporting,
+    withholds_trying: bool,
 }
 
 enum Machine {
@@ -141,6 +142,14 @@ impl TransactionLayer {
     /// Where the answers to a request go.
     pub fn source_of(&self, server_tx: ServerTx) -> Option<SocketAddr> {
         Some(self.servers.entries.get(&server_tx)?.route.flow.remote)
+    }
+
+    /// Sends no 100 to this INVITE, against section 17.2.1. After a 100 the peer stops its copies and its timer B, so it
+    /// would wait for ever if this process ended before the answer.
+    pub fn withhold_trying(&mut self, server_tx: ServerTx) {
+        if let Some(entry) = self.servers.entries.get_mut(&server_tx) {
+            entry.withholds_trying = true;
+        }
     }
 
     /// Gives a server transaction an owner, so that [`TransactionLayer::drop_transactions`] finds it.
@@ -392,6 +401,7 @@ impl TransactionLayer {
             response: None,
             timers: RunningTimers::default(),
             reporting: Reporting::ToCore,
+            withholds_trying: false,
         };
         self.servers.insert(tx, entry);
         tx
@@ -449,7 +459,8 @@ impl TransactionLayer {
     }
 
     fn send_trying(&mut self, tx: ServerTx) {
-        let Some(entry) = self.servers.entries.get(&tx) else { return };
+        let entry = self.servers.entries.get(&tx);
+        let Some(entry) = entry.filter(|entry| !entry.withholds_trying) else { return };
         let Ok(trying) = self.response_for(tx, StatusCode::TRYING) else { return };
         let id = Some(TransactionId::Server(tx));
         let transmit = Transmit::reply(&entry.route, trying.to_bytes(), id);

@@ -1,7 +1,10 @@
 //! Steps that take the caller out of the flow: transfers and voicemail.
 
 use tandem_callcontrol::io::{Source, Tone};
-use tandem_cluster::visit::VisitState;
+use tandem_cluster::{
+    limits::{MESSAGES_PER_CALLER_MAX, TRANSFERS_PER_CALLER_MAX},
+    visit::VisitState,
+};
 use tandem_flow::trail::Mark;
 use tandem_routing::{
     command::{Answer, Command},
@@ -183,4 +186,73 @@ fn silent_and_endless_messages() {
     world.is_hung_up_on();
     assert_eq!(message_reaches_an_agent(&mut world).len(), 240);
     world.end();
+}
+
+/// So many calls come from one number, one after the other. Returns how many of them come to wait in the line.
+fn calls_of_one_number(world: &mut World, calls: usize, then: fn(&mut World)) -> usize {
+    world.ua(CAROL).number = Some("+442079460001".to_owned());
+    let mut waiting = 0;
+    for _ in 0..calls {
+        world.call(CAROL);
+        world.run(4_000);
+        waiting += usize::from(matches!(world.visit().state, VisitState::Waiting(_)));
+        then(world);
+    }
+    waiting
+}
+
+const MESSAGE_OR_LINE: &str =
+    r#"{"name": "message", "voicemail": "messages", "otherwise": "line"}, LINE"#;
+
+fn hangs_up(world: &mut World) {
+    world.ua(CAROL).hang_up();
+    world.run(500);
+}
+
+// Goal: neither one caller nor one tenant can fill the store of voicemails.
+#[test]
+fn messages_are_limited() {
+    let mut world = center(MESSAGE_OR_LINE);
+    assert_eq!(calls_of_one_number(&mut world, MESSAGES_PER_CALLER_MAX + 2, hangs_up), 2);
+
+    let mut world = center(MESSAGE_OR_LINE);
+    world.configure(Kind::Tenant, "default", r#"{"voicemail_s": 1}"#);
+    assert_eq!(calls_of_one_number(&mut world, 3, hangs_up), 2);
+    assert!(world.log.machine.indexes_are_true());
+}
+
+// Goal: a number that is forwarded back to the center causes only a few outside calls.
+#[test]
+fn outside_calls_of_one_caller_are_limited() {
+    let mut world =
+        center(r#"{"name": "out", "transfer": "+4930123456", "otherwise": "line"}, LINE"#);
+    world.allow_outside();
+    world.ua(OUTSIDE).plan.invited = Reaction::Answers(100, 200);
+    assert_eq!(calls_of_one_number(&mut world, TRANSFERS_PER_CALLER_MAX + 2, |_| ()), 2);
+}
+
+// Goal: a call with an outside party ends at its tenant's limit, for both.
+#[test]
+fn an_outside_call_has_a_longest_time() {
+    let mut world = center(r#"{"name": "out", "transfer": "+4930123456"}"#);
+    world.configure(Kind::Tenant, "default", r#"{"outside_call_max_ms": 60000}"#);
+    world.allow_outside();
+    world.ua(OUTSIDE).plan.invited = Reaction::Answers(100, 200);
+    world.call(CAROL);
+    world.run(59_000);
+    assert_talks(&world);
+    world.expect(3_000, "it is over", |w| w.legs() == 0);
+    assert!([CAROL, OUTSIDE].iter().all(|who| world.see(who).call().ended_by_peer));
+    world.end();
+}
+
+// Goal: a tenant has no more flows than its quota, and can still change those.
+#[test]
+fn flows_have_a_quota() {
+    let mut world = center("LINE");
+    world.configure(Kind::Tenant, "default", r#"{"flows": 1}"#);
+    let steps = r#"{"name": "hello", "say": ["thank-you"]}"#;
+    world.put_flow("main", steps);
+    let refusal = world.command(crate::world::flows::flow("other", steps)).unwrap_err();
+    assert!(refusal.to_string().contains("tenant set default --flows N"), "{refusal}");
 }

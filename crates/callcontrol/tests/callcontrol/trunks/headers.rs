@@ -123,3 +123,13 @@ fn not_everything_passes() {
         [ASSERTED, HISTORY, DATA, DIVERSION].map(|(name, _)| invite.msg.header(name).is_some());
     assert_eq!(has, [false, false, true, true]);
 }
+
+// Goal: an INVITE by UDP is never split into fragments, and keeps the more important headers.
+#[test]
+fn an_invite_fits_into_a_datagram() {
+    let mut play = center(5);
+    let headers = [&[DATA, DIVERSION][..], &[HISTORY; 10]].concat();
+    let (_, invite) = rings(&mut play, &headers);
+    let has = [HISTORY, DATA, DIVERSION].map(|(name, _)| invite.msg.header(name).is_some());
+    assert_eq!(has, [false, true, true]);
+}
