@@ -7,6 +7,24 @@ const WINDOWS: [char; 32] = [
     '\u{90}', '‘', '’', '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', '\u{9d}', 'ž', 'Ÿ',
 ];
 
+/// A file with settings, certificates or a key, in bytes.
+/// At the limit: refused.
+const SMALL_FILE_BYTES_MAX: u64 = 1024 * 1024;
+
+/// Reads a file with settings, certificates or a key.
+///
+/// # Errors
+/// What the system says, or that the file is too large to be one of those.
+pub fn read_small(path: &std::path::Path) -> std::io::Result<Vec<u8>> {
+    use std::io::Read;
+    let mut bytes = Vec::new();
+    let read = std::fs::File::open(path)?.take(SMALL_FILE_BYTES_MAX + 1).read_to_end(&mut bytes)?;
+    if read as u64 > SMALL_FILE_BYTES_MAX {
+        return Err(std::io::Error::other("it is larger than 1 MiB"));
+    }
+    Ok(bytes)
+}
+
 /// The text of a file, with LF behind each line.
 ///
 /// # Errors

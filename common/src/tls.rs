@@ -2,7 +2,7 @@
 //! allows is in [`crate::identity`].
 
 use std::{
-    fs, io,
+    io,
     path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
@@ -87,7 +87,8 @@ pub fn check_signature(ca: &Path, cert: &Path) -> Result<(), FileError> {
 
 /// Reads a file of certificates or a key.
 pub fn read(path: &Path) -> Result<Vec<u8>, FileError> {
-    fs::read(path).map_err(|error| FileError::Unreadable { path: path.to_owned(), error })
+    crate::text::read_small(path)
+        .map_err(|error| FileError::Unreadable { path: path.to_owned(), error })
 }
 
 /// The certificates in a PEM file, of which there is at least one.

@@ -4,7 +4,7 @@
 use std::{
     collections::HashMap,
     io,
-    net::IpAddr,
+    net::{IpAddr, SocketAddr},
     pin::Pin,
     sync::Arc,
     task::{Context, Poll},
@@ -35,14 +35,15 @@ pub(crate) fn incoming(
     setting: &'static str,
     listener: TcpListener,
 ) -> impl Stream<Item = io::Result<Connection>> {
-    let port = Port { setting, listener, sources: Sources::default(), said: None };
-    stream::unfold(port, |mut port| async move {
-        let connection = port.next().await;
-        Some((Ok(connection), port))
+    stream::unfold(Port::new(setting, listener, PER_SOURCE_MAX), |mut port| async move {
+        let (stream, _, place) = port.next().await;
+        Some((Ok(Connection { stream, _place: place }), port))
     })
 }
 
-struct Port {
+/// A listening socket that takes only so many connections from one address.
+pub(crate) struct Port {
+    per_source_max: usize,
     setting: &'static str,
     listener: TcpListener,
     sources: Sources,
@@ -50,20 +51,26 @@ struct Port {
 }
 
 impl Port {
-    async fn next(&mut self) -> Connection {
+    pub(crate) fn new(setting: &'static str, listener: TcpListener, per_source_max: usize) -> Self {
+        Self { per_source_max, setting, listener, sources: Sources::default(), said: None }
+    }
+
+    /// The next connection, and where it comes from. It counts until its place is dropped.
+    pub(crate) async fn next(&mut self) -> (TcpStream, SocketAddr, Place) {
         loop {
             match self.listener.accept().await {
                 Ok((stream, from)) => {
-                    let place = Place::take(&self.sources, from.ip());
+                    let place = Place::take(&self.sources, from.ip(), self.per_source_max);
                     // Answers leave at once. Otherwise one that follows another closely, as those to a leader's
                     // entries do, waits until the first was acknowledged: between cities two round trips more for a
                     // commit.
                     if let (Some(place), Ok(())) = (place, stream.set_nodelay(true)) {
-                        return Connection { stream, _place: place };
+                        return (stream, from, place);
                     }
                     self.say(&format!(
-                        "{} has {PER_SOURCE_MAX} connections: no more are taken",
-                        from.ip()
+                        "{} has {} connections: no more are taken",
+                        from.ip(),
+                        self.per_source_max
                     ));
                 }
                 Err(error) => {
@@ -74,7 +81,7 @@ impl Port {
         }
     }
 
-    fn say(&mut self, what: &str) {
+    pub(crate) fn say(&mut self, what: &str) {
         let now = Instant::now();
         if self.said.is_none_or(|said| now - said >= SAID_EVERY) {
             self.said = Some(now);
@@ -84,16 +91,16 @@ impl Port {
 }
 
 /// A place among the connections of one address.
-struct Place {
+pub(crate) struct Place {
     sources: Sources,
     source: IpAddr,
 }
 
 impl Place {
-    fn take(sources: &Sources, source: IpAddr) -> Option<Self> {
+    fn take(sources: &Sources, source: IpAddr, most: usize) -> Option<Self> {
         let mut counts = sources.lock();
         let count = counts.entry(source).or_default();
-        if *count >= PER_SOURCE_MAX {
+        if *count >= most {
             return None;
         }
         *count += 1;
@@ -178,13 +185,14 @@ mod tests {
     async fn one_address_has_a_part() {
         let sources = Sources::default();
         let source = IpAddr::from([192, 0, 2, 1]);
-        let mut places: Vec<Place> =
-            (0..PER_SOURCE_MAX).filter_map(|_| Place::take(&sources, source)).collect();
+        let mut places: Vec<Place> = (0..PER_SOURCE_MAX)
+            .filter_map(|_| Place::take(&sources, source, PER_SOURCE_MAX))
+            .collect();
         assert_eq!(places.len(), PER_SOURCE_MAX);
-        assert!(Place::take(&sources, source).is_none());
-        assert!(Place::take(&sources, [192, 0, 2, 2].into()).is_some());
+        assert!(Place::take(&sources, source, PER_SOURCE_MAX).is_none());
+        assert!(Place::take(&sources, [192, 0, 2, 2].into(), PER_SOURCE_MAX).is_some());
         places.pop();
-        places.extend(Place::take(&sources, source));
+        places.extend(Place::take(&sources, source, PER_SOURCE_MAX));
         assert_eq!(places.len(), PER_SOURCE_MAX);
         drop(places);
         assert!(sources.lock().is_empty());

@@ -16,9 +16,11 @@ const OTHERS: u32 = 0o077;
 pub fn read(path: &Path) -> Result<ClusterKey, Exit> {
     let refuse =
         |what: String| Exit::Security(format!("[security] cluster_key {}: {what}", path.display()));
-    let text = fs::read_to_string(path).map_err(|error| {
-        refuse(format!("cannot be read ({error}); `tandem cluster certs` makes one"))
-    })?;
+    let text = tandem_common::text::read_small(path)
+        .and_then(|bytes| tandem_common::text::decode(&bytes))
+        .map_err(|error| {
+            refuse(format!("cannot be read ({error}); `tandem cluster certs` makes one"))
+        })?;
     let mode = fs::metadata(path).map_err(|error| refuse(error.to_string()))?.permissions().mode();
     if mode & OTHERS != 0 {
         return Err(refuse(format!(

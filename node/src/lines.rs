@@ -8,20 +8,36 @@ use std::{
 /// A text file that a command reads.
 /// At the limit: refused.
 const BYTES_MAX: u64 = 64 * 1024 * 1024;
+/// Lines of a list or table that a command reads.
+/// At the limit: refused.
+const LINES_MAX: usize = 500_000;
+/// Commas, semicolons, tabs and bars in one line of it.
+/// At the limit: refused.
+const COLUMNS_MAX: usize = 4_096;
+/// The same in all of its lines.
+/// At the limit: refused.
+const CELLS_MAX: usize = 4_000_000;
 /// What stands between cells.
 const SEPARATORS: [char; 4] = [';', '\t', ',', '|'];
 /// Lines that tell which of them a file uses.
 const SAMPLE_LINES: usize = 200;
 /// Lines over which one quoted cell may go on: an address, a note.
 const CELL_LINES_MAX: usize = 20;
+/// A line of a list or spreadsheet.
+/// At the limit: refused.
+const LINE_BYTES_MAX: usize = 1024 * 1024;
+/// Lines of a spreadsheet in which a quoted cell does not end.
+/// At the limit: refused.
+const UNCLOSED_LINES_MAX: usize = 50_000;
 
 /// Reads a file, or standard input for "-".
 ///
 /// # Errors
 /// What the system says, or that it is no text.
 pub fn read(file: &Path) -> io::Result<String> {
-    let mut bytes = Vec::new();
     let limit = BYTES_MAX + 1;
+    // Untouched room costs nothing, and growing would take three times as much.
+    let mut bytes = Vec::with_capacity(limit as usize);
     let read = if file.as_os_str() == "-" {
         io::stdin().take(limit).read_to_end(&mut bytes)?
     } else {
@@ -30,7 +46,34 @@ pub fn read(file: &Path) -> io::Result<String> {
     if read as u64 > BYTES_MAX {
         return Err(io::Error::other("it is larger than 64 MiB"));
     }
-    tandem_common::text::decode(&bytes)
+    let text = tandem_common::text::decode(&bytes)?;
+    check_shape(&text).map_err(io::Error::other)?;
+    Ok(text)
+}
+
+/// A cell takes far more memory than the byte that it can be written with.
+fn check_shape(text: &str) -> Result<(), String> {
+    let (mut cells, mut unclosed) = (0, 0);
+    for (at, line) in text.lines().enumerate() {
+        if line.len() > LINE_BYTES_MAX {
+            return Err(format!("line {} has more than {LINE_BYTES_MAX} bytes", at + 1));
+        }
+        // The end of such a cell is looked for in the lines below, which takes its time.
+        let is_open = |separator| self::cells(line, separator).is_none();
+        unclosed += usize::from(line.contains('"') && SEPARATORS.into_iter().any(is_open));
+        if unclosed > UNCLOSED_LINES_MAX {
+            return Err(format!("more than {UNCLOSED_LINES_MAX} lines end within quotation marks"));
+        }
+        let columns = line.matches(SEPARATORS).count();
+        cells += columns;
+        if columns > COLUMNS_MAX {
+            return Err(format!("line {} has more than {COLUMNS_MAX} columns", at + 1));
+        }
+        if at >= LINES_MAX || cells > CELLS_MAX {
+            return Err(format!("it has more than {LINES_MAX} lines or {CELLS_MAX} cells"));
+        }
+    }
+    Ok(())
 }
 
 /// A line with something in it.
@@ -137,7 +180,11 @@ pub(crate) fn cells(line: &str, separator: char) -> Option<Vec<String>> {
                 cell.push('"');
                 signs.next();
             }
-            '"' if quoted || cell.trim().is_empty() => quoted = !quoted,
+            '"' if quoted => quoted = false,
+            '"' if cell.trim_end().is_empty() => {
+                cell.clear();
+                quoted = true;
+            }
             sign if sign == separator && !quoted => cells.push(std::mem::take(&mut cell)),
             sign => cell.push(sign),
         }
@@ -149,6 +196,20 @@ pub(crate) fn cells(line: &str, separator: char) -> Option<Vec<String>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    // Goal: a table that is too long or too wide is refused before it is split, with the limit.
+    #[test]
+    fn shapes_at_their_limits() {
+        assert_eq!(check_shape(&"1\n".repeat(LINES_MAX)), Ok(()));
+        assert_eq!(check_shape(&";".repeat(COLUMNS_MAX)), Ok(()));
+        for (text, limit) in [
+            ("1\n".repeat(LINES_MAX + 1), LINES_MAX),
+            (";".repeat(COLUMNS_MAX + 1), COLUMNS_MAX),
+            (format!("{}\n", ",".repeat(1_000)).repeat(CELLS_MAX / 999), CELLS_MAX),
+        ] {
+            assert!(check_shape(&text).unwrap_err().contains(&limit.to_string()), "{limit}");
+        }
+    }
 
     // Goal: lines keep their numbers, and columns are found by whatever separates them.
     #[test]

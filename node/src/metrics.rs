@@ -10,7 +10,7 @@ const TAKEOVERS: &[f64] = &[0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
 
 /// Everything that a node serves.
 pub const GROUPS: &[Group] =
-    &[QUEUES, PROMISES, SITES, TRUNKS, MEMBERS, NODE, CONSENSUS, DISK, SIP, PROCESS];
+    &[QUEUES, PROMISES, SITES, VOICEMAIL, TRUNKS, MEMBERS, NODE, CONSENSUS, DISK, SIP, PROCESS];
 
 // Fifteen series for each queue on each node: one more takes 1,000 queues on three nodes to the limit of 50,000.
 declare!(QUEUES, "Queues: what callers get", Cluster {
@@ -18,6 +18,8 @@ declare!(QUEUES, "Queues: what callers get", Cluster {
         "Contacts in the line for whom no phone rings, callbacks included.";
     QUEUE_LONGEST_WAIT: Gauge "tandem_queue_longest_wait_seconds" [tenant, queue]
         "Now - arrival of the contact who has waited longest and has no agent yet; callbacks are left out.";
+    QUEUE_UNSERVED: Gauge "tandem_queue_callers_unserved" [tenant, queue]
+        "Callers who wait on the line while no agent of the queue is ready, has a contact or is in wrap-up. A queue appears only while it has such callers.";
     QUEUE_CONNECTED: Gauge "tandem_queue_connected" [tenant, queue] "Contacts that an agent has taken and not finished.";
     QUEUE_AGENTS_READY: Gauge "tandem_queue_agents_ready" [tenant, queue] "Agents of the queue who could be offered a contact now.";
     QUEUE_AGENTS_LOGGED_IN: Gauge "tandem_queue_agents_logged_in" [tenant, queue] "Agents of the queue who are at work.";
@@ -56,6 +58,13 @@ declare!(SITES, "Sites and agents", Cluster {
     SITE_FROM_ELSEWHERE: Counter "tandem_site_answered_from_elsewhere_total" [site] "Of those, contacts that came in at another site.";
     AGENT_STATE: Gauge "tandem_agent_state" [tenant, agent, site, state]
         "Always 1; one series for each agent who is at work, with the states of tandem_site_agents. Only with the setting agent_metrics.";
+});
+
+declare!(VOICEMAIL, "Voicemail", Cluster {
+    VOICEMAIL_USED: Gauge "tandem_voicemail_seconds" [tenant]
+        "Length of all messages that wait or are being spoken. Other tenants than the default one appear while they have some.";
+    VOICEMAIL_MAX: Gauge "tandem_voicemail_max_seconds" [tenant]
+        "From this length on, no further message begins: the tenant's quota, or what the store has left for it.";
 });
 
 declare!(TRUNKS, "Configured trunks", Cluster {

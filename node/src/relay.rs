@@ -251,13 +251,14 @@ struct Watched {
     attest_to: Vec<wire::Endpoint>,
 }
 
-/// Keeps the relay watching this process, under its current epoch.
+/// Keeps the relay watching this process, under its current epoch, and tells it of the cluster's other relays.
 pub async fn keep_witness(
     core: Arc<Core>,
     config: Arc<Config>,
     mut registrations: RegistrationWatch,
 ) {
     let mut watched: Option<Watched> = None;
+    let mut introduced = None;
     let mut checks = ticks::every(WITNESS_EVERY);
     loop {
         tokio::select! {
@@ -266,6 +267,10 @@ pub async fn keep_witness(
         }
         let Some(grant) = *registrations.borrow_and_update() else { continue };
         let Ok(relay) = describe(&config, &core.peers).await else { continue };
+        let known = (relay.incarnation.clone(), neighbours(&core));
+        if introduced.as_ref() != Some(&known) && introduce(&config, &core.peers, &known.1).await {
+            introduced = Some(known);
+        }
         let attest_to = attest_to(&core);
         let wanted = Watched { incarnation: relay.incarnation, epoch: grant.epoch.0, attest_to };
         if wanted.attest_to.is_empty() || watched.as_ref() == Some(&wanted) {
@@ -295,6 +300,41 @@ pub async fn keep_witness(
             }
             Err(status) => tracing::debug!(%status, "the relay was not asked to watch"),
         }
+    }
+}
+
+/// The relays of the other members. That of a lost node counts too, because it may still carry calls.
+fn neighbours(core: &Core) -> Vec<wire::Neighbour> {
+    core.store.read(|replica, _| {
+        let others =
+            replica.0.nodes().iter().filter(|node| node.is_member() && node.id != core.member.node);
+        let neighbour = |relay: &tandem_cluster::node::RelayRecord| {
+            let link = wire::Endpoint {
+                address: relay.link.address.clone(),
+                port: relay.link.port.into(),
+            };
+            wire::Neighbour { relay_id: relay.id.to_string(), link: Some(link) }
+        };
+        others.filter_map(|node| node.relay.as_ref()).map(neighbour).collect()
+    })
+}
+
+/// Tells the relay of its neighbours. False when it should be told again.
+async fn introduce(config: &Config, peers: &Peers, neighbours: &[wire::Neighbour]) -> bool {
+    let Ok(mut client) = client(config, peers) else { return false };
+    let request = wire::SetNeighboursRequest { neighbours: neighbours.to_vec() };
+    let Ok(told) = tokio::time::timeout(WITNESS_EVERY, client.set_neighbours(request)).await else {
+        return false;
+    };
+    let Err(status) = told else { return true };
+    match status.code() {
+        // A relay of the release before, which still carries calls.
+        tonic::Code::Unimplemented => true,
+        tonic::Code::InvalidArgument | tonic::Code::ResourceExhausted => {
+            tracing::warn!(%status, "the relay keeps no links for detours");
+            true
+        }
+        _ => false,
     }
 }
 

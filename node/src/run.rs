@@ -53,6 +53,10 @@ use crate::{
     tls::{Only, Tls},
 };
 
+/// A call of the API that changes one thing, in bytes. What it asks for must fit into a command, which has half as many.
+/// At the limit: OUT_OF_RANGE.
+const CHANGE_MESSAGE_BYTES_MAX: usize = 2 * 64 * 1024;
+const _: () = assert!(CHANGE_MESSAGE_BYTES_MAX == 2 * tandem_cluster::limits::COMMAND_BYTES_MAX);
 /// How often a connection of a peer or operator is tested.
 const KEEP_ALIVE: Duration = Duration::from_secs(5);
 
@@ -234,22 +238,40 @@ fn serve_operators(
     let server = server
         .add_service(health_service)
         .add_service(ClusterServer::new(api.clone()))
-        .add_service(SitesServer::new(api.clone()))
-        .add_service(QueuesServer::new(api.clone()))
-        .add_service(AgentsServer::new(api.clone()))
+        .add_service(
+            SitesServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
+        )
+        .add_service(
+            QueuesServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
+        )
+        .add_service(
+            AgentsServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
+        )
         .add_service(ContactsServer::new(api.clone()))
         .add_service(ConversationsServer::new(api.clone()))
         .add_service(RebalanceServer::new(api.clone()))
-        .add_service(CalendarsServer::new(api.clone()))
+        .add_service(
+            CalendarsServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
+        )
         .add_service(CallersServer::new(api.clone()))
-        .add_service(TenantsServer::new(api.clone()))
-        .add_service(SettingsServer::new(api.clone()))
-        .add_service(SkillsServer::new(api.clone()))
+        .add_service(
+            TenantsServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
+        )
+        .add_service(
+            SettingsServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
+        )
+        .add_service(
+            SkillsServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
+        )
         .add_service(
             FlowsServer::new(api.clone()).max_decoding_message_size(DOCUMENTS_MESSAGE_BYTES_MAX),
         )
-        .add_service(TrunksServer::new(api.clone()))
-        .add_service(PhonesServer::new(api.clone()))
+        .add_service(
+            TrunksServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
+        )
+        .add_service(
+            PhonesServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
+        )
         .add_service(
             PromptsServer::new(api.clone()).max_decoding_message_size(PROMPT_MESSAGE_BYTES_MAX),
         )

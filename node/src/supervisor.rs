@@ -1,5 +1,5 @@
-//! Tells systemd when the node is ready (`Type=notify`), so that `systemctl restart` comes back when calls are taken here again,
-//! and a script that restarts host after host stops at the first one that does not come back.
+//! Tells systemd when the node is ready (`Type=notify`), so that `systemctl restart` comes back when calls are taken here again.
+//! Without a majority it comes back too, later, so a script that restarts host after host must ask `/readyz`.
 
 use std::{sync::Arc, time::Duration};
 
@@ -9,6 +9,9 @@ use crate::cluster::server::Membership;
 
 /// Pause between two looks.
 const PAUSE: Duration = Duration::from_millis(100);
+/// How long systemd is kept waiting for a majority, and with it the rest of a boot. It is longer than the two minutes
+/// after which the package's script stops an upgrade.
+const WAIT_MAX: Duration = Duration::from_secs(150);
 
 /// A member is ready when it may serve calls; a node with a new disk when it can be taken in.
 pub(crate) async fn tell(membership: Arc<Membership>) {
@@ -17,8 +20,17 @@ pub(crate) async fn tell(membership: Arc<Membership>) {
     }
     if let Some(core) = membership.core() {
         say(&[NotifyState::Status("waiting for a majority of the nodes")]);
-        while !core.lease.is_held() {
-            tokio::time::sleep(PAUSE).await;
+        let has_lease = async || {
+            while !core.lease.is_held() {
+                tokio::time::sleep(PAUSE).await;
+            }
+        };
+        if tokio::time::timeout(WAIT_MAX, has_lease()).await.is_err() {
+            tracing::warn!(
+                "no majority of the nodes answers; systemd is told to go on without waiting for one"
+            );
+            say(&[NotifyState::Ready]);
+            has_lease().await;
         }
     }
     say(&[NotifyState::Ready, NotifyState::Status("runs")]);

@@ -5,7 +5,6 @@
 
 use std::{
     collections::BTreeMap,
-    fs,
     path::{Path, PathBuf},
 };
 
@@ -104,7 +103,8 @@ impl Tls {
     pub fn read(ca: &Path, cert: &Path, key: &Path) -> Result<Self, TlsError> {
         install_provider();
         let read = |path: &Path| {
-            fs::read(path).map_err(|error| TlsError::Unreadable { path: path.to_owned(), error })
+            tandem_common::text::read_small(path)
+                .map_err(|error| TlsError::Unreadable { path: path.to_owned(), error })
         };
         Ok(Self { ca: read(ca)?, cert: read(cert)?, key: read(key)? })
     }

@@ -57,6 +57,10 @@ fn line_of(text: &str, span: Range<usize>) -> usize {
 
 /// The known word that is most like this one, if any is.
 pub fn nearest<'a>(key: &str, keys: &[&'a str]) -> Option<&'a str> {
+    // Comparing takes time and memory for each pair of letters, and no known word is like so long a one.
+    if keys.iter().all(|known| key.len() > 10 * known.len()) {
+        return None;
+    }
     let scored =
         keys.iter().map(|known| (strsim::normalized_damerau_levenshtein(key, known), known));
     let best = scored.max_by(|a, b| a.0.total_cmp(&b.0))?;

@@ -4,15 +4,15 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use tandem_proto::api::v1::{
-    Agent, AgentStateReply, ExtendWrapUpRequest, ListAgentsReply, ListAgentsRequest, LogInRequest,
-    LogOutRequest, PutAgentRequest, ReleaseRequest, RemoveAgentRequest, SetNotReadyRequest,
-    SetPasswordRequest, SetPinRequest, SetReadyRequest, preview_change_request::Change,
+    Agent, ListAgentsReply, ListAgentsRequest, PutAgentRequest, RemoveAgentRequest,
+    SetPasswordRequest, SetPinRequest, preview_change_request::Change,
 };
 use tandem_routing::settings::{AgentEntry, Kind, agent::DISPLAY_NAME};
 
 use super::{
-    CliError, Connection, PAGE, Reading, agent_sheet,
-    connect::{ApiChannel, Session, block_on},
+    CliError, Connection, Consistency, PAGE, Reading, agent_sheet,
+    agent_states::{Who, Wish, change_one},
+    connect::{Session, block_on},
     options::{Put, Set},
     output::{self, duration, or_dash},
     settings::{self, done, tell_removed},
@@ -115,29 +115,35 @@ enum Command {
         after_help = "Examples:\n  tandem agent login amy\n  tandem agent login amy --not-ready training"
     )]
     Login {
-        /// Name of the agent.
-        name: String,
+        #[command(flatten)]
+        who: Who,
         /// Log in as not ready, for this reason.
         #[arg(long, value_name = "REASON")]
         not_ready: Option<String>,
     },
     /// Log an agent out. An agent who has a contact finishes it first.
-    #[command(after_help = "Example:\n  tandem agent logout amy")]
+    #[command(
+        after_help = "Examples:\n  tandem agent logout amy\n  tandem agent logout --site lon"
+    )]
     Logout {
-        /// Name of the agent.
-        name: String,
+        #[command(flatten)]
+        who: Who,
     },
     /// Make an agent ready. This ends their after-contact work.
-    #[command(after_help = "Example:\n  tandem agent ready amy")]
+    #[command(
+        after_help = "Examples:\n  tandem agent ready amy\n  tandem agent ready --site lon --if-reason rona"
+    )]
     Ready {
-        /// Name of the agent.
-        name: String,
+        #[command(flatten)]
+        who: Who,
     },
     /// Make an agent not ready. An agent who has a contact finishes it first.
-    #[command(after_help = "Example:\n  tandem agent not-ready amy --reason break")]
+    #[command(
+        after_help = "Examples:\n  tandem agent not-ready amy --reason break\n  tandem agent not-ready --queue sales --reason meeting"
+    )]
     NotReady {
-        /// Name of the agent.
-        name: String,
+        #[command(flatten)]
+        who: Who,
         /// Why the agent is not ready, such as "break".
         #[arg(long, default_value = "", hide_default_value = true)]
         reason: String,
@@ -171,23 +177,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     block_on(async {
         match arguments.command {
             Command::List { name, reading } => {
-                let mut request = ListAgentsRequest {
-                    consistency: reading.consistency.into(),
-                    name,
-                    tenant: session.tenant(),
-                    page_size: PAGE,
-                    ..ListAgentsRequest::default()
-                };
-                let mut whole = ListAgentsReply::default();
-                loop {
-                    let page = session.look(&request, AgentsClient::list).await?;
-                    whole.as_of = whole.as_of.or(page.as_of);
-                    whole.agents.extend(page.agents);
-                    request.page_token = page.next_page_token;
-                    if request.page_token.is_empty() {
-                        break;
-                    }
-                }
+                let whole = list(&session, name, reading.consistency).await?;
                 output::print(form, &whole, table)
             }
             Command::Set { name, settings } => settings::set(&session, form, name, &settings).await,
@@ -236,78 +226,48 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 let reply = session.change(&request, AgentsClient::remove).await?;
                 output::print(form, &reply, done)
             }
-            change => {
-                if let Command::Logout { name } = &change {
-                    let request = LogOutRequest {
-                        name: name.clone(),
-                        idempotency_key: String::new(),
-                        tenant: session.tenant(),
-                    };
-                    warnings::warn(&session, Change::LogOut(request)).await?;
-                }
-                let reply = set_state(&session, change).await?;
-                output::print(form, &reply, state)
+            Command::Login { who, not_ready } => {
+                who.change(&session, form, &Wish::LogIn(not_ready)).await
+            }
+            Command::Logout { who } => who.change(&session, form, &Wish::LogOut).await,
+            Command::Ready { who } => who.change(&session, form, &Wish::Ready).await,
+            Command::NotReady { who, reason } => {
+                who.change(&session, form, &Wish::NotReady(reason)).await
+            }
+            Command::Extend { name, by } => {
+                change_one(&session, form, name, &Wish::Extend { by_ms: by.saturating_mul(1_000) })
+                    .await
+            }
+            Command::Release { name, not_ready } => {
+                change_one(&session, form, name, &Wish::Release(not_ready)).await
             }
         }
     })
 }
 
-async fn set_state(session: &Session, change: Command) -> Result<AgentStateReply, CliError> {
-    let change = &change;
-    session
-        .change(&(), async |client: &mut AgentsClient<ApiChannel>, ()| {
-            let (idempotency_key, tenant) = (session.key(), session.tenant());
-            match change {
-                Command::Login { name, not_ready } => {
-                    let request = LogInRequest {
-                        name: name.clone(),
-                        ready: not_ready.is_none(),
-                        reason: not_ready.clone().unwrap_or_default(),
-                        idempotency_key,
-                        tenant,
-                    };
-                    client.log_in(request).await
-                }
-                Command::Logout { name } => {
-                    let name = name.clone();
-                    client.log_out(LogOutRequest { name, idempotency_key, tenant }).await
-                }
-                Command::NotReady { name, reason } => {
-                    let (name, reason) = (name.clone(), reason.clone());
-                    let request = SetNotReadyRequest { name, reason, idempotency_key, tenant };
-                    client.set_not_ready(request).await
-                }
-                Command::Ready { name } => {
-                    let name = name.clone();
-                    client.set_ready(SetReadyRequest { name, idempotency_key, tenant }).await
-                }
-                Command::Extend { name, by } => {
-                    let (name, by_ms) = (name.clone(), by.saturating_mul(1_000));
-                    let request = ExtendWrapUpRequest { name, by_ms, idempotency_key, tenant };
-                    client.extend_wrap_up(request).await
-                }
-                Command::Release { name, not_ready } => {
-                    let request = ReleaseRequest {
-                        name: name.clone(),
-                        ready: not_ready.is_none(),
-                        reason: not_ready.clone().unwrap_or_default(),
-                        idempotency_key,
-                        tenant,
-                    };
-                    client.release(request).await
-                }
-                Command::List { .. }
-                | Command::Put { .. }
-                | Command::Set { .. }
-                | Command::Show { .. }
-                | Command::Import(_)
-                | Command::Export { .. }
-                | Command::Password { .. }
-                | Command::Pin { .. }
-                | Command::Remove { .. } => Err(tonic::Status::internal("not a change of state")),
-            }
-        })
-        .await
+/// One agent, or all if the name is empty.
+pub(super) async fn list(
+    session: &Session,
+    name: String,
+    consistency: Consistency,
+) -> Result<ListAgentsReply, CliError> {
+    let mut request = ListAgentsRequest {
+        consistency: consistency.into(),
+        name,
+        tenant: session.tenant(),
+        page_size: PAGE,
+        ..ListAgentsRequest::default()
+    };
+    let mut whole = ListAgentsReply::default();
+    loop {
+        let page = session.look(&request, AgentsClient::list).await?;
+        whole.as_of = whole.as_of.or(page.as_of);
+        whole.agents.extend(page.agents);
+        request.page_token = page.next_page_token;
+        if request.page_token.is_empty() {
+            return Ok(whole);
+        }
+    }
 }
 
 pub(super) fn password(file: PathBuf) -> Result<String, CliError> {
@@ -324,14 +284,6 @@ fn secret(what: &str, file: &Path) -> Result<String, CliError> {
         return Err(CliError::Local(format!("the {what} is empty")));
     }
     Ok(secret.to_owned())
-}
-
-fn state(reply: &AgentStateReply) -> String {
-    if reply.after_contact {
-        "done; takes effect when their contact has ended".to_owned()
-    } else {
-        "done".to_owned()
-    }
 }
 
 /// Queues that an agent serves; other tenants' with the tenant.

@@ -7,6 +7,7 @@ use tandem_proto::api::v1::{
     Calendar, ListCalendarsReply, ListCalendarsRequest, PutCalendarReply, PutCalendarRequest,
     RemoveCalendarRequest, ShowCalendarRequest, preview_change_request::Change,
 };
+use tandem_routing::limits::CALENDAR_SOURCE_LEN_MAX;
 
 use super::{
     CliError, Connection, Reading,
@@ -97,6 +98,13 @@ impl Written {
             let text = lines::read(&file).map_err(|error| {
                 CliError::Local(format!("the file {} cannot be read: {error}", file.display()))
             })?;
+            // A spreadsheet may be far longer than the sentences that are made of it.
+            if text.len() > 7 * CALENDAR_SOURCE_LEN_MAX {
+                return Err(CliError::Local(format!(
+                    "the file {} is too long: a calendar's text has at most {CALENDAR_SOURCE_LEN_MAX} bytes",
+                    file.display()
+                )));
+            }
             let text = calendar::sentences(&text);
             return Ok(zone.into_iter().chain([text]).collect::<Vec<_>>().join("\n"));
         }

@@ -49,7 +49,8 @@ pub(super) fn one_a_line(text: &str) -> Result<Vec<Entry>, CliError> {
     let columns = lines.iter().map(|line| line.cells.len()).max().unwrap_or_default();
     let column = match columns {
         0 | 1 => 0,
-        _ => column_of_callers(&lines, &titles, columns)?,
+        // It looks at each column of each line, so a sample must do.
+        _ => column_of_callers(&lines[..lines.len().min(10_000)], &titles, columns)?,
     };
     let entry = |line: &Line| Entry { line: Some(line.number), caller: cell(line, column) };
     let entries: Vec<Entry> = lines.iter().map(entry).collect();
@@ -227,5 +228,15 @@ mod tests {
             .find_map(|entry| check(&format!("line {}", entry.line.unwrap()), &entry.caller).err())
             .unwrap();
         assert!(error.to_string().contains("line 1203"), "{error}");
+    }
+
+    // Goal: a damaged list of callers is read or refused.
+    #[test]
+    fn damaged_input() {
+        let sample = "list;number\npests;+4499*\nvip;\"+44 20 7946\"\n";
+        tandem_seed::survives_damage(sample.as_ref(), |bytes| {
+            one_a_line(&String::from_utf8_lossy(bytes)).is_ok()
+                & by_list(&String::from_utf8_lossy(bytes)).is_ok()
+        });
     }
 }

@@ -106,8 +106,12 @@ type Error = Box<dyn std::error::Error>;
 fn authority(dir: &Path, made: &mut Made) -> Result<Issuer<'static, KeyPair>, Error> {
     let (cert, key) = (dir.join("ca.pem"), dir.join("ca.key"));
     if cert.exists() && key.exists() {
-        let pair = KeyPair::from_pem(&fs::read_to_string(&key)?)?;
-        let issuer = Issuer::from_ca_cert_pem(&fs::read_to_string(&cert)?, pair)?;
+        let read = |path| {
+            tandem_common::text::read_small(path)
+                .and_then(|bytes| tandem_common::text::decode(&bytes))
+        };
+        let pair = KeyPair::from_pem(&read(&key)?)?;
+        let issuer = Issuer::from_ca_cert_pem(&read(&cert)?, pair)?;
         made.kept.extend([cert, key]);
         return Ok(issuer);
     }

@@ -399,11 +399,23 @@ fn status(reply: &StatusReply) -> String {
     ];
     let leader = match as_of.leader {
         0 => "no leader is known".to_owned(),
+        leader if reply.quorum.as_ref().is_some_and(|quorum| quorum.cut_off) => {
+            format!("node {leader} was the last known leader")
+        }
         leader => format!("node {leader} leads"),
+    };
+    let clock = match reply.clock_offset_ms {
+        0 => String::new(),
+        offset_ms => format!(
+            "\nthe clock of node {} is {} {} the cluster's",
+            as_of.node,
+            duration(offset_ms.unsigned_abs()),
+            if offset_ms > 0 { "ahead of" } else { "behind" }
+        ),
     };
     format!(
         "{}\n{leader}, term {}, log at {}, digest {} (as of node {}, index {}, a leader heard {} ms \
-         ago)\n{}\n{}\n{}\n\nwaiting {} (unconfirmed {})  ringing {}  talking {}  longest wait {}  agents \
+         ago){clock}\n{}\n{}\n{}\n\nwaiting {} (unconfirmed {})  ringing {}  talking {}  longest wait {}  agents \
          ready {} of {}",
         reply.cluster,
         reply.term,

@@ -6,6 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use prost::Message;
 use tandem_common::{
     identity::Role,
     tls::{FileError, check_signature},
@@ -30,6 +31,9 @@ const USUAL_TIMEOUT: Duration = Duration::from_secs(15);
 const LEAST_TRY: Duration = Duration::from_millis(800);
 /// Pause after all nodes were tried.
 const ROUND_PAUSE: Duration = Duration::from_millis(200);
+
+/// A request of more bytes carries a file. If the node that got it ends, no other node gets it.
+const PLAIN_REQUEST_BYTES_MAX: usize = 1_024;
 
 /// What tonic says of a call whose time is over.
 const TIME_IS_OVER: &str = "Timeout expired";
@@ -190,7 +194,7 @@ impl Session {
     }
 
     /// Looks at something: calls until a node has an answer that another try cannot better.
-    pub(super) async fn look<C: Client, R: Clone, T>(
+    pub(super) async fn look<C: Client, R: Clone + Message, T>(
         &self,
         request: &R,
         call: impl AsyncFn(&mut C, R) -> Result<Response<T>, Status>,
@@ -228,9 +232,32 @@ impl Session {
         Err(last)
     }
 
+    /// Asks each node in turn what a change would do; `None` when none can say.
+    ///
+    /// # Errors
+    /// A node has ended over it, so neither the question nor the change may go to another one.
+    pub(super) async fn look_ahead<C: Client, R: Clone, T>(
+        &self,
+        request: &R,
+        call: impl AsyncFn(&mut C, R) -> Result<Response<T>, Status>,
+    ) -> Result<Option<T>, CliError> {
+        for node in &self.nodes {
+            let until = Instant::now() + CONNECT_WITHIN.min(self.patience());
+            match self.call_one(node, until, request, &call).await {
+                Ok(reply) => return Ok(Some(reply)),
+                Err(Failed::ForGood(_)) => break,
+                Err(Failed::Lost(_)) if self.has_ended(node).await => {
+                    return Err(may_have_ended(&[node]).into_error(Effect::Look));
+                }
+                Err(Failed::Lost(_) | Failed::NotDone(_)) => {}
+            }
+        }
+        Ok(None)
+    }
+
     /// Changes something that may be asked for twice: calls until a node has an answer that another
     /// try cannot better.
-    pub(super) async fn change<C: Client, R: Clone, T>(
+    pub(super) async fn change<C: Client, R: Clone + Message, T>(
         &self,
         request: &R,
         call: impl AsyncFn(&mut C, R) -> Result<Response<T>, Status>,
@@ -261,7 +288,7 @@ impl Session {
         }
     }
 
-    async fn until_answered<C: Client, R: Clone, T>(
+    async fn until_answered<C: Client, R: Clone + Message, T>(
         &self,
         request: &R,
         call: impl AsyncFn(&mut C, R) -> Result<Response<T>, Status>,
@@ -269,12 +296,26 @@ impl Session {
     ) -> Result<T, CliError> {
         let deadline = self.deadline();
         let mut last = Failed::ForGood(no_node());
+        let mut ended = Vec::new();
+        let is_large = request.encoded_len() > PLAIN_REQUEST_BYTES_MAX;
+        let ended_max = if is_large { 1 } else { 2 };
+        // A node that has run out of memory, or writes a core dump, still takes connections.
+        let has_ended = async |node| {
+            if is_large { self.open(node).await.is_err() } else { self.has_ended(node).await }
+        };
         loop {
             for (at, node) in self.nodes.iter().enumerate() {
                 // One that keeps silent leaves time for the others.
                 let left = deadline.saturating_duration_since(Instant::now());
                 let share = left / u32::try_from(self.nodes.len() - at).unwrap_or(u32::MAX);
-                match self.call_one(node, Instant::now() + share, request, &call).await {
+                let tried = self.call_one(node, Instant::now() + share, request, &call).await;
+                if matches!(tried, Err(Failed::Lost(_))) && has_ended(node).await {
+                    ended.push(node.as_str());
+                    if ended.len() >= ended_max {
+                        return Err(may_have_ended(&ended).into_error(effect));
+                    }
+                }
+                match tried {
                     Ok(reply) => return Ok(reply),
                     Err(Failed::ForGood(error)) => return Err(error),
                     // What one try may have done, another that did nothing does not take back.
@@ -297,6 +338,12 @@ impl Session {
             }
             tokio::time::sleep(ROUND_PAUSE).await;
         }
+    }
+
+    /// True when nothing listens at a node's address any more. A silent node must not cost more time than it has.
+    async fn has_ended(&self, node: &str) -> bool {
+        let connected = self.connect(node, Instant::now() + ROUND_PAUSE).await;
+        matches!(connected, Err(Failed::NotDone(text)) if is_unreachable(&text))
     }
 
     async fn call_one<C: Client, R: Clone, T>(
@@ -375,6 +422,14 @@ fn is_unreachable(text: &str) -> bool {
 /// Whether waiting betters nothing: a node whose disk is new stays so until somebody acts.
 fn needs_a_person(text: &str) -> bool {
     text.contains(NO_MEMBER)
+}
+
+fn may_have_ended(nodes: &[&str]) -> Failed {
+    Failed::Lost(format!(
+        "{} stopped while working on this command, so it is not sent to further nodes, in case it was the cause \
+         (the log there says why the node stopped)",
+        nodes.join(" and ")
+    ))
 }
 
 fn no_node() -> CliError {

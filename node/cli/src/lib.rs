@@ -6,6 +6,7 @@
 
 mod agent;
 mod agent_sheet;
+mod agent_states;
 mod announcement;
 mod calendar;
 mod caller_files;

@@ -69,7 +69,12 @@ fn text(reply: &TraceReply) -> String {
 }
 
 fn party(agent: &str) -> String {
-    if agent.is_empty() { "caller".to_owned() } else { format!("agent {agent}") }
+    match agent {
+        "" => "caller".to_owned(),
+        // No name has a space: these are the words that stand for a lent agent.
+        words if words.contains(' ') => words.to_owned(),
+        name => format!("agent {name}"),
+    }
 }
 
 /// The arrows point from the phone or trunk on the left to Tandem on the right.

@@ -16,7 +16,7 @@ pub(super) async fn warn(
     change: Change,
 ) -> Result<Vec<ConfigFieldChange>, CliError> {
     let request = PreviewChangeRequest { tenant: session.tenant(), change: Some(change) };
-    let reply = session.look_around(&request, QueuesClient::preview_change).await;
+    let reply = session.look_ahead(&request, QueuesClient::preview_change).await?;
     // Of an older node, or when all are away, nothing can be learned; what forbids the change, the change itself tells.
     let preview = reply.unwrap_or_default();
     for warning in &preview.warnings {

@@ -21,7 +21,7 @@ mod tests;
 
 pub use center::callers::entry;
 pub(crate) use flows::prompts::PROMPT_MESSAGE_BYTES_MAX;
-pub use settings::documents::{DOCUMENTS_BYTES_MAX, DOCUMENTS_MESSAGE_BYTES_MAX};
+pub use settings::documents::{DOCUMENTS_BYTES_MAX, DOCUMENTS_MAX, DOCUMENTS_MESSAGE_BYTES_MAX};
 
 use std::{sync::Arc, time::Duration};
 

@@ -343,6 +343,7 @@ impl View<'_> {
                     Control::Held => "held",
                     Control::Recovering { .. } => "recovering",
                     Control::Deserted { .. } => "deserted",
+                    Control::Silent { .. } => "silent",
                 }
                 .to_owned(),
                 codec: media

@@ -9,6 +9,7 @@ use tandem_routing::{
     entity::{Agent, Contact, WorkState},
     ids::{AgentId, QueueId, TenantId},
     name::Name,
+    state::State,
 };
 use tonic::{Code, Status};
 
@@ -17,6 +18,40 @@ use crate::phones;
 
 /// Who is shown instead of another tenant's agent.
 pub(super) const SOMEBODY: &str = "an agent of another tenant";
+
+/// Events and traces hold only names, so an agent is foreign when the tenant has nobody of that name and another
+/// tenant has.
+fn is_foreign(state: &State, own: TenantId, agent: &str) -> bool {
+    let Ok(name) = agent.parse() else { return false };
+    let has_agent = |tenant| state.agent_named(tenant, &name).is_some();
+    let mut tenants = state.tenants().iter().map(|row| row.id).chain([TenantId::DEFAULT]);
+    !has_agent(own) && tenants.any(has_agent)
+}
+
+/// Replaces the names of agents whom another tenant has lent to an event's tenant.
+pub(super) fn hide_foreign_agents(state: &State, events: &mut [api::Event]) {
+    for event in events {
+        let Some(own) = event.tenant.parse().ok().and_then(|name| state.tenant_named(&name)) else {
+            continue;
+        };
+        for shown in [&mut event.agent, &mut event.to_agent] {
+            if is_foreign(state, own, shown) {
+                SOMEBODY.clone_into(shown);
+            }
+        }
+    }
+}
+
+/// Takes the names of lent agents, and the addresses of their phones, out of a trace.
+pub(super) fn hide_foreign_legs(state: &State, own: TenantId, trace: &mut api::TraceReply) {
+    for step in trace.steps.iter_mut().filter(|step| is_foreign(state, own, &step.agent)) {
+        SOMEBODY.clone_into(&mut step.agent);
+        step.peer.clear();
+    }
+    for media in trace.media.iter_mut().filter(|media| is_foreign(state, own, &media.agent)) {
+        SOMEBODY.clone_into(&mut media.agent);
+    }
+}
 
 /// What the queue's rule says, as a status.
 pub(super) fn refused(rejection: QueueRejection) -> Status {

@@ -15,6 +15,8 @@ use super::source::Source;
 
 /// So many days are compiled, from the day before on.
 const HORIZON_DAYS: usize = 400;
+/// No calendar knows more of the future, in any time zone.
+pub const COMPILED_AHEAD_MAX: Millis = Millis((HORIZON_DAYS as u64 + 1) * 86_400_000);
 /// A calendar that knows less than this of the future is compiled anew: half of the horizon.
 pub const EXTEND_BELOW: Millis = Millis(200 * 86_400_000);
 

@@ -10,6 +10,6 @@ mod sheet;
 mod source;
 mod words;
 
-pub use compile::{Compiled, EXTEND_BELOW, next_closing, next_opening};
+pub use compile::{COMPILED_AHEAD_MAX, Compiled, EXTEND_BELOW, next_closing, next_opening};
 pub use sheet::sentences;
 pub use source::{Source, SourceError};

@@ -28,12 +28,18 @@ use super::words::{date, hours, spelled_plainly, weekdays};
 /// Days in a calendar's date range.
 /// At the limit: refused.
 const RANGE_DAYS_MAX: i32 = 366;
+/// Days in all date ranges of a calendar.
+/// At the limit: refused.
+const RANGES_DAYS_MAX: i32 = 7_320;
+/// Opening periods of one day.
+/// At the limit: refused.
+const PERIODS_PER_DAY_MAX: usize = 48;
 
 /// A text that is no opening hours.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SourceError {
     /// One sentence of it.
-    #[error("{sentence:?}: {why}")]
+    #[error("{:?}: {}", shortened(sentence), shortened(why))]
     Sentence {
         sentence: String,
         /// What is wrong.
@@ -48,6 +54,16 @@ pub enum SourceError {
     /// Too long.
     #[error("the text has {0} bytes, and at most {CALENDAR_SOURCE_LEN_MAX} are kept")]
     TooLong(usize),
+}
+
+/// Leaves out the middle of a text that is too long to read in a message.
+fn shortened(text: &str) -> String {
+    const END_BYTES: usize = 150;
+    if text.len() <= 2 * END_BYTES {
+        return text.to_owned();
+    }
+    let head = &text[..text.floor_char_boundary(END_BYTES)];
+    format!("{head} … {}", &text[text.ceil_char_boundary(text.len() - END_BYTES)..])
 }
 
 /// From one minute of a day to another, which may lie on the next day.
@@ -93,6 +109,19 @@ struct Season {
 }
 
 impl Source {
+    /// Reads only the zone of a stored text, which is quick however many dates the text has. `None` when a newer program
+    /// has written what this one cannot read.
+    #[must_use]
+    pub fn zone_only(text: &str) -> Option<Self> {
+        let text = spelled_plainly(text);
+        let lines = text.lines().map(|line| line.split('#').next().unwrap_or_default());
+        let names_zone = |sentence: &&str| {
+            sentence.split_whitespace().next().is_some_and(|word| word.eq_ignore_ascii_case("zone"))
+        };
+        let zone = lines.flat_map(|line| line.split(';')).find(names_zone)?;
+        Self::parse(&format!("{zone}; mon 09:00-10:00")).ok()
+    }
+
     /// Reads a text.
     ///
     /// # Errors
@@ -105,6 +134,7 @@ impl Source {
         let (mut weekly, mut yearly) = (BTreeMap::new(), BTreeMap::new());
         let (mut dates, mut ranges) = (BTreeMap::new(), BTreeMap::new());
         let (mut seasons, mut spans, mut notes) = (Vec::new(), Vec::new(), Vec::new());
+        let mut range_days = 0;
         let text = spelled_plainly(text);
         let lines = text.lines().map(|line| line.split('#').next().unwrap_or_default());
         let sentences = lines.flat_map(|line| line.split(';')).map(str::trim);
@@ -147,6 +177,12 @@ impl Source {
                 }
                 About::EachYear(date) => put_all(&mut yearly, [date], &day),
                 About::Range(first, last) => {
+                    range_days += first.until(last).map_or(0, |span| span.get_days());
+                    if range_days > RANGES_DAYS_MAX {
+                        let why =
+                            format!("all ranges together cover at most {RANGES_DAYS_MAX} days");
+                        return Err(wrong(why));
+                    }
                     let days = first.series(jiff::Span::new().days(1));
                     put_all(&mut ranges, days.take_while(|day| *day <= last), &day)
                 }
@@ -319,6 +355,10 @@ fn put_all<K: Ord>(
     said: &Day,
 ) -> Result<(), String> {
     for key in days {
+        let periods = |day: &Day| if let Day::Open(hours) = day { hours.len() } else { 0 };
+        if known.get(&key).map_or(0, periods) + periods(said) > PERIODS_PER_DAY_MAX {
+            return Err(format!("a day has at most {PERIODS_PER_DAY_MAX} periods"));
+        }
         match (known.get_mut(&key), said) {
             (None, said) => {
                 known.insert(key, said.clone());
@@ -374,6 +414,13 @@ mod tests {
             .filter(|date| !of(&wraps, date).is_empty())
             .collect();
         assert_eq!(open, ["2026-11-23", "2026-11-25", "2026-11-28", "2026-11-29"]);
+    }
+
+    // Goal: a day that a sentence names many times has its hours once.
+    #[test]
+    fn a_repeated_day_costs_nothing() {
+        let text = format!("zone UTC; {}mon 09:00-10:00", "mon-sun,".repeat(100));
+        assert_eq!(of(&Source::parse(&text).unwrap(), "2026-11-23"), [(540, 600)]);
     }
 
     // Goal: what people and their programs write is read: letters of any case, dashes of word processors, blanks around them.

@@ -46,6 +46,9 @@ pub(super) fn weekdays(text: &str) -> Result<Vec<i8>, String> {
             days.push(at);
         }
     }
+    // Each day that is named gets a copy of the sentence's hours.
+    days.sort_unstable();
+    days.dedup();
     Ok(days)
 }
 

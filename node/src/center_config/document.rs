@@ -15,6 +15,7 @@ use super::{
     Prune,
     current::Whole,
     flows, form,
+    nesting::{NESTING_MAX, too_deep_at},
     reader::{Reader, Reference, Toml, unknown},
     source::{At, Texts},
 };
@@ -117,15 +118,30 @@ fn elsewhere(kind: Kind) -> &'static [(&'static str, &'static str)] {
     }
 }
 
+/// Of a larger file only the first error of syntax is told: each byte can be one, and each takes memory.
+const ALL_ERRORS_BYTES_MAX: usize = 256 * 1024;
+
 /// Reads documents.
 pub(super) fn read(texts: &Texts<'_>) -> Said {
     let mut said = Said::default();
     for (file, source) in texts.sources.iter().enumerate() {
-        let (document, errors) = DeTable::parse_recoverable(&source.text);
-        if errors.is_empty() {
-            read_one(texts, file, document.get_ref(), &mut said);
+        if let Some(byte) = too_deep_at(&source.text) {
+            let text = format!(
+                "tables, lists and dotted keys nest more than {NESTING_MAX} deep here; look for brackets that are \
+                 not closed"
+            );
+            said.problems.push((At { file, byte }, text));
+            said.syntax = Syntax::Broken;
             continue;
         }
+        let errors = match DeTable::parse(&source.text) {
+            Ok(document) => {
+                read_one(texts, file, document.get_ref(), &mut said);
+                continue;
+            }
+            Err(first) if source.text.len() > ALL_ERRORS_BYTES_MAX => vec![first],
+            Err(_) => DeTable::parse_recoverable(&source.text).1,
+        };
         said.syntax = Syntax::Broken;
         if let Some((byte, key)) = bare_phone_key(&source.text) {
             let text = format!("this is no TOML: write the key in quotes, as \"{key}\"");
@@ -159,6 +175,9 @@ fn read_one(texts: &Texts<'_>, file: usize, document: &DeTable<'_>, said: &mut S
     let mut reader =
         Reader { texts, file, problems: Vec::new(), references: Vec::new(), prompts: Vec::new() };
     for (table, value) in document {
+        if reader.has_had_enough() {
+            break;
+        }
         let at = reader.at(table.span().start);
         let word = table.get_ref().as_ref();
         let Some(kind) = Kind::ALL.into_iter().find(|kind| kind.word() == word) else {
@@ -171,6 +190,9 @@ fn read_one(texts: &Texts<'_>, file: usize, document: &DeTable<'_>, said: &mut S
         };
         for row in rows.iter() {
             let reader = &mut reader;
+            if reader.has_had_enough() {
+                break;
+            }
             match kind {
                 Kind::Tenant => read_row(row, reader, &mut said.tenants, identity),
                 Kind::Site => read_row(row, reader, &mut said.sites, identity),
@@ -183,6 +205,10 @@ fn read_one(texts: &Texts<'_>, file: usize, document: &DeTable<'_>, said: &mut S
                 Kind::Flow => read_row(row, reader, &mut said.flows, identity),
             }
         }
+    }
+    if reader.has_had_enough() {
+        // What the unread rest defines must not count as missing.
+        said.syntax = Syntax::Broken;
     }
     said.problems.append(&mut reader.problems);
     said.prompts.append(&mut reader.prompts);
@@ -269,7 +295,7 @@ impl Said {
                 for (name, row) in &self.$kind {
                     let unchanged = current.$kind.get(name) == Some(&row.entry);
                     let missing = row.references.iter().filter(|one| missing(one, unchanged));
-                    found.extend(missing.map(word));
+                    found.extend(missing.map(word).take(super::PROBLEMS_FOUND_MAX - found.len()));
                 }
             };
         }

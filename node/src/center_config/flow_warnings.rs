@@ -7,7 +7,7 @@ use tandem_flow::{
     speech::{Language, own},
 };
 use tandem_routing::{
-    entity::{Channel, Queue},
+    entity::Queue,
     flows::Announced,
     ids::TenantId,
     name::Name,
@@ -21,7 +21,6 @@ use tandem_routing::{
 
 use super::{
     Problem, Prompts,
-    current::Whole,
     diff::Difference,
     document::Said,
     source::Texts,
@@ -32,8 +31,18 @@ use super::{
 pub(super) struct Planned<'a> {
     pub(super) state: &'a State,
     pub(super) tenant: TenantId,
-    pub(super) target: &'a Whole,
     pub(super) prompts: &'a Prompts,
+    pub(super) staff: &'a super::warnings::Staff<'a>,
+}
+
+/// For each place, whether these ways lead there from one of them.
+fn reached_from(ways: &[Vec<usize>], from: usize) -> Vec<bool> {
+    let (mut reached, mut open) = (vec![false; ways.len()], vec![from]);
+    reached[from] = true;
+    while let Some(at) = open.pop() {
+        open.extend(ways[at].iter().filter(|to| !std::mem::replace(&mut reached[**to], true)));
+    }
+    reached
 }
 
 impl Planned<'_> {
@@ -55,12 +64,14 @@ impl Planned<'_> {
                 flow.silent_transfers().filter_map(|(_, to)| flow_of(to)).collect(),
             );
         }
+        let places: BTreeMap<&str, usize> = leads.keys().copied().zip(0..).collect();
+        let place_of = |flow: &&str| places.get(flow).copied();
+        let ways: Vec<Vec<usize>> =
+            leads.values().map(|to| to.iter().filter_map(place_of).collect()).collect();
+        let reached: Vec<Vec<bool>> =
+            (0..ways.len()).map(|from| reached_from(&ways, from)).collect();
         let comes_to = |from: &str, to: &str| {
-            let (mut reached, mut open) = (BTreeSet::from([from]), vec![from]);
-            while let Some(next) = open.pop().and_then(|flow| leads.get(flow)) {
-                open.extend(next.iter().filter(|flow| reached.insert(flow)));
-            }
-            reached.contains(to)
+            places.get(from).zip(places.get(to)).is_some_and(|(from, to)| reached[*from][*to])
         };
         let changed: BTreeSet<_> =
             differences.iter().map(|it| (it.kind, it.name.as_str())).collect();
@@ -95,6 +106,9 @@ impl Planned<'_> {
         let queues: BTreeSet<&str> = changed(Kind::Queue).map(Name::as_str).collect();
         let mut warnings = Vec::new();
         for (name, flow) in self.state.flows_of(self.tenant) {
+            if warnings.len() >= super::PROBLEMS_FOUND_MAX {
+                break;
+            }
             let unreachable = flows.contains(name).then(|| flow.unreachable());
             for (at, step) in flow.steps.iter().enumerate() {
                 let mut found = Vec::new();
@@ -167,7 +181,7 @@ impl Planned<'_> {
                     requirement.as_ref().and_then(|it| it.parse::<NamedRequirement>().ok());
                 let mut asked = BTreeSet::new();
                 wanted.iter().for_each(|it| skills(it, &mut asked));
-                let mut found = lacking(self.target, asked);
+                let mut found = lacking(self.staff, asked);
                 found.extend(language.as_ref().and_then(|it| self.untranslated(flow, at, it)));
                 found
             }
@@ -177,9 +191,7 @@ impl Planned<'_> {
 
     fn of_messages(&self, queue: &Queue) -> Vec<String> {
         let name = &queue.name;
-        let is_served = self.state.agents().iter().any(|agent| {
-            agent.queues.contains(&queue.id) && agent.capacity.most(Channel::Task) > 0
-        });
+        let is_served = self.staff.taking_tasks.contains(&queue.id);
         let unserved = (!is_served).then(|| {
             format!("no agent of queue {name} takes messages; give one capacity = {{ task = 1 }}")
         });

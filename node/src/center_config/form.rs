@@ -2,12 +2,16 @@
 
 use tandem_routing::{
     requirement::{NamedRequirement, RequirementError},
-    settings::{Need, Order, Setting, Shape, Syntax, Value, Values, unmet_choice},
+    settings::{Fault, Need, Order, Setting, Shape, Syntax, Value, Values, unmet_choice},
 };
 use toml::de::DeValue;
 
 use super::reader::{Reader, Toml, unknown, words};
 use crate::calendar::{self, SourceError};
+
+/// A requirement in a configuration file, in bytes.
+/// At the limit: refused.
+const REQUIREMENT_BYTES_MAX: usize = 8 * 1024;
 
 /// Reads a table into its settings; `None` when it is no table. A value with a problem is left out. `elsewhere` says
 /// where keys belong that people may try here.
@@ -20,6 +24,9 @@ pub(super) fn record(
     let DeValue::Table(table) = toml.get_ref() else { return reader.must_be(toml, "a table") };
     let (mut values, mut said, problems) = (Values::new(), Vec::new(), reader.problems.len());
     for (key, inner) in table {
+        if reader.has_had_enough() {
+            return None;
+        }
         let at = reader.at(key.span().start);
         match Setting::find(settings, key.get_ref()) {
             Some(setting) if said.contains(&setting.key) => {
@@ -27,6 +34,10 @@ pub(super) fn record(
             }
             Some(setting) => {
                 said.push(setting.key);
+                if let Some(fault) = too_large(&setting.shape, inner) {
+                    reader.problem(at, fault.about(setting.key));
+                    continue;
+                }
                 let value = read(&setting.shape, inner, reader);
                 values.extend(value.map(|value| (setting.key.to_owned(), value)));
             }
@@ -46,6 +57,17 @@ pub(super) fn record(
         reader.problem(reader.start(toml), fault.here());
     }
     Some(values)
+}
+
+/// Judges a value by its size alone: what reads and checks it takes more than linear time, or recurses.
+fn too_large(shape: &Shape, toml: &Toml<'_>) -> Option<Fault> {
+    let (what, max, given) = match (shape, toml.get_ref()) {
+        (Shape::List(.., max), DeValue::Array(items)) => ("entries", *max, items.len()),
+        (Shape::Map(.., max), DeValue::Table(pairs)) => ("entries", *max, pairs.len()),
+        (Shape::Requirement, DeValue::String(text)) => ("bytes", REQUIREMENT_BYTES_MAX, text.len()),
+        _ => return None,
+    };
+    (given > max).then_some(Fault::TooMany { what, max, given })
 }
 
 /// `None` when a problem was noted.

@@ -16,6 +16,7 @@ mod export;
 mod flow_warnings;
 mod flows;
 mod form;
+pub(crate) mod nesting;
 pub mod notation;
 mod pack;
 mod reader;
@@ -37,11 +38,12 @@ use tandem_cluster::{
         trial::{Impact, trial},
     },
     ids::{GroupId, TenantId},
+    limits::CONFIGURATION_CHANGES_MAX,
 };
 use tandem_flow::graph::Flow;
 use tandem_routing::{
     command::{Command, Rejection},
-    limits::SITE_WEIGHT_MAX,
+    limits::{CALENDARS_MAX, SITE_WEIGHT_MAX},
     name::Name,
     settings::{Kind, SiteEntry},
     state::State,
@@ -60,6 +62,13 @@ use source::{At, Texts};
 
 /// Problems that are told at a time.
 const PROBLEMS_MAX: usize = 100;
+/// After so many problems, the rest of a file is not read.
+const PROBLEMS_FOUND_MAX: usize = 2_000;
+/// Queues, flows and calendars that one change removes, times the cluster's contacts, numbers and queues.
+/// At the limit: refused.
+///
+/// Each removal looks at all of those, and every node does that while calls wait.
+const REMOVAL_WORK_MAX: usize = 20_000_000;
 
 /// What becomes of calendars, queues, numbers, agents, phones, flows and trunks that no document speaks of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -85,6 +94,8 @@ pub struct Plan {
     pub flows: BTreeMap<String, Flow>,
     /// Skills that are named for the first time: perhaps a spelling mistake.
     pub new_skills: BTreeSet<Name>,
+    /// Whether a trunk takes outgoing calls afterwards.
+    pub has_outbound_trunk: bool,
     /// What people should know beforehand.
     pub warnings: Vec<Problem>,
     /// Gives again what is configured now; `None` when it is too large to be kept.
@@ -157,6 +168,9 @@ pub(crate) fn plan_and_try(
     let mut target = said.over(&current, prune);
     let not_yet = abroad::leave_out(state, tenant, &mut target);
     let differences = diff::differences(&current, &target);
+    if let Some(message) = too_much(state, tenant, &target, &differences) {
+        return Err(NoPlan::Refused(vec![Problem { place: None, message }]));
+    }
     let steps = diff::steps(tenant, &current, &target, now);
     let commands: Vec<Command> = steps.iter().map(|step| step.command.clone()).collect();
     let twins = letter_case(state, &steps, &differences);
@@ -165,7 +179,8 @@ pub(crate) fn plan_and_try(
     }
     let found = trial(state, GroupId(0), tenant, &commands)
         .map_err(|refused| NoPlan::Refused(refusals(&said, &texts, &steps, &refused)))?;
-    let planned = flow_warnings::Planned { state: &found.after, tenant, target: &target, prompts };
+    let staff = warnings::Staff::of(&target, &found.after);
+    let planned = flow_warnings::Planned { state: &found.after, tenant, prompts, staff: &staff };
     let loops = planned.loops(&said, &texts, &differences);
     if !loops.is_empty() {
         return Err(NoPlan::Documents(loops));
@@ -186,12 +201,13 @@ pub(crate) fn plan_and_try(
         commands,
         impact: found.impact,
         new_skills: found.new_skills,
+        has_outbound_trunk: found.after.trunks().any(|trunk| trunk.outbound),
         warnings: Vec::new(),
         before: pack::pack(tenant, &export::text(tenant, &current)),
         after: pack::pack(tenant, &export::text(tenant, &after)),
         changes: Vec::new(),
     };
-    plan.warnings = warnings::of(&said, &texts, &differences, &target, &plan);
+    plan.warnings = warnings::of(&said, &texts, &differences, &target, &staff, &plan);
     plan.warnings.extend(warnings::empty_lists(&said, &texts, &differences, &target, |list| {
         state.has_list(tenant, list)
     }));
@@ -208,6 +224,37 @@ pub(crate) fn plan_and_try(
     };
     plan.changes = differences.into_iter().map(change).collect();
     Ok((plan, found.after))
+}
+
+/// Why a change is too large to be tried.
+fn too_much(
+    state: &State,
+    tenant: TenantId,
+    target: &Whole,
+    differences: &[Difference],
+) -> Option<String> {
+    let is_removal = |one: &&Difference| {
+        one.action == Action::Remove
+            && matches!(one.kind, Kind::Queue | Kind::Flow | Kind::Calendar)
+    };
+    let steps: usize = state.flows_of(tenant).map(|(_, flow)| flow.steps.len()).sum();
+    let rows = state.contacts().len() + state.numbers().len() + state.queues().len() + steps;
+    let in_parts = "apply the files in parts";
+    [
+        ("calendars", target.calendars.len(), CALENDARS_MAX, "let queues share calendars"),
+        ("things to change", differences.len(), CONFIGURATION_CHANGES_MAX, in_parts),
+        (
+            "queues, flows and calendars to remove",
+            differences.iter().filter(is_removal).count(),
+            REMOVAL_WORK_MAX / rows.max(1),
+            "remove them in parts",
+        ),
+    ]
+    .into_iter()
+    .find(|(_, count, max, _)| count > max)
+    .map(|(what, count, max, advice)| {
+        format!("there are {count} {what}, and at most {max} are allowed: {advice}")
+    })
 }
 
 /// The whole configuration of a tenant as one document; sites, tenants and trunks with the one that every cluster has.

@@ -32,6 +32,11 @@ pub(super) struct Reader<'a> {
 }
 
 impl Reader<'_> {
+    /// True when the file has so many problems that finding more would only cost time and memory.
+    pub(super) fn has_had_enough(&self) -> bool {
+        self.problems.len() >= super::PROBLEMS_FOUND_MAX
+    }
+
     pub(super) fn at(&self, byte: usize) -> At {
         At { file: self.file, byte }
     }
@@ -77,7 +82,8 @@ impl Reader<'_> {
 
     /// Notes what a requirement speaks of, with the place of each word.
     pub(super) fn words_of(&mut self, text: &str, value: &Toml<'_>) {
-        for (index, word) in words(text) {
+        let mut seen = std::collections::BTreeSet::new();
+        for (index, word) in words(text).into_iter().filter(|(_, word)| seen.insert(*word)) {
             let (kind, name) = match (word.strip_prefix("site:"), word.strip_prefix("agent:")) {
                 (Some(name), _) => (Kind::Site, name),
                 (_, Some(name)) => (Kind::Agent, name),

@@ -5,8 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use tandem_cluster::limits::{CONFIGURATION_BYTES_MAX, CONFIGURATION_CHANGES_MAX};
 use tandem_common::config::nearest;
 use tandem_routing::{
+    limits::SETTING_VALUES_MAX,
     name::Name,
     settings::{AgentEntry, Change, Edit, Entry, Kind, Options, Shape, Value, Values, agent, edit},
 };
@@ -19,6 +21,9 @@ use super::{
     source::Texts,
 };
 use crate::lines::{self, Line};
+
+/// After so many faults the rest of a sheet is not read.
+const FAULTS_MAX: usize = 1_000;
 
 /// Lines that may stand above the header.
 const TITLE_LINES_MAX: usize = 20;
@@ -81,7 +86,11 @@ impl Center {
         let mut spellings = Spellings::of(&self.0);
         let (mut import, mut faults) = (Import::default(), Vec::new());
         let (mut seen, mut written) = (BTreeMap::new(), 0);
+        let (mut changes, mut bytes) = (0, 0);
         for row in rows {
+            if faults.len() >= FAULTS_MAX {
+                break;
+            }
             let agent = match self.agent(&columns, row, &mut spellings) {
                 Ok(agent) => agent,
                 Err(fault) => {
@@ -101,6 +110,16 @@ impl Center {
             } else {
                 let mut text = String::new();
                 export::entry(&mut text, &agent);
+                // Settings such as the display name take a change of their own.
+                let extras = known.map_or(!agent.extras.is_empty(), |it| it.extras != agent.extras);
+                (changes, bytes) = (changes + 1 + usize::from(extras), bytes + text.len());
+                if changes > CONFIGURATION_CHANGES_MAX || bytes > CONFIGURATION_BYTES_MAX {
+                    let fit = import.lines.len();
+                    let fault = format!(
+                        "one import can change at most {fit} such agents: split the file above this line"
+                    );
+                    return Err(vec![(row.number, fault)]);
+                }
                 import.lines.insert(written + 1, row.number);
                 written += text.lines().count();
                 import.document.push_str(&text);
@@ -145,6 +164,12 @@ impl Center {
                 Column::OneKey(notation, key) => (notation, vec![format!("{key}={}", cell(at))]),
                 Column::Name | Column::Ignored | Column::Untitled => continue,
             };
+            if items.len() > SETTING_VALUES_MAX {
+                return Err(format!(
+                    "column {} has more than {SETTING_VALUES_MAX} entries",
+                    title(notation)
+                ));
+            }
             for item in items {
                 let value = notation.read(&item).map_err(|cause| {
                     format!("{item:?} in column {} cannot be read: {cause}", title(notation))

@@ -60,6 +60,9 @@ pub(super) struct Texts<'a> {
     lines: Vec<Vec<usize>>,
 }
 
+/// Columns count characters in so many bytes of a line, and bytes further on.
+const COUNTED_BYTES: usize = 4_096;
+
 impl<'a> Texts<'a> {
     pub(super) fn of(sources: &'a [Source]) -> Self {
         let lines = |source: &Source| {
@@ -81,11 +84,10 @@ impl<'a> Texts<'a> {
         let start = line.checked_sub(1).and_then(|line| lines.get(line)).copied()?;
         let before = source.text.get(start..floor(&source.text, at.byte))?;
         let small = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
-        Some(Place {
-            file: source.name.clone(),
-            line: small(line),
-            column: small(before.chars().count() + 1),
-        })
+        // A file of one line has many places, and counting for each would take quadratic time.
+        let columns =
+            if before.len() > COUNTED_BYTES { before.len() } else { before.chars().count() };
+        Some(Place { file: source.name.clone(), line: small(line), column: small(columns + 1) })
     }
 }
 

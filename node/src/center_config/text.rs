@@ -2,6 +2,8 @@
 
 use tandem_routing::settings::{Entry, Setting, Shape, Value};
 
+use super::nesting::{NESTING_MAX, too_deep_at};
+
 /// All that a document says of one thing, in the order of the definitions.
 pub(super) fn fields<E: Entry>(entry: &E) -> Vec<(&'static str, toml::Value)> {
     let values = entry.values();
@@ -50,6 +52,9 @@ pub fn write(value: &Value) -> String {
 pub fn read(setting: &Setting, text: &str) -> Result<Value, String> {
     if setting.shape.is_text() {
         return Ok(text.into());
+    }
+    if too_deep_at(text).is_some() {
+        return Err(format!("{} nests more than {NESTING_MAX} deep", setting.key));
     }
     let value = text.parse::<toml::Value>().ok().and_then(from_toml);
     value.ok_or_else(|| format!("{} must be {}", setting.key, setting.shape.wanted()))

@@ -1,15 +1,15 @@
 //! What people should know before they apply documents, though nothing forbids it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tandem_routing::{
     command::Command,
-    entity::ListUse,
+    entity::{Channel, ListUse},
     ids::{QueueId, TenantId},
     name::Name,
     preview::Consequences,
     requirement::{NamedRequirement, Requirement},
-    settings::{AgentEntry, Kind, QueueEntry, trunk},
+    settings::{Kind, QueueEntry, trunk},
     state::State,
 };
 
@@ -22,15 +22,24 @@ const QUEUES_TOLD: usize = 10;
 /// Names in one warning.
 const NAMES_TOLD: usize = 5;
 
+/// Counts the queues of other tenants, whose names nobody is told.
+pub(crate) fn foreign_queues(count: usize) -> String {
+    match count {
+        1 => "a queue of another tenant".to_owned(),
+        _ => format!("{count} queues of other tenants"),
+    }
+}
+
 pub(super) fn of(
     said: &Said,
     texts: &Texts<'_>,
     differences: &[Difference],
     target: &Whole,
+    staff: &Staff<'_>,
     plan: &Plan,
 ) -> Vec<Problem> {
     let mut warnings = Vec::new();
-    unmet(said, texts, differences, target, &mut warnings);
+    unmet(said, texts, differences, target, staff, &mut warnings);
     let has_account = |name: &Name| {
         target.trunks.get(name).is_some_and(|row| row.extras.contains_key(trunk::USER.key))
     };
@@ -91,10 +100,10 @@ pub(crate) fn stranding(state: &State, tenant: TenantId, found: &Consequences) -
     let more = warnings.len().saturating_sub(QUEUES_TOLD);
     if more > 0 {
         warnings.truncate(QUEUES_TOLD);
-        warnings.push(format!("{more} more queues will have nobody for callers"));
+        warnings.push(format!("further queues will have nobody for callers: {more}"));
     }
     if others > 0 {
-        warnings.push(format!("{others} queues of other tenants will have nobody for callers"));
+        warnings.push(format!("{} will have nobody for callers", foreign_queues(others)));
     }
     for (from, to) in &found.dead_ends {
         if let Some((from, to)) = own(*from).zip(own(*to)) {
@@ -166,9 +175,13 @@ fn unmet(
     texts: &Texts<'_>,
     differences: &[Difference],
     target: &Whole,
+    staff: &Staff<'_>,
     warnings: &mut Vec<Problem>,
 ) {
     for one in differences {
+        if warnings.len() >= super::PROBLEMS_FOUND_MAX {
+            break;
+        }
         let mut asked = BTreeSet::new();
         match one.kind {
             Kind::Queue => {
@@ -190,7 +203,7 @@ fn unmet(
             | Kind::Phone
             | Kind::Flow => {}
         }
-        for lack in lacking(target, asked) {
+        for lack in lacking(staff, asked) {
             let at = said.at_key(one.kind, &one.name, "requirement");
             let at = at.or_else(|| said.at(one.kind, &one.name));
             let (kind, name) = (one.kind.word(), &one.name);
@@ -200,12 +213,33 @@ fn unmet(
     }
 }
 
+/// What the agents can do between them, found once for all warnings.
+pub(super) struct Staff<'a> {
+    /// The highest level of each skill.
+    levels: BTreeMap<&'a Name, u8>,
+    /// The queues in which somebody takes tasks.
+    pub(super) taking_tasks: BTreeSet<QueueId>,
+}
+
+impl<'a> Staff<'a> {
+    pub(super) fn of(target: &'a Whole, after: &State) -> Self {
+        let mut levels = BTreeMap::new();
+        for (skill, level) in target.agents.values().flat_map(|agent| agent.spec.skills.iter()) {
+            let highest = levels.entry(skill).or_insert(*level);
+            *highest = (*level).max(*highest);
+        }
+        let agents = after.agents().iter().filter(|agent| agent.capacity.most(Channel::Task) > 0);
+        Self {
+            levels,
+            taking_tasks: agents.flat_map(|agent| agent.queues.iter().copied()).collect(),
+        }
+    }
+}
+
 /// "asks for …" of each skill that no agent has at its level.
-pub(super) fn lacking(target: &Whole, asked: BTreeSet<(&Name, u8)>) -> Vec<String> {
-    let has = |skill: &Name, level: u8| {
-        let level_of = |agent: &AgentEntry| agent.spec.skills.get(skill).copied();
-        target.agents.values().filter_map(level_of).any(|known| known >= level)
-    };
+pub(super) fn lacking(staff: &Staff<'_>, asked: BTreeSet<(&Name, u8)>) -> Vec<String> {
+    let has =
+        |skill: &Name, level: u8| staff.levels.get(skill).is_some_and(|highest| *highest >= level);
     let words = |(skill, level)| {
         let level = if level > 1 { format!(" at level {level}") } else { String::new() };
         format!("asks for {skill}{level}, which no agent has")

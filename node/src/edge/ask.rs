@@ -83,6 +83,11 @@ impl Asker {
                 return Err(unusable("it holds no certificate".to_owned()));
             }
         }
+        if authorities.is_empty() {
+            tracing::warn!(
+                "this machine trusts no authority, so every ask step of a flow will fail: install ca-certificates, or set [ask] ca_file"
+            );
+        }
         Ok(Self {
             authorities: authorities.into(),
             identity: (config.tls.cert.clone(), config.tls.key.clone()).into(),
@@ -213,5 +218,12 @@ mod tests {
         let said: Vec<_> =
             said.unwrap().attributes.into_iter().map(|(name, it)| (name, it.0)).collect();
         assert_eq!(said, [("due".to_owned(), "12.5".to_owned()), ("name".into(), "Ada".into())]);
+    }
+
+    // Goal: a program's damaged answer is read or refused.
+    #[test]
+    fn damaged_input() {
+        let sample = r#"{"answer":"gold","attributes":{"due":12.5}}"#;
+        tandem_seed::survives_damage(sample.as_ref(), |bytes| read(bytes).is_ok());
     }
 }

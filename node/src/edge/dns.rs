@@ -284,4 +284,14 @@ mod tests {
         let servers: Vec<String> = servers_in(text).iter().map(ToString::to_string).collect();
         assert_eq!(servers, ["192.0.2.1:53", "[2001:db8::1]:53"]);
     }
+
+    // Goal: a damaged answer is read or refused.
+    #[test]
+    fn damaged_input() {
+        let mut query = Packet::new_query(7);
+        let name = Name::new_unchecked("_sip._udp.carrier.test");
+        query.questions.push(Question::new(name, TYPE::SRV.into(), CLASS::IN.into(), false));
+        let sample = answer(&query.build_bytes_vec().unwrap());
+        tandem_seed::survives_damage(sample.as_ref(), |bytes| read(&query, bytes).is_some());
+    }
 }

@@ -150,13 +150,13 @@ impl Driver {
     fn notice_relay(&mut self, input: &Input) -> bool {
         let (relay, others) = match input {
             Input::RelayLeaves { relay, others } => (relay, others.len()),
-            Input::RelayRestarted { relay } => (relay, 0),
+            Input::RelayRestarted { relay } | Input::RelayUnreachable { relay } => (relay, 0),
             _ => return false,
         };
         if *relay == self.relay {
             self.core.intake.set_helped(others > 0);
         }
-        let restarted = matches!(input, Input::RelayRestarted { .. });
+        let restarted = !matches!(input, Input::RelayLeaves { .. });
         if restarted {
             self.duties.relay_restarted(relay);
         }
@@ -279,6 +279,12 @@ impl Driver {
                 let node = self.core.member.node;
                 let state = self.core.store.read(|replica, _| LegState::of(&replica.0, node, leg));
                 Some(Input::LegFound { ticket, state })
+            }
+            Output::LookUpFailedPhones => {
+                let node = self.core.member.node;
+                Some(Input::FailedPhones(
+                    self.core.store.read(|replica, _| replica.0.phones_to_check(node)),
+                ))
             }
             Output::Resolve(query) => {
                 let (servers, inbox) = (self.sockets.name_servers.clone(), self.inbox.clone());

@@ -185,6 +185,9 @@ fn log(note: &Note) {
         | Note::PeerForgot { .. }
         | Note::AudioFromElsewhere { .. }
         | Note::AudioRefused { .. } => {}
+        Note::LastedTooLong { leg } => {
+            tracing::warn!(%leg, "an outside call has reached its tenant's outside_call_max_ms: it is hung up")
+        }
         Note::TransferRefused { leg, why } => {
             tracing::info!(%leg, why, "an agent's request was refused")
         }

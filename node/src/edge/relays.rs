@@ -451,7 +451,12 @@ async fn listen(shared: Shared) {
                     if !std::mem::replace(&mut outage.is_told, true) {
                         tracing::warn!(relay = %shared.relay, "a relay cannot be reached: its calls are moved");
                     }
-                    shared.tell(Input::RelayRestarted { relay: shared.relay.clone() }).await;
+                    let relay = shared.relay.clone();
+                    let input = match silence {
+                        Silence::Refused => Input::RelayRestarted { relay },
+                        Silence::Unexplained => Input::RelayUnreachable { relay },
+                    };
+                    shared.tell(input).await;
                 }
             }
         }

@@ -13,6 +13,7 @@ use std::{
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use socket2::{SockRef, TcpKeepalive};
 use tandem_callcontrol::io::Input;
 use tandem_sip::{
@@ -27,11 +28,16 @@ use tokio::{
 };
 
 use super::Inbox;
-use crate::exit::{Exit, port_error};
+use crate::{
+    exit::{Exit, port_error},
+    incoming::Port,
+};
 
-/// SIP connections.
+/// SIP connections, if the limit of open files allows so many. One address may have half of them.
 /// At the limit: further ones are closed.
 const CONNECTIONS_MAX: usize = 10_000;
+/// Open files that SIP connections leave to the store, the cluster, the API and probes; at most half of all.
+const FILES_RESERVED: usize = 2_048;
 /// Messages that may wait for a slow peer; its connection is closed beyond that.
 const OUTBOX_MAX: usize = 256;
 /// How long a connection may take to be made.
@@ -57,8 +63,9 @@ pub struct TcpEdge {
     table: Arc<Table>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Table {
+    connections_max: usize,
     open: Mutex<Open>,
     last: AtomicU64,
 }
@@ -91,7 +98,15 @@ impl TcpEdge {
         let open =
             |at: &SocketAddr| listen(*at).map_err(|error| port_error("[sip] tcp", *at, &error));
         let listeners = addresses.iter().map(open).collect::<Result<_, _>>()?;
-        Ok(Self { listeners: Arc::new(Mutex::new(listeners)), table: Arc::default() })
+        let connections_max = connections_within(allow_open_files());
+        if connections_max < CONNECTIONS_MAX && !addresses.is_empty() {
+            tracing::warn!(
+                connections_max,
+                "the limit of open files leaves room for fewer SIP connections than usual; raise its hard limit"
+            );
+        }
+        let table = Table { connections_max, open: Mutex::default(), last: AtomicU64::new(0) };
+        Ok(Self { listeners: Arc::new(Mutex::new(listeners)), table: Arc::new(table) })
     }
 
     /// Begins to accept connections.
@@ -122,7 +137,7 @@ impl TcpEdge {
         if flow.connection.is_some() && transmit.reconnect.is_none() {
             return Err(NotSent);
         }
-        if open.by_id.len() >= CONNECTIONS_MAX {
+        if open.by_id.len() >= self.table.connections_max {
             return Err(NotSent);
         }
         let (id, outbox, waiting) = self.table.add(&mut open, remote);
@@ -172,6 +187,21 @@ impl Route {
     }
 }
 
+/// Raises the limit of open files as far as the system allows, and returns it. Containers may begin with 1,024.
+fn allow_open_files() -> usize {
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
+        tracing::warn!(%error, "the limit of open files could not be raised");
+    }
+    let files = getrlimit(Resource::Nofile).current;
+    files.and_then(|files| usize::try_from(files).ok()).unwrap_or(usize::MAX)
+}
+
+/// How many SIP connections fit into so many open files.
+fn connections_within(files: usize) -> usize {
+    CONNECTIONS_MAX.min(files - FILES_RESERVED.min(files / 2))
+}
+
 fn listen(at: SocketAddr) -> io::Result<TcpListener> {
     let socket = if at.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
     // Allow binding while connections of this node's previous process are in TIME-WAIT.
@@ -182,24 +212,23 @@ fn listen(at: SocketAddr) -> io::Result<TcpListener> {
 
 async fn accept(listener: TcpListener, table: Arc<Table>, inbox: Inbox) {
     let Ok(local) = listener.local_addr() else { return };
+    // All phones of a large office may have one address.
+    let mut port = Port::new("[sip] tcp", listener, table.connections_max / 2);
     loop {
-        let (stream, remote) = match listener.accept().await {
-            Ok(accepted) => accepted,
-            Err(error) => {
-                // Out of file descriptors, or the peer was gone already.
-                tracing::warn!(at = %local, %error, "a connection was not accepted");
-                tokio::time::sleep(Duration::from_millis(50)).await;
-                continue;
-            }
-        };
+        let (stream, remote, place) = port.next().await;
         let mut open = table.open.lock();
-        if open.by_id.len() >= CONNECTIONS_MAX {
+        if open.by_id.len() >= table.connections_max {
+            port.say("all SIP connections are in use: no more are taken");
             continue;
         }
         let (id, _, waiting) = table.add(&mut open, remote);
         drop(open);
         let route = Route { id, local, remote };
-        tokio::spawn(run(stream, route, waiting, Arc::clone(&table), inbox.clone()));
+        let running = run(stream, route, waiting, Arc::clone(&table), inbox.clone());
+        tokio::spawn(async move {
+            running.await;
+            drop(place);
+        });
     }
 }
 
@@ -371,6 +400,13 @@ async fn write(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    // Goal: whatever the limit of open files is, SIP connections cannot use it up.
+    #[test]
+    fn connections_leave_files_to_the_rest() {
+        let room = [1_024, 8_192, 12_048, usize::MAX].map(connections_within);
+        assert_eq!(room, [512, 6_144, CONNECTIONS_MAX, CONNECTIONS_MAX]);
+    }
 
     // Goal: a connection is closed soon if it sends no complete message, even while bytes trickle in. A phone that has
     // sent one may stay silent for as long as a registration lasts.

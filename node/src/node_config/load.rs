@@ -1,7 +1,7 @@
 //! Reading of the settings file, with errors that say where and what instead.
 
 use std::{
-    fs, io,
+    io,
     path::{Path, PathBuf},
 };
 
@@ -100,7 +100,7 @@ impl From<toml::de::Error> for ConfigError {
 /// # Errors
 /// [`ConfigError`] says line, key and what to do.
 pub fn load(path: &Path) -> Result<Config, ConfigError> {
-    let text = fs::read(path)
+    let text = tandem_common::text::read_small(path)
         .and_then(|bytes| tandem_common::text::decode(&bytes))
         .map_err(|error| ConfigError::Unreadable { path: path.to_owned(), error })?;
     let mut config = parse(&text)?;

@@ -68,7 +68,8 @@ fn flac(file: impl Read) -> Result<Narrow, DecodeError> {
     let mut reader = claxon::FlacReader::new_ext(file, options).map_err(error)?;
     let info = reader.streaminfo();
     let full_scale = (info.bits_per_sample as f32 - 1.0).exp2();
-    let mut narrow = Narrow::new(info.sample_rate, info.channels as usize)?;
+    let narrow = Narrow::new(info.sample_rate, info.channels as usize)?;
+    let mut narrow = narrow.for_frames(info.samples.unwrap_or(0))?;
     let mut samples = reader.samples();
     // Tags may follow the last sample.
     while info.samples.is_none_or(|frames| narrow.frames() < frames)
@@ -79,7 +80,21 @@ fn flac(file: impl Read) -> Result<Narrow, DecodeError> {
     narrow.with_at_least(info.samples.unwrap_or(0))
 }
 
-fn vorbis(file: impl Read + Seek) -> Result<Narrow, DecodeError> {
+/// The frames of an Ogg file by its last page (RFC 3533 section 6); 0 if that does not say. The file keeps its place.
+fn ogg_frames(file: &mut (impl Read + Seek)) -> Result<u64, DecodeError> {
+    const PAGE_BYTES_MAX: u64 = 65_307;
+    let (here, end) = (file.stream_position()?, file.seek(SeekFrom::End(0))?);
+    file.seek(SeekFrom::Start(end.saturating_sub(PAGE_BYTES_MAX)))?;
+    let mut tail = Vec::new();
+    file.read_to_end(&mut tail)?;
+    file.seek(SeekFrom::Start(here))?;
+    let page = tail.windows(14).rfind(|head| head.starts_with(b"OggS\0"));
+    let position = page.and_then(|head| head.last_chunk()).map(|it| i64::from_le_bytes(*it));
+    Ok(position.and_then(|frames| u64::try_from(frames).ok()).unwrap_or(0))
+}
+
+fn vorbis(mut file: impl Read + Seek) -> Result<Narrow, DecodeError> {
+    let frames = ogg_frames(&mut file)?;
     let error = |error| match error {
         VorbisError::OggError(OggReadError::ReadError(error)) => DecodeError::from(error),
         VorbisError::BadHeader(lewton::header::HeaderReadError::NotVorbisHeader) => {
@@ -89,7 +104,7 @@ fn vorbis(file: impl Read + Seek) -> Result<Narrow, DecodeError> {
     };
     let mut reader = OggStreamReader::new(file).map_err(error)?;
     let (rate, channels) = (reader.ident_hdr.audio_sample_rate, reader.ident_hdr.audio_channels);
-    let mut narrow = Narrow::new(rate, channels.into())?;
+    let mut narrow = Narrow::new(rate, channels.into())?.for_frames(frames)?;
     while let Some(packet) =
         reader.read_dec_packet_generic::<InterleavedSamples<f32>>().map_err(error)?
     {
@@ -114,7 +129,7 @@ fn mp3(file: impl Read + Seek) -> Result<Narrow, DecodeError> {
     };
     // By the file's own word if it has one, or else by counting frames. Both may be off by a frame or two.
     let expected = reader.total_samples().unwrap_or(0).saturating_sub(2 * 1_152);
-    let mut narrow = Narrow::new(reader.sample_rate(), channels)?;
+    let mut narrow = Narrow::new(reader.sample_rate(), channels)?.for_frames(expected)?;
     loop {
         match reader.read_frame() {
             Ok(Some(frame)) => frame.iter().try_for_each(|sample| narrow.push(*sample))?,

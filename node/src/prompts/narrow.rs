@@ -65,6 +65,12 @@ impl Narrow {
         })
     }
 
+    /// Refuses audio that is too long by its file's own word, before any of it is converted.
+    pub(super) fn for_frames(self, frames: u64) -> Result<Self, DecodeError> {
+        let is_long = frames.saturating_mul(1_000) > PROMPT_MS_MAX * u64::from(self.rate);
+        if is_long { Err(DecodeError::TooLong) } else { Ok(self) }
+    }
+
     /// Takes the next sample; the channels take turns.
     pub(super) fn push(&mut self, sample: f32) -> Result<(), DecodeError> {
         if !(-SAMPLE_MAX..=SAMPLE_MAX).contains(&sample) {

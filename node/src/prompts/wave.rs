@@ -1,6 +1,6 @@
 //! WAV files, in and out. The layout is that of Microsoft's WAVEFORMATEX and WAVEFORMATEXTENSIBLE.
 
-use std::io::{self, BufRead, Read, Seek};
+use std::io::{self, BufRead, Read, Seek, SeekFrom, Take};
 
 use tandem_rtp::g711::Codec;
 
@@ -101,7 +101,10 @@ pub(super) fn read(mut file: impl BufRead + Seek) -> Result<Narrow, DecodeError>
             b"data" => {
                 let format = format.ok_or_else(|| DecodeError::damaged("it names no format"))?;
                 let size = (1..SIZE_UNKNOWN_FROM).contains(&size).then_some(size.into());
-                return samples(file.take(size.unwrap_or(u64::MAX)), &format, size.unwrap_or(0));
+                let (here, end) = (file.stream_position()?, file.seek(SeekFrom::End(0))?);
+                file.seek(SeekFrom::Start(here))?;
+                let there = size.unwrap_or(u64::MAX).min(end.saturating_sub(here));
+                return samples(file.take(there), &format, size.unwrap_or(0));
             }
             [0, ..] => return Err(DecodeError::damaged("a chunk has no name")),
             _ => {}
@@ -110,8 +113,10 @@ pub(super) fn read(mut file: impl BufRead + Seek) -> Result<Narrow, DecodeError>
     }
 }
 
-fn samples(mut data: impl Read, format: &Format, size: u64) -> Result<Narrow, DecodeError> {
-    let mut narrow = Narrow::new(format.rate, format.channels)?;
+fn samples(mut data: Take<impl Read>, format: &Format, size: u64) -> Result<Narrow, DecodeError> {
+    let narrow = Narrow::new(format.rate, format.channels)?;
+    let frame_bytes = (format.sample_bytes * format.channels) as u64;
+    let mut narrow = narrow.for_frames(data.limit() / frame_bytes)?;
     let mut bytes = [0; 8];
     loop {
         match data.read_exact(&mut bytes[..format.sample_bytes]) {
@@ -120,5 +125,5 @@ fn samples(mut data: impl Read, format: &Format, size: u64) -> Result<Narrow, De
             Err(error) => return Err(error.into()),
         }
     }
-    narrow.with_at_least(size / (format.sample_bytes * format.channels) as u64)
+    narrow.with_at_least(size / frame_bytes)
 }

@@ -15,7 +15,9 @@ use tandem_common::{
     telemetry::{Metric, Page},
 };
 use tandem_routing::{
-    entity::{Agent, ContactState, EndReason, LoginState, QueueInterval, SiteState, WorkState},
+    entity::{
+        Agent, Channel, ContactState, EndReason, LoginState, QueueInterval, SiteState, WorkState,
+    },
     explain::{WhyNot, why_not},
     ids::{AgentId, ContactId, QueueId, SiteId, TenantId},
     name::Name,
@@ -120,7 +122,11 @@ struct QueueSeen {
     tenant: TenantId,
     name: Name,
     contacts: Counts,
+    /// Those of the waiting contacts who are on the line.
+    callers: u64,
     ready: u64,
+    /// Agents who are ready, have a contact or are in wrap-up.
+    serving: u64,
     logged_in: u64,
     oldest: Vec<ContactId>,
     free: Vec<AgentId>,
@@ -170,7 +176,10 @@ impl Center {
         self.write_sites(&seen, page);
         self.write_decisions(core, &seen, page);
         write_members(core, &seen, page);
-        core.store.read(|replica, _| write_trunks(&replica.0, page));
+        core.store.read(|replica, _| {
+            write_trunks(&replica.0, page);
+            write_voicemail(&replica.0, &seen, page);
+        });
         true
     }
 
@@ -193,6 +202,10 @@ impl Center {
             let labels = &[seen.tenant(queue.tenant), queue.name.as_str()];
             page.number(&m::QUEUE_WAITING, labels, queue.contacts.waiting());
             page.millis(&m::QUEUE_LONGEST_WAIT, labels, queue.contacts.longest_wait_ms);
+            // Left out while all is well, because a large center has no room for another series of every queue.
+            if queue.callers > 0 && queue.serving == 0 {
+                page.number(&m::QUEUE_UNSERVED, labels, queue.callers);
+            }
             page.number(&m::QUEUE_CONNECTED, labels, queue.contacts.connected);
             page.number(&m::QUEUE_AGENTS_READY, labels, queue.ready);
             page.number(&m::QUEUE_AGENTS_LOGGED_IN, labels, queue.logged_in);
@@ -243,6 +256,15 @@ impl Center {
         let longest_ms = seen.queues.values().map(|queue| queue.contacts.longest_wait_ms).max();
         let longest_s = longest_ms.unwrap_or_default() as f64 / 1e3;
         page.set(&m::SINCE_OFFER, &[], longest_s.min(tally.last_offer.elapsed().as_secs_f64()));
+    }
+}
+
+fn write_voicemail(machine: &Machine, seen: &Seen, page: &mut Page) {
+    let others = machine.tenants_with_voicemail().filter(|tenant| *tenant != TenantId::DEFAULT);
+    for tenant in others.chain([TenantId::DEFAULT]) {
+        let (room, labels) = (machine.voicemail_room(tenant), &[seen.tenant(tenant)]);
+        page.millis(&m::VOICEMAIL_USED, labels, room.used.0);
+        page.millis(&m::VOICEMAIL_MAX, labels, room.most.0);
     }
 }
 
@@ -297,7 +319,9 @@ impl Seen {
                 tenant: row.tenant,
                 name: row.name.clone(),
                 contacts: Counts::default(),
+                callers: 0,
                 ready: 0,
+                serving: 0,
                 logged_in: 0,
                 oldest: Vec::new(),
                 free: Vec::new(),
@@ -311,6 +335,8 @@ impl Seen {
             }
             let Some(queue) = seen.queues.get_mut(&row.queue) else { return };
             queue.contacts.add(row, now);
+            let is_on_the_line = row.channel == Channel::Voice && row.callback.is_none();
+            queue.callers += u64::from(is_on_the_line && row.is_waiting());
             if row.state == ContactState::Queued && queue.oldest.len() < CONTACTS_CHECKED {
                 queue.oldest.push(row.id);
             }
@@ -335,6 +361,8 @@ impl Seen {
             let Some(queue) = self.queues.get_mut(id) else { continue };
             queue.logged_in += 1;
             queue.ready += u64::from(is_free);
+            let is_wrapping_up = matches!(agent.work, WorkState::WrapUp(_));
+            queue.serving += u64::from(is_free || agent.is_engaged() || is_wrapping_up);
             if is_free && !queue.oldest.is_empty() && queue.free.len() < AGENTS_CHECKED {
                 queue.free.push(agent.id);
             }

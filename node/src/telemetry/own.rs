@@ -1,7 +1,5 @@
 //! Metrics of this node's consensus and disk.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use openraft::type_config::async_runtime::watch::WatchReceiver;
 use tandem_common::telemetry::Page;
 use tandem_raft_store::LogId;
@@ -30,6 +28,7 @@ pub(super) fn announce(config: &Config) {
         (m::UNDECIDED, &["not-done", "unknown", "overloaded"][..]),
         (m::MEDIA_MOVES, &["planned", "relay-lost"]),
         (m::SIP_OVER_RATE, &["INVITE", "REGISTER"]),
+        (m::ASKS, &["answered", "failed"]),
         (m::SPANS, &["sent", "dropped"]),
     ] {
         values.iter().for_each(|value| metric.add(&[value], 0));
@@ -69,15 +68,11 @@ impl Position {
 pub(super) fn read(core: &Core, page: &mut Page) {
     consensus(core, page);
     disk(core, page);
-    let (deadline, wall) = core
-        .store
-        .read(|replica, _| (replica.0.next_deadline(), replica.0.queue().counters().wall));
+    let deadline = core.store.read(|replica, _| replica.0.next_deadline());
     let now = core.clock.now();
     page.millis(&m::DECISION_OVERDUE, &[], deadline.map_or(0, |due| now.since(due).0));
-    if let Some(wall) = wall {
-        let own = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let log_ms = wall.utc.0 + now.since(wall.at).0;
-        page.set(&m::CLOCK_OFFSET, &[], (own.as_millis() as f64 - log_ms as f64) / 1e3);
+    if let Some(offset_ms) = core.clock_offset_ms() {
+        page.set(&m::CLOCK_OFFSET, &[], offset_ms as f64 / 1e3);
     }
 }
 

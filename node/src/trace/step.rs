@@ -103,6 +103,9 @@ impl What {
             Note::PeerSilent { leg } => {
                 (leg, "the peer neither sends nor answers: it is hung up".to_owned())
             }
+            Note::LastedTooLong { leg } => {
+                (leg, "the call has lasted as long as its tenant allows: it is hung up".to_owned())
+            }
             Note::PeerForgot { leg } => (leg, "the peer knows the call no more".to_owned()),
             Note::TransferRefused { leg, why } => {
                 (leg, format!("the agent's request is refused: {why}"))

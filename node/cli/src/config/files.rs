@@ -10,14 +10,14 @@ use tandem_common::text;
 use tandem_proto::api::v1::ConfigDocument;
 
 use crate::CliError;
-use tandem_node::api::DOCUMENTS_BYTES_MAX;
+use tandem_node::api::{DOCUMENTS_BYTES_MAX, DOCUMENTS_MAX};
 
 /// Reads what is named, in that order; folders give their files by names.
 pub(crate) fn read(paths: &[PathBuf]) -> Result<Vec<ConfigDocument>, CliError> {
     let mut documents = Vec::new();
     for path in paths {
         if path.as_os_str() == "-" {
-            documents.push(document("-", read_all(io::stdin()))?);
+            add(&mut documents, document("-", read_all(io::stdin()))?)?;
         } else if path.is_dir() {
             let files = folder(path).map_err(|error| unreadable(&path.display(), &error))?;
             if files.is_empty() {
@@ -25,13 +25,32 @@ pub(crate) fn read(paths: &[PathBuf]) -> Result<Vec<ConfigDocument>, CliError> {
                 return Err(CliError::Local(text));
             }
             for file in files {
-                documents.push(document(file.display(), fs::File::open(&file).and_then(read_all))?);
+                add(
+                    &mut documents,
+                    document(file.display(), fs::File::open(&file).and_then(read_all))?,
+                )?;
             }
         } else {
-            documents.push(document(path.display(), fs::File::open(path).and_then(read_all))?);
+            add(
+                &mut documents,
+                document(path.display(), fs::File::open(path).and_then(read_all))?,
+            )?;
         }
     }
     Ok(documents)
+}
+
+/// Stops reading as soon as no node would take the files.
+fn add(documents: &mut Vec<ConfigDocument>, next: ConfigDocument) -> Result<(), CliError> {
+    documents.push(next);
+    let bytes: usize = documents.iter().map(|document| document.text.len()).sum();
+    if documents.len() > DOCUMENTS_MAX || bytes > DOCUMENTS_BYTES_MAX {
+        return Err(CliError::Local(format!(
+            "these files are too many: one call takes at most {DOCUMENTS_MAX} files and {DOCUMENTS_BYTES_MAX} bytes; \
+             apply them one after the other, without --prune"
+        )));
+    }
+    Ok(())
 }
 
 fn folder(path: &Path) -> io::Result<Vec<PathBuf>> {

@@ -137,8 +137,7 @@ pub(crate) fn find(view: View<'_>, name: Name) -> Result<&Calendar, Status> {
 }
 
 fn show(view: View<'_>, calendar: &Calendar) -> api::Calendar {
-    // A newer program may have written what this one cannot read.
-    let source = Source::parse(&calendar.source).ok();
+    let source = Source::zone_only(&calendar.source);
     let read_out = |at: Option<UtcMillis>| {
         let shown = source.as_ref().zip(at).map(|(source, at)| source.read_out(at));
         shown.unwrap_or_default()

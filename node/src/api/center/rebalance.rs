@@ -16,6 +16,7 @@ use tonic::{Request, Response, Status};
 
 use crate::{
     api::{Api, name, narrow, read::View, settings::documents::aside, tenancy::refused},
+    center_config::warnings::foreign_queues,
     rpc::rebalance_server::Rebalance,
 };
 
@@ -101,7 +102,7 @@ impl Api {
         let look = |view: View<'_>| {
             let own = stranded_queues(view, &preview.stranded);
             let others = preview.stranded.len() - own.len();
-            let others = (others > 0).then(|| format!("{others} queues of other tenants"));
+            let others = (others > 0).then(|| foreign_queues(others));
             Ok(own.iter().map(told).chain(others).collect::<Vec<String>>())
         };
         let (_, parts) = self.look(tenant, 0, look).await?;

@@ -140,6 +140,7 @@ impl Cluster for Api {
             changing: roles::is_half_done(&core),
             ..quorum::of(&reply.nodes)
         });
+        reply.clock_offset_ms = core.wrong_clock_ms().unwrap_or_default();
         reply.elections = Some(api::Elections {
             min_ms: core.elections.min_ms,
             max_ms: core.elections.max_ms,
@@ -319,7 +320,7 @@ pub(crate) fn totals() -> impl FnMut(View<'_>, &Look) -> Result<Option<Totals>, 
 
 /// A node's health report, for the API.
 fn fitness(said: wire::Fitness) -> api::Fitness {
-    let wire::Fitness { sync_us, late_us, free_bytes, total_bytes, leader_priority: _ } = said;
+    let wire::Fitness { sync_us, late_us, free_bytes, total_bytes, .. } = said;
     api::Fitness { sync_us, late_us, free_bytes, total_bytes }
 }
 

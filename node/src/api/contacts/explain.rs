@@ -126,10 +126,17 @@ fn when_ended(view: View<'_>, ended: &EndedContact, agent: &Agent) -> (&'static 
     let contact = &ended.contact;
     // What was decided in a queue that it left says nothing of who serves the one in which it ended.
     match &contact.decision {
-        Some(decision) if contact.waits_in(decision.queue) => then(view, contact, decision, agent),
+        Some(decision) if contact.waits_in(decision.queue) => {
+            match then(view, contact, decision, agent) {
+                ("takes-other-channels", _) => {
+                    ("changed-since", "their capacity at that moment is not known".to_owned())
+                }
+                verdict => verdict,
+            }
+        }
         // They have done the same since: what keeps them from it now kept them then.
         _ if agent.work_since <= ended.ended && contact.state == ContactState::Queued => {
-            match explain::why_not(view.machine.queue(), contact, agent) {
+            match explain::why_not_then(view.machine.queue(), contact, agent) {
                 Some(why) => why_not(view, agent, &why),
                 None => ("changed-since", "nobody was asked in this queue".to_owned()),
             }

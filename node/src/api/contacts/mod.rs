@@ -39,7 +39,7 @@ use crate::{
         name, narrow,
         paging::{Cursor, Found, Look, PAGE_BYTES_MAX, PAGE_ROWS_MAX, Page, Seen},
         read::View,
-        tenancy::{no_contact, refused},
+        tenancy::{hide_foreign_legs, no_contact, refused},
     },
     cluster::{consensus::Core, status::traces},
     rpc::contacts_server::Contacts,
@@ -171,12 +171,13 @@ impl Contacts for Api {
             let callback =
                 contact.callback.map(|callback| Callback { to: String::new(), ..callback });
             // People pass traces on: not even the last digits.
-            Ok(Contact { caller: String::new(), callback, ..contact })
+            Ok((view.tenant, Contact { caller: String::new(), callback, ..contact }))
         };
-        let (_, contact) = self.look(&asked.tenant, 0, shown).await?;
+        let (_, (tenant, contact)) = self.look(&asked.tenant, 0, shown).await?;
         let core = self.core()?;
         let legs = traces::everywhere(&core, id, core.clock.now().since(time.0).0);
         let (mut reply, story) = tokio::join!(legs, story::of(&core, id, time));
+        core.store.read(|replica, _| hide_foreign_legs(replica.0.queue(), tenant, &mut reply));
         let mut story = story?;
         story.events.iter_mut().for_each(|event| event.caller.clear());
         if story.is_cut {

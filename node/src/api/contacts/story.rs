@@ -11,7 +11,10 @@ use tandem_raft_store::StoreError;
 use tandem_routing::time::ClusterTime;
 use tonic::Status;
 
-use crate::{api::events::records, cluster::consensus::Core};
+use crate::{
+    api::{events::records, tenancy::hide_foreign_agents},
+    cluster::consensus::Core,
+};
 
 /// The log's only group.
 const GROUP: GroupId = GroupId(0);
@@ -83,8 +86,9 @@ pub(crate) async fn of(
             }
         }
     };
-    tokio::task::spawn_blocking(search)
-        .await
-        .map_err(|error| Status::internal(error.to_string()))?
-        .map_err(broken)
+    let found = tokio::task::spawn_blocking(search).await;
+    let mut story: Story =
+        found.map_err(|error| Status::internal(error.to_string()))?.map_err(broken)?;
+    core.store.read(|replica, _| hide_foreign_agents(replica.0.queue(), &mut story.events));
+    Ok(story)
 }

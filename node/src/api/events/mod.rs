@@ -32,7 +32,7 @@ use crate::{
         Api,
         contacts::{contact_id, find_ended, story::feed_end},
         name,
-        tenancy::refused,
+        tenancy::{hide_foreign_agents, refused},
     },
     cluster::consensus::Core,
     rpc::events_server::Events,
@@ -189,14 +189,25 @@ impl Wanted {
         })
     }
 
+    /// Sites are everybody's. Trunks and tenants belong to the default tenant, which configures them.
+    fn is_for_tenant(&self, event: &api::Event) -> bool {
+        let is_default = self.tenant == TenantId::DEFAULT_NAME;
+        match (event.tenant.as_str(), event.thing.as_str()) {
+            _ if self.tenant.is_empty() => true,
+            ("", "trunk") => is_default,
+            ("", "tenant") => is_default || event.name == self.tenant,
+            ("", _) => true,
+            (owner, _) => owner == self.tenant,
+        }
+    }
+
     fn takes(&self, event: &api::Event) -> bool {
         let queue = &self.queue;
         let queues = || event.queues.iter().chain(&event.left_queues);
         let named =
             event.queue == *queue || event.to_queue == *queue || queues().any(|q| q == queue);
-        // What belongs to no tenant, sites, is everybody's.
-        let own = self.tenant.is_empty() || event.tenant.is_empty() || event.tenant == self.tenant;
-        own && (self.kinds.is_empty() || self.kinds.contains(&event.kind))
+        self.is_for_tenant(event)
+            && (self.kinds.is_empty() || self.kinds.contains(&event.kind))
             && (queue.is_empty() || named)
             && (self.agent.is_empty() || [&event.agent, &event.to_agent].contains(&&self.agent))
     }
@@ -278,8 +289,13 @@ impl Watch {
             match page {
                 Page::Rows(rows) => {
                     for row in rows {
-                        let made = records::events(row, self.wanted.numbers);
-                        for mut event in made.filter(|event| self.wanted.takes(event)) {
+                        let mut made: Vec<_> = records::events(row, self.wanted.numbers).collect();
+                        if !self.wanted.tenant.is_empty() {
+                            self.core.store.read(|replica, _| {
+                                hide_foreign_agents(replica.0.queue(), &mut made)
+                            });
+                        }
+                        for mut event in made.into_iter().filter(|event| self.wanted.takes(event)) {
                             self.add_caller(&mut event).await;
                             events.push(event);
                         }
@@ -414,6 +430,23 @@ fn lost(torn: Torn) -> Status {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    // Goal: a tenant's events name no other tenant and no trunk.
+    #[test]
+    fn a_tenant_hears_of_no_other() {
+        let configured =
+            [("site", "lon"), ("tenant", "acme"), ("tenant", "beta"), ("trunk", "main")];
+        for (tenant, count) in [("", 4), ("default", 4), ("acme", 2)] {
+            let asked = api::WatchEventsRequest { tenant: tenant.to_owned(), ..<_>::default() };
+            let wanted = Wanted::read(&asked).unwrap();
+            let takes = |(thing, name): &(&str, &str)| {
+                let (thing, name) = ((*thing).to_owned(), (*name).to_owned());
+                wanted.takes(&api::Event { thing, name, ..<_>::default() })
+            };
+            let taken: Vec<_> = configured.into_iter().filter(takes).collect();
+            assert_eq!(taken, configured[..count], "{tenant}");
+        }
+    }
 
     // Goal: a consumer gets what names its queue, agent, tenant and kinds, and a kind that does not exist is
     // refused with those that do.

@@ -76,7 +76,7 @@ impl Flows for Api {
         };
         let (as_of, (tenant, mut rows, prompts, call)) =
             self.look(&asked.tenant, api::Consistency::Linearizable.into(), copy).await?;
-        let played = aside(move || {
+        let play = Box::new(move || {
             if !sources.is_empty() {
                 let state = rows.into_state();
                 let tried =
@@ -86,7 +86,7 @@ impl Flows for Api {
             }
             test.play(call, rows, prompts)
         });
-        Ok(Response::new(api::FlowTest { as_of: Some(as_of), ..played.await?? }))
+        Ok(Response::new(api::FlowTest { as_of: Some(as_of), ..aside(play).await?? }))
     }
 
     async fn show_announcement(

@@ -13,10 +13,12 @@ use tandem_proto::api::v1 as api;
 use tandem_routing::{
     command::Unfinished, digest::row_hash, name::CallerNumber, state::Rows, time::ClusterTime,
 };
+use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
 use crate::{
     api::{Api, change::refusal, flows},
+    center_config::nesting::{TABLES_MAX, TOKENS_MAX, hold_too_much},
     center_config::{self, Action, Change, NoPlan, Plan, Problem, Prompts, Prune, Source},
     rpc::config_server::Config,
 };
@@ -28,7 +30,7 @@ pub const DOCUMENTS_BYTES_MAX: usize = 8 * 1024 * 1024;
 pub const DOCUMENTS_MESSAGE_BYTES_MAX: usize = DOCUMENTS_BYTES_MAX + 1024 * 1024;
 /// Configuration files in one call.
 /// At the limit: refused.
-const DOCUMENTS_MAX: usize = 100;
+pub const DOCUMENTS_MAX: usize = 100;
 /// A document's name, in bytes.
 const DOCUMENT_NAME_LEN_MAX: usize = 1_024;
 /// Problems that the refusal of an application names; a plan names more.
@@ -67,6 +69,7 @@ impl Config for Api {
         let can_call_out = self.core()?.store.read(|replica, _| replica.0.can_call_out());
         let mut reply = match made {
             Ok(mut plan) => {
+                let can_call_out = can_call_out || plan.has_outbound_trunk;
                 let vain = |command| center_config::warnings::vain_callbacks(command, can_call_out);
                 let vain = plan.commands.iter().filter_map(vain);
                 plan.warnings.extend(vain.map(|message| Problem { place: None, message }));
@@ -129,7 +132,8 @@ impl Config for Api {
                     .find(|(_, row)| (row.first..=row.last).contains(&wanted))
                     .ok_or_else(|| not_kept(wanted))?;
                 let before = rows.iter().skip(at + 1).find(|row| row.document.is_some());
-                vec![show_whole(row, before, now)]
+                let (row, before) = (row.clone(), before.cloned());
+                vec![aside(move || show_whole(&row, before.as_ref(), now)).await?]
             }
         };
         Ok(Response::new(api::ConfigHistory { as_of: Some(as_of), version, versions }))
@@ -281,6 +285,14 @@ impl Api {
 pub(crate) async fn aside<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Status> {
+    /// Each holds a copy of the state, and many times the size of its files.
+    static AT_ONCE: Semaphore = Semaphore::const_new(2);
+    let turn = AT_ONCE.acquire().await;
+    let work = move || {
+        // The work goes on when its caller gives up, so the turn ends with the work.
+        let _turn = turn;
+        work()
+    };
     let done = tokio::task::spawn_blocking(work).await;
     done.map_err(|error| {
         Status::internal(format!("the configuration files could not be processed: {error}"))
@@ -313,6 +325,12 @@ pub(crate) fn sources(documents: Vec<api::ConfigDocument>) -> Result<Vec<Source>
     if documents.iter().any(|document| document.name.len() > DOCUMENT_NAME_LEN_MAX) {
         let text = format!("a document's name has more than {DOCUMENT_NAME_LEN_MAX} bytes");
         return Err(Status::invalid_argument(text));
+    }
+    if hold_too_much(documents.iter().map(|document| document.text.as_str())) {
+        return Err(Status::invalid_argument(format!(
+            "one call takes files with at most {TABLES_MAX} tables, and {TOKENS_MAX} keys, values and signs; apply \
+             them one after the other, without --prune"
+        )));
     }
     let source =
         |document: api::ConfigDocument| Source { name: document.name, text: document.text };

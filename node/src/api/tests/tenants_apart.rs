@@ -24,7 +24,7 @@ use crate::{
         paging::{Look, Page, Seen, at_once},
         read::View,
         statistics::{self, Span},
-        tenancy::{SOMEBODY, no_contact},
+        tenancy::{SOMEBODY, hide_foreign_legs, no_contact},
         tests::fixture::{Log, name},
     },
     phones,
@@ -302,6 +302,25 @@ fn anothers_things_are_not_there() {
         assert_eq!(other.code(), tonic::Code::NotFound, "{what}");
         assert_eq!(blank(other.message()), blank(none.message()), "{what}");
     }
+}
+
+// Goal: a trace has neither the name of a lent agent nor the address of their phone.
+#[test]
+fn traces_hide_lent_agents() {
+    use tandem_proto::api::v1::{LegMedia, TraceReply, TraceStep};
+    let log = two_tenants();
+    let parties = ["", "bolt-amy", "acme-amy"].map(str::to_owned);
+    let step = |agent| TraceStep { agent, peer: "192.0.2.7:5060".to_owned(), ..<_>::default() };
+    let mut trace = TraceReply {
+        steps: parties.clone().map(step).into(),
+        media: parties.map(|agent| LegMedia { agent, ..<_>::default() }).into(),
+        ..<_>::default()
+    };
+    hide_foreign_legs(log.machine.queue(), log.tenant("bolt"), &mut trace);
+    let steps: Vec<_> = trace.steps.iter().map(|step| (&*step.agent, &*step.peer)).collect();
+    assert_eq!(steps, [("", "192.0.2.7:5060"), ("bolt-amy", "192.0.2.7:5060"), (SOMEBODY, "")]);
+    let media: Vec<_> = trace.media.iter().map(|media| &*media.agent).collect();
+    assert_eq!(media, ["", "bolt-amy", SOMEBODY]);
 }
 
 // Goal: an agent who serves another tenant is nobody there, whatever they do, and their own tenant sees no

@@ -136,6 +136,27 @@ fn a_flow_and_its_queue_go_together() {
     assert_eq!(export(&state, TENANT), before);
 }
 
+// Goal: what is far too long or too deep is refused by its size, with the limit. Checking it would overflow the stack.
+#[test]
+fn sizes_are_checked_first() {
+    let steps = |count| {
+        let step = |at| format!("[[flow.step]]\nname = 's{at}'\nsay = 'welcome'\n");
+        format!("[[flow]]\nname = 'long'\n{}", (0..count).map(step).collect::<String>())
+    };
+    let key = ["a"; 70].join(".");
+    let deep = format!("{}a = 1{}", format!("{key} = {{ ").repeat(70), " }".repeat(70));
+    let sites = format!("[[queue]]\nname = 'q'\nrequirement = '{}a'", "site:lon or ".repeat(9_000));
+    for (text, words) in [
+        (steps(101), "step must have at most 100 entries, not 101"),
+        (steps(20_000), "step must have at most 100 entries, not 20000"),
+        (deep, "nest more than 32 deep"),
+        (sites, "requirement must have at most 8192 bytes"),
+    ] {
+        let found = problems(&center(), &[&text], Prune::No);
+        assert!(found.len() == 1 && found[0].contains(words), "{found:?}");
+    }
+}
+
 // Goal: what is allowed but hardly meant is told at its step, and no longer once it is put right.
 #[test]
 fn doubts_are_told_with_their_line() {

@@ -1,5 +1,6 @@
 //! Documents: what is read, what is refused and where, what they lead to.
 
+mod damaged;
 mod documents;
 mod flows;
 mod page;

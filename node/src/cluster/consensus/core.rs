@@ -158,6 +158,24 @@ impl Core {
         *self.leader_heard.lock() = Instant::now();
     }
 
+    /// How far this machine's clock is ahead of the cluster's; `None` before the cluster has one.
+    #[must_use]
+    pub fn clock_offset_ms(&self) -> Option<i64> {
+        let wall = self.store.read(|replica, _| replica.0.queue().counters().wall)?;
+        let cluster_ms = i64::try_from(wall.utc_at(self.clock.now()).0).ok()?;
+        Some(jiff::Timestamp::now().as_millisecond() - cluster_ms)
+    }
+
+    /// The same, if it is enough to tell the operator. Without a lease, this node does not know the cluster's time.
+    #[must_use]
+    pub fn wrong_clock_ms(&self) -> Option<i64> {
+        const RIGHT_WITHIN_MS: i64 = 5_000;
+        if !self.lease.is_held() {
+            return None;
+        }
+        self.clock_offset_ms().filter(|offset_ms| offset_ms.abs() > RIGHT_WITHIN_MS)
+    }
+
     /// Time since a leader was last heard. On the leader: since a quorum last answered.
     #[must_use]
     pub fn leader_silent_ms(&self) -> u64 {

@@ -35,6 +35,8 @@ pub struct Health {
     pub room: Option<DiskSpace>,
     /// Its `leader_priority`.
     pub priority: u8,
+    /// Ranks nodes by how many others answer them; one voter outweighs all learners. A node of release 0.2.0 does not tell.
+    pub reach: Option<u32>,
 }
 
 /// A file system, in bytes.
@@ -75,6 +77,11 @@ impl Health {
         self.priority > other.priority && self.delay() < SLOW
     }
 
+    /// Whether this node is known to reach more nodes than the other.
+    pub(crate) fn reaches_more_than(&self, other: &Self) -> bool {
+        self.reach.zip(other.reach).is_some_and(|(ours, theirs)| ours > theirs)
+    }
+
     /// Whether there is enough space to keep extra log for another node.
     pub(crate) fn has_room(&self) -> bool {
         self.room.is_none_or(|room| room.free >= FREE_BYTES_LOW)
@@ -88,6 +95,7 @@ impl Health {
             free_bytes: self.room.map_or(0, |room| room.free),
             total_bytes: self.room.map_or(0, |room| room.total),
             leader_priority: self.priority.into(),
+            reach: self.reach.unwrap_or(0),
         }
     }
 
@@ -98,6 +106,7 @@ impl Health {
             room: (report.total_bytes > 0)
                 .then_some(DiskSpace { free: report.free_bytes, total: report.total_bytes }),
             priority: u8::try_from(report.leader_priority).unwrap_or(u8::MAX),
+            reach: Some(report.reach).filter(|count| *count > 0),
         }
     }
 }
@@ -130,6 +139,7 @@ mod tests {
             late: Duration::from_millis(late_ms),
             room: Some(DiskSpace { free: free_mib << 20, total: 1 << 40 }),
             priority: 50,
+            reach: Some(3),
         }
     }
 

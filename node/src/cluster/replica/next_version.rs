@@ -4,11 +4,13 @@
 //! Like every change of behaviour, it waits until its version is in force. `TANDEM_NEXT_GATE=forgotten` removes that
 //! wait, and the nodes' digests must detect it.
 //!
-//! Tests can also make call control hang while everything else keeps running.
+//! Tests can also make call control hang while everything else keeps running, and a command meet a bug.
 
 use std::{path::Path, time::Duration};
 
 use tandem_cluster::{
+    command::Command,
+    configuration::subject,
     machine::{Hooks, MACHINE_VERSION},
     node::Header,
 };
@@ -18,6 +20,8 @@ use tandem_routing::state::State;
 const GATE: &str = "TANDEM_NEXT_GATE";
 /// Names a file; call control hangs while that file exists.
 const STILL: &str = "TANDEM_NEXT_STILL";
+/// A change of the thing with this name panics.
+const MEETS_A_BUG: &str = "meets-a-bug";
 const CHECK_EVERY: Duration = Duration::from_millis(20);
 
 /// Waits while call control is told to hang.
@@ -38,7 +42,11 @@ pub(super) fn behaviour() -> Hooks {
             queue.reserve_ordinals(1);
         }
     };
-    Hooks { before_command: None, tamper: Some(Box::new(tamper)) }
+    let bug = |command: &Command| {
+        let is_about = |change| subject(change).is_some_and(|name| name.ends_with(MEETS_A_BUG));
+        assert!(!matches!(command, Command::Queue(change) if is_about(change)), "a pretend bug");
+    };
+    Hooks { before_command: Some(Box::new(bug)), tamper: Some(Box::new(tamper)) }
 }
 
 /// Switches on the bug of `tests/planted` that `TANDEM_NEXT_PLANTED` names.

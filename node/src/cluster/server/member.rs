@@ -369,9 +369,10 @@ impl Membership {
         self.run_vital("the snapshot task", snapshots::keep(core()));
         let data_dir = self.config.node.data_dir.clone();
         tokio::spawn(round_trip_probe::run(core(), data_dir.clone()));
+        let disk_bytes = health_check::room(&data_dir).map_or(u64::MAX, |room| room.total);
         tokio::spawn(health_check::run(core(), data_dir));
         self.run_vital("the task that reports digests", registration::report_digests(core()));
-        tokio::spawn(retention::keep(core().store.clone(), kept_for));
+        tokio::spawn(retention::keep(core().store.clone(), kept_for, disk_bytes));
         tokio::spawn(scrub::keep(core().store.clone()));
         tokio::spawn(history::keep_whole(core(), kept_for));
         let (raft, exit) = (core().raft.clone(), self.exit.clone());

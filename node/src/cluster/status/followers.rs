@@ -22,7 +22,11 @@ pub(crate) fn known(core: &Core) -> Vec<wire::Follower> {
     let follower = |node: NodeId| wire::Follower {
         node: node.0,
         matched: matched.get(&node).copied().unwrap_or_default(),
-        round_trip_us: core.round_trips.to(node).map_or(0, micros),
+        round_trip_us: core
+            .round_trips
+            .to(node)
+            .filter(|_| core.is_up(node) || !core.round_trips.is_silent(node))
+            .map_or(0, micros),
         fitness: core.health.of(node).map(Health::to_wire),
         copy: core.transfers.to(node),
     };

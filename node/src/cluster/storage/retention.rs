@@ -3,7 +3,7 @@
 //! Not decided by the log: a consumer that asks for what is gone is told so (`tandem_cluster::feed`), and
 //! asks another node.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use tandem_cluster::{
     feed::{FeedHead, RowHead, feed_key, read_feed_key},
@@ -20,6 +20,11 @@ use crate::cluster::replica::Replica;
 /// Events kept at one node.
 /// At the limit: the oldest are dropped.
 const EVENTS_KEPT: u64 = 4_000_000;
+/// Share of the disk for the voicemails of ended contacts, in percent.
+/// At the limit: the oldest are dropped.
+const VOICEMAIL_DISK_PERCENT_MAX: u64 = 50;
+/// The sizes of ended contacts are added up for so long a time.
+const COUNTED_TOGETHER_MS: u64 = 3_600_000;
 /// Ended contacts per read, and reads per check. That is more than can end between two checks.
 const ENDED_PER_PAGE: usize = 1_000;
 const PAGES_PER_CHECK: usize = 20;
@@ -39,11 +44,43 @@ const CONTACTS: Ended =
 /// They hold typed digits and voicemails.
 const VISITS: Ended = Ended { key: EndedVisit::key, time_of: EndedVisit::time_of };
 
+/// A reading of all rows of one kind, which goes on over many checks.
+#[derive(Debug, Default)]
+struct Sweep {
+    /// The last key that was read.
+    place: Option<Vec<u8>>,
+    bytes_by_hour: BTreeMap<u64, u64>,
+    bytes_max: u64,
+    /// By the last whole reading, there is no room for what ended before this.
+    no_room_before: ClusterTime,
+}
+
+impl Sweep {
+    fn count(&mut self, ended: ClusterTime, bytes: usize) {
+        *self.bytes_by_hour.entry(ended.0 / COUNTED_TOGETHER_MS).or_default() += bytes as u64;
+    }
+
+    fn start_over(&mut self) {
+        self.place = None;
+        let mut bytes = 0;
+        for (hour, of_hour) in std::mem::take(&mut self.bytes_by_hour).into_iter().rev() {
+            bytes += of_hour;
+            if bytes > self.bytes_max {
+                self.no_room_before = ClusterTime((hour + 1) * COUNTED_TOGETHER_MS);
+                return tracing::warn!(
+                    "voicemails take half of the disk: the oldest are deleted before history_days is over"
+                );
+            }
+        }
+    }
+}
+
 /// Drops what is too old, for as long as the store works.
-pub(crate) async fn keep(store: StoreHandle<Replica>, kept_for: Duration) {
+pub(crate) async fn keep(store: StoreHandle<Replica>, kept_for: Duration, disk_bytes: u64) {
     let kept_for = Millis(u64::try_from(kept_for.as_millis()).unwrap_or(u64::MAX));
     let mut checks = tokio::time::interval(CHECK_EVERY);
-    let (mut contact, mut visit) = (None, None);
+    let [mut contact, mut visit] = [u64::MAX, disk_bytes / 100 * VOICEMAIL_DISK_PERCENT_MAX]
+        .map(|bytes_max| Sweep { bytes_max, ..Sweep::default() });
     loop {
         checks.tick().await;
         let done = async {
@@ -75,20 +112,20 @@ async fn drop_events(store: &StoreHandle<Replica>, kept_for: Millis) -> Result<(
     Ok(())
 }
 
-/// Deletes old rows, and with them callers' numbers, which must not be kept for ever. Continues after `place`
+/// Deletes old rows, and with them callers' numbers, which must not be kept for ever. Continues the sweep,
 /// and starts over at the end: a long contact has an early id, and must not delay the deletion of those that ended
 /// before it.
 async fn drop_ended(
     store: &StoreHandle<Replica>,
     rows: &Ended,
     kept_for: Millis,
-    place: &mut Option<Vec<u8>>,
+    sweep: &mut Sweep,
 ) -> Result<(), StoreError> {
     let now = store.read(|replica, _| replica.0.now());
     let id = |ordinal| ContactId { group: GROUP, ordinal: Ordinal(ordinal) };
     let (first, end) = ((rows.key)(GROUP, id(0)), (rows.key)(GROUP, id(u64::MAX)));
     for _ in 0..PAGES_PER_CHECK {
-        let (reader, from) = (store.clone(), place.as_ref().unwrap_or(&first).clone());
+        let (reader, from) = (store.clone(), sweep.place.as_ref().unwrap_or(&first).clone());
         let end = end.clone();
         let reading = tokio::task::spawn_blocking(move || {
             reader.history_between(&from, &end, ENDED_PER_PAGE)
@@ -97,13 +134,20 @@ async fn drop_ended(
         let Ok(page) = reading.await else { return Ok(()) };
         let page = page?;
         let Some((last, _)) = page.last() else {
-            *place = None;
+            sweep.start_over();
             return Ok(());
         };
-        for (from, to) in runs_of_old(&page, |at| now.since(at) >= kept_for, rows.time_of) {
+        let no_room_before = sweep.no_room_before;
+        let is_old = |at| now.since(at) >= kept_for || at < no_room_before;
+        for (from, to) in runs_of_old(&page, is_old, rows.time_of) {
             store.history_remove(from.to_vec(), [to, &[0]].concat()).await?;
         }
-        *place = Some(last.clone());
+        for (_, value) in &page {
+            if let Some(ended) = (rows.time_of)(value).filter(|ended| !is_old(*ended)) {
+                sweep.count(ended, value.len());
+            }
+        }
+        sweep.place = Some(last.clone());
     }
     Ok(())
 }
@@ -215,6 +259,19 @@ mod tests {
             checks.set(0);
             assert_eq!(cut(events, now, &checks), expected, "{events} events at {now}");
             assert!(checks.get() <= 30, "{} reads", checks.get());
+        }
+    }
+
+    // Goal: the oldest hours go when all together are too large, and none goes before that.
+    #[test]
+    fn the_oldest_make_room() {
+        for (bytes_max, hours_gone) in [(300, 0), (299, 1), (200, 1), (199, 2)] {
+            let mut sweep = Sweep { bytes_max, ..Sweep::default() };
+            for hour in [2, 0, 1, 1, 0, 2] {
+                sweep.count(ClusterTime(hour * COUNTED_TOGETHER_MS + 5), 50);
+            }
+            sweep.start_over();
+            assert_eq!(sweep.no_room_before.0, hours_gone * COUNTED_TOGETHER_MS, "{bytes_max}");
         }
     }
 

@@ -15,7 +15,7 @@ use tandem_routing::{
 };
 
 use crate::{
-    calendar::{EXTEND_BELOW, Source, SourceError},
+    calendar::{COMPILED_AHEAD_MAX, EXTEND_BELOW, Source, SourceError},
     cluster::consensus::Core,
 };
 
@@ -69,7 +69,7 @@ fn next<'a>(
 ) -> Option<&'a Calendar> {
     let until = utc.0.saturating_add(EXTEND_BELOW.0);
     let mut first = None;
-    for calendar in calendars.filter(|calendar| calendar.until.0 < until) {
+    for calendar in calendars.filter(|it| it.until.0 < until || is_from_the_future(it, utc)) {
         if calendar.id > last {
             return Some(calendar);
         }
@@ -78,10 +78,16 @@ fn next<'a>(
     first
 }
 
+/// True when it was compiled while the cluster's clock was days ahead, and so does not know the present.
+fn is_from_the_future(calendar: &Calendar, utc: UtcMillis) -> bool {
+    calendar.until.0 > utc.0.saturating_add(COMPILED_AHEAD_MAX.0)
+}
+
 /// The command that extends a calendar; `None` when recompiling adds too little.
 fn extended(calendar: &Calendar, utc: UtcMillis) -> Result<Option<QueueCommand>, SourceError> {
     let compiled = Source::parse(&calendar.source)?.compile(utc);
-    if compiled.until.0 < calendar.until.0.saturating_add(ADDED_MS_MIN) {
+    let adds_little = compiled.until.0 < calendar.until.0.saturating_add(ADDED_MS_MIN);
+    if adds_little && !is_from_the_future(calendar, utc) {
         return Ok(None);
     }
     let calendar_spec = CalendarSpec {
@@ -138,6 +144,7 @@ mod tests {
             assert_eq!(longer.is_open(UtcMillis(hour)), office.is_open(UtcMillis(hour)));
         }
         assert_eq!(extended(&longer, late), Ok(None), "it knows as much as there is");
+        assert!(extended(&longer, early).expect("readable").is_some(), "the clock has gone back");
     }
 
     // Goal: every calendar gets its turn, also after one that cannot be parsed.

@@ -1,7 +1,8 @@
 //! Measures this node's health, and transfers leadership when another node would lead better.
 //!
 //! A slow disk or a starved processor delays everybody but fails no heartbeat, so no election would replace such a
-//! leader. The same holds for a disk that is nearly full. While all nodes are healthy, the one with the highest
+//! leader. The same holds for a disk that is nearly full, and for a leader that has lost a node which
+//! another one reaches. While all nodes are healthy, the one with the highest
 //! `leader_priority` leads.
 
 use std::{
@@ -10,6 +11,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use tandem_cluster::{ids::NodeId, limits::NODES_MAX};
 use tandem_raft_store::Counters;
 use tokio::time::Interval;
 
@@ -28,10 +30,13 @@ const CHECK_EVERY: Duration = Duration::from_secs(1);
 const TICK_EVERY: Duration = Duration::from_millis(100);
 /// A leader transfers leadership after this many slow checks in a row.
 const SLOW_CHECKS: u32 = 3;
-/// A leader keeps leadership for at least this many checks, which limits how often the leader changes.
+/// A leader transfers leadership to a node that has reached more nodes in this many checks in a row. Nodes notice a
+/// loss or a return some seconds apart.
+const CUT_OFF_CHECKS: u32 = 8;
+/// A leader that reaches as many nodes as the others keeps leadership for at least this many checks, which limits how often the leader changes.
 const LEADING_CHECKS: u32 = 30;
-/// A node that was too slow as leader loses its priority for this long, because it looks healthy again as soon as it
-/// follows.
+/// A leader that has given way loses its priority for this long. A slow one looks healthy again as soon as it follows,
+/// and a link that has failed may fail again.
 const NOT_PREFERRED_FOR: Duration = Duration::from_secs(600);
 /// Pause between two warnings about free space.
 const WARN_EVERY: Duration = Duration::from_secs(600);
@@ -39,8 +44,8 @@ const WARN_EVERY: Duration = Duration::from_secs(600);
 /// Runs until the store fails.
 pub(crate) async fn run(core: Arc<Core>, data_dir: std::path::PathBuf) {
     let mut meter = SyncMeter::default();
-    let (mut slow_checks, mut leading_checks) = (0_u32, 0_u32);
-    let (mut was_slow, mut warned) = (None::<Instant>, None);
+    let (mut slow_checks, mut cut_off_checks, mut leading_checks) = (0_u32, 0_u32, 0_u32);
+    let (mut gave_way, mut warned) = (None::<Instant>, None);
     let is_over = |last: Option<Instant>, time| last.is_none_or(|at| at.elapsed() > time);
     let mut sync = Duration::ZERO;
     let mut ticks = ticks::every(TICK_EVERY);
@@ -48,12 +53,12 @@ pub(crate) async fn run(core: Arc<Core>, data_dir: std::path::PathBuf) {
     ticks.tick().await;
     while core.store.fatal().is_none() {
         let late = worst_tick_delay(&mut ticks).await;
-        let was_slow_lately = !is_over(was_slow, NOT_PREFERRED_FOR);
-        let priority = if was_slow_lately { 0 } else { core.config.leader_priority };
+        let gave_way_lately = !is_over(gave_way, NOT_PREFERRED_FOR);
+        let priority = if gave_way_lately { 0 } else { core.config.leader_priority };
         // One slow sync must not count again at each check while nothing is written.
         let measured = meter.check(core.store.counters());
-        let now =
-            Health { sync: measured.unwrap_or_default(), late, room: room(&data_dir), priority };
+        let (room, reach) = (room(&data_dir), reach(&core));
+        let now = Health { sync: measured.unwrap_or_default(), late, room, priority, reach };
         sync = measured.unwrap_or(sync);
         let health = Health { sync, ..now };
         core.health.note(core.member.node, health);
@@ -67,7 +72,17 @@ pub(crate) async fn run(core: Arc<Core>, data_dir: std::path::PathBuf) {
         }
         slow_checks = if now.is_slow() { slow_checks + 1 } else { 0 };
         if !core.raft.is_leader() {
-            leading_checks = 0;
+            (cut_off_checks, leading_checks) = (0, 0);
+            continue;
+        }
+        let better_placed = leadership::healthier(&core, |other| {
+            other.reaches_more_than(&health) && !other.is_slow()
+        });
+        cut_off_checks = if better_placed.is_some() { cut_off_checks + 1 } else { 0 };
+        if let Some(to) = better_placed.filter(|_| cut_off_checks >= CUT_OFF_CHECKS) {
+            (cut_off_checks, gave_way) = (0, Some(Instant::now()));
+            tracing::warn!(%to, "another node reaches a node that this one does not: leadership goes there");
+            hand_over(&core, to).await;
             continue;
         }
         leading_checks += 1;
@@ -75,12 +90,14 @@ pub(crate) async fn run(core: Arc<Core>, data_dir: std::path::PathBuf) {
             continue;
         }
         let is_slow = slow_checks >= SLOW_CHECKS;
-        let leads_better =
-            |other: &Health| is_slow && health.yields_to(other) || other.is_preferred_to(&health);
+        let leads_better = |other: &Health| {
+            (is_slow && health.yields_to(other) || other.is_preferred_to(&health))
+                && !health.reaches_more_than(other)
+        };
         let Some(to) = leadership::healthier(&core, leads_better) else { continue };
         leading_checks = 0;
         if is_slow {
-            was_slow = Some(Instant::now());
+            gave_way = Some(Instant::now());
             tracing::warn!(
                 %to, sync = ?health.sync, late = ?health.late, room = ?health.room,
                 "this node is slow or has no room left: it gives leadership away"
@@ -88,9 +105,21 @@ pub(crate) async fn run(core: Arc<Core>, data_dir: std::path::PathBuf) {
         } else {
             tracing::info!(%to, "leadership goes to the node that the settings prefer");
         }
-        if let Err(error) = leadership::hand_over(&core, to).await {
-            tracing::warn!(%to, %error, "leadership was not taken over");
-        }
+        hand_over(&core, to).await;
+    }
+}
+
+/// See [`Health::reach`].
+fn reach(core: &Core) -> Option<u32> {
+    let answer = |nodes: Vec<NodeId>| {
+        nodes.into_iter().filter(|node| !core.round_trips.is_silent(*node)).count()
+    };
+    u32::try_from(answer(core.voters()) * (NODES_MAX + 1) + answer(core.others())).ok()
+}
+
+async fn hand_over(core: &Core, to: NodeId) {
+    if let Err(error) = leadership::hand_over(core, to).await {
+        tracing::warn!(%to, %error, "leadership was not taken over");
     }
 }
 
@@ -105,7 +134,7 @@ async fn worst_tick_delay(ticks: &mut Interval) -> Duration {
 }
 
 /// The space that this program may use; `None` if the system does not report it.
-fn room(dir: &Path) -> Option<DiskSpace> {
+pub(crate) fn room(dir: &Path) -> Option<DiskSpace> {
     let system = rustix::fs::statvfs(dir).ok()?;
     let bytes = |blocks: u64| blocks.saturating_mul(system.f_frsize);
     let room = DiskSpace { free: bytes(system.f_bavail), total: bytes(system.f_blocks) };

@@ -32,6 +32,10 @@ use crate::cluster::{
 const ANCHOR_EVERY_MS: u64 = 60_000;
 /// Smaller errors are not corrected.
 const ANCHOR_OFF_MS: u64 = 200;
+/// A log that is this far behind most nodes' clocks jumps forward, as after all nodes were down.
+pub(super) const BEHIND_MS: u64 = 2_000;
+/// One that is this far ahead jumps back, as after most clocks were wrong. The times of events go back with it.
+const AHEAD_MS: u64 = 60_000;
 /// How long one of its proposals may take.
 const PROPOSE_WITHIN: Duration = Duration::from_secs(5);
 /// After an election or a time without a quorum, nodes get this long to bring their commands into the log before
@@ -73,10 +77,12 @@ pub(crate) async fn run(core: Arc<Core>) {
         let unregistered =
             now - since.max(registered_at) > Duration::from_millis(core.config.lease_ms);
         declare_losses(&core, now).await;
+        if core.proposer.epoch().is_some() {
+            anchor_wall(&core).await;
+        }
         if now - since > GRACE {
             propose_due(&core).await;
             raise_version(&core).await;
-            anchor_wall(&core).await;
             if let Some(command) = calendars.next_command(&core, now) {
                 propose(&core, command).await;
             }
@@ -183,6 +189,17 @@ async fn anchor_wall(core: &Arc<Core>) {
         .read(|replica, _| (replica.0.header().machine_version, replica.0.queue().counters().wall));
     let log = anchor.map(|anchor| anchor.utc_at(now));
     let Some(utc) = core.wall_clocks.agreed(log, core.voters().len()) else { return };
+    let is_far = |log: &UtcMillis| utc.0 >= log.0 + BEHIND_MS || log.0 >= utc.0 + AHEAD_MS;
+    let jump = Command::Queue(QueueCommand::SetWall { utc });
+    if let Some(log) = log.filter(is_far)
+        && jump.check_version(version).is_ok()
+    {
+        if propose(core, jump).await {
+            let by_ms = utc.0.cast_signed() - log.0.cast_signed();
+            tracing::warn!(by_ms, "the cluster's clock is set to what most nodes' clocks say");
+        }
+        return;
+    }
     let command = Command::Queue(QueueCommand::AnchorWall { utc });
     let is_wanted = anchor.is_none_or(|anchor| is_off(anchor, now, utc));
     if is_wanted && command.check_version(version).is_ok() {

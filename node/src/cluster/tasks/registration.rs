@@ -17,6 +17,7 @@ use tandem_common::journal;
 use tandem_proto::cluster::v1::LeaseRequest;
 use tokio::{sync::watch, task::JoinHandle};
 
+use super::leader::BEHIND_MS;
 use crate::{
     cluster::{
         consensus::{Core, ReadError},
@@ -35,6 +36,8 @@ const REGISTER_WITHIN: Duration = Duration::from_secs(3);
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 /// Renewals, and checks of this node's progress, in the length of one lease.
 const RENEWALS_PER_LEASE: u32 = 5;
+/// How long a node that has just registered waits for the leader to set the cluster's clock, before it takes calls.
+const CLOCK_SET_WITHIN: Duration = Duration::from_secs(1);
 /// How long after the leader this node may apply its own `StopNode`.
 const STOP_APPLIED_WITHIN: Duration = Duration::from_millis(200);
 /// How long a stopping leader waits for its successor.
@@ -249,6 +252,7 @@ async fn renew_until_ended(
     let refused_tx = Arc::new(refused_tx);
     let mut applying = ProgressWatch::default();
     let mut leaving: Option<JoinHandle<()>> = None;
+    let registered_at = Instant::now();
     loop {
         tokio::select! {
             _ = renewals.tick() => {
@@ -266,17 +270,19 @@ async fn renew_until_ended(
                     Progress::Dead => return Err(call_control_hangs()),
                 }
                 if applying.check(core.applying()) != Progress::Moving {
-                    tracing::error!(
-                        "committed entries are not applied here, perhaps because the disk hangs: the lease is \
-                         left to run out"
-                    );
+                    if !journal::is_stopping() {
+                        tracing::error!(
+                            "committed entries are not applied here, perhaps because the disk hangs: the lease \
+                             is left to run out"
+                        );
+                    }
                     continue;
                 }
                 let (core, refused) = (Arc::clone(core), Arc::clone(&refused_tx));
                 let told = Arc::clone(&told_tx);
                 // Not awaited: a lost answer must not delay the next request.
                 tokio::spawn(async move {
-                    match renew(&core, epoch, length).await {
+                    match renew(&core, epoch, length, registered_at).await {
                         Renewal::Refused => {
                             refused.send_replace(true);
                         }
@@ -316,7 +322,7 @@ enum Renewal {
     Unanswered,
 }
 
-async fn renew(core: &Core, epoch: Epoch, length: Duration) -> Renewal {
+async fn renew(core: &Core, epoch: Epoch, length: Duration, registered_at: Instant) -> Renewal {
     let sent = Moment::now();
     let until = core.lease.current().filter(|lease| lease.epoch == epoch);
     let until = until.and_then(|lease| lease.until(sent));
@@ -325,8 +331,13 @@ async fn renew(core: &Core, epoch: Epoch, length: Duration) -> Renewal {
     let asked = tokio::time::timeout(length, ask(core, epoch, lasts)).await;
     match asked {
         Ok(Renewal::Granted(told)) => {
-            // While settings are being changed the leader's lease may be shorter, and the leader goes by its own.
-            core.lease.renewed(epoch, sent, length.min(told));
+            // After all nodes were down, the first callers would get the opening hours of the outage's beginning.
+            let awaits_clock = registered_at.elapsed() < CLOCK_SET_WITHIN
+                && core.clock_offset_ms().is_some_and(|ms| ms >= BEHIND_MS.cast_signed());
+            if !awaits_clock {
+                // While settings are being changed the leader's lease may be shorter, and the leader goes by its own.
+                core.lease.renewed(epoch, sent, length.min(told));
+            }
             Renewal::Granted(told)
         }
         Ok(other) => other,

@@ -35,14 +35,19 @@ pub(crate) async fn run(core: Arc<Core>, data_dir: PathBuf) {
     while core.store.fatal().is_none() {
         turns.tick().await;
         turn = (turn + 1) % STEADY_TURNS;
-        let is_due = |node: &NodeId| turn == 0 || !core.round_trips.is_steady(*node);
+        // Whether others reach a node that the leader has lost decides who should lead.
+        let is_in_doubt = |node: NodeId| !core.is_up(node) || core.round_trips.is_silent(node);
+        let is_due =
+            |node: &NodeId| turn == 0 || !core.round_trips.is_steady(*node) || is_in_doubt(*node);
         for node in core.others().into_iter().filter(is_due) {
             let Ok((mut client, _)) = core.peer(node) else { continue };
             // The first answer may include setting up the connection.
             let questions = if core.round_trips.to(node).is_some() { 1 } else { 2 };
             for _ in 0..questions {
-                // No answer, no measurement.
-                let Some(took) = round_trip(&mut client).await else { break };
+                let Some(took) = round_trip(&mut client).await else {
+                    core.round_trips.unanswered(node);
+                    break;
+                };
                 core.round_trips.measured(node, took);
             }
         }

@@ -64,7 +64,23 @@ pub(crate) fn append_from_wire(
             entries: request.entries.into_iter().map(decode_entry).collect::<Result<_, _>>()?,
         })
     };
-    read().map_err(malformed)
+    let request = read().map_err(malformed)?;
+    check_append(&request).map_err(Status::aborted)?;
+    Ok(request)
+}
+
+/// Refuses what two races in openraft 0.10.0-alpha.37 can send (ADR 1). The leader then begins a new stream.
+fn check_append(request: &AppendEntriesRequest<TypeConfig>) -> Result<(), &'static str> {
+    // A follower that believed it could apply an entry of this leader that the later one has replaced.
+    if request.leader_commit.is_some_and(|commit| commit.leader_id > request.vote.leader_id) {
+        return Err("the request names a commit of a later leader than its own");
+    }
+    // The log was purged while it was read. A gap would stop this node.
+    let first = request.prev_log_id.map_or(0, |previous| previous.index.saturating_add(1));
+    if (first..=u64::MAX).zip(&request.entries).any(|(index, entry)| entry.log_id.index != index) {
+        return Err("the request's entries do not follow its previous one");
+    }
+    Ok(())
 }
 
 pub(crate) fn append_reply_to_wire(reply: AppendEntriesResponse<TypeConfig>) -> wire::AppendReply {
@@ -226,6 +242,32 @@ mod tests {
         assert!(stream_reply_from_wire(wire::AppendReply { result: None }).is_err());
         let other = append_reply_to_wire(AppendEntriesResponse::Success);
         assert!(stream_reply_from_wire(other).is_err());
+    }
+
+    // Goal: a request with a later leader's commit, or with a gap before or among its entries, never reaches Raft.
+    #[test]
+    fn requests_that_races_make_are_refused() {
+        use tandem_raft_store::{Entry, Payload};
+        for (committed, previous, entries, is_taken) in [
+            ((4, 2), Some(5), &[6, 7][..], true),
+            ((3, 9), None, &[0], true),
+            ((5, 1), Some(5), &[6], false),
+            ((4, 3), Some(5), &[], false),
+            ((4, 2), Some(5), &[7], false),
+            ((4, 2), Some(5), &[6, 8], false),
+            ((4, 2), None, &[1], false),
+        ] {
+            let entry =
+                |index: &u64| Entry { log_id: position(4, 2, *index), payload: Payload::Blank };
+            let request = AppendEntriesRequest::<TypeConfig> {
+                vote: Vote::new_committed(4, 2),
+                prev_log_id: previous.map(|index| position(4, 2, index)),
+                entries: entries.iter().map(entry).collect(),
+                leader_commit: Some(position(committed.0, committed.1, 5)),
+            };
+            let read = append_from_wire(append_to_wire(&request));
+            assert_eq!(read.is_ok(), is_taken, "{committed:?} {previous:?} {entries:?}");
+        }
     }
 
     // Goal: requests survive with empty and full fields, and damage is an error, not a panic.

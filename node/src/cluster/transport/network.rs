@@ -6,12 +6,10 @@
 //! into many seconds (`docs/adr/0001-openraft-version.md`).
 
 use std::{
+    collections::VecDeque,
     future::Future,
     io, iter,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::Arc,
     time::{Duration, Instant},
 };
 
@@ -25,6 +23,8 @@ use openraft::{
         TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
     },
 };
+use parking_lot::Mutex;
+use prost::Message;
 use tandem_cluster::ids::{DiskId, NodeId};
 use tandem_proto::cluster::v1 as wire;
 use tandem_raft_store::{
@@ -51,6 +51,8 @@ pub(crate) const MESSAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// A replication reply may take this many times `stall`: it waits for the peer's disk and the round trip, and a slow or
 /// distant node is not dead.
 const SLOWNESS: u32 = 4;
+/// What a link of 1 Mbit/s carries beside heartbeats. A request gets that much more time as its size needs.
+const BYTES_PER_S_MIN: u64 = 100_000;
 /// Pause after the first failure of replication.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
 /// Pause after each further failure.
@@ -252,11 +254,12 @@ impl RaftNetworkV2<TypeConfig> for Connection {
             };
             let vote = first.vote;
             let input = stream::iter([first]).chain(input);
-            let sent = Arc::new(AtomicU64::new(0));
-            let counter = Arc::clone(&sent);
+            let sent = Arc::new(Mutex::new(VecDeque::new()));
+            let sizes = Arc::clone(&sent);
             let requests = input.map(move |request| {
-                counter.fetch_add(1, Ordering::Relaxed);
-                codec::append_to_wire(&request)
+                let request = codec::append_to_wire(&request);
+                sizes.lock().push_back(request.encoded_len());
+                request
             });
             let request = self.append_request(requests);
             let mut client = self.client()?;
@@ -268,7 +271,7 @@ impl RaftNetworkV2<TypeConfig> for Connection {
             let (target, acknowledged) = (self.target, self.acknowledged.clone());
             let note = move |index| acknowledged.note(target, &vote, index);
             let stall = self.stall * SLOWNESS;
-            let state = Replies { replies, sent, received: 0, stall, note: Box::new(note) };
+            let state = Replies { replies, sent, stall, note: Box::new(note) };
             let output: BoxStream<'s, _> = Box::pin(stream::unfold(Some(state), Replies::next));
             Ok(output)
         })
@@ -364,8 +367,8 @@ impl Connection {
 /// Replies of a pipelined append.
 struct Replies {
     replies: tonic::Streaming<wire::AppendReply>,
-    sent: Arc<AtomicU64>,
-    received: u64,
+    /// The sizes of the requests that have no reply yet, the oldest first.
+    sent: Arc<Mutex<VecDeque<usize>>>,
     stall: Duration,
     /// Called with each index that the peer acknowledges.
     note: Box<dyn Fn(u64) + Send>,
@@ -378,10 +381,12 @@ impl Replies {
     async fn next(state: Option<Self>) -> Option<(Reply, Option<Self>)> {
         let mut state = state?;
         loop {
-            let outstanding = state.sent.load(Ordering::Relaxed) > state.received;
-            match tokio::time::timeout(state.stall, state.replies.message()).await {
+            let outstanding = state.sent.lock().front().copied();
+            let travels = outstanding.map_or(0, |bytes| bytes as u64 * 1_000 / BYTES_PER_S_MIN);
+            let within = state.stall + Duration::from_millis(travels);
+            match tokio::time::timeout(within, state.replies.message()).await {
                 Ok(Ok(Some(reply))) => {
-                    state.received += 1;
+                    state.sent.lock().pop_front();
                     return match codec::stream_reply_from_wire(reply) {
                         Ok(reply) => {
                             if let Ok(Some(matching)) = &reply {
@@ -395,10 +400,9 @@ impl Replies {
                 // Our side was closed and the peer has answered everything: end without an error.
                 Ok(Ok(None)) => return None,
                 Ok(Err(status)) => return Some((Err(failed(&status)), None)),
-                Err(_) if outstanding => {
+                Err(_) if outstanding.is_some() => {
                     let silent = Status::deadline_exceeded(format!(
-                        "no reply to a replication request for {:?}",
-                        state.stall
+                        "no reply to a replication request for {within:?}"
                     ));
                     return Some((Err(RPCError::Unreachable(Unreachable::new(&silent))), None));
                 }

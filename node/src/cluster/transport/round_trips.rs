@@ -1,7 +1,7 @@
 //! Round-trip times to the other nodes.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -28,6 +28,8 @@ pub struct RoundTrips(Arc<Mutex<Measurements>>);
 struct Measurements {
     /// The latest measurements for each node.
     round_trips: BTreeMap<NodeId, VecDeque<Duration>>,
+    /// Nodes that did not answer the latest question.
+    silent: BTreeSet<NodeId>,
     /// To the farthest voter.
     farthest: Option<Duration>,
 }
@@ -40,11 +42,21 @@ impl RoundTrips {
 
     pub(crate) fn measured(&self, node: NodeId, round_trip: Duration) {
         let mut known = self.0.lock();
+        known.silent.remove(&node);
         let last = known.round_trips.entry(node).or_default();
         if last.len() == MEASUREMENTS {
             last.pop_front();
         }
         last.push_back(round_trip);
+    }
+
+    pub(crate) fn unanswered(&self, node: NodeId) {
+        self.0.lock().silent.insert(node);
+    }
+
+    /// True when a node did not answer the latest question.
+    pub(crate) fn is_silent(&self, node: NodeId) -> bool {
+        self.0.lock().silent.contains(&node)
     }
 
     /// True when there are enough measurements and the latest is close to the shortest.
