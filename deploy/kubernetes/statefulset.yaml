@@ -8,9 +8,9 @@ spec:
   serviceName: tandem
   # No node is ready without a majority, so none may wait for another to start.
   podManagementPolicy: Parallel
-  # One pod at a time, the next when this one has taken calls again for a while.
-  updateStrategy: { type: RollingUpdate }
-  minReadySeconds: 10
+  # A rolling update of parallel pods does not wait between them, and restarts one while another is down.
+  # docs/operating/containers.md has a loop that restarts them safely.
+  updateStrategy: { type: OnDelete }
   selector:
     matchLabels: { app.kubernetes.io/name: tandem }
   template:
@@ -20,6 +20,8 @@ spec:
     spec:
       # A node's address stands in SIP, in SDP and in the cluster's log: it must last, and bear no NAT.
       hostNetwork: true
+      # So that a flow's program or a collector of traces can be a Service.
+      dnsPolicy: ClusterFirstWithHostNet
       # The relay sees the node's process end, and tells the other nodes at once.
       shareProcessNamespace: true
       automountServiceAccountToken: false

@@ -120,10 +120,11 @@ tests:
     alert_rule_test:
       - { eval_time: 12m, alertname: TandemCallersLost, exp_alerts: [] }
 
-  - name: a caller waits for nobody; an empty queue needs nobody
+  - name: a caller waits for nobody; a queue with only a voicemail needs nobody
     interval: 1m
     input_series:
-      - { series: 'tandem_queue_longest_wait_seconds{tenant="default", queue="sales"}', values: 0x3 30+60x4 0x4 }
+      - { series: 'tandem_queue_callers_unserved{tenant="default", queue="sales"}', values: _x4 1x4 stale }
+      - { series: 'tandem_queue_longest_wait_seconds{tenant="default", queue="sales"}', values: 30+60x13 }
       - { series: 'tandem_queue_agents_logged_in{tenant="default", queue="sales"}', values: 0x8 1x4 }
     alert_rule_test:
       - { eval_time: 3m, alertname: TandemNobodyAtWork, exp_alerts: [] }
@@ -136,6 +137,188 @@ tests:
               summary: Callers wait in queue sales, and none of its agents is logged in.
               runbook: docs/alerts/TandemNobodyAtWork.md
       - { eval_time: 10m, alertname: TandemNobodyAtWork, exp_alerts: [] }
+
+  - name: callers wait while every agent is away, until one comes back
+    interval: 1m
+    input_series:
+      - { series: 'tandem_queue_callers_unserved{tenant="default", queue="sales"}', values: _x4 4x4 stale }
+      - { series: 'tandem_queue_agents_logged_in{tenant="default", queue="sales"}', values: 6x14 }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: TandemNobodyReady, exp_alerts: [] }
+      - { eval_time: 5m, alertname: TandemNobodyReady, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: TandemNobodyReady
+        exp_alerts:
+          - exp_labels: { severity: critical, tenant: default, queue: sales }
+            exp_annotations:
+              summary: Callers wait in queue sales, and all of its agents are away.
+              runbook: docs/alerts/TandemNobodyReady.md
+      - { eval_time: 10m, alertname: TandemNobodyReady, exp_alerts: [] }
+
+  - name: a trunk loses its registration; one that some node reaches is not down
+    interval: 1m
+    input_series:
+      - { series: 'tandem_trunk_registered{trunk="main"}', values: 1 0 1 0x4 1x4 }
+      - { series: 'tandem_trunk_reachable{trunk="backup", member="lon-1"}', values: 0x12 }
+      - { series: 'tandem_trunk_reachable{trunk="backup", member="fra-1"}', values: 1x12 }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: TandemTrunkDown, exp_alerts: [] }
+      - { eval_time: 5m, alertname: TandemTrunkDown, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: TandemTrunkDown
+        exp_alerts:
+          - exp_labels: { severity: critical, trunk: main }
+            exp_annotations:
+              summary: Trunk main is not registered, or no node reaches it.
+              runbook: docs/alerts/TandemTrunkDown.md
+      - { eval_time: 9m, alertname: TandemTrunkDown, exp_alerts: [] }
+
+  - name: a trunk is full for more than a moment
+    interval: 1m
+    input_series:
+      - { series: 'tandem_trunk_channels{trunk="main"}', values: 10 60 59 60x3 20x3 }
+      - { series: 'tandem_trunk_channels_max{trunk="main"}', values: 60x10 }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: TandemTrunkFull, exp_alerts: [] }
+      - { eval_time: 4m, alertname: TandemTrunkFull, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: TandemTrunkFull
+        exp_alerts:
+          - exp_labels: { severity: warning, trunk: main }
+            exp_annotations:
+              summary: All channels of trunk main are in use.
+              runbook: docs/alerts/TandemTrunkFull.md
+      - { eval_time: 8m, alertname: TandemTrunkFull, exp_alerts: [] }
+
+  - name: a number leads nowhere; a closed queue and a stranger do not count
+    interval: 1m
+    input_series:
+      - { series: 'tandem_calls_refused_total{trunk="main", status="404"}', values: 0x2 1x5 4+3x11 37x9 }
+      - { series: 'tandem_calls_refused_total{trunk="main", status="480"}', values: 0+9x30 }
+      - { series: 'tandem_calls_refused_total{trunk="", status="404"}', values: 0+9x30 }
+    alert_rule_test:
+      - { eval_time: 8m, alertname: TandemCallersRefused, exp_alerts: [] }
+      - eval_time: 18m
+        alertname: TandemCallersRefused
+        exp_alerts:
+          - exp_labels: { severity: warning, trunk: main, status: "404" }
+            exp_annotations:
+              summary: Callers from trunk main are refused with 404, again and again.
+              runbook: docs/alerts/TandemCallersRefused.md
+      - { eval_time: 28m, alertname: TandemCallersRefused, exp_alerts: [] }
+
+  - name: most asks fail; a few that fail do not count
+    interval: 1m
+    input_series:
+      - { series: 'tandem_flow_asks_total{outcome="failed"}', values: 0+1x5 15+10x14 155x9 }
+      - { series: 'tandem_flow_asks_total{outcome="answered"}', values: 0+9x5 45x14 55+10x9 }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: TandemAsksFailing, exp_alerts: [] }
+      - eval_time: 18m
+        alertname: TandemAsksFailing
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: Most ask steps of call flows get no answer from their program.
+              runbook: docs/alerts/TandemAsksFailing.md
+      - { eval_time: 28m, alertname: TandemAsksFailing, exp_alerts: [] }
+
+  - name: a node fails three times; two restarts do not count
+    interval: 1m
+    input_series:
+      - { series: 'tandem_cluster_member_up{member="lon-1", site="lon"}', values: 1 0 1 0 1x5 0 1x70 }
+    alert_rule_test:
+      - { eval_time: 8m, alertname: TandemNodeFlapping, exp_alerts: [] }
+      - eval_time: 12m
+        alertname: TandemNodeFlapping
+        exp_alerts:
+          - exp_labels: { severity: warning, member: lon-1, site: lon }
+            exp_annotations:
+              summary: Node lon-1 has been lost or stopped three times within an hour.
+              runbook: docs/alerts/TandemNodeFlapping.md
+      - { eval_time: 70m, alertname: TandemNodeFlapping, exp_alerts: [] }
+
+  - name: a clock is a minute behind; a second does not count
+    interval: 1m
+    input_series:
+      - { series: 'tandem_clock_offset_seconds{node="lon-1", site="lon"}', values: 1x6 -60x7 0x3 }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: TandemClockOff, exp_alerts: [] }
+      - { eval_time: 10m, alertname: TandemClockOff, exp_alerts: [] }
+      - eval_time: 13m
+        alertname: TandemClockOff
+        exp_alerts:
+          - exp_labels: { severity: warning, node: lon-1, site: lon }
+            exp_annotations:
+              summary: The clock of node lon-1 differs from the cluster's by more than 5 s.
+              runbook: docs/alerts/TandemClockOff.md
+      - { eval_time: 16m, alertname: TandemClockOff, exp_alerts: [] }
+
+  - name: for two minutes, half of the legs at a site bring no audio; a few among many do not count
+    interval: 1m
+    input_series:
+      - { series: 'tandem_media_legs_ended_total{site="lon", audio="silent"}', values: 0+1x10 30 50x18 }
+      - { series: 'tandem_media_legs_ended_total{site="lon", audio="heard"}', values: 0+20x30 }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: TandemCallsSilent, exp_alerts: [] }
+      - eval_time: 12m
+        alertname: TandemCallsSilent
+        exp_alerts:
+          - exp_labels: { severity: critical, site: lon }
+            exp_annotations:
+              summary: At site lon, many calls bring no audio.
+              runbook: docs/alerts/TandemCallsSilent.md
+      - { eval_time: 28m, alertname: TandemCallsSilent, exp_alerts: [] }
+
+  - name: voicemail nears its limit; a tenant that may have none has no outage
+    interval: 1m
+    input_series:
+      - { series: 'tandem_voicemail_seconds{tenant="acme"}', values: 400x2 500x7 0x3 }
+      - { series: 'tandem_voicemail_max_seconds{tenant="acme"}', values: 600x14 }
+      - { series: 'tandem_voicemail_seconds{tenant="default"}', values: 0x14 }
+      - { series: 'tandem_voicemail_max_seconds{tenant="default"}', values: 0x14 }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: TandemVoicemailFilling, exp_alerts: [] }
+      - eval_time: 9m
+        alertname: TandemVoicemailFilling
+        exp_alerts:
+          - exp_labels: { severity: warning, tenant: acme }
+            exp_annotations:
+              summary: Tenant acme has little room left for voicemail.
+              runbook: docs/alerts/TandemVoicemailFilling.md
+      - { eval_time: 12m, alertname: TandemVoicemailFilling, exp_alerts: [] }
+
+  - name: one command meets a bug
+    interval: 1m
+    input_series:
+      - { series: 'tandem_bugs_total{node="lon-1"}', values: 0x3 1x20 }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: TandemBugMet, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: TandemBugMet
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: A command has met a bug, and was undone.
+              runbook: docs/alerts/TandemBugMet.md
+      - { eval_time: 20m, alertname: TandemBugMet, exp_alerts: [] }
+
+  - name: a detour lasts
+    interval: 1m
+    input_series:
+      - { series: 'tandem_link_detoured{relay="lon-1", site="lon", peer="fra-1"}', values: 0 1 0 1x6 0x3 }
+      - { series: 'tandem_link_flows{relay="lon-1", site="lon", peer="fra-1"}', values: 4x14 }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: TandemLinkDetoured, exp_alerts: [] }
+      - { eval_time: 7m, alertname: TandemLinkDetoured, exp_alerts: [] }
+      - eval_time: 9m
+        alertname: TandemLinkDetoured
+        exp_alerts:
+          - exp_labels: { severity: warning, relay: lon-1, site: lon, peer: fra-1 }
+            exp_annotations:
+              summary: Audio from relay lon-1 to fra-1 goes through a third relay.
+              runbook: docs/alerts/TandemLinkDetoured.md
+      - { eval_time: 11m, alertname: TandemLinkDetoured, exp_alerts: [] }
 
   - name: waits stay long; a queue without agents has its own alert
     interval: 1m
@@ -338,11 +521,16 @@ tests:
               runbook: docs/alerts/TandemRelayDown.md
       - { eval_time: 11m, alertname: TandemRelayDown, exp_alerts: [] }
 
-  - name: a link is cut; the one to a relay that is gone is not counted
+  - name: a link is cut; one to a relay that is gone, and one with a detour, are not counted
     interval: 1m
     input_series:
       - { series: 'tandem_link_up{relay="lon-1", site="lon", peer="fra-1"}', values: 1 0 1 0x3 1x3 }
       - { series: 'tandem_link_up{relay="lon-1", site="lon", peer="mil-1"}', values: 0x10 }
+      - { series: 'tandem_link_up{relay="mil-1", site="mil", peer="fra-1"}', values: 0x10 }
+      - { series: 'tandem_link_flows{relay="lon-1", site="lon", peer="fra-1"}', values: 4x10 }
+      - { series: 'tandem_link_flows{relay="lon-1", site="lon", peer="mil-1"}', values: 4x10 }
+      - { series: 'tandem_link_flows{relay="mil-1", site="mil", peer="fra-1"}', values: 4x10 }
+      - { series: 'tandem_link_detoured{relay="mil-1", site="mil", peer="fra-1"}', values: 1x10 }
       - { series: 'tandem_relay_accepts_sessions{relay="fra-1", site="fra"}', values: 1x10 }
       - { series: 'tandem_raft_lease_held{node="lon-1", site="lon"}', values: 1x10 }
       - { series: 'tandem_raft_lease_held{node="fra-1", site="fra"}', values: 1x10 }

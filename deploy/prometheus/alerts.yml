@@ -66,7 +66,7 @@ groups:
 
       - alert: TandemNobodyAtWork
         expr: |
-          max by (tenant, queue) (tandem_queue_longest_wait_seconds) > 0
+          max by (tenant, queue) (tandem_queue_callers_unserved) > 0
           and max by (tenant, queue) (tandem_queue_agents_logged_in) == 0
         for: 2m
         labels:
@@ -74,6 +74,17 @@ groups:
         annotations:
           summary: Callers wait in queue {{ $labels.queue }}, and none of its agents is logged in.
           runbook: docs/alerts/TandemNobodyAtWork.md
+
+      - alert: TandemNobodyReady
+        expr: |
+          max by (tenant, queue) (tandem_queue_callers_unserved) > 0
+          and max by (tenant, queue) (tandem_queue_agents_logged_in) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Callers wait in queue {{ $labels.queue }}, and all of its agents are away.
+          runbook: docs/alerts/TandemNobodyReady.md
 
       - alert: TandemLongWaits
         expr: |
@@ -85,6 +96,55 @@ groups:
         annotations:
           summary: In queue {{ $labels.queue }} callers wait for more than a minute, again and again.
           runbook: docs/alerts/TandemLongWaits.md
+
+      # Without a trunk no call comes in, so the queues look calm.
+      - alert: TandemTrunkDown
+        expr: max by (trunk) (tandem_trunk_registered) == 0 or max by (trunk) (tandem_trunk_reachable) == 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: Trunk {{ $labels.trunk }} is not registered, or no node reaches it.
+          runbook: docs/alerts/TandemTrunkDown.md
+
+      - alert: TandemTrunkFull
+        expr: |
+          max by (trunk) (tandem_trunk_channels >= tandem_trunk_channels_max)
+          or max by (trunk) (tandem_trunk_calls >= tandem_trunk_calls_max)
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: All channels of trunk {{ $labels.trunk }} are in use.
+          runbook: docs/alerts/TandemTrunkFull.md
+
+      # Not 480 of closed queues, 503 of closed sites, or 403 of strangers: those are meant.
+      - alert: TandemCallersRefused
+        expr: sum by (trunk, status) (increase(tandem_calls_refused_total{trunk!="", status=~"404|486|488"}[5m])) >= 5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Callers from trunk {{ $labels.trunk }} are refused with {{ $labels.status }}, again and again.
+          runbook: docs/alerts/TandemCallersRefused.md
+
+      - alert: TandemAsksFailing
+        expr: sum(rate(tandem_flow_asks_total{outcome="failed"}[5m])) > 0.5 * sum(rate(tandem_flow_asks_total[5m]))
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Most ask steps of call flows get no answer from their program.
+          runbook: docs/alerts/TandemAsksFailing.md
+
+      - alert: TandemVoicemailFilling
+        expr: max by (tenant) (tandem_voicemail_seconds > 0.8 * tandem_voicemail_max_seconds)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Tenant {{ $labels.tenant }} has little room left for voicemail.
+          runbook: docs/alerts/TandemVoicemailFilling.md
 
       - alert: TandemRateLimited
         expr: sum by (node, site, method) (rate(tandem_sip_rate_limited_total[2m])) > 0
@@ -139,6 +199,32 @@ groups:
         annotations:
           summary: Node {{ $labels.member }} is up, and Prometheus gets no metrics from it.
           runbook: docs/alerts/TandemNodeNotScraped.md
+
+      # Each return begins the time of TandemNodeDown anew. Six changes are three losses.
+      - alert: TandemNodeFlapping
+        expr: max by (member, site) (changes(tandem_cluster_member_up[1h])) >= 6
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.member }} has been lost or stopped three times within an hour.
+          runbook: docs/alerts/TandemNodeFlapping.md
+
+      - alert: TandemClockOff
+        expr: max by (node, site) (abs(tandem_clock_offset_seconds)) > 5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The clock of node {{ $labels.node }} differs from the cluster's by more than 5 s.
+          runbook: docs/alerts/TandemClockOff.md
+
+      - alert: TandemBugMet
+        expr: max(increase(tandem_bugs_total[10m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A command has met a bug, and was undone.
+          runbook: docs/alerts/TandemBugMet.md
 
       - alert: TandemDiskFilling
         expr: max by (node, site) (tandem_disk_free_bytes / tandem_disk_size_bytes) < 0.1
@@ -198,11 +284,23 @@ groups:
           summary: The relay at {{ $labels.instance }} does not answer.
           runbook: docs/alerts/TandemRelayDown.md
 
-      # Only between relays that run, at sites that belong to the majority. A link without calls is forgotten within
-      # 30 s.
+      # At least three, and more than a fifth: a few phones that send nothing wake nobody.
+      - alert: TandemCallsSilent
+        expr: |
+          (sum by (site) (increase(tandem_media_legs_ended_total{audio="silent"}[3m])) >= 3)
+          > 0.2 * sum by (site) (increase(tandem_media_legs_ended_total[3m]))
+        labels:
+          severity: critical
+        annotations:
+          summary: At site {{ $labels.site }}, many calls bring no audio.
+          runbook: docs/alerts/TandemCallsSilent.md
+
+      # Only between relays that run, at sites that belong to the majority, and while calls need the link: a relay of
+      # an earlier release keeps none without them.
       - alert: TandemLinkDown
         expr: |
-          max by (relay, site, peer) (tandem_link_up) == 0
+          max by (relay, site, peer) (tandem_link_up unless tandem_link_detoured == 1) == 0
+          and on (relay, peer) max_over_time(tandem_link_flows[1m]) > 0
           and on (site) tandem_raft_lease_held == 1
           and on (peer) label_replace(
             tandem_relay_accepts_sessions and on (site) tandem_raft_lease_held == 1,
@@ -214,6 +312,17 @@ groups:
         annotations:
           summary: No audio passes between the relays {{ $labels.relay }} and {{ $labels.peer }}.
           runbook: docs/alerts/TandemLinkDown.md
+
+      - alert: TandemLinkDetoured
+        expr: |
+          max by (relay, site, peer) (tandem_link_detoured) == 1
+          and on (relay, peer) max_over_time(tandem_link_flows[5m]) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Audio from relay {{ $labels.relay }} to {{ $labels.peer }} goes through a third relay.
+          runbook: docs/alerts/TandemLinkDetoured.md
 
       # One call makes 50 packets a second; fewer than 10 are the keep-alives of a link at rest.
       - alert: TandemLinkLossy

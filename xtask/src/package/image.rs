@@ -15,6 +15,8 @@ use crate::{
 const SCRIPTS: [&str; 2] = ["tandem-prepare", "tandem-found"];
 /// What the scripts call, and `tar`, with which `kubectl cp` fetches a backup.
 const TOOLS: [&str; 4] = ["dash", "install", "sed", "tar"];
+/// The public authorities, by which a flow's `ask` step knows its program, and the package that makes this file.
+const AUTHORITIES: (&str, &str) = ("/etc/ssl/certs/ca-certificates.crt", "ca-certificates");
 /// Where volumes are mounted that the image's user writes to.
 const VOLUMES: [&str; 4] =
     ["etc/tandem/certs", "etc/tandem/node", "etc/tandem/relay", "var/lib/tandem"];
@@ -73,6 +75,7 @@ pub(super) fn write(programs: &Path, context: &Path) -> Result<(), Failure> {
     for file in &borrowed {
         image.copy(Path::new(file), file, PROGRAM)?;
     }
+    image.copy(Path::new(AUTHORITIES.0), AUTHORITIES.0, DATA)?;
     for (to, link) in [("dash", "usr/bin/sh"), ("usr/bin", "bin")] {
         symlink(to, image.path(link)).map_err(at(&image.path(link)))?;
     }
@@ -102,7 +105,9 @@ fn name_origins(image: &Tree, borrowed: &BTreeSet<String>) -> Result<(), Failure
     image.write("usr/share/doc/tandem/third-party-licences", licences, DATA)?;
     image.copy(Path::new("/etc/os-release"), "etc/os-release", DATA)?;
     image.copy_all(Path::new("/usr/share/common-licenses"), "usr/share/common-licenses")?;
-    let packages = borrowed.iter().map(|file| owner(file)).collect::<Result<BTreeSet<_>, _>>()?;
+    let mut packages =
+        borrowed.iter().map(|file| owner(file)).collect::<Result<BTreeSet<_>, _>>()?;
+    packages.insert(AUTHORITIES.1.to_owned());
     for package in packages {
         let record = run::output(Command::new("dpkg-query").args(["--status", &package]))?;
         let name = package.split(':').next().unwrap_or(&package);
