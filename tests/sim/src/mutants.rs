@@ -5,8 +5,9 @@ pub use tandem_routing::planted::{Planted, Room};
 
 use crate::plan::{Plan, Report, conversations, run::run_planted};
 
-/// Runs within which a planted fault must show.
-pub const RUNS_MAX: u64 = 100;
+/// Runs within which a planted fault must show. The rarest show in about one run of 200, and each change to the
+/// product deals the runs anew.
+pub const RUNS_MAX: u64 = 1_500;
 
 /// The first run that a planted fault broke.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -13,6 +13,7 @@ const KEPT: &[(&str, &str)] = &[
     ("adopted-twice", include_str!("../plans/adopted-twice.json")),
     ("leg-outlives-its-call", include_str!("../plans/leg-outlives-its-call.json")),
     ("lease-under-a-new-leader", include_str!("../plans/lease-under-a-new-leader.json")),
+    ("moved-unbeknown", include_str!("../plans/moved-unbeknown.json")),
     (
         "held-before-the-answer-commits",
         include_str!("../plans/held-before-the-answer-commits.json"),

@@ -34,6 +34,15 @@ pub struct Features {
     /// The number leads through a call flow, and the queue makes announcements.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub flows: bool,
+    /// Agents' phones are behind a NAT, which admits only the node that they registered at.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub behind_nat: bool,
+    /// A carrier talks only with the node to which it has sent a call.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub carriers_know_one_site: bool,
+    /// Sites keep the conversations inside them for so long after a takeover, in ms.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keep_conversations_ms: Option<u64>,
 }
 
 /// How datagrams fare.

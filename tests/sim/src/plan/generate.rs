@@ -64,7 +64,36 @@ pub(super) fn plan(seed: u64) -> Plan {
         }
     }
     features.upgraded_after = chance.per_mille(500).then(|| chance.below(60_000));
+    if features.upgraded_after.is_none() {
+        features.behind_nat = chance.per_mille(400);
+        features.keep_conversations_ms =
+            chance.per_mille(400).then(|| chance.between(2, 60) * 1_000);
+        features.carriers_know_one_site = chance.per_mille(300);
+    }
+    if chance.per_mille(300) {
+        // Long enough for its caller to get music, and too short for the call to be given up.
+        let (who, after) = (agent(&mut chance, &features), chance.between(8_000, 25_000));
+        steps.push(Step { after: 0, action: Action::Vanish { who: who.clone() } });
+        steps.push(Step { after, action: Action::Return { who } });
+    }
+    if features.keep_conversations_ms.is_some() {
+        steps = steps.into_iter().flat_map(with_its_relay).collect();
+    }
     Plan { seed, features, steps }
+}
+
+/// Cuts a node's relay off together with the node, and repairs both together.
+fn with_its_relay(step: Step) -> Vec<Step> {
+    let nodes = 1..=NODES;
+    let further: Vec<Action> = match step.action {
+        Action::Isolate { node: relay } => nodes
+            .filter(|node| *node != relay)
+            .map(|node| Action::RelayCut { relay, node })
+            .collect(),
+        Action::Heal => nodes.map(|relay| Action::RelayUncut { relay }).collect(),
+        _ => Vec::new(),
+    };
+    [step].into_iter().chain(further.into_iter().map(|action| Step { after: 0, action })).collect()
 }
 
 /// Bursts, and now and then a quiet window: some faults need silence to show.
@@ -106,6 +135,9 @@ fn features(chance: &mut Chance) -> Features {
         upgraded_after: None,
         conversations: false,
         flows: false,
+        behind_nat: false,
+        carriers_know_one_site: false,
+        keep_conversations_ms: None,
     }
 }
 

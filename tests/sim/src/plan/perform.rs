@@ -139,8 +139,10 @@ fn call(world: &mut World, who: &str, number: &str, node: u64) -> bool {
     if world.see(who).open() > 0 {
         return false;
     }
-    world.ua(who).proxy = world.nodes[&node].udp;
-    world.ua(who).invite(number);
+    let udp = world.nodes[&node].udp;
+    let ua = world.ua(who);
+    (ua.proxy, ua.behind) = (udp, ua.behind.and(Some(udp)));
+    ua.invite(number);
     true
 }
 

@@ -11,6 +11,7 @@ use tandem_callcontrol::io::NoOutcome;
 use tandem_routing::{
     command::{NumberSpec, QueueSpec},
     entity::{EndReason, SiteChoice},
+    settings::{Kind, Value},
     time::Millis,
 };
 
@@ -168,9 +169,19 @@ fn build(seed: u64, features: &Features) -> World {
     }
     for (at, agent) in AGENTS.iter().enumerate().take(features.agents) {
         world.add_agent(agent, 1 + at as u64 % NODES);
+        let phone = world.ua(agent);
+        phone.behind = features.behind_nat.then_some(phone.proxy);
+    }
+    if let Some(keep_ms) = features.keep_conversations_ms {
+        for node in 1..=NODES {
+            let site = world.nodes[&node].settings.site.clone();
+            world.set(Kind::Site, site.as_str(), "keep_conversations_ms", Value::Whole(keep_ms));
+        }
     }
     for (at, caller) in CALLERS.iter().enumerate().take(features.callers) {
         world.add_caller(caller, 1 + at as u64 % NODES);
+        let carrier = world.ua(caller);
+        carrier.behind = features.carriers_know_one_site.then_some(carrier.proxy);
     }
     if features.conversations {
         for (at, agent) in AGENTS.iter().enumerate().take(features.agents) {

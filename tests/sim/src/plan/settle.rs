@@ -122,6 +122,9 @@ fn out_of_service(world: &World) -> Vec<String> {
 
 // --- agents and sites come back -----------------------------------------------------------------
 
+/// The longest pause before a check of a failed phone, and the check.
+const PHONES_BACK_WITHIN: u64 = 340_000;
+
 fn reopen(world: &mut World, features: &Features) -> bool {
     // What operators asked for before may still be on its way: a site must not close behind our back.
     world.run(COMMAND_WITHIN);
@@ -130,6 +133,7 @@ fn reopen(world: &mut World, features: &Features) -> bool {
     let serves = |node| Command::SetDuty { node: NodeId(node), duty: DutySpec::Serving };
     (!features.flows || (1..=NODES).all(|node| insist(world, &serves(node))))
         && sites.into_iter().all(|site| insist(world, &Command::Queue(open(site))))
+        && await_all(world, PHONES_BACK_WITHIN, "phones are back", checks::failed_phones)
         && AGENTS[..features.agents].iter().all(|agent| come_back(world, agent))
 }
 

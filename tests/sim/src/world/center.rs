@@ -179,8 +179,9 @@ impl World {
     /// Whether a caller hears the queue's music.
     pub fn hears_music(&self, caller: &str) -> bool {
         let leg = self.caller_leg(caller).map(|leg| leg.id);
-        let mut relays = self.relays.iter();
-        let session = leg.and_then(|leg| relays.find_map(|relay| relay.sessions.get(&leg)));
+        let sessions = self.relays.iter().filter_map(|relay| relay.sessions.get(&leg?));
+        // A relay that is cut off still has the session of the owner before.
+        let session = sessions.max_by_key(|session| session.spec.epoch);
         session.is_some_and(|session| session.spec.source == Source::Music)
     }
 

@@ -24,8 +24,12 @@ use tandem_cluster::{
     conversation::{CONVERSATIONS_SINCE, Stage},
     ids::{AgentId, Epoch, LegEpoch, LegId, NodeId},
     leg::{Control, Leg, LegPhase, LegRole, MediaDirection, Owner},
+    reach::REACH_SINCE,
 };
-use tandem_routing::{command::Event, entity::ContactState};
+use tandem_routing::{
+    command::Event,
+    entity::{ContactState, DeviceState},
+};
 use tandem_sip::transaction::Transmit;
 
 use crate::judge::Judge;
@@ -374,7 +378,10 @@ pub fn at_rest(world: &World) -> Vec<String> {
     for (id, node) in &world.nodes {
         let Some(process) = &node.process else { continue };
         let load = process.control.load();
-        let expected = Load { registrations: load.registrations, ..Load::default() };
+        // A phone that has failed is checked for as long as it is registered.
+        let Load { registrations, phone_checks, .. } = load;
+        let client_transactions = phone_checks;
+        let expected = Load { registrations, phone_checks, client_transactions, ..Load::default() };
         if load != expected {
             left.push(format!("node {id}: {load:?}"));
         }
@@ -402,4 +409,16 @@ pub fn assert_at_rest(world: &World) {
 pub fn assert_talks(world: &World) {
     let wrong = talks(world);
     assert!(wrong.is_empty(), "seed {}:\n{}\n{}", world.seed, wrong.join("\n"), world.describe());
+}
+
+/// The agents who are not ready for a phone that is registered and answers.
+#[must_use]
+pub fn failed_phones(world: &World) -> Vec<String> {
+    let machine = &world.log.machine;
+    if machine.header().machine_version < REACH_SINCE {
+        return Vec::new();
+    }
+    let failed = machine.queue().agents_waiting_for_phone();
+    let registered = failed.filter(|agent| agent.device == DeviceState::Registered);
+    registered.map(|agent| format!("{}'s phone counts as failed", agent.name)).collect()
 }

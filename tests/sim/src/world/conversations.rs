@@ -54,18 +54,24 @@ fn holds(leg: &Leg) -> bool {
     matches!(direction, Some(MediaDirection::ReceiveOnly | MediaDirection::Inactive))
 }
 
+/// The caller of such a leg hears music, without being on hold.
+fn is_silent(leg: &Leg) -> bool {
+    matches!(leg.control, Control::Silent { .. })
+}
+
 /// Who must hear whom. A party that is missing hears nobody.
 fn wanted(machine: &Machine, contact: ContactId, call: &Parties<'_>) -> BTreeSet<(LegId, LegId)> {
     let third = call.thirds.first().copied().filter(|leg| leg.phase == LegPhase::Active);
     let stage = machine.conversations().get(&contact).map_or(&Stage::Talking, |row| &row.stage);
     let speaker = call.second_call.or(call.agent);
+    let agent = call.agent.filter(|leg| !is_silent(leg));
     let groups = match stage {
-        Stage::Talking => vec![vec![call.caller, call.agent]],
+        Stage::Talking => vec![vec![call.caller, agent]],
         Stage::Holding | Stage::Returning(_) => vec![],
         Stage::Outside(_) => vec![vec![call.caller, third]],
         Stage::Third(it) => match it.purpose {
             Purpose::Consult if call.second_call.is_some() => {
-                vec![vec![call.caller, call.agent], vec![speaker, third]]
+                vec![vec![call.caller, agent], vec![speaker, third]]
             }
             Purpose::Consult => vec![vec![speaker, third]],
             Purpose::ThreeWay => vec![vec![call.caller, speaker, third]],
@@ -114,9 +120,11 @@ pub fn after_entry(machine: &Machine, judges_holds: bool) -> Vec<String> {
             wrong.push(format!("hearing: in {id} the log bridges {by_goals:?}, not {wanted:?}"));
         }
         let contact = machine.queue().contacts().get(id);
-        if let (Some(contact), Some(caller), Some(_)) =
-            (contact, call.caller.filter(|leg| !holds(leg)), call.agent)
-        {
+        if let (Some(contact), Some(caller), Some(_)) = (
+            contact,
+            call.caller.filter(|leg| !holds(leg)),
+            call.agent.filter(|leg| !is_silent(leg)),
+        ) {
             let hears = wanted.iter().any(|(one, _)| *one == caller.id)
                 || call.thirds.iter().any(|leg| holds(leg));
             if judges_holds && !hears && contact.on_hold.is_none() {

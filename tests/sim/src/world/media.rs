@@ -169,7 +169,7 @@ impl World {
         for node in nodes {
             let process = self.nodes[&node].process.as_ref().map(|process| process.number);
             let Some(process) = process else { continue };
-            let input = NodeInput::Plain(Input::RelayRestarted { relay: name.clone() });
+            let input = NodeInput::Plain(Input::RelayUnreachable { relay: name.clone() });
             self.at(1, Ev::Node { node, process, input });
         }
     }

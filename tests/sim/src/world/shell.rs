@@ -231,6 +231,10 @@ impl World {
                 let state = running.map(|it| LegState::of(&it.replica.machine, NodeId(node), leg));
                 state.map(|state| Input::LegFound { ticket, state })
             }
+            Output::LookUpFailedPhones => {
+                let running = self.nodes[&node].process.as_ref()?;
+                Some(Input::FailedPhones(running.replica.machine.phones_to_check(NodeId(node))))
+            }
             Output::Resolve(query) => {
                 let answer = self.names.get(&query.name).cloned();
                 Some(Input::Resolved { query, answer: answer.ok_or_else(|| "no such name".into()) })

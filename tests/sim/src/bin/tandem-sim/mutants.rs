@@ -11,7 +11,7 @@ use super::Format;
 )]
 pub(super) struct Mutants {
     /// Runs within which each must be caught.
-    #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u64).range(1..=100_000))]
+    #[arg(long, value_name = "N", default_value_t = 1_500, value_parser = clap::value_parser!(u64).range(1..=100_000))]
     runs: u64,
     /// How the result is written.
     #[arg(long, value_enum, default_value_t = Format::Text)]
