@@ -115,6 +115,18 @@ const PACKAGES: &[Package] = &[
         wanted: &[For::Tests],
     },
     Package {
+        name: "nftables",
+        present: || program("nft"),
+        why: "puts phones behind NAT in the tests",
+        wanted: &[For::Tests],
+    },
+    Package {
+        name: "ca-certificates",
+        present: || std::path::Path::new("/etc/ssl/certs/ca-certificates.crt").exists(),
+        why: "has the public authorities that go into the container image",
+        wanted: &[For::Tests, For::Packages],
+    },
+    Package {
         name: "dpkg-dev",
         present: || program("dpkg-shlibdeps"),
         why: "finds the libraries that the programs' packages depend on",

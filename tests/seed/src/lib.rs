@@ -73,6 +73,43 @@ impl Dice {
     pub fn bytes(&mut self, length: usize) -> Vec<u8> {
         (0..length).map(|_| self.next_u64() as u8).collect()
     }
+
+    /// These bytes with a few faults: changed, missing, added, or cut off.
+    pub fn damage(&mut self, mut bytes: Vec<u8>) -> Vec<u8> {
+        for _ in 0..=self.below(4) {
+            let at = self.below(bytes.len() as u64) as usize;
+            match self.below(6) {
+                0 if !bytes.is_empty() => bytes[at] ^= 1 << self.below(8),
+                1 if !bytes.is_empty() => {
+                    bytes[at] = [0, 1, 0x7f, 0x80, 0xff][self.below(5) as usize]
+                }
+                2 => bytes.truncate(at),
+                3 if !bytes.is_empty() => {
+                    bytes.remove(at);
+                }
+                4 => bytes.insert(at, self.next_u64() as u8),
+                _ => {
+                    let room = 2_048usize.saturating_sub(bytes.len());
+                    let len = (self.below(64) as usize).min(room);
+                    let value = self.next_u64() as u8;
+                    bytes.extend(std::iter::repeat_n(value, len));
+                }
+            }
+        }
+        bytes
+    }
+}
+
+/// Gives damaged copies of a sample to a parser. It must take the sample, never panic, and come to both verdicts.
+///
+/// # Panics
+/// If it does not.
+pub fn survives_damage(sample: &[u8], is_taken: impl Fn(&[u8]) -> bool) {
+    const ROUNDS: usize = 2_000;
+    assert!(is_taken(sample), "the sample is refused");
+    let mut dice = Dice::new(seed());
+    let taken = (0..ROUNDS).filter(|_| is_taken(&dice.damage(sample.to_vec()))).count();
+    assert!((1..ROUNDS).contains(&taken), "{taken} of {ROUNDS} were taken");
 }
 
 #[cfg(test)]

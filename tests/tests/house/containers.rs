@@ -150,3 +150,19 @@ fn what_cannot_be_prepared_is_told() {
         assert!(output.status.code() == Some(2) && said.contains(told), "{member}: {said}");
     }
 }
+
+// Goal: Kubernetes restarts no pod by itself, because it would not wait for a majority.
+#[test]
+fn pods_are_restarted_by_hand() {
+    assert!(read("kubernetes/statefulset.yaml").contains("updateStrategy: { type: OnDelete }"));
+}
+
+// Goal: a flow in a pod can ask a Service whose certificate is of the operator's own authority.
+#[test]
+fn flows_can_ask_from_a_pod() {
+    let certificates = certificates();
+    fs::copy(certificates.path().join("ca.pem"), certificates.path().join("ask-ca.pem")).unwrap();
+    let (folder, output) = prepare("kubernetes", "tandem-0", certificates.path());
+    assert!(folder.path().join("node/ask-ca.pem").exists(), "{output:?}");
+    assert!(read("kubernetes/statefulset.yaml").contains("dnsPolicy: ClusterFirstWithHostNet"));
+}

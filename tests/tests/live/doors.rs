@@ -14,7 +14,7 @@ use rcgen::{CertificateParams, Issuer, KeyPair};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use tandem_chaos::{
     center::{self, PASSWORD, QueueSetup},
-    cluster::{API_PORT, Api, CLUSTER_PORT, LocalCluster},
+    cluster::{API_PORT, Api, CLUSTER_PORT, Dress, LocalCluster},
 };
 use tandem_node::rpc::peer_client::PeerClient;
 use tandem_phone::{
@@ -24,7 +24,7 @@ use tandem_proto::cluster::v1::{AdoptReply, AdoptRequest, IdentifyRequest};
 use tonic::{Request, client::Grpc, codegen::http::uri::PathAndQuery};
 use tonic_prost::ProstCodec;
 
-use crate::support::{Lab, NUMBER, PATIENCE_MS, QUEUE, agents, programs};
+use crate::support::{Lab, NUMBER, PATIENCE_MS, QUEUE, agents, get, programs};
 
 /// Runs `tandem node` with a site's settings until it ends by itself; exit code and what it said.
 fn node_ends(cluster: &LocalCluster, site: usize) -> (i32, String) {
@@ -178,6 +178,50 @@ async fn a_member_is_ready_with_its_lease() {
     let journal = fs::read_to_string(place.path().join("journal")).unwrap();
     let runs = journal.lines().find(|line| line.contains("the node runs"));
     assert!(runs.is_some_and(|line| line.starts_with("<6>")), "{journal}");
+    lab.end();
+}
+
+// Goal: without a majority, a node lets the boot of its host finish in the end.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_boot_ends_without_a_majority() {
+    let mut lab = Lab::start().await;
+    for node in 0..3 {
+        lab.cluster.kill_node(node).unwrap();
+    }
+    let path = lab.cluster.plan().dir.join("notify");
+    let socket = UnixDatagram::bind(&path).unwrap();
+    socket.set_read_timeout(Some(Duration::from_millis(150_000 + PATIENCE_MS))).unwrap();
+    let environment = vec![("NOTIFY_SOCKET".into(), path.into())];
+    lab.cluster.dress(0, Dress { environment, ..Dress::default() }).unwrap();
+    lab.cluster.start_node(0).unwrap();
+    for word in ["STATUS=waiting", "READY=1"] {
+        let mut said = [0; 256];
+        let length = socket.recv(&mut said).unwrap();
+        assert!(said[..length].starts_with(word.as_bytes()), "{word}");
+    }
+}
+
+// Goal: a node raises a low limit of open files, and SIP connections leave some for the rest of its work.
+#[tokio::test(flavor = "multi_thread")]
+async fn sip_connections_leave_files() {
+    let mut lab = Lab::start().await;
+    lab.cluster.kill_node(0).unwrap();
+    let before = vec!["prlimit".into(), "--nofile=256:512".into()];
+    lab.cluster.dress(0, Dress { before, ..Dress::default() }).unwrap();
+    lab.cluster.start_node(0).unwrap();
+    lab.cluster.until_answers(0).await.unwrap();
+    let mut phones = Vec::new();
+    for host in 1..=6 {
+        for _ in 0..100 {
+            let socket = tokio::net::TcpSocket::new_v4().unwrap();
+            socket.bind(([127, 0, 77, host], 0).into()).unwrap();
+            phones.push(socket.connect(lab.cluster.sip(0)).await.unwrap());
+        }
+    }
+    let is_full = async || Ok(lab.log(0).contains("connections_max=256"));
+    lab.cluster.until("the node has said how many it takes", is_full).await.unwrap();
+    assert_eq!(get(lab.cluster.metrics(0), "/livez").unwrap().0, 200);
+    assert!(!lab.log(0).contains("Too many open files"), "{}", lab.cluster.tail(0));
     lab.end();
 }
 

@@ -19,6 +19,14 @@ fn stored(lab: &Lab, tenant: &str) -> Vec<String> {
     rows.map(|row| text(row, "name") + "/" + &text(row, "language")).collect()
 }
 
+/// Stores 1.4 MB of music.
+pub(crate) fn upload_three_minutes(lab: &Lab) {
+    let file = lab.cluster.plan().dir.join("music.wav");
+    let samples: Vec<u8> = (0x20..0x6f).chain(0xa0..0xf0).cycle().take(1_440_000).collect();
+    fs::write(&file, tandem_node::prompts::wav(&samples)).unwrap();
+    json(lab, &[0], &["prompt", "put", file.to_str().unwrap()]);
+}
+
 fn assert_refused(lab: &Lab, words: &[&str], code: i32, reason: &str) {
     let output = lab.tandem(&[0], &[&["prompt"], words].concat());
     let said = String::from_utf8_lossy(&output.stderr);

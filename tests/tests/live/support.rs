@@ -168,12 +168,13 @@ impl Lab {
         fs::read_to_string(self.cluster.places()[node].dir.join("node.log")).unwrap()
     }
 
-    /// Waits until a node that was killed counts as lost, as another one sees it.
+    /// Waits until a node counts as lost or stopped, as another one sees it.
     pub(crate) async fn until_lost(&self, as_seen_by: usize) {
+        let is_gone = |state: &str| ["lost", "stopped"].contains(&state);
         let lost = async || {
             // A machine that stands still for a moment gives no newest reading then.
             let status = self.cluster.api(as_seen_by)?.status().await;
-            Ok(status.is_ok_and(|status| status.nodes.iter().any(|node| node.life == "lost")))
+            Ok(status.is_ok_and(|status| status.nodes.iter().any(|node| is_gone(&node.life))))
         };
         self.cluster.until("the node counts as lost", lost).await.unwrap();
     }

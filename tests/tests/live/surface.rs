@@ -538,3 +538,37 @@ async fn tenants_see_nothing_of_each_other() {
     }
     desk.close().await;
 }
+
+// Goal: one command changes the state of a site's or a queue's agents, and of nobody else.
+#[tokio::test(flavor = "multi_thread")]
+async fn many_agents_change_at_once() {
+    let lab = Lab::start().await;
+    let tandem = |words: &str| json(&lab, &[0], &words.split(' ').collect::<Vec<_>>());
+    for words in [
+        "queue put sales",
+        "queue put help",
+        "agent put amy --site lon --queue sales",
+        "agent put bob --site lon --queue help",
+        "agent put cat --site fra --queue sales",
+    ] {
+        tandem(words);
+    }
+    for (words, changed) in [
+        ("agent login --site lon", r#"["amy","bob"]"#),
+        ("agent login --queue sales", r#"["cat"]"#),
+        ("agent not-ready amy --reason lunch", "null"),
+        ("agent not-ready --site lon --reason meeting", r#"["bob"]"#),
+        ("agent not-ready --if-reason meeting --reason drill", r#"["bob"]"#),
+        ("agent ready --if-reason drill", r#"["bob"]"#),
+        ("agent logout --site lon --queue sales", r#"["amy"]"#),
+    ] {
+        assert_eq!(tandem(words)["agents"].to_string(), changed, "{words}");
+    }
+    let agents = tandem("agent list");
+    let logins: Vec<_> =
+        agents["agents"].as_array().unwrap().iter().map(|it| &it["login"]).collect();
+    assert_eq!(logins, ["logged-out", "logged-in", "logged-in"]);
+    let refusal = lab.tandem(&[0], &["agent", "ready", "--site", "nowhere"]).stderr;
+    assert!(String::from_utf8_lossy(&refusal).contains(r#"no agent at site "nowhere""#));
+    lab.end();
+}

@@ -100,5 +100,8 @@ async fn a_plan_says_whom_it_strands() {
         fs::write(&file, changed).unwrap();
         assert!(warnings().contains(warning), "{change}: {}", warnings());
     }
+    let trunk = "\n[[trunk]]\nname = 'out'\nhosts = ['127.0.0.1:5999']\noutbound = true\n";
+    fs::write(&file, fs::read_to_string(&file).unwrap() + trunk).unwrap();
+    assert!(!warnings().contains("no trunk"), "the file brings the trunk: {}", warnings());
     lab.end();
 }

@@ -62,9 +62,10 @@ const REAL_TIME: &str = "(package(tandem-media-relay) | package(tandem-common) \
     | package(tandem-lab) | binary_id(tandem-phone::phone) | package(tandem-chaos))";
 /// The live tests that start the program `tandem-next`.
 const NEXT: &str = "(test(/^upgrade::/) | test(=quorum::a_node_that_serves_no_calls_is_given_up) \
-    | test(=monitoring::faults::bugs_are_seen))";
-/// The live tests of the scenarios that the seed chooses, and of the laboratory as a whole.
-const LABORATORY: &str = "test(/^(scenarios::rotating|laboratory)::/)";
+    | test(=monitoring::faults::bugs_are_seen) | test(=partitions::nat::the_node_is_upgraded))";
+/// The live tests of the scenarios that the seed chooses, of long cuts, and of the laboratory as a whole.
+const LABORATORY: &str =
+    "test(/^(scenarios::rotating|partitions::(cuts|sites|slow_link)|laboratory)::/)";
 /// The live tests that do what the manual's pages say. They build Debian packages.
 const MANUAL: &str = "test(/^pages::/)";
 /// The searches through random and damaged input that take the most processor time.
@@ -132,7 +133,7 @@ const LONG_STAGES: &[Stage] = &[
     Stage::Lanes(&[
         Step {
             name: "laboratory",
-            what: "three chaos scenarios that the seed chooses",
+            what: "cuts in the network, and three chaos scenarios that the seed chooses",
             lane: Lane::Waiting,
             run: |job| nextest::run_built(job, "live", LABORATORY),
         },

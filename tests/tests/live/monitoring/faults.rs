@@ -11,15 +11,20 @@ use rcgen::{CertificateParams, Issuer, KeyPair};
 use tandem_chaos::cluster::Dress;
 use tandem_lab::{
     disk::{Order, faults::Operation},
-    wan::{Filter, LinkSettings, Loss, Protocol, Share},
+    machine::{
+        Invocation,
+        clock::{Clock, Setting},
+    },
+    wan::{Filter, LinkSettings, LinkState, Loss, Protocol, Share},
 };
-use tandem_phone::Vanish;
+use tandem_phone::{CallPlan, Vanish};
 use tokio::task::JoinSet;
 
 use super::{
     Run, dashboards,
     rig::{BACKS_UP, DISK_BYTES, Rig},
 };
+use crate::prompts::upload_three_minutes;
 use crate::{
     support::NUMBER,
     upgrade::{becomes_next, changes},
@@ -41,7 +46,17 @@ async fn nodes_are_lost() {
     rig.prometheus.until("increase(tandem_queue_answered_total[3s]) > 0").await;
     rig.lab.cluster.start_node(leader).unwrap();
     rig.prometheus.until_quiet().await;
+    rig.tandem("queue put night");
+    rig.tandem("queue number 8001 --queue night");
+    let caller = rig.waits_at("8001").await;
+    rig.prometheus.until_fired("TandemNobodyAtWork", r#"queue="night""#).await;
+    caller.hang_up().await.unwrap();
+    let nobody = SocketAddr::new(rig.lab.cluster.sip(0).ip(), 5_999);
+    rig.tandem(&format!("trunk put gone --host {nobody} --check-every 5 --user center --register"));
+    rig.prometheus.until_fired("TandemTrunkDown", r#"trunk="gone""#).await;
     dashboards::until_all_have_data(&rig.prometheus).await;
+    rig.tandem("trunk remove gone");
+    rig.prometheus.until_quiet().await;
 
     for site in [0, 1] {
         rig.lab.cluster.kill_node(site).unwrap();
@@ -51,7 +66,60 @@ async fn nodes_are_lost() {
     for site in [0, 1] {
         rig.lab.cluster.start_node(site).unwrap();
     }
+    rig.prometheus.until_quiet().await;
+    a_host_keeps_failing(&mut rig).await;
     rig.end(Run::Losses).await;
+}
+
+/// A node is killed three times, and comes back with a clock that is a minute ahead.
+async fn a_host_keeps_failing(rig: &mut Rig) {
+    let clock = Clock::start(rig.file("clock")).unwrap();
+    clock.set(Setting::step(60_000)).unwrap();
+    let environment = clock.wrap(Invocation::default()).env;
+    rig.lab.cluster.dress(2, Dress { environment, ..Dress::default() }).unwrap();
+    let all_see = |up: u8| format!(r#"avg(tandem_cluster_member_up{{member="mil-1"}}) == {up}"#);
+    for _ in 0..3 {
+        rig.lab.cluster.kill_node(2).unwrap();
+        rig.prometheus.until(&all_see(0)).await;
+        rig.lab.cluster.start_node(2).unwrap();
+        rig.prometheus.until(&all_see(1)).await;
+    }
+    rig.prometheus.until_fired("TandemNodeFlapping", r#"member="mil-1""#).await;
+    rig.prometheus.until_fired("TandemClockOff", r#"node="mil-1""#).await;
+    clock.undo().unwrap();
+    rig.prometheus.until_quiet().await;
+}
+
+// Goal: when the leader's link to one site is cut, the node that reaches both leads. The site
+// takes callers again, and its audio goes through the third relay.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_leaders_link_is_cut() {
+    let mut rig = Rig::start().await;
+    rig.open().await;
+    let leader = rig.lab.cluster.leader().await.unwrap();
+    let (far, middle) = ((leader + 1) % 3, (leader + 2) % 3);
+    rig.link(leader, far, &LinkSettings { state: LinkState::Down, ..LinkSettings::default() });
+    rig.prometheus.until("tandem_node_accepts_calls == 0").await;
+    let name = rig.lab.cluster.name(middle);
+    rig.prometheus.until(&format!(r#"tandem_raft_leader{{node="{name}"}} == 1"#)).await;
+    rig.prometheus.until("count(tandem_node_accepts_calls == 1) == 3").await;
+    rig.prometheus.until_fired("TandemLinkDetoured", "").await;
+    rig.prometheus.until(r#"sum(tandem_site_agents{state="not-ready"}) == 0"#).await;
+}
+
+// Goal: a follower answers a heartbeat only when it has synced the entries before it. A long prompt on two slow disks
+// still costs no node its lease.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_upload_to_slow_disks() {
+    let mut rig = Rig::start().await;
+    let leader = rig.lab.cluster.leader().await.unwrap();
+    for site in (0..3).filter(|site| *site != leader) {
+        rig.disk(site, Order::Delay { operation: Operation::Sync, delay_ms: 100 });
+    }
+    upload_three_minutes(&rig.lab);
+    for site in 0..3 {
+        assert!(!rig.lab.log(site).contains("the lease has run out"), "{}", rig.lab.log(site));
+    }
 }
 
 // Goal: what goes wrong with people, disks, links, relays and certificates raises its alert, with the labels that say
@@ -61,8 +129,6 @@ async fn troubles_come_and_go() {
     let mut rig = Rig::start().await;
     // These take up to a minute to show; the others are made meanwhile.
     for words in [
-        "queue put night",
-        "queue number 8001 --queue night",
         "queue put lunch",
         "queue number 8002 --queue lunch",
         "agent put dan --site lon --queue lunch",
@@ -70,26 +136,23 @@ async fn troubles_come_and_go() {
     ] {
         rig.tandem(words);
     }
-    let patient = [rig.waits_at("8001").await, rig.waits_at("8002").await];
-    let mut cut_off = Vec::new();
+    let patient = rig.waits_at("8002").await;
     for _ in 0..6 {
-        cut_off.push(rig.waits_at("8001").await);
+        rig.waits_at("8002").await.vanish(Vanish::Silently).await.unwrap();
     }
-    for caller in cut_off {
-        caller.vanish(Vanish::Silently).await.unwrap();
-    }
+    the_outside_fails(&mut rig).await;
+    voicemail_fills(&mut rig).await;
     rig.open().await;
 
     things_wear(&mut rig).await;
     a_firewall_drops_audio(&mut rig).await;
     a_relay_has_no_certificate(&mut rig).await;
 
-    rig.prometheus.until_fired("TandemNobodyAtWork", r#"queue="night""#).await;
+    rig.prometheus.until_fired("TandemNobodyReady", r#"queue="lunch""#).await;
     rig.prometheus.until_fired("TandemCallersLost", "").await;
+    rig.prometheus.until_fired("TandemCallsSilent", r#"site="lon""#).await;
     rig.prometheus.until_fired("TandemLongWaits", r#"queue="lunch""#).await;
-    for caller in patient {
-        caller.hang_up().await.unwrap();
-    }
+    patient.hang_up().await.unwrap();
     rig.prometheus.until_quiet().await;
 
     all_disks_stall(&mut rig).await;
@@ -137,12 +200,58 @@ async fn registers_in_a_loop(node: SocketAddr) {
     }
 }
 
-/// The nodes' TCP passes between two hosts, and the relays' UDP does not.
+/// A flow's program does not answer, a carrier's trunk has one channel, and a number is not configured.
+async fn the_outside_fails(rig: &mut Rig) {
+    // On lon's host, nothing listens at this port.
+    let nobody = SocketAddr::new(rig.lab.cluster.sip(0).ip(), 5_999);
+    let flow = format!(
+        "[[number]]\nnumber = '8003'\nqueue = 'lunch'\nflow = 'asks'\n[[flow]]\nname = 'asks'\n\
+         step = [{{ name = 'ask', ask = 'https://{nobody}/', otherwise = 'wait' }}, {{ name = 'wait', queue = 'lunch' }}]"
+    );
+    fs::write(rig.file("asks.toml"), flow).unwrap();
+    rig.tandem(&format!("config apply {} --yes", rig.file("asks.toml").display()));
+    let (address, small) = rig.another_carrier().await;
+    rig.tandem(&format!("trunk put small --host {address} --calls-max 1 --check-every 0"));
+    let caller = small.call(CallPlan::to("8002")).await.unwrap();
+    rig.prometheus.until_fired("TandemTrunkFull", r#"trunk="small""#).await;
+    caller.hang_up().await.unwrap();
+    rig.tandem("trunk remove small");
+    for _ in 0..3 {
+        rig.waits_at("8003").await.hang_up().await.unwrap();
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    rig.prometheus.until_fired("TandemAsksFailing", "").await;
+    for _ in 0..20 {
+        rig.calls_in_vain("8999").await;
+        tokio::time::sleep(Duration::from_millis(200)).await;
+    }
+    rig.prometheus.until_fired("TandemCallersRefused", r#"status="404""#).await;
+}
+
+/// A caller speaks for longer than the tenant's quota of voicemail.
+async fn voicemail_fills(rig: &mut Rig) {
+    let flow = "[[number]]\nnumber = '8004'\nqueue = 'lunch'\nflow = 'message'\n[[flow]]\nname = 'message'\n\
+                step = [{ name = 'speak', voicemail = 'lunch', greeting = ['welcome'] }]";
+    fs::write(rig.file("message.toml"), flow).unwrap();
+    rig.tandem(&format!("config apply {} --yes", rig.file("message.toml").display()));
+    rig.tandem("tenant set default --voicemail-seconds 1");
+    let caller = rig.waits_at("8004").await;
+    rig.prometheus.until_fired("TandemVoicemailFilling", r#"tenant="default""#).await;
+    caller.hang_up().await.unwrap();
+    rig.tandem("tenant set default --reset voicemail-seconds");
+}
+
+/// The nodes' TCP passes between hosts, and the relays' UDP does not: first on one link, then on a second one.
 async fn a_firewall_drops_audio(rig: &mut Rig) {
     let filters = vec![Filter { protocol: Some(Protocol::UDP), ..Filter::default() }];
-    rig.link(0, 1, &LinkSettings { filters, ..LinkSettings::default() });
+    let no_udp = LinkSettings { filters, ..LinkSettings::default() };
+    rig.link(0, 1, &no_udp);
+    rig.prometheus.until_fired("TandemLinkDetoured", r#"relay="lon-1", peer="fra-1""#).await;
+    rig.link(0, 2, &no_udp);
     rig.prometheus.until_fired("TandemLinkDown", r#"relay="lon-1", peer="fra-1""#).await;
-    rig.link(0, 1, &LinkSettings::default());
+    for other in [1, 2] {
+        rig.link(0, other, &LinkSettings::default());
+    }
 }
 
 /// A relay dies and cannot start again. It is given a certificate for a week, and then its own back.
@@ -220,6 +329,9 @@ async fn bugs_are_seen() {
         rig.lab.cluster.until_up(&[0, 1, 2]).await.unwrap();
     }
     rig.prometheus.until_quiet().await;
+
+    assert!(!rig.lab.tandem(&[0], &["queue", "put", "meets-a-bug"]).status.success());
+    rig.prometheus.until_fired("TandemBugMet", "").await;
 
     rig.waits_at(NUMBER).await;
     rig.tandem("agent login agent00");

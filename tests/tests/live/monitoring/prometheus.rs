@@ -21,6 +21,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// What every `for` becomes, and every window: some scrapes.
 const FOR: &str = "2s";
 pub(super) const WINDOW: &str = "6s";
+/// What a window of hours becomes: room for some restarts.
+const LONG_WINDOW: &str = "30s";
 /// The hosts of the example.
 const HOSTS: [&str; 3] = ["192.0.2.10", "192.0.2.20", "192.0.2.30"];
 /// No alert fires or is about to, and not for want of data.
@@ -190,7 +192,7 @@ fn shortened(rules: &str) -> String {
         let first = parts.next().unwrap_or_default();
         let window = |part: &str| match part.split_once(']') {
             Some((time, rest)) if time.starts_with(|first: char| first.is_ascii_digit()) => {
-                format!("[{WINDOW}]{rest}")
+                format!("[{}]{rest}", if time.ends_with('h') { LONG_WINDOW } else { WINDOW })
             }
             _ => format!("[{part}"),
         };
@@ -203,6 +205,6 @@ fn shortened(rules: &str) -> String {
 #[test]
 fn only_times_are_shortened() {
     let rule = "  expr: rate(a[10m]) / rate(b{c=~\"[de]\"}[1h]) > 60\n  for: 5m\n  summary: asked for: 5m\n";
-    let short = "  expr: rate(a[6s]) / rate(b{c=~\"[de]\"}[6s]) > 60\n  for: 2s\n  summary: asked for: 5m\n";
+    let short = "  expr: rate(a[6s]) / rate(b{c=~\"[de]\"}[30s]) > 60\n  for: 2s\n  summary: asked for: 5m\n";
     assert_eq!(shortened(rule), short);
 }

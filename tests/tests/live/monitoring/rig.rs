@@ -1,29 +1,31 @@
 //! Three hosts in namespaces, each with a disk that fails on command; agents, callers, and a Prometheus that watches.
 
 use std::{
-    fs, io,
-    net::{IpAddr, Ipv4Addr, SocketAddr},
+    fs,
+    net::{IpAddr, SocketAddr},
     path::PathBuf,
-    process::{Child, Command},
     sync::Arc,
     time::Duration,
 };
 
 use tandem_chaos::{
     center,
-    cluster::{CITIES, Ground, Plan, Timing},
+    cluster::{CITIES, Plan, Timing},
 };
 use tandem_lab::{
     disk::{Disk, Order, Settings, device::COMMIT_INTERVAL_S},
-    host::{self, HostSpec},
     wan::{LinkSettings, Party},
 };
-use tandem_phone::{AnswerPolicy, Call, CallPlan, Caller, HangUp, Patience, World, WorldOptions};
+use tandem_phone::{
+    AnswerPolicy, Call, CallPlan, Caller, CallerConfig, HangUp, Patience, Server, World,
+    WorldOptions,
+};
 use tokio::task::{JoinSet, block_in_place};
 
 use super::{Run, SHOWN_BY, prometheus::Prometheus};
 use crate::{
     configuration::json,
+    hosts::Hosts,
     support::{Block, Lab, NUMBER, PATIENCE_MS, QUEUE, agents, programs},
 };
 
@@ -35,32 +37,6 @@ const AGENTS: usize = 6;
 const CALL_EVERY: Duration = Duration::from_millis(700);
 const TALK_MS: u64 = 2_500;
 const GIVES_UP_MS: u64 = 6_000;
-
-#[derive(Debug)]
-struct Hosts(host::Lab);
-
-impl Hosts {
-    /// On 10.`block`.0.0/16, with the addresses that [`Plan::sites`] and [`center`] give everybody.
-    fn new(block: u8) -> Self {
-        let at = |third, last| IpAddr::V4(Ipv4Addr::new(10, block, third, last));
-        let mut people =
-            HostSpec::here("people").endpoint("operator", "operator", at(250, 1).into());
-        let mut hosts = Vec::new();
-        for (third, (city, _)) in (1..).zip(&CITIES[..3]) {
-            hosts.push(HostSpec::new(city, at(third, 1)));
-            people = people.endpoint(&format!("{city}-phones"), city, at(third, 100).into());
-            people = people.endpoint(&format!("{city}-carrier"), city, at(9, third).into());
-        }
-        hosts.push(people);
-        Self(host::Lab::new(hosts, 1).expect("namespaces, which need root"))
-    }
-}
-
-impl Ground for Hosts {
-    fn spawn(&self, site: usize, command: Command) -> io::Result<Child> {
-        self.0.host(CITIES[site].0).map_err(io::Error::other)?.spawn(command)
-    }
-}
 
 /// What uses something stands before it, and is dropped first.
 pub(super) struct Rig {
@@ -79,7 +55,7 @@ impl Rig {
     pub(super) async fn start() -> Self {
         let block = Block::take();
         let (number, mounts) = (block.number, tempfile::tempdir().unwrap());
-        let (hosts, mut disks) = (Arc::new(Hosts::new(number)), Vec::new());
+        let (hosts, mut disks) = (Arc::new(Hosts::new(number, None)), Vec::new());
         let mut lab = Lab::prepare_at(block, |dir, block| {
             let ground = Arc::clone(&hosts) as _;
             let mut plan = Plan::sites(dir, &programs(), [10, block], &CITIES[..3], ground);
@@ -139,6 +115,22 @@ impl Rig {
         let call = self.trunks[0].call(CallPlan::to(number)).await.unwrap();
         call.wait_established(PATIENCE_MS).await.unwrap();
         call
+    }
+
+    /// Somebody calls a number at the first site, and is refused.
+    pub(super) async fn calls_in_vain(&self, number: &str) {
+        let call = self.trunks[0].call(CallPlan::to(number)).await.unwrap();
+        call.wait_ended(PATIENCE_MS).await.unwrap();
+    }
+
+    /// A carrier at an address for which the nodes' settings have no trunk.
+    pub(super) async fn another_carrier(&self) -> (SocketAddr, Caller) {
+        let node = self.lab.cluster.sip(0);
+        let IpAddr::V4(host) = node.ip() else { unreachable!("IPv4") };
+        let [first, block, ..] = host.octets();
+        let address = SocketAddr::from(([first, block, 250, 1], 5_060));
+        let config = CallerConfig::new("another", address, vec![Server::udp(node)]);
+        (address, self.world.caller(config).await.unwrap())
     }
 
     /// Runs the command line, which must succeed.

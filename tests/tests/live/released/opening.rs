@@ -54,6 +54,14 @@ fn has_the_history(lab: &Lab, node: usize, release: &Release) {
     }
 }
 
+/// The samples were written long ago, and the cluster's clock has stood still since then.
+fn has_the_right_time(lab: &Lab) {
+    let events = printed(lab, 0, reading::EVENTS);
+    let last: Value = serde_json::from_str(events.lines().last().unwrap()).unwrap();
+    let age_ms = jiff::Timestamp::now().as_millisecond() - last["utc_ms"].as_i64().unwrap();
+    assert!(age_ms.unsigned_abs() < PATIENCE_MS, "the last event seems {age_ms} ms old");
+}
+
 /// A node with an empty disk gets the snapshot that the released program built.
 async fn a_node_joins(lab: &mut Lab, release: &Release) {
     let snapshots = |lab: &Lab, node: usize| {
@@ -138,6 +146,7 @@ async fn node_goes_on(release: Release) {
     a_node_joins(&mut lab, &release).await;
     people_are_served(&lab).await;
     json(&lab, &[0], &["queue", "put", "new", "--requirement", "german"]);
+    has_the_right_time(&lab);
     for gone in [2, 3] {
         json(&lab, &[0], &["contact", "end", &contact_of(&lab, gone).unwrap()]);
     }

@@ -1,0 +1,7 @@
+//! Conversations while parts of the network cannot reach each other.
+
+mod cuts;
+mod floor;
+mod nat;
+mod sites;
+mod slow_link;
