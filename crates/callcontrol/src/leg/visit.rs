@@ -273,7 +273,9 @@ impl Core {
 
     /// Queues news for the log.
     pub(crate) fn hear(&mut self, leg: &mut Leg, news: VisitEvent, number: u64) {
-        if leg.visit_view().is_none() {
+        // The keys before this one were dropped when the call ended, so it would make another number.
+        let is_late = matches!(leg.stage, Stage::Over) && !matches!(news, VisitEvent::Recorded(_));
+        if leg.visit_view().is_none() || is_late {
             return;
         }
         if leg.visit.waiting.len() >= VISIT_NEWS_MAX {
