@@ -230,8 +230,9 @@ async fn the_outside_fails(rig: &mut Rig) {
 
 /// A caller speaks for longer than the tenant's quota of voicemail.
 async fn voicemail_fills(rig: &mut Rig) {
-    let flow = "[[number]]\nnumber = '8004'\nqueue = 'lunch'\nflow = 'message'\n[[flow]]\nname = 'message'\n\
-                step = [{ name = 'speak', voicemail = 'lunch', greeting = ['welcome'] }]";
+    let flow = "[[number]]\nnumber = '8004'\nqueue = 'night'\nflow = 'message'\n[[flow]]\nname = 'message'\n\
+                step = [{ name = 'speak', voicemail = 'night', greeting = ['welcome'] }]";
+    rig.tandem("queue put night");
     fs::write(rig.file("message.toml"), flow).unwrap();
     rig.tandem(&format!("config apply {} --yes", rig.file("message.toml").display()));
     rig.tandem("tenant set default --voicemail-seconds 1");
