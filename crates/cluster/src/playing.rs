@@ -36,6 +36,8 @@ pub struct VisitView {
     /// The secret digits that the owner must have: of which step, and how many.
     pub secrets: Vec<(String, u8)>,
     pub question: Option<Question>,
+    /// The count of an `ask` whose step has left the flow. The caller goes on once the log hears that no answer comes.
+    pub void_ask: Option<u16>,
     /// True when the caller must be answered, although their number lets them wait unanswered.
     pub needs_answer: bool,
 }
@@ -102,6 +104,7 @@ impl Machine {
         let then = if is_in_line { self.music(visit, treatment) } else { Then::Silence };
         let (pieces, lead_ms) =
             visit.speech.as_ref().map(|speech| self.pieces(visit, speech)).unwrap_or_default();
+        let question = self.question(visit);
         Some(Box::new(VisitView {
             play: Play { serial: visit.serial, start: Start::AfterLast, pieces, lead_ms, then },
             heard: visit.heard,
@@ -109,7 +112,8 @@ impl Machine {
             is_typing: !walk.typed.0.is_empty() && walk.phase != Phase::Interrupted,
             may_type_secret: visit.may_type_secret,
             secrets: walk.secrets_held(),
-            question: self.question(visit),
+            void_ask: (is_asking(visit) && question.is_none()).then_some(walk.asks),
+            question,
             needs_answer: matches!(
                 visit.state,
                 VisitState::Flow | VisitState::Voicemail(_) | VisitState::Calling { .. }
@@ -150,7 +154,7 @@ impl Machine {
 
     fn question(&self, visit: &Visit) -> Option<Question> {
         let walk = &visit.walk;
-        if visit.state != VisitState::Flow || walk.phase != Phase::Asking {
+        if !is_asking(visit) {
             return None;
         }
         let step = self.queue.flow_named(visit.tenant, &walk.flow)?.step(&walk.step)?;
@@ -170,4 +174,8 @@ impl Machine {
             attributes: walk.known.attributes.clone(),
         })
     }
+}
+
+fn is_asking(visit: &Visit) -> bool {
+    visit.state == VisitState::Flow && visit.walk.phase == Phase::Asking
 }

@@ -13,6 +13,7 @@ const KEPT: &[(&str, &str)] = &[
     ("adopted-twice", include_str!("../plans/adopted-twice.json")),
     ("leg-outlives-its-call", include_str!("../plans/leg-outlives-its-call.json")),
     ("lease-under-a-new-leader", include_str!("../plans/lease-under-a-new-leader.json")),
+    ("asked-step-is-removed", include_str!("../plans/asked-step-is-removed.json")),
     ("key-after-the-hang-up", include_str!("../plans/key-after-the-hang-up.json")),
     ("moved-unbeknown", include_str!("../plans/moved-unbeknown.json")),
     (

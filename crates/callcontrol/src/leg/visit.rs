@@ -132,6 +132,9 @@ impl VisitSide {
                 other => return Some(other),
             }
         }
+        if let Some(ask) = view.void_ask {
+            return Some(VisitEvent::Answer { ask, answer: None });
+        }
         let is_over =
             self.typing != Typing::Secret && !matches!(view.listens, Listens::ToSecret { .. });
         (view.may_type_secret && is_over).then_some(VisitEvent::SecretIsOver)
