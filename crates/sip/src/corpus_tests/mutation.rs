@@ -240,6 +240,7 @@ fn read_headers(headers: &Headers) {
     drop(headers.session_expires());
     drop(headers.min_se_s());
     drop(headers.replaces());
+    drop(headers.replaced_by_refer());
     drop(headers.refer_to());
     drop(headers.rack());
     drop(headers.rseq());

@@ -3,7 +3,8 @@
 //!
 //! A typed getter reads the raw value each time; what it cannot read stays untouched in the message.
 
-use super::values::{RAck, Reason, Replaces, RetryAfter, SessionExpires};
+use super::uri::unescape;
+use super::values::{CallId, RAck, Reason, Replaces, RetryAfter, SessionExpires};
 use super::{HeaderError, HeaderName, MediaType, NameAddr, Params, SyntaxError};
 use crate::limits::{CONTACTS_MAX, LIST_VALUES_MAX, ROUTES_MAX};
 use crate::scan::{Scanner, split_list};
@@ -280,6 +281,15 @@ impl Headers {
         self.parsed(HeaderName::ReferTo, NameAddr::parse)
     }
 
+    /// The Call-ID in the Replaces header that Refer-To carries (RFC 3891 section 7), if it carries one. Phones leave
+    /// out tags and escapes there, so nothing else of the value has to be right.
+    ///
+    /// # Errors
+    /// [`HeaderError`].
+    pub fn replaced_by_refer(&self) -> Result<Option<CallId>, HeaderError> {
+        Ok(self.parsed(HeaderName::ReferTo, parse_replaced)?.flatten())
+    }
+
     /// RAck.
     ///
     /// # Errors
@@ -311,6 +321,25 @@ impl Headers {
             Err(fault) => Err(HeaderError::Syntax { name, fault }),
         }
     }
+}
+
+fn parse_replaced(refer_to: &SipText) -> Result<Option<CallId>, SyntaxError> {
+    let mut headers = refer_to.as_bytes().split(|byte| b"?&".contains(byte)).skip(1);
+    let value = headers.find_map(|header| {
+        let (name, value) = header.split_at_checked("Replaces=".len())?;
+        name.eq_ignore_ascii_case(b"Replaces=").then_some(value)
+    });
+    let Some(value) = value.and_then(|it| it.split(|byte| *byte == b'>').next()) else {
+        return Ok(None);
+    };
+    let mut value = unescape(value);
+    // Some phones escape the value twice.
+    if value.windows(7).any(|part| part.eq_ignore_ascii_case(b"-tag%3D")) {
+        value = unescape(&value);
+    }
+    let call_id = value.split(|byte| *byte == b';').next().unwrap_or_default().trim_ascii();
+    let text = str::from_utf8(call_id).ok().and_then(|it| SipText::copy_of(it).ok());
+    CallId::parse(&text.ok_or(SyntaxError::BadValue)?).map(Some)
 }
 
 fn parse_delta_seconds(value: &SipText) -> Result<u32, SyntaxError> {
@@ -410,6 +439,31 @@ mod tests {
         assert_eq!(h.min_se_s(), Ok(Some(90)));
         assert!(h.min_expires_s().is_err());
         assert_eq!(h.rseq(), Ok(None));
+    }
+
+    // Goal: the call that a transfer replaces is found in every form that leaves no doubt.
+    #[test]
+    fn replaces_in_refer_to() {
+        let replaced = |value: &'static str| {
+            let found = headers(&[(HeaderName::ReferTo, value)]).replaced_by_refer();
+            found.map(|it| it.map(|call_id| call_id.text().to_str().unwrap().to_owned()))
+        };
+        for value in [
+            "<sip:202@tandem?Replaces=a%2Bb%40host%3Bto-tag%3DT%3Bfrom-tag%3DF>",
+            "<sip:202@tandem?Replaces=a+b@host%3bto-tag%3dT%3bfrom-tag%3dF>",
+            "<sip:202@tandem?Replaces=a+b@host;to-tag=T;from-tag=F>",
+            "<sip:tandem?Replaces=a+b@host>;x=1",
+            "\"Ben\" <sip:202@tandem;user=phone?Require=replaces&replaces=a+b%40host&X=1>",
+            "sip:202@tandem?Replaces=a+b%40host%3Bfrom-tag%3DF",
+            "<tel:202?Replaces=a+b%40host%3Bto-tag%3D%3Bfrom-tag%3DF%3Bearly-only>",
+            "<sip:202@tandem?Replaces=a%252Bb%2540host%253Bto-tag%253DT%253Bfrom-tag%253DF>",
+        ] {
+            assert_eq!(replaced(value), Ok(Some("a+b@host".to_owned())), "{value}");
+        }
+        assert_eq!(replaced("<sip:202@tandem?Subject=Replaces=a>"), Ok(None));
+        for value in ["<sip:202@tandem?Replaces=>", "<sip:202@tandem?Replaces=a%0D%0Ab>"] {
+            assert!(replaced(value).is_err(), "{value}");
+        }
     }
 
     // Goal: debug output shows names and lengths, never values.

@@ -207,17 +207,6 @@ impl SipUri {
         self.user.as_ref().map(|user| unescape(user.as_bytes()))
     }
 
-    /// The Replaces header that a Refer-To URI carries (RFC 3891 section 7), if it has one.
-    pub fn replaces(&self) -> Option<Result<super::Replaces, SyntaxError>> {
-        let mut headers = self.headers.as_ref()?.as_bytes().split(|byte| *byte == b'&');
-        let value = headers.find_map(|header| {
-            let (name, value) = header.split_at_checked("Replaces=".len())?;
-            name.eq_ignore_ascii_case(b"Replaces=").then(|| unescape(value))
-        })?;
-        let text = String::from_utf8(value).ok().and_then(|text| SipText::copy_of(&text).ok());
-        Some(text.ok_or(SyntaxError::BadValue).and_then(|text| super::Replaces::parse(&text)))
-    }
-
     /// Whether the URI asks for loose routing (RFC 3261 section 19.1.1, `lr`).
     pub fn is_loose_router(&self) -> bool {
         self.params.has("lr")

@@ -362,10 +362,19 @@ fn by_payload_type<'a>(media: &'a Media, name: &str) -> [Option<&'a str>; SDP_FO
         };
         let slot = number.parse::<u8>().ok().and_then(|n| table.get_mut(usize::from(n)));
         if let Some(slot) = slot {
-            *slot = slot.or(Some(rest.trim()));
+            // Some systems give events of two clock rates one number.
+            let is_better = slot.is_some_and(|first| is_events(first) && is_events(rest))
+                && rest.trim().ends_with("/8000");
+            if slot.is_none() || is_better {
+                *slot = Some(rest.trim());
+            }
         }
     }
     table
+}
+
+fn is_events(map: &str) -> bool {
+    read_codec(map.trim()).is_some_and(|codec| codec.is_telephone_event())
 }
 
 /// `name/rate[/channels]`.

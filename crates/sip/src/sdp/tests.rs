@@ -136,6 +136,16 @@ fn limits() {
     assert!(matches!(parse(long(SDP_BYTES_MAX + 1)), Err(SdpError::TooLong { .. })));
 }
 
+// Goal: where events of two clock rates share a number, that of G.711 counts, in either order.
+#[test]
+fn events_of_two_rates() {
+    for rates in [[16_000, 8_000], [8_000, 16_000]] {
+        let maps = rates.map(|rate| format!("a=rtpmap:101 telephone-event/{rate}\r\n")).concat();
+        let got = audio(&format!("m=audio 9 RTP/AVP 0 101 101\r\n{maps}"));
+        assert_eq!(got.telephone_events[0].clock_rate_hz, 8_000);
+    }
+}
+
 // Goal: streams that cannot be used are not views: wrong kind, switched off, no address, multicast, no
 // understandable format.
 #[test]
