@@ -18,7 +18,7 @@ pub const FILES_RESERVED: u64 = 256;
 pub const WORKERS_MAX: u32 = 32;
 
 /// Memory of one session, in bytes, without what it owns on the heap (its canonical name).
-pub const SLOT_BYTES_MAX: usize = 1_536;
+pub const SLOT_BYTES_MAX: usize = 1_600;
 /// Time between two ticks of all sessions.
 pub const TICK: Duration = Duration::from_millis(20);
 /// Ticks between two looks at which owners listen.

@@ -2,16 +2,20 @@
 //!
 //! A press is a run of packets with one timestamp; its end comes three times. [`DtmfReceiver`]
 //! reports each press once: from its end, or, when all ends are lost, from the next press or from
-//! silence. What does not live here: how events travel on to the peer ([`crate::stream`]).
+//! silence. Senders and media proxies get timestamps wrong in many ways, so sequence number, marker, duration and
+//! time of arrival have a say too. What does not live here: how events travel on to the peer ([`crate::stream`]).
 
 use std::fmt;
 
 use crate::{
     ids::Ssrc,
-    limits::DTMF_LOST_END_US,
+    limits::{DTMF_LATE_US_MAX, DTMF_LOST_END_US, FRAME_SAMPLES},
+    packet::RtpHeader,
     time::{MonotonicTime, RtpTime, micros_of_samples},
 };
 
+/// RFC 3550 appendix A.1.
+const MISORDER_MAX: i16 = 100;
 /// By telephone-event code.
 const KEYS: &[u8; 16] = b"0123456789*#ABCD";
 
@@ -20,6 +24,8 @@ const KEYS: &[u8; 16] = b"0123456789*#ABCD";
 pub struct Digit(u8);
 
 impl Digit {
+    pub const STAR: Self = Self(10);
+
     /// The key of a telephone-event code, 0-15 (RFC 4733 table 3); others are not keys.
     pub const fn from_event(event: u8) -> Option<Self> {
         if event < 16 { Some(Self(event)) } else { None }
@@ -98,9 +104,13 @@ pub struct DtmfReceiver {
 struct Press {
     ssrc: Ssrc,
     /// Where the current segment begins.
+    began: RtpTime,
+    /// Of its newest packet.
     timestamp: RtpTime,
+    sequence: u16,
     event: u8,
     duration: u16,
+    has_ended: bool,
     /// Samples of finished segments before this one (RFC 4733 section 2.5.1.3).
     before: u64,
     reported: Reported,
@@ -113,24 +123,36 @@ enum Reported {
     Yes,
 }
 
+/// What a packet is to the latest press.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Belongs {
+    /// It is a part of it. The packet should have had this timestamp.
+    ToPress(RtpTime),
+    /// It goes on with a key that has been held for more than 8 s.
+    ToNextSegment,
+    /// It is late, and of a press before.
+    ToEarlier,
+    /// It is the first that is heard of another press.
+    ToNew,
+}
+
 impl DtmfReceiver {
     /// Takes one event packet. Returns the press that it ends: its own at the first end packet, or
     /// the one before when that lost all its ends.
     pub fn handle(
         &mut self,
         now: MonotonicTime,
-        ssrc: Ssrc,
-        timestamp: RtpTime,
+        header: &RtpHeader,
         payload: EventPayload,
     ) -> Option<DtmfEvent> {
-        let (press, lost) = match self.pressed {
-            Some(press) if press.is_continued_by(ssrc, timestamp, payload) => {
-                (press.advance(now, timestamp, payload), None)
+        let new = Press::start(now, header, payload);
+        let (press, lost) = match (self.pressed, self.judge(now, header, payload)) {
+            (Some(press), Belongs::ToPress(_)) => (press.advance(new), None),
+            (Some(press), Belongs::ToNextSegment) => {
+                (Press { before: press.before + u64::from(press.duration), ..new }, None)
             }
-            Some(press) if press.is_later_than(ssrc, timestamp) => return None,
-            earlier => {
-                (Press::start(now, ssrc, timestamp, payload), earlier.and_then(Press::report))
-            }
+            (_, Belongs::ToEarlier) => return None,
+            (earlier, _) => (new, earlier.and_then(Press::report)),
         };
         if lost.is_some() || !payload.end {
             // A press that begins with its end waits behind the lost one: its other ends, or
@@ -142,12 +164,10 @@ impl DtmfReceiver {
         press.report()
     }
 
-    /// True when this packet is the first that is heard of a press.
-    pub fn is_new_press(&self, ssrc: Ssrc, timestamp: RtpTime, payload: EventPayload) -> bool {
-        self.pressed.is_none_or(|press| {
-            !press.is_continued_by(ssrc, timestamp, payload)
-                && !press.is_later_than(ssrc, timestamp)
-        })
+    /// Says what a packet is, without taking it.
+    pub fn judge(&self, now: MonotonicTime, header: &RtpHeader, payload: EventPayload) -> Belongs {
+        let press = self.pressed.filter(|press| press.ssrc == header.ssrc);
+        press.map_or(Belongs::ToNew, |press| press.judge(now, header, payload))
     }
 
     /// Takes the first packet of a press that is not to be reported. Returns the one before when that lost all
@@ -155,12 +175,10 @@ impl DtmfReceiver {
     pub fn pass_over(
         &mut self,
         now: MonotonicTime,
-        ssrc: Ssrc,
-        timestamp: RtpTime,
+        header: &RtpHeader,
         payload: EventPayload,
     ) -> Option<DtmfEvent> {
-        let press =
-            Press { reported: Reported::Yes, ..Press::start(now, ssrc, timestamp, payload) };
+        let press = Press { reported: Reported::Yes, ..Press::start(now, header, payload) };
         self.pressed.replace(press).and_then(Press::report)
     }
 
@@ -177,40 +195,67 @@ impl DtmfReceiver {
 }
 
 impl Press {
-    fn start(now: MonotonicTime, ssrc: Ssrc, timestamp: RtpTime, payload: EventPayload) -> Self {
+    fn start(now: MonotonicTime, header: &RtpHeader, payload: EventPayload) -> Self {
         Self {
-            ssrc,
-            timestamp,
+            ssrc: header.ssrc,
+            began: header.timestamp,
+            timestamp: header.timestamp,
+            sequence: header.sequence,
             event: payload.event,
             duration: payload.duration,
+            has_ended: payload.end,
             before: 0,
             reported: Reported::No,
             heard_at: now,
         }
     }
 
-    /// True for another packet of the same press: the same timestamp, or the segment that follows
-    /// a full one (a key held for more than 8 s).
-    fn is_continued_by(&self, ssrc: Ssrc, timestamp: RtpTime, payload: EventPayload) -> bool {
-        let step = timestamp.samples_since(self.timestamp);
-        let next_segment = step > 0
-            && step == i32::from(self.duration)
-            && self.duration >= LONG_SEGMENT
-            && self.reported == Reported::No;
-        self.ssrc == ssrc && self.event == payload.event && (step == 0 || next_segment)
-    }
-
-    fn is_later_than(&self, ssrc: Ssrc, timestamp: RtpTime) -> bool {
-        self.ssrc == ssrc && timestamp.samples_since(self.timestamp) < 0
-    }
-
-    fn advance(self, now: MonotonicTime, timestamp: RtpTime, payload: EventPayload) -> Self {
-        if timestamp == self.timestamp {
-            let duration = self.duration.max(payload.duration);
-            return Self { duration, heard_at: now, ..self };
+    fn judge(&self, now: MonotonicTime, header: &RtpHeader, payload: EventPayload) -> Belongs {
+        let newer = header.sequence.wrapping_sub(self.sequence) as i16;
+        let step = header.timestamp.samples_since(self.timestamp);
+        let longer = i32::from(payload.duration) - i32::from(self.duration);
+        let silent_us = now.micros_since(self.heard_at);
+        let is_same_key = self.event == payload.event;
+        if is_same_key && step == 0 {
+            // Some senders give all their presses one timestamp.
+            let begins_again = self.has_ended && !payload.end && newer > 0 && longer < 0;
+            return if begins_again { Belongs::ToNew } else { Belongs::ToPress(self.began) };
         }
-        let before = self.before + u64::from(self.duration);
-        Self { timestamp, duration: payload.duration, before, heard_at: now, ..self }
+        // A sender's clock may step back, so the timestamp alone cannot say what is late (RFC 3550 appendix A.1). But an
+        // end may be repeated when the next press has begun (RFC 4733 section 2.5.1.4).
+        let is_earlier_end = step < 0 && payload.end && !header.marker;
+        // Far back, the sender has only begun to count anew.
+        let is_late = newer < 0 && (newer > -MISORDER_MAX || step <= 0);
+        if (is_late || is_earlier_end) && silent_us < DTMF_LATE_US_MAX {
+            return Belongs::ToEarlier;
+        }
+        if !is_same_key {
+            return Belongs::ToNew;
+        }
+        let is_full = self.duration >= LONG_SEGMENT && self.reported == Reported::No;
+        if is_full && step == i32::from(self.duration) {
+            return Belongs::ToNextSegment;
+        }
+        // No hand presses a key again within a frame of letting it go.
+        let held = if payload.end && !header.marker { i32::from(payload.duration) } else { longer };
+        let is_same_press = (payload.end || !self.has_ended)
+            && (longer > 0 || longer == 0 && !header.marker)
+            && step.unsigned_abs() <= held.unsigned_abs() + FRAME_SAMPLES as u32
+            && silent_us < DTMF_LOST_END_US;
+        if is_same_press { Belongs::ToPress(self.began) } else { Belongs::ToNew }
+    }
+
+    /// Takes in a further packet.
+    fn advance(self, packet: Self) -> Self {
+        let is_newer = packet.sequence.wrapping_sub(self.sequence) as i16 > 0;
+        Self {
+            timestamp: packet.timestamp,
+            sequence: if is_newer { packet.sequence } else { self.sequence },
+            duration: self.duration.max(packet.duration),
+            has_ended: self.has_ended || packet.has_ended,
+            heard_at: packet.heard_at,
+            ..self
+        }
     }
 
     fn report(self) -> Option<DtmfEvent> {
@@ -226,6 +271,7 @@ const LONG_SEGMENT: u16 = 56_000;
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{ids::PayloadType, packet::outgoing_header};
 
     /// A packet of a test: milliseconds, timestamp, key, duration in samples, end.
     type Row = (u64, u32, u8, u16, bool);
@@ -233,13 +279,24 @@ mod tests {
     type Case = (&'static str, &'static [Row], &'static [(char, u32)]);
 
     fn presses(packets: &[Row]) -> Vec<(char, u32)> {
+        // The sender numbers them in this order, whenever they arrive.
+        let mut sent = packets.to_vec();
+        sent.sort_by_key(|(_, timestamp, ..)| *timestamp);
+        let number = |row: &Row| sent.iter().position(|it| it == row).unwrap() as u16;
+        presses_of(packets.iter().map(|row| (number(row), false, *row)))
+    }
+
+    /// Each packet has its sequence number and its marker.
+    fn presses_of(packets: impl Iterator<Item = (u16, bool, Row)>) -> Vec<(char, u32)> {
         let mut receiver = DtmfReceiver::default();
         let mut presses = Vec::new();
-        for &(at_ms, timestamp, event, duration, end) in packets {
+        for (sequence, marker, (at_ms, timestamp, event, duration, end)) in packets {
             let now = MonotonicTime::from_millis(at_ms);
             presses.extend(receiver.handle_tick(now));
             let payload = EventPayload { event, end, volume: 10, duration };
-            presses.extend(receiver.handle(now, Ssrc(1), RtpTime::new(timestamp), payload));
+            let (kind, timestamp) = (PayloadType::TELEPHONE_EVENT, RtpTime::new(timestamp));
+            let header = outgoing_header(kind, marker, sequence, timestamp, Ssrc(1));
+            presses.extend(receiver.handle(now, &header, payload));
         }
         presses.extend(receiver.handle_tick(MonotonicTime::from_millis(1_000_000)));
         presses.extend(receiver.handle_tick(MonotonicTime::from_millis(2_000_000)));
@@ -294,6 +351,56 @@ mod tests {
         for (name, packets, expected) in table {
             assert_eq!(presses(packets), expected, "{name}");
         }
+    }
+
+    // Goal: each press counts once, whatever the sender does with its timestamps and whichever packet is lost.
+    #[test]
+    fn timestamps_go_wrong() {
+        /// The timestamp of a press's packet. The sixth to eighth are its ends.
+        type Clock = fn(u32, u32) -> u32;
+        let clocks: [(&str, Clock); 7] = [
+            ("right", |press, _| press * 1_600),
+            ("later ends differ", |press, packet| press * 1_600 + u32::from(packet > 5) * 160),
+            ("ends name the end", |press, packet| press * 1_600 + u32::from(packet > 4) * 800),
+            ("rises", |press, packet| press * 1_600 + packet * 160),
+            ("stands still", |_, _| 7),
+            ("steps back", |press, _| 0_u32.wrapping_sub(press * 1_000_000)),
+            ("wraps", |press, _| (u32::MAX - 2_000).wrapping_add(press * 1_600)),
+        ];
+        for (name, clock) in clocks {
+            for lost in 0..9 {
+                let packets = (0..32_u32).filter(|at| at % 8 != lost).map(|at| {
+                    let (press, packet) = (at / 8, at % 8);
+                    let at_ms = u64::from(press * 200 + packet * 20);
+                    let (key, duration) = ([1, 1, 2, 2][press as usize], (packet + 1).min(5) * 160);
+                    let row = (at_ms, clock(press, packet), key, duration as u16, packet > 4);
+                    (65_520_u16.wrapping_add(at as u16), packet == 0, row)
+                });
+                let expected = ['1', '1', '2', '2'].map(|key| (key, 100));
+                assert_eq!(presses_of(packets), expected, "{name}, without packet {lost}");
+            }
+        }
+    }
+
+    // Goal: the end of a press that is repeated amid the next one makes neither count twice.
+    #[test]
+    fn ends_overlap_the_next_press() {
+        let packets = [
+            (0, 0, 1, 480, true),
+            (40, 800, 2, 160, false),
+            (50, 0, 1, 480, true),
+            (60, 800, 2, 320, true),
+        ];
+        let numbered = (0..).zip(packets).map(|(number, row)| (number, number == 1, row));
+        assert_eq!(presses_of(numbered), [('1', 60), ('2', 40)]);
+    }
+
+    // Goal: a sender that numbers each press anew loses none.
+    #[test]
+    fn sequence_numbers_jump_back() {
+        let packets =
+            [(5_000, true, (0, 0, 1, 480, true)), (4_000, true, (100, 800, 2, 480, true))];
+        assert_eq!(presses_of(packets.into_iter()), [('1', 60), ('2', 60)]);
     }
 
     // Goal: a key held beyond the 16-bit duration is one press with the whole duration.

@@ -41,6 +41,8 @@ pub struct KeysDescription {
     pub numbered: u64,
     /// By rising CSeq.
     pub signalled: Vec<SignalledKey>,
+    /// The phone is an agent's, whose commands the peers must not get.
+    pub has_commands: bool,
 }
 
 /// How a press came.

@@ -21,11 +21,13 @@
 //! is polled afterwards: no packet is copied or stored on its way, and nothing can be forgotten in
 //! a queue.
 
+mod commands;
 pub mod continuity;
 pub mod dtmf;
 pub mod fence;
 pub mod g711;
 pub mod ids;
+pub mod key_tones;
 pub mod keys;
 pub mod latch;
 pub mod limits;
@@ -35,6 +37,7 @@ pub mod network;
 pub mod packet;
 pub mod play;
 mod player;
+pub mod polish;
 pub mod rate;
 pub mod recording;
 pub mod rtcp;

@@ -109,6 +109,9 @@ pub const RTCP_INTERVAL_US: u64 = 5_000_000;
 /// Telephone-event without an end for this long has ended, in microseconds: four missed updates at
 /// the slowest usual spacing of 50 ms, and then as many again.
 pub const DTMF_LOST_END_US: u64 = 400_000;
+/// How long after a press a telephone-event with a lower sequence number counts as late, in microseconds. Afterwards
+/// its sender has begun to count anew.
+pub const DTMF_LATE_US_MAX: u64 = 1_000_000;
 
 /// Key presses of a leg that wait for its node.
 /// At the limit: the oldest is dropped.
@@ -191,3 +194,5 @@ const _: () = assert!(LINK_MESSAGE_MAX > CLUSTER_ID_LEN_MAX + RELAY_ID_LEN_MAX +
 const _: () = assert!(MIX_MARGIN_SAMPLES + AUDIO_PAYLOAD_MAX <= MIX_BUFFER_SAMPLES);
 const _: () = assert!(SIGNALLED_KEY_MS_MAX * SAMPLES_PER_MS <= u16::MAX as u32, "one segment");
 const _: () = assert!(FADE_SAMPLES <= FRAME_SAMPLES, "a fade lies within one frame");
+/// Time between two keys of an agent's command, in microseconds. Past it, a single star goes on to the other party.
+pub const COMMAND_KEYS_APART_US: u64 = 5_000_000;

@@ -67,6 +67,7 @@ pub fn session(own: &RelayId, session: Session) -> Result<WantedSession, String>
     let keys = KeysDescription {
         done: session.keys_done,
         numbered: session.keys_numbered,
+        has_commands: session.has_commands,
         signalled: session.signalled_keys.iter().map(signalled_key).collect::<Result<_, _>>()?,
     };
     let description = SessionDescription {

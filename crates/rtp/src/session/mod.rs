@@ -19,9 +19,11 @@ mod reports;
 use std::{collections::VecDeque, net::SocketAddr, sync::Arc};
 
 use crate::{
+    commands::Commands,
     dtmf::DtmfReceiver,
     g711::Codec,
     ids::{LegEpoch, LegId, PayloadType, Revision, Ssrc},
+    key_tones::ToneReceiver,
     keys::{KeyPress, Keys},
     latch::{PayloadFit, SourceLatch, SourceVerdict},
     limits::AUDIO_PAYLOAD_MAX,
@@ -208,8 +210,16 @@ pub struct MediaSession {
     refusal: Refusal,
     receive: ReceiveStatistics,
     dtmf: DtmfReceiver,
+    /// Once a phone without telephone-events has sent audio.
+    tones: Option<Box<ToneReceiver>>,
     rtp_press: RtpPress,
     keys: Keys,
+    /// For an agent's phone.
+    commands: Option<Commands>,
+    /// True when the latest command began with a tone in the audio.
+    command_is_in_tones: bool,
+    /// True when the peers have heard that command's star already.
+    star_was_heard: bool,
     playing: VecDeque<Playing>,
     spoken: Option<Spoken>,
     reports: Reports,
@@ -372,7 +382,7 @@ impl MediaSession {
         bytes: &[u8],
         sink: &mut impl Sink,
     ) -> Result<(), DropReason> {
-        let packet = RtpPacket::parse(bytes).map_err(|_| DropReason::Malformed)?;
+        let mut packet = RtpPacket::parse(bytes).map_err(|_| DropReason::Malformed)?;
         if packet.payload.len() > AUDIO_PAYLOAD_MAX {
             return Err(DropReason::Malformed);
         }
@@ -393,12 +403,15 @@ impl MediaSession {
         let header = packet.header;
         self.receive.record(now, header.ssrc, header.sequence, header.timestamp);
         self.note_flow(now, from, sink);
-        if let (PayloadKind::Audio(codec), Some(player)) = (kind, &mut self.player) {
-            player.recorder.hear(now, codec, &packet);
+        if let PayloadKind::Audio(codec) = kind {
+            if let Some(player) = &mut self.player {
+                player.recorder.hear(now, codec, &packet);
+            }
+            self.note_tones(now, codec, &packet);
         }
         if kind != PayloadKind::Event {
             self.spoken = Some(Spoken { header, samples: packet.payload.len() as u16, at: now });
-        } else if self.note_key(now, &packet, sink)? == RtpPress::Twin {
+        } else if self.note_key(now, &mut packet, sink)? != RtpPress::Counts {
             return Ok(());
         }
         self.forward_to_peers(kind, &packet, sink);

@@ -52,7 +52,7 @@ impl MediaSession {
             return;
         }
         let payload_type = match kind {
-            PayloadKind::Audio(_) if self.plays_key() => return,
+            PayloadKind::Audio(_) if self.plays_key() || self.speaks_command() => return,
             PayloadKind::Audio(codec) => codec.link_payload_type(),
             PayloadKind::Event => PayloadType::TELEPHONE_EVENT,
             // The peer's relay fills in for who says nothing.

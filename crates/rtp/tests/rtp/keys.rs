@@ -134,3 +134,34 @@ fn one_press_at_a_time() {
     room.run(600);
     assert_eq!(room.parties[0].heard_keys, "1");
 }
+
+// Goal: the owner gets all of an agent's keys. The peers get those that are no command, in their order.
+#[test]
+fn commands_stay_with_the_relay() {
+    for (keys, heard) in [
+        ("*2202#5*3*0", "5"),
+        ("47*7#", "47#"),
+        ("*912", "*912"),
+        ("**1*4", "*"),
+        ("1*", "1*"),
+        ("*120", ""),
+    ] {
+        for is_signalled in [false, true] {
+            let mut room = Room::talking(2);
+            room.describe(0, |wanted| wanted.keys.has_commands = true);
+            for (cseq, key) in (0..).zip(keys.chars()) {
+                if is_signalled {
+                    room.signal(0, cseq, key)
+                } else {
+                    room.press(0, key)
+                }
+                room.run(100);
+            }
+            room.run(6_000);
+            assert_eq!(told(&mut room).into_iter().map(|(_, key)| key).collect::<String>(), keys);
+            room.press(0, '8');
+            room.run(200);
+            assert_eq!(room.parties[1].heard_keys, format!("{heard}8"), "{keys}, {is_signalled}");
+        }
+    }
+}

@@ -251,7 +251,7 @@ impl Party {
                 .extend(payload.iter().map(|it| self.wanted.format.codec.decode(*it)));
         }
         let event = EventPayload::parse(payload).expect("an event");
-        let press = self.receiver.handle(ms(now_ms), header.ssrc, header.timestamp, event);
+        let press = self.receiver.handle(ms(now_ms), &header, event);
         self.heard_keys.extend(press.map(|press| press.digit.as_char()));
     }
 }
