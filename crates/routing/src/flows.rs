@@ -33,6 +33,7 @@ pub struct Treatment {
     /// One in each announcement, in turn.
     pub messages: Vec<String>,
     pub announced: Vec<Announced>,
+    pub place_may_rise: bool,
     pub every: Millis,
     /// The flow for each key.
     pub exit_keys: BTreeMap<char, String>,
@@ -64,6 +65,7 @@ impl Treatment {
             music: texts(get(&queue::MUSIC)),
             messages: texts(get(&queue::MESSAGES)),
             announced: words.iter().filter_map(meaning).map(|(part, _)| *part).collect(),
+            place_may_rise: get(&queue::PLACE_MAY_RISE).is_some(),
             every: every.map_or(queue::ANNOUNCE_EVERY_MS.millis(), Millis),
             exit_keys: pairs(get(&queue::EXIT_KEYS)),
             rating: get(&queue::RATING).is_some(),

@@ -44,7 +44,10 @@ pub fn check(state: &State) -> Vec<Violation> {
 fn contacts_and_agents(state: &State, found: &mut Vec<Violation>) {
     for contact in state.contacts().iter() {
         let detail = match contact.state {
-            ContactState::Queued | ContactState::Unconfirmed | ContactState::Resting { .. } => None,
+            ContactState::Queued
+            | ContactState::Unconfirmed
+            | ContactState::Resting { .. }
+            | ContactState::Message => None,
             ContactState::Offered { .. } => {
                 let wrong = contact.current_offers().find(|(offer, agent)| {
                     let row = state.offers().get(offer);

@@ -37,7 +37,8 @@ mod matching;
 pub mod reach;
 
 pub use apply::{
-    AgentPhone, Arrival, CallerLeg, Comes, Destination, Hold, NoOutcome, SettingsOutcome,
+    AgentPhone, Arrival, CallerLeg, Comes, Destination, Hold, MESSAGES_SINCE, NoOutcome,
+    SettingsOutcome,
 };
 
 // The unit tests share the naive model with the scenarios, where this crate has its outside name.

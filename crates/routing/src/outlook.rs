@@ -41,11 +41,45 @@ impl State {
         let Some(queue) = self.queues.get(&contact.queue) else {
             return Outlook::default();
         };
-        let may_be_passed = self.newcomer_may_pass(contact, queue)
-            || queue.rules.urgency.is_some_and(|rule| self.urgent_may_pass(contact, rule));
-        let most = place_told.unwrap_or(PLACE_TOLD_MAX).min(PLACE_TOLD_MAX);
-        let place = if may_be_passed { None } else { self.place_up_to(contact, most) };
+        let place = self.place_to_tell(contact, queue, place_told);
         Outlook { place, wait_minutes: self.wait_minutes(contact, queue) }
+    }
+
+    /// The place of [`Self::outlook`], also while a phone rings. A queue may choose to tell places that can rise.
+    #[must_use]
+    pub fn place_to_tell(
+        &self,
+        contact: &Contact,
+        queue: &Queue,
+        told: Option<u32>,
+    ) -> Option<u32> {
+        let most = if self.tells_rising_places(queue) {
+            PLACE_TOLD_MAX
+        } else {
+            told.unwrap_or(PLACE_TOLD_MAX)
+        };
+        if self.hides_place(contact, queue) {
+            return None;
+        }
+        self.place_up_to(contact, most.min(PLACE_TOLD_MAX))
+    }
+
+    /// True while a caller hears no place because somebody could pass them.
+    #[must_use]
+    pub fn hides_place(&self, contact: &Contact, queue: &Queue) -> bool {
+        !self.tells_rising_places(queue)
+            && (self.newcomer_may_pass(contact, queue)
+                || queue.rules.urgency.is_some_and(|rule| self.urgent_may_pass(contact, rule)))
+    }
+
+    /// True when a queue's callers without a priority hear no place, because others may come with one.
+    #[must_use]
+    pub fn priorities_hide_places(&self, queue: &Queue) -> bool {
+        !self.tells_rising_places(queue) && self.newcomers_priority_max(queue) != Some(0)
+    }
+
+    fn tells_rising_places(&self, queue: &Queue) -> bool {
+        self.treatment(queue).is_some_and(|treatment| treatment.place_may_rise)
     }
 
     fn place_up_to(&self, contact: &Contact, most: u32) -> Option<u32> {

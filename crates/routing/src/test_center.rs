@@ -295,7 +295,10 @@ impl Center {
                 ContactState::Offered { agent, .. }
                 | ContactState::Connected { agent, .. }
                 | ContactState::Calling { agent, .. } => agent,
-                ContactState::Queued | ContactState::Unconfirmed | ContactState::Resting { .. } => {
+                ContactState::Queued
+                | ContactState::Unconfirmed
+                | ContactState::Resting { .. }
+                | ContactState::Message => {
                     return None;
                 }
             };

@@ -22,6 +22,8 @@ pub struct Trunk {
     /// Empty: all sites.
     pub sites: Vec<Name>,
     pub user: Option<String>,
+    /// `None`: the user.
+    pub auth_user: Option<String>,
     /// `None`: the first host.
     pub domain: Option<Host>,
     /// The lifetime to ask for; `None`: it does not register.
@@ -35,7 +37,11 @@ pub struct Trunk {
     pub numbers_in: NumberFormat,
     pub numbers_out: NumberFormat,
     pub dialled_in: DialledIn,
+    /// `None`: the number that the caller dialled.
+    pub shown_number: Option<String>,
+    pub shown_in: ShownIn,
     pub identity: Identity,
+    pub pass_private: bool,
     pub returns_by: ReturnsBy,
 }
 
@@ -75,6 +81,11 @@ worded!(
     }
 );
 worded!(DialledIn { RequestUri = "request-uri", To = "to", });
+worded!(ShownIn {
+    From = "from",
+    PreferredIdentity = "p-preferred-identity",
+    AssertedIdentity = "p-asserted-identity",
+});
 worded!(Identity { Trusted = "trusted", Untrusted = "untrusted", });
 worded!(ReturnsBy { Never = "never", Refer = "refer", Redirect = "redirect", Both = "both", });
 
@@ -99,6 +110,7 @@ impl Trunk {
             accept_from: texts(&trunk::ACCEPT_FROM).filter_map(Network::parse).collect(),
             sites: texts(&trunk::SITES).filter_map(|site| site.parse().ok()).collect(),
             user: text(&trunk::USER).map(str::to_owned),
+            auth_user: text(&trunk::AUTH_USER).map(str::to_owned),
             domain: text(&trunk::DOMAIN).and_then(Host::parse),
             register_s: is_set(&trunk::REGISTER).then(|| count(&trunk::REGISTER_S)),
             outbound: is_set(&trunk::OUTBOUND),
@@ -109,7 +121,10 @@ impl Trunk {
             numbers_in: chosen(NumberFormat::ALL, &trunk::NUMBERS_IN, values),
             numbers_out: chosen(NumberFormat::ALL, &trunk::NUMBERS_OUT, values),
             dialled_in: chosen(DialledIn::ALL, &trunk::DIALLED_IN, values),
+            shown_number: text(&trunk::SHOWN_NUMBER).map(str::to_owned),
+            shown_in: chosen(ShownIn::ALL, &trunk::SHOWN_IN, values),
             identity: chosen(Identity::ALL, &trunk::IDENTITY, values),
+            pass_private: is_set(&trunk::PASS_PRIVATE),
             returns_by: chosen(ReturnsBy::ALL, &trunk::RETURNS_BY, values),
         }
     }

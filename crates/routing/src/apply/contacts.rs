@@ -97,6 +97,9 @@ impl State {
                 let queue = queue.clone();
                 contact.follow(&queue, self.counters.now);
                 self.follow_also(&mut contact, &queue);
+                if self.keeps_messages(&queue) {
+                    contact.state = ContactState::Message;
+                }
                 queue
             }
             _ => self.queue_for(&mut contact, &enqueue.called)?,
@@ -367,6 +370,20 @@ impl State {
             },
             _ => return Err(stale),
         };
+        self.connect(id, agent, number, events);
+        Ok(Reply::Connected { agent })
+    }
+
+    /// Gives a waiting contact to an agent.
+    pub(super) fn connect(
+        &mut self,
+        id: ContactId,
+        agent: AgentId,
+        number: OfferNumber,
+        events: &mut Vec<Event>,
+    ) {
+        let contact = self.contacts.get(&id).expect("the contact waits");
+        let was_offered = contact.state != ContactState::Message;
         let others: Vec<OfferNumber> = contact.current_offers().map(|(offer, _)| offer).collect();
         let now = self.counters.now;
         let (from, to, channel) = (contact.queue, contact.offered_in(), contact.channel);
@@ -395,8 +412,10 @@ impl State {
             }
         });
         self.has_one_more(agent);
-        let how = OfferEnd::Accepted;
-        events.push(Event::OfferEnded { offer: number, contact: id, agent, how });
+        if was_offered {
+            let how = OfferEnd::Accepted;
+            events.push(Event::OfferEnded { offer: number, contact: id, agent, how });
+        }
         if calls {
             events.push(Event::CallbackBegun { contact: id, agent, offer: number });
         } else {
@@ -414,10 +433,9 @@ impl State {
         if freed {
             self.add_work(WorkItem::Rematch);
         }
-        Ok(Reply::Connected { agent })
     }
 
-    fn count_answer(&mut self, id: ContactId, agent: AgentId, rang: Millis) {
+    pub(super) fn count_answer(&mut self, id: ContactId, agent: AgentId, rang: Millis) {
         let (Some(contact), Some(agent)) = (self.contacts.get(&id), self.agents.get(&agent)) else {
             return;
         };
@@ -431,7 +449,7 @@ impl State {
         });
     }
 
-    fn can_take_late(&self, agent: AgentId, channel: Channel) -> bool {
+    pub(super) fn can_take_late(&self, agent: AgentId, channel: Channel) -> bool {
         self.agents
             .get(&agent)
             .is_some_and(|row| row.login != LoginState::LoggedOut && row.has_room(channel))
@@ -480,7 +498,10 @@ impl State {
         let wrap_up_max = queue.map_or(Millis(0), |queue| queue.rules.wrap_up_max);
         let now = self.counters.now;
         let freed = match contact.state {
-            ContactState::Queued | ContactState::Unconfirmed | ContactState::Resting { .. } => None,
+            ContactState::Queued
+            | ContactState::Unconfirmed
+            | ContactState::Resting { .. }
+            | ContactState::Message => None,
             ContactState::Offered { .. } => self.end_offers(id, events),
             ContactState::Connected { agent, .. } | ContactState::Calling { agent, .. } => {
                 let then = (wrap_up.0 > 0).then(|| WorkState::WrapUp(now + wrap_up));
@@ -490,6 +511,18 @@ impl State {
                 Some(agent)
             }
         };
+        self.close_contact(id, reason, events);
+        Ok(freed)
+    }
+
+    /// Removes and counts a contact that no agent has any more.
+    pub(super) fn close_contact(
+        &mut self,
+        id: ContactId,
+        reason: EndReason,
+        events: &mut Vec<Event>,
+    ) {
+        let now = self.counters.now;
         if let Some(contact) = self.remove_contact(id) {
             self.let_go(&contact);
             match contact.state {
@@ -508,11 +541,10 @@ impl State {
             if reason.may_have_cost_a_place() {
                 self.reserve_place(&contact);
             }
-            self.remove_when_empty(queue_id);
+            self.remove_when_empty(contact.queue);
             self.remove_when_left(&contact);
             events.push(Event::ContactEnded { contact: Box::new(contact), reason });
         }
-        Ok(freed)
     }
 
     /// Withdraws all offers of a contact, and returns the agent if there was only one. Several agents are

@@ -8,8 +8,8 @@ use tandem_flow::{
 use super::{CallerLeg, contacts::Origin};
 use crate::{
     command::{Enqueue, Event, Rejection, Reply, check},
-    entity::{Number, SiteState},
-    ids::{ContactId, TenantId},
+    entity::{Agent, Channel, Number, Queue, SiteState},
+    ids::{AgentId, ContactId, TenantId},
     limits::FLOWS_MAX,
     name::{CallerNumber, Name},
     requirement::{BoundRequirement, NamedRequirement},
@@ -20,6 +20,7 @@ use crate::{
         number, queue,
     },
     state::State,
+    time::Millis,
 };
 
 /// A caller, or their message, who has been with a flow and now enters a queue.
@@ -31,6 +32,8 @@ pub struct Arrival<'a> {
     pub call: Enqueue,
     /// `None`: the number's.
     pub queue: Option<&'a str>,
+    /// The agent whose extension the caller has dialled, and how long they wait for them alone.
+    pub prefers: Option<(AgentId, Millis)>,
     pub known: &'a CallFacts,
     pub comes: Comes,
 }
@@ -84,7 +87,13 @@ impl State {
         // Lists let the caller in when they came.
         let listed = self.priority_of(&number, &call.caller).unwrap_or(number.priority);
         (number.priority, number.lists) = (known.priority.unwrap_or(listed), [].into());
-        let asked = known.requirement.as_ref().and_then(|it| it.parse::<NamedRequirement>().ok());
+        let mut asked =
+            known.requirement.as_ref().and_then(|it| it.parse::<NamedRequirement>().ok());
+        if arrival.prefers.is_some() {
+            // The caller has chosen, whatever the number and the flow ask of an agent.
+            (number.prefers, number.requirement, asked) =
+                (arrival.prefers, BoundRequirement::anybody().into(), None);
+        }
         // An agent or site that the flow names may be gone since.
         if let Some(asked) = asked.filter(|it| self.check_words(*tenant, [it], []).is_ok()) {
             let asked = self.bind(*tenant, &asked, &mut Vec::new());
@@ -115,6 +124,30 @@ impl State {
             }),
             (None, None) => Err(Rejection::NumberMustExist(called.clone())),
         }
+    }
+
+    /// The queue in which a caller waits for an agent whose extension they have dialled: the called number's if the agent
+    /// serves it, else another of theirs. `None` while the agent takes no calls.
+    #[must_use]
+    pub fn queue_to_reach(&self, agent: &Agent, called: &Name) -> Option<&Queue> {
+        let takes_calls = agent.is_at_work_for(Channel::Voice)
+            && agent.capacity.most(Channel::Voice) > 0
+            && !agent.takes_no_more()
+            && self.site_is_in_service(agent.site);
+        if !takes_calls {
+            return None;
+        }
+        let usual = self.numbers.get(called).map(|number| number.queue);
+        let queues = agent.queues.iter().filter_map(|id| self.queues.get(id));
+        let fits = |queue: &&Queue| {
+            queue.tenant == agent.tenant
+                && self.is_open(queue)
+                && !agent.reserves.contains_key(&queue.id)
+                && queue
+                    .requirement_at(0, &BoundRequirement::anybody().into())
+                    .is_met(&agent.abilities())
+        };
+        queues.filter(fits).min_by_key(|queue| Some(queue.id) != usual)
     }
 
     /// Whether a calendar is within its opening hours. An unknown one is, as for queues.

@@ -131,6 +131,10 @@ impl State {
         self.free_colleague(id, events);
         self.update_contact(id, |row| {
             (row.state, row.hold_until) = caller.in_line(now);
+            // Only a voicemail is taken without an offer.
+            if row.channel == Channel::Task && row.offers == 0 {
+                row.state = ContactState::Message;
+            }
             row.last_offer = None;
             row.on_hold = None;
             row.left_by = (phone == AgentPhone::Answers).then_some(agent);
@@ -139,6 +143,7 @@ impl State {
             row.talked += now.since(since);
             row.entered = now;
         });
+        self.offer_if_wanted(id);
         self.follow_in_time(id, Contact::follow);
         self.finish(agent, id, then, (queue_id, wrap_up_max));
         if phone == AgentPhone::LeftForTransfer {

@@ -12,6 +12,7 @@ mod contacts;
 mod flows;
 mod letter_case;
 mod losses;
+mod messages;
 mod overflow;
 mod phones;
 mod rebalance;
@@ -25,6 +26,7 @@ mod written;
 
 pub use flows::{Arrival, Comes};
 pub use losses::{AgentPhone, CallerLeg, Hold};
+pub use messages::MESSAGES_SINCE;
 pub use settings::{NoOutcome, SettingsOutcome};
 pub use transfer::Destination;
 

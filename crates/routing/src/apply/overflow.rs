@@ -195,7 +195,10 @@ impl State {
         match contact.state {
             ContactState::Connected { .. } | ContactState::Calling { .. } => return false,
             ContactState::Offered { .. } => return self.overflow_later(id),
-            ContactState::Queued | ContactState::Unconfirmed | ContactState::Resting { .. } => {}
+            ContactState::Queued
+            | ContactState::Unconfirmed
+            | ContactState::Resting { .. }
+            | ContactState::Message => {}
         }
         let queue = match to {
             Target::Queue(to) => self.queues.get(to).cloned(),
@@ -227,6 +230,7 @@ impl State {
         let others = self.queue_len(queue.id) - u32::from(contact.waits_in(queue.id));
         moved.came_as = others.saturating_add(1);
         self.replace_contact(id, |row| *row = moved);
+        self.offer_if_wanted(id);
         self.watch_staff(id);
         self.count_overflow(id, contact.queue, queue.id, events);
         self.remove_when_empty(contact.queue);

@@ -2,12 +2,14 @@
 
 use crate::{
     command::{Command, Event, Rejection, Reply, check},
-    ids::{GroupId, TenantId},
+    entity::WorkItem,
+    ids::{ContactId, GroupId, TenantId},
     limits::{SETTING_VALUES_MAX, SITE_WEIGHT_MAX, TRUNKS_MAX},
     name::Name,
     settings::{
-        AgentEntry, Change, Entry, Extras, IfMissing, Kind, NumberEntry, QueueEntry, SettingsSpec,
-        SiteEntry, TenantEntry, Value, Values, agent, edit, normal, phone,
+        AgentEntry, Change, Edit, Entry, Extras, IfMissing, Kind, NumberEntry, QueueEntry, Setting,
+        SettingsSpec, Shape, SiteEntry, TenantEntry, Value, Values, agent, edit, normal, phone,
+        queue,
     },
     state::State,
     trunk::Trunk,
@@ -61,7 +63,14 @@ impl State {
         after.insert(kind.named_by().to_owned(), name.as_str().into());
         for change in changes {
             let path = Change::path(*kind, &change.key).map_err(unfit)?;
-            if let Some(new) = path.iter().find(|it| it.is_extra() && !self.goes_by(it.since)) {
+            let in_value = || match &change.edit {
+                Edit::Set(value) | Edit::Add(value) | Edit::Remove(value) => {
+                    self.field_too_new(&path.last()?.shape, value)
+                }
+                Edit::Reset => None,
+            };
+            if let Some(new) = path.iter().copied().find(|it| self.is_too_new(it)).or_else(in_value)
+            {
                 return Err(unfit(format!(
                     "{} needs machine version {}: upgrade every node first",
                     new.key, new.since
@@ -74,6 +83,27 @@ impl State {
             unfit("opening hours are changed by `tandem calendar put`".to_owned())
         })?;
         Ok(SettingsOutcome { before, after, commands })
+    }
+
+    fn is_too_new(&self, setting: &Setting) -> bool {
+        setting.is_extra() && !self.goes_by(setting.since)
+    }
+
+    /// A field inside a value that not all nodes know yet, such as a new key of a flow's step.
+    fn field_too_new(&self, shape: &Shape, value: &Value) -> Option<&'static Setting> {
+        match (*shape, value) {
+            (Shape::List(item, ..), Value::List(items)) => {
+                items.iter().find_map(|value| self.field_too_new(item, value))
+            }
+            (Shape::List(item, ..), value) => self.field_too_new(item, value),
+            (Shape::Record(fields), value) => fields.iter().find_map(|field| {
+                let value = value.get(field.key)?;
+                self.is_too_new(field)
+                    .then_some(field)
+                    .or_else(|| self.field_too_new(&field.shape, value))
+            }),
+            _ => None,
+        }
     }
 
     pub(super) fn change_settings(
@@ -102,6 +132,14 @@ impl State {
             let row = Extras { owner: kind.owner(tenant), kind, name, values: values.into() };
             self.index.extras.add(&row);
             self.extras.insert(row);
+        }
+        if kind == Kind::Queue
+            && after.contains_key(queue::OFFER_MESSAGES.key)
+            && let Some(queue) = self.queue_named(tenant, &spec.name).map(|row| row.id)
+        {
+            // Messages that wait already are offered too.
+            self.add_work(WorkItem::Follow { queue, next: ContactId::default() });
+            self.add_work(WorkItem::Rematch);
         }
         Ok(reply)
     }

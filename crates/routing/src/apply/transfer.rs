@@ -42,6 +42,11 @@ impl Destination {
         Self { queue: number.queue, requirement, priority: number.priority }
     }
 
+    #[must_use]
+    pub fn is_queue_of(&self, contact: &Contact) -> bool {
+        self.queue == contact.queue
+    }
+
     /// Where this contact waits.
     #[must_use]
     pub fn of(contact: &Contact) -> Self {

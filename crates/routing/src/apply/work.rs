@@ -107,7 +107,7 @@ impl State {
     }
 
     /// Wrap-up or a pause is over.
-    fn end_work_state(&mut self, id: AgentId, events: &mut Vec<Event>) {
+    pub(super) fn end_work_state(&mut self, id: AgentId, events: &mut Vec<Event>) {
         let now = self.counters.now;
         let turn = self.counters.ordinal;
         self.update_agent(id, |row| {
@@ -306,6 +306,7 @@ impl State {
         }
         let now = self.counters.now;
         self.change_waiting(contact.id, queue, |contact, queue| contact.follow(queue, now));
+        self.offer_if_wanted(contact.id);
         // By a new rule its time may be over already.
         self.overflow_if_due(contact.id, events);
     }

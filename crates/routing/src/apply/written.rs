@@ -26,6 +26,9 @@ impl State {
         let must_be_asked = Rejection::AgentMustBeAsked(name.clone(), id);
         let current = contact.current_offers().find(|(_, to)| *to == agent).map(|(offer, _)| offer);
         match answer {
+            Answer::Accept if contact.state == ContactState::Message => {
+                self.take_message(id, agent, events)
+            }
             Answer::Accept => {
                 let offer = current.or_else(|| latest_to(contact, agent)).ok_or(must_be_asked)?;
                 self.accept(offer, id, events)

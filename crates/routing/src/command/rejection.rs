@@ -199,6 +199,11 @@ pub enum Rejection {
     FlowMustExist(Name),
     #[error("{} {} still uses {} {}; change that first", .user.0.word(), .user.1, .named.0.word(), .named.1)]
     MustNotBeNamed { named: (Kind, Name), user: (Kind, Name) },
+    #[error(
+        "agent {0} cannot take message {1}: they must be logged in, serve its queue, and have room for a task \
+         (`tandem agent set {0} --capacity task=1`)"
+    )]
+    AgentMustTakeMessages(Name, ContactId),
 }
 
 impl Rejection {

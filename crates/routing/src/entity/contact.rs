@@ -97,6 +97,8 @@ pub enum ContactState {
         /// When the log gives the call up, should nobody report.
         until: ClusterTime,
     },
+    /// A voicemail that is offered to nobody, and waits until an agent takes it.
+    Message,
 }
 
 /// One thing waiting for an agent, or talking with one. Ended contacts are not live rows; their

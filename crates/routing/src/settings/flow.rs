@@ -4,8 +4,11 @@ use std::collections::BTreeMap;
 
 use tandem_flow::{
     check::Flaw,
-    graph::{Action, Announce, AskStep, Collect, Flow, Secrecy, Set, Step},
-    limits::{ANSWERS_MAX, ATTRIBUTE_LEN_MAX, ATTRIBUTES_MAX, DIGITS_MAX, PROMPTS_MAX, STEPS_MAX},
+    graph::{Action, Announce, AskStep, Collect, Flow, Secrecy, Set, Step, Tries},
+    limits::{
+        ANSWERS_MAX, ATTRIBUTE_LEN_MAX, ATTRIBUTES_MAX, DIGITS_MAX, PROMPTS_MAX, STEPS_MAX,
+        TRIES_MAX, USUAL_TRIES,
+    },
 };
 
 use super::{
@@ -36,6 +39,8 @@ settings! { STEP_FIELDS:
     STEP_NAME = Setting::new("name", Name(None)).required();
     /// Plays these prompts, and ignores keys.
     SAY = Setting::new("say", PROMPTS).one_for(ACTION);
+    /// Says nothing for this long, and ignores keys.
+    PAUSE_MS = Setting::new("pause_ms", Millis(100, 10_000)).one_for(ACTION).since(8);
     /// Plays these prompts, and goes to the step that `keys` gives for the caller's key.
     MENU = Setting::new("menu", PROMPTS).one_for(ACTION);
     /// Plays these prompts, and collects digits into an attribute with the step's name.
@@ -52,6 +57,9 @@ settings! { STEP_FIELDS:
     QUEUE = Setting::new("queue", Name(Some(Kind::Queue))).one_for(ACTION);
     /// Sends the caller to another number of the center, or to an outside number through a trunk.
     TRANSFER = Setting::new("transfer", Name(None)).one_for(ACTION);
+    /// Sends the caller to the agent, or the number of the center, that this attribute holds. Usually a `collect` step
+    /// of this name has asked for the extension.
+    DIAL = Setting::new("dial", Name(None)).one_for(ACTION).since(8);
     /// Records a message, which then waits in this queue as a task.
     VOICEMAIL = Setting::new("voicemail", Name(Some(Kind::Queue))).one_for(ACTION);
     /// Ends the call.
@@ -62,6 +70,12 @@ settings! { STEP_FIELDS:
     NEXT = Setting::new("next", Name(None)).unset_means("the step below");
     /// The step that follows when this one fails.
     OTHERWISE = Setting::new("otherwise", Name(None)).unset_means("the number's queue");
+    /// For `menu`, `collect` and `voicemail`: how often the caller is asked.
+    TRIES = Setting::new("tries", Whole(1, TRIES_MAX as u64)).default(USUAL_TRIES as u64).since(8);
+    /// For `menu` and `collect`: the step that follows if the caller pressed nothing in the last try.
+    NO_INPUT = Setting::new("no_input", Name(None)).unset_means("as otherwise").since(8);
+    /// For `menu` and `collect`: the step that follows if the caller's last try was wrong.
+    WRONG_INPUT = Setting::new("wrong_input", Name(None)).unset_means("as otherwise").since(8);
     /// For `menu`: the step to which each key leads.
     KEYS = Setting::new("keys", Map(&OneOf(PHONE_KEYS), &Name(None), PHONE_KEYS.len()));
     /// For `ask`: the step to which each answer leads.
@@ -72,8 +86,8 @@ settings! { STEP_FIELDS:
     DIGITS_MOST = Setting::new("digits_max", DIGITS).default(DIGITS_MAX as u64);
     /// For `collect`: the digits are not stored, and go only to the next `ask`.
     SECRET = Setting::new("secret", Flag);
-    /// How long the step waits. Unless set, `menu` and `collect` wait 5 s for a key, `ask` 3 s for the reply, and
-    /// `transfer` 30 s for an answer.
+    /// How long the step waits. Unless set, `menu` and `collect` wait 5 s for a key, `ask` 3 s for the reply,
+    /// `transfer` 30 s for an answer, and `dial` 30 s for the agent.
     TIMEOUT_MS = Setting::new("timeout_ms", Millis(500, 60_000));
     /// For `voicemail`: the prompts that play before the beep.
     GREETING = Setting::new("greeting", PROMPTS);
@@ -92,14 +106,20 @@ settings! { SET_FIELDS:
 
 /// The settings that only some steps have, and those steps.
 const BELONGS_TO: &[(&Setting, &[&str])] = &[
-    (&NEXT, &["say", "collect", "hours", "list", "set", "ask"]),
-    (&OTHERWISE, &["menu", "collect", "hours", "list", "ask", "queue", "transfer", "voicemail"]),
+    (&NEXT, &["say", "pause_ms", "collect", "hours", "list", "set", "ask"]),
+    (
+        &OTHERWISE,
+        &["menu", "collect", "hours", "list", "ask", "queue", "transfer", "dial", "voicemail"],
+    ),
+    (&TRIES, &["menu", "collect", "voicemail"]),
+    (&NO_INPUT, &["menu", "collect"]),
+    (&WRONG_INPUT, &["menu", "collect"]),
     (&KEYS, &["menu"]),
     (&ANSWERS, &["ask"]),
     (&DIGITS_MIN, &["collect"]),
     (&DIGITS_MOST, &["collect"]),
     (&SECRET, &["collect"]),
-    (&TIMEOUT_MS, &["menu", "collect", "ask", "transfer"]),
+    (&TIMEOUT_MS, &["menu", "collect", "ask", "transfer", "dial"]),
     (&GREETING, &["voicemail"]),
 ];
 
@@ -166,6 +186,11 @@ fn step_of(said: &Value) -> Step {
         action: action_of(said).unwrap_or(Action::HangUp),
         next: text(said, &NEXT),
         otherwise: text(said, &OTHERWISE),
+        tries: Tries {
+            count: whole(said, &TRIES).unwrap_or(USUAL_TRIES),
+            no_input: text(said, &NO_INPUT),
+            wrong_input: text(said, &WRONG_INPUT),
+        },
     }
 }
 
@@ -200,11 +225,13 @@ fn action_of(said: &Value) -> Option<Action> {
         Action::Ask(AskStep { url, timeout_ms: timeout_ms(ANSWER_WITHIN_MS), answers })
     };
     let transfer = |to| Action::Transfer { to, ring_ms: timeout_ms(RING_MS) };
+    let dial = |attribute| Action::Dial { attribute, wait_ms: timeout_ms(RING_MS) };
     let voicemail = |queue| Action::Voicemail { queue, prompts: texts(said.get(GREETING.key)) };
     let announce =
         |word| Action::Announce(if word == "off" { Announce::Off } else { Announce::Record });
     prompts(&SAY)
         .map(Action::Say)
+        .or_else(|| whole(said, &PAUSE_MS).map(|ms| Action::Pause { ms }))
         .or_else(|| prompts(&MENU).map(menu))
         .or_else(|| prompts(&COLLECT).map(collect))
         .or_else(|| text(said, &HOURS).map(Action::Hours))
@@ -213,6 +240,7 @@ fn action_of(said: &Value) -> Option<Action> {
         .or_else(|| text(said, &ASK).map(ask))
         .or_else(|| text(said, &QUEUE).map(Action::Queue))
         .or_else(|| text(said, &TRANSFER).map(transfer))
+        .or_else(|| text(said, &DIAL).map(dial))
         .or_else(|| text(said, &VOICEMAIL).map(voicemail))
         .or_else(|| text(said, &ANNOUNCE).map(announce))
 }

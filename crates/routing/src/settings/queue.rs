@@ -130,6 +130,11 @@ settings! { QUEUE:
     /// What is announced to waiting callers: their `place` in line, their expected `wait`, or the `callback` key.
     ANNOUNCE = Setting::new("announce", List(&OneOf(&ANNOUNCED), Order::Unique, ANNOUNCED.len()))
         .option("announce").since(FLOWS_SINCE);
+    /// Announces the place also to callers whom others can still pass, so a later announcement may name a higher one.
+    PLACE_MAY_RISE = Setting::new("place_may_rise", Flag).option("place-may-rise").since(8);
+    /// Offers voicemail to agents like any other task, for a program that watches offers. An agent then gets no call
+    /// until they have answered the offer. Without this, a message waits until an agent takes it.
+    OFFER_MESSAGES = Setting::new("offer_messages", Flag).option("offer-messages").since(8);
     /// The time between two announcements to a waiting caller.
     ANNOUNCE_EVERY_MS = Setting::new("announce_every_ms", Millis(5_000, HOUR_MS))
         .default(60_000).option("announce-every").since(FLOWS_SINCE);

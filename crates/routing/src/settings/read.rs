@@ -48,6 +48,12 @@ impl State {
         given.map_or(queue::HOLD_MAX_MS.millis(), Millis)
     }
 
+    /// True when voicemail in this queue waits without being offered.
+    #[must_use]
+    pub fn keeps_messages(&self, row: &Queue) -> bool {
+        self.goes_by(crate::MESSAGES_SINCE) && self.of_queue(row, &queue::OFFER_MESSAGES).is_none()
+    }
+
     /// True when callers of this queue may be transferred to a number, which is written with its plus.
     #[must_use]
     pub fn allows_outside(&self, row: &Queue, number: &str) -> bool {

@@ -15,6 +15,8 @@ pub enum Syntax {
     Digits,
     /// The beginning of international numbers.
     Prefix,
+    /// A whole international number.
+    Number,
     /// An address or a DNS name, with an optional port.
     Host,
     /// An address, with an optional length of its prefix.
@@ -33,6 +35,7 @@ impl Syntax {
         match self {
             Self::Digits => "digits",
             Self::Prefix => "prefix",
+            Self::Number => "number",
             Self::Host => "host",
             Self::Network => "network",
             Self::Prompt => "prompt",
@@ -47,6 +50,7 @@ impl Syntax {
         match self {
             Self::Digits => "1 to 15 digits, as \"1001\"",
             Self::Prefix => "a plus and the first digits of numbers, as \"+49\"",
+            Self::Number => "an international number without blanks, as \"+442079460000\"",
             Self::Host => {
                 "an address or a DNS name with an optional port, as \"sip.example.net:5060\""
             }
@@ -59,13 +63,14 @@ impl Syntax {
         }
     }
 
-    pub(super) fn allows(self, text: &str) -> bool {
+    #[must_use]
+    pub fn allows(self, text: &str) -> bool {
         let digits = |text: &str| {
             (1..=DIGITS_MAX).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit())
         };
         match self {
             Self::Digits => digits(text),
-            Self::Prefix => {
+            Self::Prefix | Self::Number => {
                 text.strip_prefix('+').is_some_and(|rest| digits(rest) && !rest.starts_with('0'))
             }
             Self::Host => Host::parse(text).is_some(),

@@ -9,12 +9,13 @@ use super::{
 };
 use crate::{
     limits::{SITES_MAX, TRUNK_CHECK_MS_MIN, TRUNK_HOSTS_MAX, TRUNK_NETWORKS_MAX},
-    trunk::{DialledIn, Identity, NumberFormat, ReturnsBy, Transport},
+    trunk::{DialledIn, Identity, NumberFormat, ReturnsBy, ShownIn, Transport},
 };
 
 const TRANSPORTS: [&str; Transport::ALL.len()] = words(Transport::ALL);
 const FORMATS: [&str; NumberFormat::ALL.len()] = words(NumberFormat::ALL);
 const PLACES: [&str; DialledIn::ALL.len()] = words(DialledIn::ALL);
+const HEADERS: [&str; ShownIn::ALL.len()] = words(ShownIn::ALL);
 const IDENTITIES: [&str; Identity::ALL.len()] = words(Identity::ALL);
 const RETURNS: [&str; ReturnsBy::ALL.len()] = words(ReturnsBy::ALL);
 
@@ -37,6 +38,9 @@ settings! { TRUNK:
         .unset_means("all").option("site").since(SINCE);
     /// The user name of your account at the carrier. `tandem trunk password` sets its password.
     USER = Setting::new("user", Text(128)).option("user").since(SINCE);
+    /// The name that goes with the password, if it is not the account's. Carriers call it authentication name or ID.
+    AUTH_USER = Setting::new("auth_user", Text(128))
+        .unset_means("the user").option("auth-user").since(8);
     /// The SIP domain of your account at the carrier.
     DOMAIN = Setting::new("domain", Written(Syntax::Host))
         .unset_means("the first host").option("domain").since(SINCE);
@@ -67,10 +71,18 @@ settings! { TRUNK:
     /// Where the carrier's INVITE has the dialled number: in the Request-URI or in the To header.
     DIALLED_IN = Setting::new("dialled_in", OneOf(&PLACES))
         .default_word("request-uri").option("dialled-in").since(SINCE);
-    /// Whether the carrier is trusted with callers' identities. If so, Tandem believes its P-Asserted-Identity, and
-    /// passes it identities that are marked private.
+    /// The number that outgoing calls show, as `+442079460000`. Many carriers allow only the account's own numbers.
+    SHOWN_NUMBER = Setting::new("shown_number", Written(Syntax::Number))
+        .unset_means("the number that the caller dialled").option("shown-number").since(8);
+    /// The header in which an outgoing call has the number to show. Unless that is From, From holds the user.
+    SHOWN_IN = Setting::new("shown_in", OneOf(&HEADERS))
+        .default_word("from").option("shown-in").since(8);
+    /// Whether Tandem believes the carrier's P-Asserted-Identity.
     IDENTITY = Setting::new("identity", OneOf(&IDENTITIES))
         .default_word("trusted").option("identity").since(SINCE);
+    /// Gives a trusted carrier the numbers that callers have withheld, and other headers that are marked private. Set
+    /// it only if the carrier has agreed to keep them private (RFC 3325).
+    PASS_PRIVATE = Setting::new("pass_private", Flag).option("pass-private").since(8);
     /// How a caller who is transferred to an outside number is handed back to the carrier: by REFER, or by a redirect
     /// (302) while unanswered. With `never`, Tandem calls the number itself.
     RETURNS_BY = Setting::new("returns_by", OneOf(&RETURNS))
@@ -89,7 +101,11 @@ pub fn check(values: &Values) -> Result<(), String> {
                 .to_owned(),
         );
     }
-    let needs = [(&REGISTER, &HOSTS), (&REGISTER, &USER), (&OUTBOUND, &HOSTS)];
+    let needs = [(&REGISTER, &HOSTS), (&REGISTER, &USER), (&AUTH_USER, &USER), (&OUTBOUND, &HOSTS)];
+    let shown_in = values.get(SHOWN_IN.key).and_then(Value::as_text);
+    if let Some(header) = shown_in.filter(|it| *it != ShownIn::From.word() && !has(&USER)) {
+        return Err(format!("shown_in {header} needs user, because From then holds the user"));
+    }
     if let Some((one, other)) = needs.into_iter().find(|(one, other)| has(one) && !has(other)) {
         return Err(format!("{} needs {}", one.key, other.key));
     }

@@ -242,6 +242,19 @@ fn a_bad_change_changes_nothing() {
     assert!(early.contains("needs machine version 5"), "{early}");
 }
 
+// Goal: a step with a new key is refused while a node may not know it, because that node would refuse it alone.
+#[test]
+fn new_fields_wait_for_their_version() {
+    let step = [("name".to_owned(), "breath".into()), ("pause_ms".to_owned(), Value::Whole(500))];
+    let steps = Value::List(vec![Value::Table(step.into_iter().collect())]);
+    for (version, is_taken) in [(7, false), (8, true)] {
+        let mut center = Center::new();
+        center.0.go_by(version);
+        let created = center.create(Kind::Flow, "main", [("step", Edit::Set(steps.clone()))]);
+        assert_eq!(created.is_ok(), is_taken, "{created:?}");
+    }
+}
+
 // Goal: the commands of the first release leave extras alone, and extras go with the thing that has them.
 #[test]
 fn extras_outlive_an_old_put_and_not_their_owner() {

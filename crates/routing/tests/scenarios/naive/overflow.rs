@@ -228,7 +228,10 @@ impl Judge {
             ContactState::Offered { .. } => {
                 return self.ask_again(contact.id);
             }
-            ContactState::Queued | ContactState::Unconfirmed | ContactState::Resting { .. } => {}
+            ContactState::Queued
+            | ContactState::Unconfirmed
+            | ContactState::Resting { .. }
+            | ContactState::Message => {}
         }
         let Target::Queue(to) = to else { return self.end(contact.id, EndReason::Overflowed) };
         let queue = self.queues[to].clone();

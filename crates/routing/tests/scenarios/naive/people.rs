@@ -324,7 +324,10 @@ impl Judge {
         let left = reason == EndReason::CallerHungUp && contact.is_waiting();
         let reason = if left { EndReason::Abandoned } else { reason };
         match contact.state {
-            ContactState::Queued | ContactState::Unconfirmed | ContactState::Resting { .. } => {}
+            ContactState::Queued
+            | ContactState::Unconfirmed
+            | ContactState::Resting { .. }
+            | ContactState::Message => {}
             ContactState::Offered { .. } => self.end_all_offers(id),
             ContactState::Connected { agent, .. } | ContactState::Calling { agent, .. } => {
                 let wrap_up = self.queues[&contact.queue].wrap_up;

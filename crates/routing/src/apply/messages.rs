@@ -1,0 +1,97 @@
+//! Voicemail that waits until an agent takes it. An offer rings no phone, so an agent would miss it, and get no calls
+//! meanwhile.
+
+use crate::{
+    command::{Event, Rejection, Reply},
+    entity::{Agent, Channel, Contact, ContactState, EndReason, NotReadyReason, WorkState},
+    ids::{AgentId, ContactId, OfferNumber},
+    state::State,
+    time::Millis,
+};
+
+/// The machine version since which voicemail is not offered, and agents hear it by phone.
+pub const MESSAGES_SINCE: u16 = 8;
+
+fn listening() -> NotReadyReason {
+    NotReadyReason::Code("voicemail".parse().expect("a valid name"))
+}
+
+impl Agent {
+    /// True when they serve this voicemail's queue, and meet its requirement.
+    #[must_use]
+    pub fn may_hear(&self, message: &Contact) -> bool {
+        self.queues.contains(&message.queue) && message.requirement.is_met(&self.abilities())
+    }
+}
+
+impl Contact {
+    /// True for a voicemail that no agent has, or is offered.
+    #[must_use]
+    pub fn can_be_heard(&self) -> bool {
+        self.channel == Channel::Task
+            && matches!(self.state, ContactState::Message | ContactState::Queued)
+    }
+}
+
+impl State {
+    /// Lets a waiting voicemail be offered, if its queue does that now.
+    pub(super) fn offer_if_wanted(&mut self, id: ContactId) {
+        let message = self.contacts.get(&id).filter(|row| row.state == ContactState::Message);
+        let queue = message.and_then(|row| self.queues.get(&row.queue));
+        if queue.is_some_and(|queue| !self.keeps_messages(queue)) {
+            self.update_contact(id, |row| row.state = ContactState::Queued);
+        }
+    }
+
+    pub(super) fn take_message(
+        &mut self,
+        id: ContactId,
+        agent: AgentId,
+        events: &mut Vec<Event>,
+    ) -> Result<Reply, Rejection> {
+        let (message, row) = (self.waiting(id)?, self.agents.get(&agent).expect("it was found"));
+        if !row.may_hear(message) || !self.can_take_late(agent, message.channel) {
+            return Err(Rejection::AgentMustTakeMessages(row.name.clone(), id));
+        }
+        self.counters.offer = OfferNumber(self.counters.offer.0 + 1);
+        self.connect(id, agent, self.counters.offer, events);
+        Ok(Reply::Connected { agent })
+    }
+
+    /// Ends a waiting voicemail that an agent has dealt with by phone. A colleague may have been faster.
+    pub fn settle_message(&mut self, id: ContactId, agent: AgentId, events: &mut Vec<Event>) {
+        if self.contacts.get(&id).is_some_and(Contact::can_be_heard) {
+            self.counters.offer = OfferNumber(self.counters.offer.0 + 1);
+            self.connect(id, agent, self.counters.offer, events);
+            let ended = self.end(id, EndReason::AgentHungUp, events);
+            debug_assert!(ended.is_ok(), "the contact is live");
+        }
+    }
+
+    /// Keeps calls from an agent while their phone plays a voicemail. The pause ends by itself, in case nobody reports
+    /// that they have hung up.
+    pub fn pause_for_message(&mut self, id: AgentId, length: Millis, events: &mut Vec<Event>) {
+        let (now, turn) = (self.counters.now, self.counters.ordinal);
+        let until = now + length;
+        let is_needed = self.agents.get(&id).is_some_and(|row| match row.work {
+            WorkState::Ready | WorkState::Asked | WorkState::Serving => true,
+            WorkState::WrapUp(end) | WorkState::Paused { until: end, .. } => end < until,
+            _ => false,
+        });
+        if is_needed {
+            self.update_agent(id, |row| {
+                row.enter(WorkState::Paused { why: listening(), until }, now, turn);
+            });
+            events.push(Event::AgentChanged(id));
+        }
+    }
+
+    /// Ends that pause.
+    pub fn end_pause_for_message(&mut self, id: AgentId, events: &mut Vec<Event>) {
+        let work = self.agents.get(&id).map(|row| &row.work);
+        if matches!(work, Some(WorkState::Paused { why, .. }) if *why == listening()) {
+            self.end_work_state(id, events);
+            self.run_work(events);
+        }
+    }
+}
