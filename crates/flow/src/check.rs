@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::graph::{Action, Collect, Flow, Secrecy, Step};
+use crate::graph::{Action, Collect, Flow, Secrecy, Step, Tries};
 
 /// What is wrong with a flow, and where.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,6 +29,17 @@ enum Taken {
     ByKeys,
     /// Even a caller who presses nothing may take this way.
     Anyway,
+}
+
+impl Step {
+    fn may_give(&self, attribute: &str) -> bool {
+        match &self.action {
+            Action::Collect(collect) => self.name == attribute && collect.secrecy == Secrecy::Open,
+            Action::Set(set) => set.attributes.contains_key(attribute),
+            Action::Ask(_) => true,
+            _ => false,
+        }
+    }
 }
 
 impl Flow {
@@ -112,6 +123,11 @@ impl Flow {
                     "no ask step follows that could use the secret digits; add one, or remove secret",
                 ));
             }
+            Action::Dial { attribute, .. }
+                if !self.steps.iter().any(|other| other.may_give(attribute)) =>
+            {
+                "no step gives this attribute; name a collect step that is not secret"
+            }
             _ => return None,
         };
         Some((step.action.word(), text))
@@ -134,16 +150,21 @@ impl Flow {
             }
             Action::Collect(_) => next(Taken::ByKeys).into_iter().collect(),
             Action::Say(_)
+            | Action::Pause { .. }
             | Action::Hours(_)
             | Action::List(_)
             | Action::Set(_)
             | Action::Ask(_) => next(Taken::Anyway).into_iter().collect(),
             Action::Queue(_)
             | Action::Transfer { .. }
+            | Action::Dial { .. }
             | Action::Voicemail { .. }
             | Action::HangUp
             | Action::Announce(_) => Vec::new(),
         };
+        let Tries { no_input, wrong_input, .. } = &step.tries;
+        ways.extend(no_input.as_deref().map(|to| way("no_input", to, Taken::Anyway)));
+        ways.extend(wrong_input.as_deref().map(|to| way("wrong_input", to, Taken::ByKeys)));
         ways.extend(step.otherwise.as_deref().map(|to| way("otherwise", to, Taken::Anyway)));
         ways
     }

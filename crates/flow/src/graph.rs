@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::speech::Language;
+use crate::{limits::USUAL_TRIES, speech::Language};
 
 /// Callers begin at the first step.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -18,12 +18,31 @@ pub struct Step {
     pub next: Option<String>,
     /// Where the caller goes if the step fails; `None`: to the number's queue.
     pub otherwise: Option<String>,
+    pub tries: Tries,
+}
+
+/// How often a step asks the caller, and where they go after the last time.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Tries {
+    pub count: u8,
+    /// These ways go before `otherwise`, by what the caller did last.
+    pub no_input: Option<String>,
+    pub wrong_input: Option<String>,
+}
+
+impl Default for Tries {
+    fn default() -> Self {
+        Self { count: USUAL_TRIES, no_input: None, wrong_input: None }
+    }
 }
 
 /// What a step does.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Action {
     Say(Vec<String>),
+    Pause {
+        ms: u32,
+    },
     Menu {
         prompts: Vec<String>,
         keys: BTreeMap<char, String>,
@@ -40,6 +59,11 @@ pub enum Action {
     Transfer {
         to: String,
         ring_ms: u32,
+    },
+    /// Sends the caller to the agent or the number of the center that an attribute holds.
+    Dial {
+        attribute: String,
+        wait_ms: u32,
     },
     Voicemail {
         queue: String,
@@ -118,6 +142,7 @@ impl Action {
     pub const fn word(&self) -> &'static str {
         match self {
             Self::Say(_) => "say",
+            Self::Pause { .. } => "pause_ms",
             Self::Menu { .. } => "menu",
             Self::Collect(_) => "collect",
             Self::Hours(_) => "hours",
@@ -126,6 +151,7 @@ impl Action {
             Self::Ask(_) => "ask",
             Self::Queue(_) => "queue",
             Self::Transfer { .. } => "transfer",
+            Self::Dial { .. } => "dial",
             Self::Voicemail { .. } => "voicemail",
             Self::HangUp => "hang_up",
             Self::Announce(_) => "announce",

@@ -6,8 +6,10 @@ pub const STEPS_MAX: usize = 100;
 pub const STEPS_TAKEN_MAX: u16 = 200;
 /// Silent steps that one log entry runs for a caller. The next entry goes on.
 pub const SILENT_STEPS_MAX: usize = 16;
-/// Wrong or missing inputs after which a step goes on by itself.
-pub const TRIES_MAX: u8 = 2;
+/// Wrong or missing inputs after which a step goes on by itself, unless it names another number.
+pub const USUAL_TRIES: u8 = 2;
+/// The `tries` of a step. At the limit: the step is refused.
+pub const TRIES_MAX: u8 = 9;
 /// Prompts of one step or queue setting. At the limit: the setting is refused.
 pub const PROMPTS_MAX: usize = 16;
 /// Digits that one step collects. At the limit: the step is refused.
@@ -22,3 +24,5 @@ pub const ANSWERS_MAX: usize = 32;
 pub const RECORDING_MS_MAX: u32 = 120_000;
 /// How long before the end of a prompt the next step is decided. It covers a commit across continents.
 pub const LEAD_MS: u32 = 600;
+/// How long an agent who has heard a voicemail by phone has to press a key. Then the next one plays.
+pub const LISTENER_CHOOSES_MS: u32 = 8_000;

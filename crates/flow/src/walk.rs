@@ -2,7 +2,7 @@
 //!
 //! A [`Walk`] is replicated. It names its step, so a flow may change under it. It never holds secret digits, only how
 //! many were typed. Invariant F1 rests here: every [`Order`] ends within a time that is known when it is given, a step
-//! repeats at most [`TRIES_MAX`] times, and a call takes at most [`STEPS_TAKEN_MAX`] steps.
+//! repeats at most [`TRIES_MAX`](crate::limits::TRIES_MAX) times, and a call takes at most [`STEPS_TAKEN_MAX`] steps.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     graph::{Action, Announce, AskStep, Collect, Flow, Secrecy, Set, Step},
-    limits::{ATTRIBUTE_LEN_MAX, ATTRIBUTES_MAX, SILENT_STEPS_MAX, STEPS_TAKEN_MAX, TRIES_MAX},
+    limits::{ATTRIBUTE_LEN_MAX, ATTRIBUTES_MAX, SILENT_STEPS_MAX, STEPS_TAKEN_MAX},
     speech::{Language, Phrase, own},
     trail::{Mark, Personal},
 };
@@ -86,6 +86,8 @@ pub enum Input {
     SecretsLost,
     /// The queue, transfer or recording did not take the caller.
     Refused,
+    /// The caller's message holds no speech. See [`Walk::goes_on_after_silence`].
+    NothingSaid,
 }
 
 /// What a program said.
@@ -109,6 +111,11 @@ pub enum Order {
     Transfer {
         to: String,
         ring_ms: u32,
+    },
+    /// The extension is empty if the caller's attribute is missing.
+    Dial {
+        extension: Personal,
+        wait_ms: u32,
     },
     Voicemail {
         queue: String,
@@ -203,7 +210,7 @@ impl Walk {
             (Phase::Typing, Action::Collect(collect)) => collect.secrecy == Secrecy::Open,
             (Phase::TypingSecret, Action::Collect(collect)) => collect.secrecy == Secrecy::Secret,
             (Phase::Entering | Phase::Away, _)
-            | (Phase::Saying, Action::Say(_))
+            | (Phase::Saying, Action::Say(_) | Action::Pause { .. })
             | (Phase::Choosing, Action::Menu { .. })
             | (Phase::Interrupted, Action::Collect(_))
             | (Phase::Asking, Action::Ask(_)) => true,
@@ -223,6 +230,15 @@ impl Walk {
     #[must_use]
     pub fn typed_count(&self) -> u8 {
         u8::try_from(self.typed.0.len()).unwrap_or(u8::MAX)
+    }
+
+    /// True when the caller's `voicemail` step has another try, or a way on, for a message without speech.
+    #[must_use]
+    pub fn goes_on_after_silence(&self, flow: &Flow) -> bool {
+        flow.step(&self.step).is_some_and(|step| {
+            matches!((self.phase, &step.action), (Phase::Away, Action::Voicemail { .. }))
+                && (self.tries + 1 < step.tries.count || step.otherwise.is_some())
+        })
     }
 
     /// Takes an input, and appends what happened to `marks`. `None`: the last order still holds.
@@ -295,6 +311,12 @@ impl Run<'_> {
             (Phase::Interrupted, Action::Collect(collect), Input::Played) => self.resume(collect),
             (Phase::Asking, Action::Ask(ask), Input::Answer(answer)) => {
                 self.answered(step, ask, answer)
+            }
+            (Phase::Away, Action::Voicemail { queue, .. }, Input::NothingSaid) => {
+                self.count_try(step, Mark::NoInput).unwrap_or_else(|| Order::Voicemail {
+                    queue: queue.clone(),
+                    phrases: prompts(&[own::NO_INPUT, own::LEAVE_A_MESSAGE]),
+                })
             }
             (Phase::Away, _, Input::Refused) => match &step.otherwise {
                 // A chain of refusals is silent too.
@@ -398,18 +420,27 @@ impl Run<'_> {
     /// Repeats a step after a wrong or missing input, or gives up on it.
     fn again(&mut self, step: &Step, why: Mark) -> Order {
         let excuse = if why == Mark::NoInput { own::NO_INPUT } else { own::WRONG_INPUT };
-        self.marks.push(why);
-        self.walk.typed = Personal::default();
-        self.walk.tries += 1;
+        if let Some(last) = self.count_try(step, why) {
+            return last;
+        }
         let (Action::Menu { timeout_ms, .. } | Action::Collect(Collect { timeout_ms, .. })) =
             step.action
         else {
             return self.fail(step);
         };
-        if self.walk.tries >= TRIES_MAX {
-            return self.fail(step);
-        }
         listen([prompts(&[excuse]), prompts(step.action.prompts())].concat(), timeout_ms)
+    }
+
+    /// Counts a try that has failed. After the last one, returns what follows.
+    fn count_try(&mut self, step: &Step, why: Mark) -> Option<Order> {
+        let way = if why == Mark::NoInput { &step.tries.no_input } else { &step.tries.wrong_input };
+        self.marks.push(why);
+        self.walk.typed = Personal::default();
+        self.walk.tries += 1;
+        (self.walk.tries >= step.tries.count).then(|| match way {
+            Some(to) => self.enter(Some(to)),
+            None => self.fail(step),
+        })
     }
 
     fn fail(&mut self, step: &Step) -> Order {
@@ -466,6 +497,10 @@ impl Run<'_> {
                 self.walk.phase = Phase::Saying;
                 Order::Speak(Speech { phrases, end: SpeechEnd::GoesOn })
             }
+            Action::Pause { ms } => {
+                self.walk.phase = Phase::Saying;
+                Order::Speak(Speech { phrases, end: SpeechEnd::Pause { ms: *ms } })
+            }
             Action::Menu { timeout_ms, .. } => {
                 self.walk.phase = Phase::Choosing;
                 listen(phrases, *timeout_ms)
@@ -483,6 +518,10 @@ impl Run<'_> {
             Action::Queue(queue) => Order::Queue(Some(queue.clone())),
             Action::Transfer { to, ring_ms } => {
                 Order::Transfer { to: to.clone(), ring_ms: *ring_ms }
+            }
+            Action::Dial { attribute, wait_ms } => {
+                let extension = self.walk.known.attributes.get(attribute).cloned();
+                Order::Dial { extension: extension.unwrap_or_default(), wait_ms: *wait_ms }
             }
             Action::Voicemail { queue, .. } => {
                 let phrases =

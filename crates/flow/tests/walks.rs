@@ -1,7 +1,7 @@
 //! Flows by themselves: their checks, and callers' ways through them.
 
 use tandem_flow::{
-    graph::{Action, AskStep, Collect, Flow, Secrecy, Set, Step},
+    graph::{Action, AskStep, Collect, Flow, Secrecy, Set, Step, Tries},
     limits::{SILENT_STEPS_MAX, STEPS_TAKEN_MAX},
     speech::Phrase,
     trail::Mark,
@@ -9,7 +9,7 @@ use tandem_flow::{
 };
 
 fn step(name: &str, action: Action) -> Step {
-    Step { name: name.into(), action, next: None, otherwise: None }
+    Step { name: name.into(), action, next: None, otherwise: None, tries: Tries::default() }
 }
 
 fn say(name: &str) -> Step {
@@ -259,4 +259,30 @@ fn a_flow_changes_under_its_caller() {
         assert_eq!(caller.walk.fate(&caller.flow), fate);
         assert_eq!(caller.press("1"), &order);
     }
+}
+
+// Goal: a menu asks as often as it is told to, and then takes the way for what the caller did last. A silent caller cannot
+// be sent round for ever that way.
+#[test]
+fn silence_and_wrong_keys_have_their_ways() {
+    let with_ways = |no_input: &str, wrong_input: &str| {
+        let (no_input, wrong_input) = (Some(no_input.into()), Some(wrong_input.into()));
+        let tries = Tries { count: 3, no_input, wrong_input };
+        vec![
+            Step { tries, ..menu("a", &[('1', "b")]) },
+            queue("b"),
+            queue("silent"),
+            queue("wrong"),
+        ]
+    };
+    for (last, way) in [(Input::Played, "silent"), (Input::Key('7'), "wrong")] {
+        let mut caller = Caller::of(with_ways("silent", "wrong"));
+        caller.take(Input::Played);
+        caller.press("7");
+        assert_eq!(caller.hears(), "wrong-input a");
+        assert_eq!(*caller.take(last), in_queue(way));
+    }
+    let flawed = |steps| Flow { steps }.flaws().into_iter().map(|it| it.key).collect::<Vec<_>>();
+    assert_eq!(flawed(with_ways("a", "gone")), ["wrong_input", "no_input"]);
+    assert_eq!(flawed(with_ways("b", "a")), [""; 0]);
 }
