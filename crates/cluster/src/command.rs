@@ -329,6 +329,8 @@ pub enum Reply {
     Refused(Refusal),
     /// A caller is in the queue, and gets the 200 only when an agent answers.
     CallWaitsUnanswered { contact: ContactId },
+    /// The voicemail that an agent's phone is to play.
+    Message(Box<crate::phone::SpokenMessage>),
 }
 
 /// Why a command was not carried out.

@@ -4,7 +4,7 @@
 //! |---|---|---|---|
 //! |holding|music|silence||
 //! |third party rings or is waited for|music|ring-back, early media or music||
-//! |consultation|music|third party|agent|
+//! |consultation|music|third party|agent, or music while held|
 //! |three-way|agent, third party|caller, third party|caller, agent|
 //! |outside|third party||caller|
 //! |returning to the carrier|music|ring-back||
@@ -47,7 +47,10 @@ impl Machine {
             Purpose::Consult if !consults && third.second_call.is_some() => return None,
             _ if is_caller => Goal::Treat,
             _ if Some(leg.id) == agent => self.hears_third(third.party),
-            _ if consults => self.bridge_to(agent).map_or(Goal::Silence, Goal::talk),
+            _ if consults => match self.bridge_to(agent) {
+                Some(agent) if is_deaf(agent.media.direction) => Goal::Treat,
+                agent => agent.map_or(Goal::Silence, Goal::talk),
+            },
             _ => Goal::Silence,
         })
     }

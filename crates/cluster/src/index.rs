@@ -72,7 +72,6 @@ pub(crate) struct Index {
     pub(crate) calls_by_trunk: BTreeMap<Name, usize>,
     /// No zeros are kept.
     pub(crate) callers_in_flows: BTreeMap<TenantId, u32>,
-    /// The visits of callers who show their number.
     visits_by_caller: BTreeSet<(TenantId, CallerNumber, ContactId)>,
     /// No zeros are kept.
     pub(crate) recorded_bytes: BTreeMap<TenantId, usize>,
@@ -152,13 +151,20 @@ impl Index {
         }
     }
 
-    /// The visits of the same caller, this one included.
+    /// The visits of the same caller, this one included. None for a withheld number.
     pub(crate) fn visits_like(&self, visit: &Visit) -> impl Iterator<Item = ContactId> {
         let from = (visit.tenant, visit.caller.clone(), ContactId::default());
         let is_like = |(tenant, caller, _): &&(TenantId, CallerNumber, ContactId)| {
-            *tenant == visit.tenant && *caller == visit.caller
+            *tenant == visit.tenant && *caller == visit.caller && !caller.is_withheld()
         };
         self.visits_by_caller.range(from..).take_while(is_like).map(|(.., contact)| *contact)
+    }
+
+    /// The older visits with the same number, withheld or not. The latest comes first.
+    pub(crate) fn visits_before(&self, visit: &Visit) -> impl Iterator<Item = ContactId> + use<'_> {
+        let key = |contact| (visit.tenant, visit.caller.clone(), contact);
+        let older = self.visits_by_caller.range(key(ContactId::default())..key(visit.contact));
+        older.rev().map(|(.., contact)| *contact)
     }
 
     pub(crate) fn add_recorded(&mut self, row: &RecordedPart) {
@@ -175,9 +181,7 @@ impl Index {
     }
 
     pub(crate) fn add_visit(&mut self, row: &Visit) {
-        if !row.caller.is_withheld() {
-            self.visits_by_caller.insert((row.tenant, row.caller.clone(), row.contact));
-        }
+        self.visits_by_caller.insert((row.tenant, row.caller.clone(), row.contact));
         self.expiries.extend(row.until.map(|at| (at, Expiry::Visit(row.contact))));
         if row.in_flow_since.is_some() {
             *self.callers_in_flows.entry(row.tenant).or_default() += 1;

@@ -185,3 +185,6 @@ pub const RECORDED_PARTS_MAX: u32 = 512;
 pub const ANNOUNCED_PER_ENTRY_MAX: usize = 128;
 /// Rows of the statistics of steps and ratings. At the limit: the oldest go.
 pub const VISIT_INTERVALS_MAX: usize = 500_000;
+/// Calls with a withheld number in a row, each of which came while a flow transferred the one before to the same number.
+/// At the limit: they count as a loop, and the next one takes the step's way `otherwise`.
+pub const LOOP_ROUNDS_WITHHELD_MAX: usize = 5;

@@ -18,7 +18,10 @@ use crate::{
     machine::Machine,
 };
 
-/// The headers that pass.
+/// The machine version since which Max-Forwards passes, and a flow does not send out a call that has come back.
+pub const LOOPS_SINCE: u16 = 8;
+
+/// The headers that pass. Appended to, never reordered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PassedName {
     Privacy,
@@ -27,6 +30,7 @@ pub enum PassedName {
     UserToUser,
     Diversion,
     HistoryInfo,
+    MaxForwards,
 }
 
 /// One header line. Its value is personal data.

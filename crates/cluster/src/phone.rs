@@ -6,6 +6,7 @@
 use std::fmt::Debug;
 
 use serde::{Deserialize, Serialize};
+use tandem_flow::play::SoundId;
 use tandem_routing::{
     name::Name,
     row_map::Ordered,
@@ -13,7 +14,7 @@ use tandem_routing::{
 };
 
 use crate::{
-    ids::{AgentId, PhoneId, TenantId},
+    ids::{AgentId, ContactId, PhoneId, TenantId},
     seal::Sealed,
 };
 
@@ -79,6 +80,23 @@ pub enum Code {
     /// The proposer has checked the agent's PIN, unless this is their own phone.
     SignIn(AgentId),
     SignOut,
+    /// The agent wants to hear the oldest voicemail that waits for them.
+    FirstMessage,
+    /// They leave this one waiting, and want the next.
+    KeepMessage(ContactId),
+    /// They have dealt with this one, and want the next.
+    SettleMessage(ContactId),
+    /// They have hung up on a voicemail.
+    StopListening,
+}
+
+/// A voicemail as a phone plays it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SpokenMessage {
+    pub contact: ContactId,
+    /// The digits of the caller's number.
+    pub caller: Vec<SoundId>,
+    pub recording: SoundId,
 }
 
 impl Row for Seat {

@@ -98,6 +98,7 @@ impl Machine {
                     .copied()
                     .collect(),
             ),
+            _ if self.may_skip_greeting(visit) => Listens::To(vec!['#']),
             _ => Listens::To(Vec::new()),
         };
         let is_in_line = matches!(visit.state, VisitState::Waiting(_) | VisitState::Talking);

@@ -1,8 +1,15 @@
 //! The part of a leg's view that only shapes its SIP messages.
 
-use tandem_routing::{name::Name, settings::Answering, time::Millis};
+use tandem_flow::trail::{Mark, Personal};
+use tandem_routing::{
+    entity::ContactState,
+    name::{CallerNumber, Name},
+    settings::Answering,
+    time::{ClusterTime, Millis},
+};
 
 use crate::{
+    ids::ContactId,
     leg::{DialogStage, End, Leg, LegPhase, LegRole},
     machine::Machine,
     passed::PassedHeader,
@@ -15,6 +22,10 @@ use crate::{
 pub struct SipView {
     /// What a phone that rings displays.
     pub shown: Option<Shown>,
+    /// The caller whom an agent has taken over from a colleague. The phone displays that colleague until it is told.
+    pub connected: Option<Box<(CallerNumber, Shown)>>,
+    /// True while this leg rings for a flow's `transfer`.
+    pub is_forwarded: bool,
     /// The configured trunk that carries the leg.
     pub trunk: Option<TrunkLeg>,
     /// Headers of the other side, for our next INVITE, 2xx or BYE.
@@ -30,10 +41,19 @@ pub struct SipView {
 pub struct Shown {
     pub queue: Name,
     pub waited: Millis,
+    /// The digits that the caller has typed in `collect` steps.
+    pub typed: Vec<Personal>,
     pub alert_info: Option<String>,
 }
 
 impl Leg {
+    /// True when this leg goes to that outside number.
+    pub(crate) fn calls_outside(&self, number: &str) -> bool {
+        let uri = self.invitation.as_ref().map(|invitation| &invitation.target.contact_uri);
+        self.role == LegRole::Outside
+            && uri.and_then(|uri| uri.split([':', '@']).nth(1)) == Some(number)
+    }
+
     /// True for a caller who waits in early media, as far as the log knows.
     #[must_use]
     pub fn is_unanswered_caller(&self) -> bool {
@@ -49,23 +69,56 @@ impl Machine {
         let trunk = self.trunk_legs.get(&leg.id).cloned();
         let view = SipView { trunk, passed: self.passed_to(leg), ..SipView::default() };
         if leg.phase != LegPhase::Inviting {
-            return view;
+            return SipView { connected: self.connected(leg).map(Box::new), ..view };
         }
         let caller = self.callers_leg(leg.contact);
         SipView {
-            shown: self.shown(leg),
+            shown: self.shown(leg, self.now()),
+            is_forwarded: self.rings_for_flow(leg.contact, leg.id).is_some(),
             caller_is_unanswered: caller.is_some_and(Leg::is_unanswered_caller),
             listener: self.listener_of(leg).map(Box::new),
             ..view
         }
     }
 
-    fn shown(&self, leg: &Leg) -> Option<Shown> {
+    fn connected(&self, leg: &Leg) -> Option<(CallerNumber, Shown)> {
+        let (LegRole::Agent { offer: own, .. }, Some(invitation)) = (leg.role, &leg.invitation)
+        else {
+            return None;
+        };
+        let contact = self.queue.contacts().get(&leg.contact)?;
+        match contact.state {
+            ContactState::Connected { offer, since, .. }
+                if offer == own && invitation.caller != contact.caller =>
+            {
+                Some((contact.caller.clone(), self.shown(leg, since)?))
+            }
+            _ => None,
+        }
+    }
+
+    /// An entry that the caller has corrected is left out.
+    fn typed(&self, contact: ContactId) -> Vec<Personal> {
+        let Some(visit) = self.visits.get(&contact) else { return Vec::new() };
+        let mut typed = Vec::new();
+        for (_, mark) in &visit.trail {
+            if let Mark::Typed(digits) = mark
+                && visit.walk.known.attributes.values().any(|value| value == digits)
+                && !typed.contains(digits)
+            {
+                typed.push(digits.clone());
+            }
+        }
+        typed
+    }
+
+    fn shown(&self, leg: &Leg, at: ClusterTime) -> Option<Shown> {
         let contact = self.queue.contacts().get(&leg.contact)?;
         let queue = self.queue.queues().get(&contact.via.unwrap_or(contact.queue))?;
         matches!(leg.role, LegRole::Agent { .. }).then(|| Shown {
             queue: queue.name.clone(),
-            waited: contact.waited(self.now()),
+            waited: contact.waited(at),
+            typed: self.typed(contact.id),
             alert_info: self.queue.alert_info(queue).map(str::to_owned),
         })
     }

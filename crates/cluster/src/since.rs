@@ -5,12 +5,13 @@
 
 #![deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
 
-use tandem_routing::{command::DeclineCause, settings::FLOWS_SINCE};
+use tandem_routing::{MESSAGES_SINCE, command::DeclineCause, settings::FLOWS_SINCE};
 
 use crate::{
     command::{Command, DutySpec, Evidence, LegEnd, Rejection},
     conversation::{AgentRequest, CONVERSATIONS_SINCE, RequestId, ReturnNews, Target},
     node::DUTY_SINCE,
+    passed::{LOOPS_SINCE, PassedHeader, PassedName},
     phone::{Code, PHONES_SINCE, PhoneCommand},
     prompt::{Languages, PROMPTS_SINCE, PromptCommand},
     reach::REACH_SINCE,
@@ -80,9 +81,17 @@ impl Command {
                     ..
                 },
             ) => PHONES_SINCE,
-            Self::AdmitTrunkCall(_)
-            | Self::LegDials(_)
-            | Self::PassHeaders(_)
+            Self::Phone(PhoneCommand::Dialled {
+                code:
+                    Code::FirstMessage
+                    | Code::KeepMessage(_)
+                    | Code::SettleMessage(_)
+                    | Code::StopListening,
+                ..
+            }) => MESSAGES_SINCE,
+            Self::AdmitTrunkCall(admit) => since_of_headers(&admit.passed),
+            Self::PassHeaders(passes) => since_of_headers(&passes.fact.headers),
+            Self::LegDials(_)
             | Self::ReportTrunk {
                 health: Health::Unchecked | Health::Reachable | Health::Unreachable,
                 registration:
@@ -131,6 +140,19 @@ impl Command {
             Err(Rejection::VersionMustBeInForce { needs, in_force })
         }
     }
+}
+
+fn since_of_headers(headers: &[PassedHeader]) -> u16 {
+    let since = |header: &PassedHeader| match header.name {
+        PassedName::Privacy
+        | PassedName::SessionId
+        | PassedName::AssertedIdentity
+        | PassedName::UserToUser
+        | PassedName::Diversion
+        | PassedName::HistoryInfo => TRUNKS_SINCE,
+        PassedName::MaxForwards => LOOPS_SINCE,
+    };
+    headers.iter().map(since).fold(TRUNKS_SINCE, u16::max)
 }
 
 impl AgentRequest {

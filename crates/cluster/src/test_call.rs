@@ -16,7 +16,7 @@ use tandem_flow::{
 use tandem_routing::{
     command::Rejection as QueueRejection,
     entity::{Calendar, Number, Queue, SiteState},
-    flows::Treatment,
+    flows::{Announced, Treatment},
     name::{CallerNumber, Name},
     settings::FLOWS_SINCE,
     state::Rows,
@@ -150,6 +150,7 @@ impl TestCall {
             leg,
             step: None,
             is_typing: false,
+            choice: None,
             ending: Ending::HungUpOn,
             happenings: Vec::new(),
         };
@@ -170,6 +171,8 @@ struct Call {
     step: Option<Action>,
     /// True while the caller's keys go on with the digits of a `collect` step.
     is_typing: bool,
+    /// The key that the caller has just pressed in a menu.
+    choice: Option<char>,
     /// How the call ends if nothing else happens.
     ending: Ending,
     happenings: Vec<Happening>,
@@ -252,6 +255,7 @@ impl Call {
                 let key = self.script.keys.pop_front();
                 let collects = matches!(listens, Listens::ToDigits | Listens::ToSecret { .. });
                 let is_digit = key.is_some_and(|key| key.is_ascii_digit());
+                self.choice = if collects { None } else { key.filter(|key| *key != PAUSE) };
                 self.is_typing = is_digit && (collects || self.is_typing);
                 key
             }
@@ -292,15 +296,26 @@ impl Call {
         let queue = self.queue().ok_or(TestCallError::Unfinished)?.clone();
         self.ending = Ending::Queued(queue.name.to_string());
         let (callback_key, language) = (queue.rules.callback.key, self.known().language);
-        let treatment = self.machine.queue.treatment(&queue).cloned();
+        let state = &self.machine.queue;
+        let mut treatment = state.treatment(&queue).cloned();
+        let is_hidden = state.contacts().iter().any(|contact| state.hides_place(contact, &queue));
+        let is_missed =
+            |it: &&mut Arc<Treatment>| is_hidden && it.announced.contains(&Announced::Place);
+        let missed = treatment.as_mut().filter(is_missed).map(|treatment| {
+            Arc::make_mut(treatment).announced.retain(|part| *part != Announced::Place);
+            "hears no place, because callers with a priority could pass them (place_may_rise changes that)"
+        });
         self.happenings.push(match treatment.clone() {
             Some(treatment) => Happening::Treated { treatment, callback_key, language },
             None => Happening::Note("hears the tune".to_owned()),
         });
-        // As in a real call, surplus digits of an entry are no keys of the queue.
+        self.happenings.extend(missed.map(|why| Happening::Note(why.to_owned())));
+        // As in a real call, surplus digits of an entry, and a menu's key pressed twice, are no keys of the queue.
         if std::mem::take(&mut self.is_typing) {
             while self.script.keys.pop_front_if(|key| key.is_ascii_digit()).is_some() {}
         }
+        let choice = self.choice.take();
+        while self.script.keys.pop_front_if(|key| Some(*key) == choice).is_some() {}
         let is_taken = |key: &char| {
             Some(*key) == callback_key
                 || treatment.as_ref().is_some_and(|treatment| treatment.exit_keys.contains_key(key))
@@ -429,6 +444,12 @@ impl Call {
                 }
                 self.happenings.push(Happening::TransferredTo(to));
             }
+            (Mark::Transferred, Some(Action::Dial { .. })) => {
+                if let Some(number) = state.numbers().get(&visit.called) {
+                    self.number = number.clone();
+                }
+                self.happenings.push(Happening::TransferredTo(visit.called.to_string()));
+            }
             (Mark::Failed, Some(step)) => {
                 self.happenings.extend(why_it_fails(&step).map(Happening::Note));
                 self.happenings.push(Happening::Mark(Mark::Failed));
@@ -499,6 +520,10 @@ fn why_it_fails(step: &Action) -> Option<String> {
     match step {
         Action::Hours(calendar) => Some(format!("calendar {calendar} is closed (try --open)")),
         Action::List(list) => Some(format!("is not in list {list} (try --caller)")),
+        Action::Dial { attribute, .. } => Some(format!(
+            "what was typed in step {attribute} is none of the center's numbers. If it is an agent's, a real caller waits for that agent, \
+             unless they are logged out or not ready"
+        )),
         Action::Transfer { to, .. } if CallerNumber::new(to).is_dialable() => {
             Some(format!("cannot call {to}: no running node has a trunk for outgoing calls"))
         }

@@ -95,6 +95,17 @@ pub enum Registration {
     Unanswered,
 }
 
+impl Registration {
+    /// True for a failure that another node may not have. Refused credentials are the same at all nodes.
+    #[must_use]
+    pub fn may_work_elsewhere(self) -> bool {
+        match self {
+            Self::None | Self::Registered | Self::Refused { status: 401 | 407 } => false,
+            Self::Refused { .. } | Self::Unanswered => true,
+        }
+    }
+}
+
 /// What a node has found out about a trunk. It counts while the node's epoch lasts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrunkReport {

@@ -23,6 +23,9 @@ use crate::{
     records::Records,
 };
 
+/// The machine version since which a transfer to the one whom the agent has called completes that consultation.
+const PLAIN_REFER_SINCE: u16 = 8;
+
 /// A target, looked up.
 enum Found {
     Agent(AgentId),
@@ -178,6 +181,11 @@ impl Machine {
             // The caller is on hold already.
             (AgentRequest::Hold, Some(_)) => {}
             (AgentRequest::Resume, _) => self.dismiss_third(id, EndCause::PeerHungUp, events),
+            (AgentRequest::Transfer(target), Some(third))
+                if self.is_called(&call, third, target) =>
+            {
+                self.complete(id, third, events)?;
+            }
             (AgentRequest::Transfer(target), _) => match self.find(&call, target)? {
                 Found::Queue(to) => self.transfer_to_queue(id, &to, events)?,
                 Found::Outside(number) if self.may_refer(id) => {
@@ -218,11 +226,34 @@ impl Machine {
         dialogs.any(|dialog| dialog.call_id == call_id)
     }
 
+    /// True when the agent's second call goes to this target. While it rings, some phones transfer to it without Replaces.
+    fn is_called(&self, call: &Call, third: ThirdParty, target: &Target) -> bool {
+        if third.second_call.is_none() || self.header().machine_version < PLAIN_REFER_SINCE {
+            return false;
+        }
+        let leg = third.party.leg().and_then(|leg| self.legs.get(&leg));
+        match (self.look_up(call, target), third.party) {
+            (Ok(Found::Agent(id)), _) => leg
+                .is_some_and(|leg| matches!(leg.role, LegRole::Agent { agent, .. } if agent == id)),
+            (Ok(Found::Outside(number)), _) => {
+                leg.is_some_and(|leg| leg.calls_outside(number.expose()))
+            }
+            (Ok(Found::Queue(to)), Party::Queued(waiting)) => {
+                self.queue.contacts().get(&waiting).is_some_and(|it| to.is_queue_of(it))
+            }
+            _ => false,
+        }
+    }
+
     /// Looks a target up, for a call without a third party.
     fn find(&self, call: &Call, target: &Target) -> Result<Found, Refusal> {
         if self.third_of(call.contact).is_some() {
             return Err(Refusal::ThirdPartyIsThere);
         }
+        self.look_up(call, target)
+    }
+
+    fn look_up(&self, call: &Call, target: &Target) -> Result<Found, Refusal> {
         // An agent who serves another tenant's queue dials their colleagues at home. The API names that tenant's agents.
         let home = self.queue.agents().get(&call.agent).map_or(call.tenant, |row| row.tenant);
         let agent = |tenant, name: &Name| {

@@ -85,6 +85,11 @@ impl Machine {
         let row = self.agent_at(phone).ok_or(Rejection::PhoneMustHaveAgent)?;
         let (id, tenant, agent) = (row.id, row.tenant, row.name.clone());
         let as_state = match code {
+            Code::FirstMessage | Code::KeepMessage(_) | Code::SettleMessage(_)
+                if row.login == LoginState::LoggedOut =>
+            {
+                return Err(Rejection::Queue(QueueRejection::AgentMustBeLoggedIn(agent)));
+            }
             Code::SignIn(_) if row.login != LoginState::LoggedOut => return Ok(Reply::Done),
             Code::SignIn(_) => Readiness::NotReady(None),
             Code::Ready => Readiness::Ready,
@@ -92,6 +97,16 @@ impl Machine {
             Code::NotReady(digit) => Readiness::NotReady(digit.and_then(|digit| {
                 self.queue.break_reason(tenant, digit).or_else(|| digit.to_string().parse().ok())
             })),
+            Code::FirstMessage => return Ok(self.next_message(id, None, events)),
+            Code::KeepMessage(heard) => return Ok(self.next_message(id, Some(heard), events)),
+            Code::SettleMessage(heard) => {
+                self.queue.settle_message(heard, id, events);
+                return Ok(self.next_message(id, Some(heard), events));
+            }
+            Code::StopListening => {
+                self.queue.end_pause_for_message(id, events);
+                return Ok(Reply::Done);
+            }
             Code::SignOut => {
                 self.leave_seats(id, events);
                 return self.run_queue(&QueueCommand::LogOut { tenant, agent }, events);

@@ -22,6 +22,9 @@ use crate::{
     },
 };
 
+/// The machine version from which other nodes try a registration that has failed at one.
+const OTHERS_TRY_SINCE: u16 = 8;
+
 /// Which trunks an outgoing call may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Among {
@@ -57,14 +60,16 @@ impl Machine {
     }
 
     /// The one node that should register a trunk. A node keeps that duty while it is registered, serves, and reaches
-    /// the carrier.
+    /// the carrier. A node that has failed gives it to one that has not, because a carrier may admit only some addresses.
     #[must_use]
     pub fn registrar_of(&self, trunk: &Trunk) -> Option<NodeId> {
         trunk.register_s?;
+        let others_try = self.header().machine_version >= OTHERS_TRY_SINCE;
         let rank = |node: &&Node| {
             let (health, registration) = self.found_by(node.id, trunk);
             let is_registered = registration == Registration::Registered;
-            (health == Health::Unreachable, node.is_draining(), !is_registered, node.id)
+            let has_failed = others_try && registration.may_work_elsewhere();
+            (health == Health::Unreachable, node.is_draining(), !is_registered, has_failed, node.id)
         };
         self.nodes.iter().filter(|node| self.uses(node, trunk)).min_by_key(rank).map(|node| node.id)
     }

@@ -3,13 +3,11 @@
 use tandem_flow::{
     graph::Announce,
     speech::own,
-    trail::Mark,
     walk::{Input, Order, Phase, Speech, SpeechEnd, World, prompts},
 };
 use tandem_routing::{
     Arrival, CallerLeg, Comes,
     command::{Enqueue, Event, Rejection as QueueRejection, Reply as QueueReply},
-    limits::OFFER_BACKSTOP_MS,
     name::CallerNumber,
     state::State,
     time::Millis,
@@ -17,16 +15,19 @@ use tandem_routing::{
 
 use super::{Call, stop_playback};
 use crate::{
-    apply::callbacks::OutgoingCall,
     command::{AdmitCall, Rejection},
-    conversation::{Conversation, LastRequests, Stage},
-    ids::{ContactId, LegId, TenantId},
-    leg::{EndCause, LegPhase, LegRole},
-    limits::TRANSFERS_PER_CALLER_MAX,
+    ids::{AgentId, ContactId, TenantId},
     limits::VISIT_BACKSTOP_MS,
     machine::Machine,
     visit::{Visit, VisitState},
 };
+
+/// Where a caller or their message is to wait; see [`Arrival`].
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Line<'a> {
+    pub(super) queue: Option<&'a str>,
+    pub(super) prefers: Option<(AgentId, Millis)>,
+}
 
 /// What the queue's state knows of one caller.
 #[derive(Debug)]
@@ -92,11 +93,11 @@ impl Machine {
             self.walk_on(visit, Input::GoOn, events);
         } else {
             visit.walk.step.clear();
-            self.enqueue(visit, None, events);
+            self.enqueue(visit, Line::default(), events);
         }
     }
 
-    fn enter_flow_of_number(&mut self, visit: &mut Visit) -> bool {
+    pub(super) fn enter_flow_of_number(&mut self, visit: &mut Visit) -> bool {
         let number =
             self.queue.numbers().get(&visit.called).filter(|number| number.tenant == visit.tenant);
         let flow = number.and_then(|number| self.queue.flow_of_number(number)).map(str::to_owned);
@@ -131,7 +132,12 @@ impl Machine {
                     Some(self.now() + Millis(u64::from(ask.timeout_ms) + VISIT_BACKSTOP_MS));
             }
             Some(Order::Yield) => self.go_on_in_next_entry(visit),
-            Some(Order::Queue(queue)) => self.enqueue(visit, queue.as_deref(), events),
+            Some(Order::Queue(queue)) => {
+                self.enqueue(visit, Line { queue: queue.as_deref(), prefers: None }, events)
+            }
+            Some(Order::Dial { extension, wait_ms }) => {
+                self.dial_extension(visit, &extension.0, Millis(wait_ms.into()), events);
+            }
             Some(Order::Transfer { to, ring_ms }) => {
                 self.transfer(visit, &to, Millis(ring_ms.into()), events);
             }
@@ -149,7 +155,7 @@ impl Machine {
         }
     }
 
-    fn go_on_in_next_entry(&self, visit: &mut Visit) {
+    pub(super) fn go_on_in_next_entry(&self, visit: &mut Visit) {
         stop_playback(visit);
         visit.state = VisitState::Flow;
         visit.until = Some(self.now() + Millis(1));
@@ -159,22 +165,22 @@ impl Machine {
     pub(super) fn arrive(
         &mut self,
         visit: &Visit,
-        queue: Option<&str>,
+        Line { queue, prefers }: Line<'_>,
         comes: Comes,
         events: &mut Vec<Event>,
     ) -> Result<ContactId, QueueRejection> {
         let Visit { contact: id, tenant, caller, called, ingress, walk, .. } = visit.clone();
         let call = Enqueue { called, caller, ingress, waited: Millis(0) };
-        let arrival = Arrival { id, tenant, call, queue, known: &walk.known, comes };
+        let arrival = Arrival { id, tenant, call, queue, prefers, known: &walk.known, comes };
         Ok(match self.queue.arrive(&arrival, events)? {
             QueueReply::Enqueued { contact, .. } => contact,
             _ => id,
         })
     }
 
-    fn enqueue(&mut self, visit: &mut Visit, queue: Option<&str>, events: &mut Vec<Event>) {
+    pub(super) fn enqueue(&mut self, visit: &mut Visit, line: Line<'_>, events: &mut Vec<Event>) {
         let comes = Comes::OnTheLine(self.caller_leg(visit.contact));
-        match self.arrive(visit, queue, comes, events) {
+        match self.arrive(visit, line, comes, events) {
             Ok(contact) => {
                 if contact != visit.contact {
                     // They had been promised a callback, and have that place.
@@ -214,84 +220,5 @@ impl Machine {
         self.walk_on(&mut visit, Input::Refused, events);
         self.put_visit(visit);
         true
-    }
-
-    fn transfer(&mut self, visit: &mut Visit, to: &str, ring: Millis, events: &mut Vec<Event>) {
-        let own = to.parse().ok().and_then(|to| self.queue.numbers().get(&to));
-        if let Some(own) = own.filter(|number| number.tenant == visit.tenant) {
-            visit.called = own.number.clone();
-            self.mark(visit, Mark::Transferred);
-            return match self.enter_flow_of_number(visit) {
-                true => self.go_on_in_next_entry(visit),
-                false => self.follow_number(visit, events),
-            };
-        }
-        let Some(leg) = self.dial_for_flow(visit, to) else {
-            return self.walk_on(visit, Input::Refused, events);
-        };
-        stop_playback(visit);
-        visit.state = VisitState::Calling { leg, ring };
-        visit.until = Some(self.now() + ring + Millis(OFFER_BACKSTOP_MS));
-    }
-
-    fn dial_for_flow(&mut self, visit: &Visit, to: &str) -> Option<LegId> {
-        let number = CallerNumber::new(to);
-        if !number.is_dialable() || self.has_too_many_outside_calls(visit) {
-            return None;
-        }
-        let site = self.queue.site_named(&visit.ingress)?.id;
-        self.dial_out(OutgoingCall {
-            tenant: visit.tenant,
-            contact: visit.contact,
-            role: LegRole::Outside,
-            number,
-            shown: visit.called.clone(),
-            agent: visit.called.clone(),
-            site,
-            near: self.legs.get(&visit.leg).map(|leg| leg.owner),
-        })
-    }
-
-    fn has_too_many_outside_calls(&self, visit: &Visit) -> bool {
-        let is_outside = |id: &ContactId| self.legs_of(*id).any(|leg| leg.role == LegRole::Outside);
-        self.header().machine_version >= super::CALLER_LIMITS_SINCE
-            && self.index.visits_like(visit).filter(is_outside).count() >= TRANSFERS_PER_CALLER_MAX
-    }
-
-    /// How long this leg rings, if a flow's `transfer` made it.
-    pub(crate) fn rings_for_flow(&self, contact: ContactId, leg: LegId) -> Option<Millis> {
-        match self.visits.get(&contact)?.state {
-            VisitState::Calling { leg: rings, ring } if rings == leg => Some(ring),
-            _ => None,
-        }
-    }
-
-    pub(super) fn follow_transfer(
-        &mut self,
-        visit: &mut Visit,
-        id: LegId,
-        events: &mut Vec<Event>,
-    ) {
-        match self.legs.get(&id).map(|leg| (&leg.phase, leg.epoch.0)) {
-            // Only its first owner can make a phone ring.
-            Some((LegPhase::Inviting, 1)) => {}
-            Some((LegPhase::Active, _)) => {
-                let (contact, tenant, stage) = (visit.contact, visit.tenant, Stage::Outside(id));
-                self.conversations.insert(Conversation {
-                    contact,
-                    tenant,
-                    stage,
-                    done: LastRequests::default(),
-                });
-                self.mark(visit, Mark::Transferred);
-                (visit.state, visit.until) = (VisitState::Talking, None);
-            }
-            _ => self.not_reached(visit, id, events),
-        }
-    }
-
-    pub(super) fn not_reached(&mut self, visit: &mut Visit, leg: LegId, events: &mut Vec<Event>) {
-        self.end_leg(leg, EndCause::NotAnswered);
-        self.walk_on(visit, Input::Refused, events);
     }
 }

@@ -3,8 +3,10 @@
 //! Each function works on a copy of the row, and whoever took the copy puts it back.
 
 mod flow;
+mod listening;
 mod marks;
 mod rating;
+mod transfer;
 mod voicemail;
 mod waiting;
 
@@ -121,6 +123,9 @@ impl Machine {
             }
             (VisitEvent::Key(key), VisitState::Waiting(_)) => {
                 self.leave_by_key(&mut visit, *key, events)
+            }
+            (VisitEvent::Key('#'), _) if self.may_skip_greeting(&visit) => {
+                self.skip_greeting(&mut visit);
             }
             (VisitEvent::Key(key), VisitState::Rating { .. }) => self.rate(&mut visit, Some(*key)),
             (VisitEvent::Recorded(audio), VisitState::Voicemail(_)) => {

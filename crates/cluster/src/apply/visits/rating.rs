@@ -1,7 +1,7 @@
 //! The rating that a caller gives after their agent has hung up.
 
 use tandem_flow::{
-    limits::TRIES_MAX,
+    limits::USUAL_TRIES,
     speech::own,
     trail::Mark,
     walk::{Speech, SpeechEnd, prompts},
@@ -50,7 +50,7 @@ impl Machine {
             None => (Mark::NoInput, own::NO_INPUT),
         };
         self.mark(visit, mark);
-        if tries + 1 >= TRIES_MAX {
+        if tries + 1 >= USUAL_TRIES {
             return self.say_goodbye(visit, &[own::THANK_YOU]);
         }
         visit.state = VisitState::Rating { queue, agent, tries: tries + 1 };

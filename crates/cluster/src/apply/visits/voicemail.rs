@@ -9,8 +9,9 @@ use tandem_flow::{
     walk::{Input, Speech, SpeechEnd},
 };
 use tandem_routing::{Comes, command::Event, settings::center::QUOTA_VOICEMAIL_S, time::Millis};
+use tandem_rtp::polish::polish_recording;
 
-use super::CALLER_LIMITS_SINCE;
+use super::{CALLER_LIMITS_SINCE, flow::Line};
 use crate::{
     ids::{ContactId, TenantId},
     limits::{AUDIO_BYTES_PER_S, MESSAGES_PER_CALLER_MAX, RECORDED_BYTES_MAX, RECORDED_PARTS_MAX},
@@ -22,6 +23,11 @@ use crate::{
 const VOICE_MIN: u8 = 0x20;
 /// So many samples of a part must be louder: 20 ms, more than a click has.
 const VOICE_SAMPLES_MIN: usize = 160;
+
+/// The machine version since which `#` skips the greeting, and a message without speech gets another try.
+const PATIENCE_SINCE: u16 = 8;
+/// The machine version since which an announcement by phone is as loud and as tight as other prompts.
+const POLISHED_SINCE: u16 = 8;
 
 /// The last tenth of the store is for those who are speaking already, and for announcements.
 const MESSAGES_BYTES_MAX: usize = RECORDED_BYTES_MAX / 10 * 9;
@@ -77,6 +83,19 @@ impl Machine {
         self.speak(visit, Speech { phrases, end: SpeechEnd::Record { ms: RECORDING_MS_MAX } });
     }
 
+    /// True while the caller hears the words before the beep.
+    pub(crate) fn may_skip_greeting(&self, visit: &Visit) -> bool {
+        self.header().machine_version >= PATIENCE_SINCE
+            && matches!(visit.state, VisitState::Voicemail(VoicemailDraft { parts: 0, .. }))
+            && visit.speech.as_ref().is_some_and(|speech| !speech.phrases.is_empty())
+    }
+
+    pub(super) fn skip_greeting(&mut self, visit: &mut Visit) {
+        self.mark(visit, Mark::Pressed('#'));
+        let end = SpeechEnd::Record { ms: RECORDING_MS_MAX };
+        self.speak(visit, Speech { phrases: Vec::new(), end });
+    }
+
     pub(super) fn record(&mut self, visit: &mut Visit, audio: &Audio, events: &mut Vec<Event>) {
         let VisitState::Voicemail(recording) = &mut visit.state else { return };
         let (contact, tenant, part) = (visit.contact, visit.tenant, recording.parts);
@@ -101,11 +120,20 @@ impl Machine {
         let VisitState::Voicemail(recording) = visit.state.clone() else { return };
         if !recording.has_voice {
             self.take_recording(visit.contact);
+            let flow = self.queue.flow_named(visit.tenant, &visit.walk.flow);
+            if self.header().machine_version >= PATIENCE_SINCE
+                && flow.is_some_and(|flow| visit.walk.goes_on_after_silence(flow))
+            {
+                return self.walk_on(visit, Input::NothingSaid, events);
+            }
             self.mark(visit, Mark::NoInput);
             return self.say_goodbye(visit, &[own::NO_INPUT]);
         }
         let Some(queue) = &recording.queue else {
-            let (tenant, audio) = (visit.tenant, self.take_recording(visit.contact));
+            let (tenant, mut audio) = (visit.tenant, self.take_recording(visit.contact));
+            if self.header().machine_version >= POLISHED_SINCE {
+                audio = polish_recording(&audio.0).map_or(audio, Audio);
+            }
             if self.store_prompt(tenant, ANNOUNCEMENT_PROMPT, None, audio).is_err() {
                 return self.say_goodbye(visit, &[own::BUSY]);
             }
@@ -142,7 +170,8 @@ impl Machine {
         length: Millis,
         events: &mut Vec<Event>,
     ) -> bool {
-        let is_queued = self.arrive(visit, Some(queue), Comes::AsMessage, events).is_ok();
+        let line = Line { queue: Some(queue), prefers: None };
+        let is_queued = self.arrive(visit, line, Comes::AsMessage, events).is_ok();
         let length_ms = u32::try_from(length.0).unwrap_or(u32::MAX);
         self.mark(visit, Mark::LeftMessage { queue: queue.to_owned(), length_ms });
         if !is_queued {

@@ -23,8 +23,12 @@ use crate::{
     visit::{Announcement, Visit, VisitState, Waiting},
 };
 
-/// An announcement that finds an agent's phone ringing, or the caller's leg in doubt, is tried again after this time.
+/// An announcement that finds a phone ringing for a new caller, or the caller's leg in doubt, is tried again after this time.
 const AGAIN: Millis = Millis(3_000);
+/// The machine version since which a caller hears announcements while phones ring, once they have waited so long. A
+/// caller whose first agent answers hears none.
+const WHILE_RINGING_SINCE: u16 = 8;
+const WHILE_RINGING_AFTER: Millis = Millis(8_000);
 /// Music between two announcements, however long they are.
 const MUSIC_MIN: Millis = Millis(2_000);
 
@@ -92,7 +96,7 @@ impl Machine {
         if let Some((treatment, contact)) = treatment.zip(self.queue.contacts().get(&visit.contact))
         {
             let is_due = waiting.announce_at <= now && phrases.is_empty();
-            if is_due && contact.state == ContactState::Queued {
+            if is_due && (contact.state == ContactState::Queued || self.rings_in_vain(contact)) {
                 phrases = self.announcement_for(visit, contact, treatment, &mut waiting);
                 waiting.announce_at = now + treatment.every;
             } else if is_due {
@@ -106,6 +110,12 @@ impl Machine {
         }
     }
 
+    fn rings_in_vain(&self, contact: &Contact) -> bool {
+        self.header().machine_version >= WHILE_RINGING_SINCE
+            && matches!(contact.state, ContactState::Offered { .. })
+            && self.now().since(contact.arrival + contact.talked) >= WHILE_RINGING_AFTER
+    }
+
     fn announcement_for(
         &self,
         visit: &Visit,
@@ -113,7 +123,12 @@ impl Machine {
         treatment: &Treatment,
         waiting: &mut Waiting,
     ) -> Vec<Phrase> {
-        let outlook = self.queue.outlook(contact, waiting.place_told);
+        let mut outlook = self.queue.outlook(contact, waiting.place_told);
+        if let Some(queue) = self.queue.queues().get(&contact.queue)
+            && self.rings_in_vain(contact)
+        {
+            outlook.place = self.queue.place_to_tell(contact, queue, waiting.place_told);
+        }
         let callback_key = || {
             if self.can_call_out() { self.callback_key(self.legs.get(&visit.leg)?) } else { None }
         };

@@ -346,6 +346,7 @@ fn contact_label(state: ContactState) -> &'static str {
         ContactState::Connected { .. } => "connected",
         ContactState::Resting { .. } => "resting",
         ContactState::Calling { .. } => "calling",
+        ContactState::Message => "message",
     }
 }
 

@@ -1,24 +1,26 @@
 //! Samples of what call flows, announcements and voicemail write.
 
 use tandem_cluster::{
-    command::{Command, LegFact, Rejection},
+    command::{Command, LegFact, Rejection, Reply},
     feed::{FlowExit, Thing, What},
     ids::{ContactId, LegEpoch, LegId, Ordinal, QueueId},
     leg::EndCause,
+    passed::PassedName,
+    phone::{Code, SpokenMessage},
     visit::{
         Announcement, Counts, EndedVisit, HeardSoFar, RecordedPart, Subject, Visit, VisitEvent,
         VisitInterval, VisitReport, VisitState, VoicemailDraft, Waiting,
     },
 };
 use tandem_flow::{
-    play::Audio,
+    play::{Audio, SoundId},
     speech::Phrase,
     trail::{Mark, Personal},
     walk::{Answer, Phase, Speech, SpeechEnd, Walk},
 };
 use tandem_routing::{
     command::{Command as QueueCommand, Rejection as QueueRejection},
-    entity::EndReason,
+    entity::{ContactState, EndReason},
     name::CallerNumber,
     settings::Kind,
     time::{ClusterTime, Millis},
@@ -214,4 +216,26 @@ fn visits_keep_their_encoding() {
         What::Configured { thing: Thing::Flow, name: name("main") },
     ];
     keep(samples, "record", records);
+}
+
+// Goal: what machine version 8 has appended keeps its encoding.
+#[test]
+fn messages_keep_their_encoding() {
+    let samples = &mut Samples::read("visits-1-since-8.hex");
+    keep(samples, "state", [ContactState::Message]);
+    let codes = [
+        Code::FirstMessage,
+        Code::KeepMessage(CONTACT),
+        Code::SettleMessage(CONTACT),
+        Code::StopListening,
+    ];
+    keep(samples, "code", codes);
+    let message = SpokenMessage {
+        contact: CONTACT,
+        caller: vec![SoundId([1; 16])],
+        recording: SoundId([2; 16]),
+    };
+    keep(samples, "reply", [Reply::Message(Box::new(message))]);
+    keep(samples, "rejection", [QueueRejection::AgentMustTakeMessages(name("amy"), CONTACT)]);
+    keep(samples, "passed", [PassedName::MaxForwards]);
 }
