@@ -185,6 +185,7 @@ impl CallControl {
                     self.with_leg(leg, |core, leg| core.program_answered(leg, ticket, answer));
                 }
             }
+            Input::TestTrunk { id, test } => self.core.test_trunk(now, id, test),
             Input::Timeout => self.time_passed(now),
         }
     }
@@ -339,6 +340,9 @@ impl CallControl {
     fn forget(&mut self, id: LegId) -> Option<Box<Leg>> {
         let mut leg = self.legs.remove(&id)?;
         self.core.release(&mut leg);
+        if leg.kind == Kind::SecondCall {
+            self.ask_after(id);
+        }
         if let Kind::Caller(Some(trunk)) = leg.kind
             && let Some(calls) = self.calls.get_mut(&trunk)
         {
@@ -460,6 +464,7 @@ impl CallControl {
             leg.sip.connection = None;
         }
         self.core.sip.handle_connection_closed(now.instant, connection);
+        self.core.trunks.connection_closed(now, connection);
         self.registrar.connection_closed(&mut self.core, connection);
     }
 
@@ -524,6 +529,7 @@ impl Core {
                 self.end_stay_if_over(now, leg);
                 self.sync_media(leg);
                 self.ask_if_doubted(now, leg);
+                self.update_display(now, leg);
             }
         }
     }

@@ -18,6 +18,7 @@ use crate::{
         home::{Standing, StrayRequest},
         reinvite::is_peers_own,
     },
+    unowned::leg_named_in,
 };
 
 impl CallControl {
@@ -68,7 +69,8 @@ impl CallControl {
                     self.with_leg(leg, |core, leg| core.caller_cancels(now, leg));
                 }
             }
-            Event::Response { client_tx, owner, response, .. } => {
+            Event::Response { client_tx, owner, response, source } => {
+                self.core.trunks.hear(client_tx, source);
                 self.responded(now, client_tx, owner, Some(&response));
             }
             Event::Timeout { client_tx, owner } | Event::TransportFailed { client_tx, owner } => {
@@ -95,11 +97,20 @@ impl CallControl {
         source: &Flow,
         to_tag: &SipText,
     ) {
+        if let Some(leg) = self.leg_updated_early(&request) {
+            return self
+                .with_leg(leg, |core, leg| core.early_update(now, leg, server_tx, &request));
+        }
         if request.to_tag().is_some() {
             return match self.core.leg_of_request(&request) {
-                Some(leg) => self.with_leg(leg, |core, leg| {
-                    core.in_dialog_request(now, leg, server_tx, &request, source, to_tag);
-                }),
+                Some(leg) => {
+                    if request.method == Method::Refer {
+                        self.put_behind_ended_call(leg);
+                    }
+                    self.with_leg(leg, |core, leg| {
+                        core.in_dialog_request(now, leg, server_tx, &request, source, to_tag);
+                    });
+                }
                 None => {
                     let (source, to_tag) = (*source, to_tag.clone());
                     self.core
@@ -124,6 +135,15 @@ impl CallControl {
         }
     }
 
+    /// The leg whose unanswered INVITE an UPDATE belongs to. Early dialogs are not among [`Core::dialogs`].
+    fn leg_updated_early(&self, request: &Request) -> Option<LegId> {
+        if request.method != Method::Update {
+            return None;
+        }
+        let leg = self.legs.get(&leg_named_in(request.call_id.text().as_bytes())?)?;
+        matches!(leg.stage, Stage::Inviting(_)).then_some(leg.id)
+    }
+
     /// A response to a request of ours, or its timeout (`None`).
     fn responded(
         &mut self,
@@ -132,7 +152,8 @@ impl CallControl {
         owner: Owner,
         response: Option<&Response>,
     ) {
-        if self.core.trunk_responds(now, client_tx, response)
+        if self.core.trial_responds(now, client_tx, response)
+            || self.core.trunk_responds(now, client_tx, response)
             || self.core.checked_phone_responds(now, client_tx, response)
         {
             return;
@@ -189,6 +210,9 @@ impl Core {
         };
         if response.is_some_and(|it| self.answers_challenge(now, leg, client_tx, it)) {
             return;
+        }
+        if let Some(response) = response.filter(|it| it.cseq.method == Method::Prack) {
+            return self.prack_answered(now, leg, client_tx, response);
         }
         if leg.is_our_refer(client_tx) {
             return self.refer_answered(now, leg, response);

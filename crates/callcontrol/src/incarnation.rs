@@ -55,6 +55,7 @@ impl CallControl {
         self.core.sip.drop_all_client_transactions();
         self.core.orphans.clear();
         self.core.phone_checks = PhoneChecks::default();
+        self.core.break_off_trials();
         self.core.trunks.start_again(now);
         self.core.lease = None;
         self.core.incarnation = grant.map(|grant| Incarnation {

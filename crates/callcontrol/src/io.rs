@@ -19,7 +19,7 @@ use std::{
 use tandem_cluster::{
     binding::{Binding, Credential, PhoneTarget},
     command::{Command, Outcome},
-    ids::{AgentId, Epoch, LegEpoch, LegId, NodeId, PhoneId, TenantId},
+    ids::{AgentId, ContactId, Epoch, LegEpoch, LegId, NodeId, PhoneId, TenantId},
     leg::{Codec, EndingFrom, Endpoint, LegPhase, MediaDirection, StreamOrigin},
     machine::Machine,
     node::{Duty, RelayRecord},
@@ -37,7 +37,9 @@ use tandem_sip::{
     transaction::{ConnectionId, Flow, TransactionId, Transmit},
 };
 
-pub use crate::trunks::{Directory, Family, Found, Query, Resolved};
+pub use crate::trunks::{
+    Check, Directory, Family, Finding, Found, Query, Resolved, TrialId, TrunkTest, Verdict,
+};
 
 /// The three clocks, read by the shell once per input.
 #[derive(Debug, Clone, Copy)]
@@ -134,6 +136,8 @@ pub enum Input {
     Resolved { query: Query, answer: Result<Resolved, String> },
     /// The answer to [`Output::Ask`]; `None`: the program gave none in time.
     Answered { ticket: Ticket, answer: Option<tandem_flow::walk::Answer> },
+    /// An operator tests a trunk; [`Output::TrunkTested`] follows.
+    TestTrunk { id: TrialId, test: TrunkTest },
     /// Time has passed.
     Timeout,
 }
@@ -268,6 +272,8 @@ pub enum Output {
     Resolve(Query),
     /// Ask a flow's program; answer with [`Input::Answered`] within the question's time.
     Ask { ticket: Ticket, question: Box<Question>, secrets: Secrets },
+    /// The result of [`Input::TestTrunk`].
+    TrunkTested { id: TrialId, findings: Vec<Finding> },
     /// Something to log and count.
     Note(Note),
 }
@@ -336,6 +342,8 @@ pub struct SessionSpec {
     pub origin: StreamOrigin,
     /// What is sent.
     pub source: Source,
+    /// The contact whose voicemail is among the sounds of `source`.
+    pub message: Option<ContactId>,
     pub keys: KeySpec,
     pub recorded: RecordedSpec,
 }
@@ -357,6 +365,8 @@ pub struct KeySpec {
     /// New presses get higher numbers.
     pub numbered: u64,
     pub signalled: Vec<SignalledKey>,
+    /// The phone is an agent's, whose commands the other parties must not get.
+    pub has_commands: bool,
 }
 
 /// A key that came by SIP INFO.

@@ -113,6 +113,8 @@ pub const TAKEOVER_GIVE_UP: Duration = Duration::from_secs(1_800);
 /// How long a caller's prompt waits for the answer to the re-INVITE that names a new relay.
 /// At the limit: the prompt begins.
 pub const NEW_SOCKET_AWAITED: Duration = Duration::from_secs(3);
+/// A key cannot end a voicemail sooner after it has begun to play, so a double press ends none that nobody has heard.
+pub const MESSAGE_SETTLED_AFTER: Duration = Duration::from_secs(2);
 /// Pause before a re-INVITE that got no answer, or could not be sent, is tried again.
 pub const REINVITE_AGAIN: Duration = Duration::from_secs(15);
 /// Pause between two questions to a silent peer whether the call still stands.
@@ -200,16 +202,27 @@ pub const TRUNK_PEERS_MAX: usize = 32;
 pub const TRUNK_INVITES_MAX: u32 = 12;
 /// Time for a trunk's first response to an INVITE, while another address is left to try.
 pub const TRUNK_REACTS_WITHIN: Duration = Duration::from_secs(2);
-/// Time for the answer to a health check or a REGISTER. Four copies have been sent by then.
+/// Time for a carrier's answer to a health check or a REGISTER. Four copies have been sent by then.
+/// At the limit: another address is tried. If none works, a later answer still counts.
 pub const TRUNK_ANSWERS_WITHIN: Duration = Duration::from_secs(4);
 /// After a failed call or REGISTER, other addresses go first for this long.
 pub const TRUNK_PEER_AVOIDED_FOR: Duration = Duration::from_secs(30);
 /// Challenges of one REGISTER: a proxy's, the registrar's, and one for a stale nonce.
 pub const TRUNK_CHALLENGES_MAX: u32 = 3;
-/// Pause after a REGISTER that no address took.
+/// Pause after a REGISTER that no address took. It doubles with each refusal.
 pub const TRUNK_REGISTER_AGAIN: Duration = Duration::from_secs(10);
-/// Pause after a refused REGISTER.
+/// Pause after a REGISTER whose account or password was refused. Other pauses grow up to this.
 pub const TRUNK_REFUSED_AGAIN: Duration = Duration::from_secs(120);
+/// Shortest pause between two attempts to register.
+pub const TRUNK_REGISTER_PAUSE_MIN: Duration = Duration::from_secs(1);
+/// The pause that a carrier asks for by Retry-After.
+/// At the limit: Tandem registers again.
+pub const TRUNK_RETRY_AFTER_MAX: Duration = Duration::from_secs(600);
+/// How long a node that could not register leaves that duty to the others.
+pub const TRUNK_FAILURE_KEPT: Duration = Duration::from_secs(600);
+/// How long calls are taken from an address to which a trunk's name no longer leads, unless its registration is longer.
+/// At the limit: they get 403.
+pub const FORMER_ADDRESS_KEPT: Duration = Duration::from_secs(600);
 /// The longest registration that a carrier can demand, in seconds.
 pub const TRUNK_REGISTER_S_MAX: u32 = 86_400;
 /// Shortest time between two reports of one node about one trunk.
@@ -264,3 +277,7 @@ pub const VISIT_NEWS_MAX: usize = 512;
 pub const DIGITS_APART_MAX: Duration = Duration::from_secs(2);
 /// Bytes of a recording in one command.
 pub const RECORDED_PER_REPORT_MAX: usize = tandem_cluster::limits::COMMAND_BYTES_MAX / 2;
+/// Runs of `tandem trunk test` at one node at a time. At the limit: the test fails at that node.
+pub const TRIALS_MAX: usize = 4;
+/// How long the call of `tandem trunk test` may take to ring.
+pub const TRIAL_RINGS_WITHIN: Duration = Duration::from_secs(15);

@@ -114,13 +114,7 @@ impl Core {
 
     /// Our Contact with this user part, which must be escaped.
     pub(crate) fn contact_of(&self, user: &str, transport: Transport) -> NameAddr {
-        let mut uri = own_uri(Some(user), self.settings.public(transport));
-        if transport == Transport::Tcp
-            && let Uri::Sip(sip) = &mut uri
-        {
-            sip.params.set(SipText::from_static("transport"), Some(SipText::from_static("tcp")));
-        }
-        NameAddr::from_uri(uri)
+        contact_at(user, self.settings.public(transport), transport)
     }
 
     /// The o= line of a new session.
@@ -191,6 +185,17 @@ fn bare_uri(host: Host, port: Option<u16>) -> Uri {
 pub(crate) fn address_of(uri: &Uri) -> Option<SocketAddr> {
     let sip = uri.as_sip()?;
     Some(SocketAddr::new(sip.host.address()?, sip.port.unwrap_or(5060)))
+}
+
+/// The Contact of a node at this address.
+pub(crate) fn contact_at(user: &str, at: SocketAddr, transport: Transport) -> NameAddr {
+    let mut uri = own_uri(Some(user), at);
+    if transport == Transport::Tcp
+        && let Uri::Sip(sip) = &mut uri
+    {
+        sip.params.set(SipText::from_static("transport"), Some(SipText::from_static("tcp")));
+    }
+    NameAddr::from_uri(uri)
 }
 
 /// The leg whose Contact this is. Anybody can write one.

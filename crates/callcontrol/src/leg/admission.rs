@@ -86,7 +86,7 @@ impl CallControl {
             return core.refuse_busy(now, server_tx, "no leg ids reserved");
         };
         let caller = caller(&request, incoming.trust, &core.dialect(incoming.configured.as_ref()));
-        let passed = passing::of_invite(&request, incoming.trust);
+        let passed = passing::of_invite(&request, incoming.trust, core.trunks.machine_version);
         let cancelled = Cancelled::No;
         let pending = Pending {
             server_tx,

@@ -4,13 +4,15 @@ use std::{collections::VecDeque, time::Instant};
 
 use tandem_cluster::{
     conversation::{AgentRequest, PhoneAsks, Refusal, RequestId, Target},
+    ids::LegId,
     leg::LegRole,
 };
 use tandem_routing::name::CallerNumber;
 use tandem_sip::message::StatusCode;
 
-use super::{Leg, TimerKind, facts::Fact, refer::Referral};
+use super::{Kind, Leg, Stage, TimerKind, facts::Fact, refer::Referral};
 use crate::{
+    CallControl,
     core::Core,
     io::{Note, Now},
     limits::{ASK_WITHIN, ASKS_PER_LEG_MAX, TONE_LASTS},
@@ -21,6 +23,8 @@ use crate::{
 pub(crate) struct PhoneRequests {
     /// Requests that the log has not decided, oldest first.
     pub(crate) waiting: VecDeque<PhoneAsks>,
+    /// A second call that the phone ended before it asked. The log must hear of that first.
+    behind: Option<LegId>,
     pub(crate) referral: Option<Box<Referral>>,
     /// When the phone last got the result of a transfer, and which.
     pub(crate) reported: Option<(Instant, StatusCode)>,
@@ -34,6 +38,32 @@ impl Leg {
         let role = self.view.as_ref().map(|view| view.leg.role);
         self.is_established()
             && matches!(role, Some(LegRole::Agent { .. } | LegRole::SecondCall { .. }))
+    }
+}
+
+impl CallControl {
+    /// Each leg reports by itself, so a REFER could overtake the BYE that the phone has just sent in its other call.
+    pub(crate) fn put_behind_ended_call(&mut self, id: LegId) {
+        let contact_of = |leg: &Leg| leg.view.as_ref().map(|view| view.leg.contact);
+        let Some(contact) = self.legs.get(&id).and_then(|leg| contact_of(leg)) else { return };
+        let ended = self.legs.values().find(|leg| {
+            leg.kind == Kind::SecondCall
+                && matches!(leg.stage, Stage::Over)
+                && contact_of(leg) == Some(contact)
+        });
+        if let (Some(ended), Some(leg)) = (ended.map(|leg| leg.id), self.legs.get_mut(&id))
+            && leg.asks.waiting.is_empty()
+        {
+            leg.asks.behind = Some(ended);
+        }
+    }
+
+    /// Passes on the requests that have waited for a second call, which is forgotten now.
+    pub(crate) fn ask_after(&mut self, ended: LegId) {
+        for leg in self.legs.values_mut().filter(|leg| leg.asks.behind == Some(ended)) {
+            leg.asks.behind = None;
+            self.core.tell(leg, Fact::Asks);
+        }
     }
 }
 
@@ -57,7 +87,7 @@ impl Core {
         }
         leg.asks.waiting.push_back(PhoneAsks { ask, id });
         self.set_timer(leg.id, TimerKind::Ask, now.instant + ASK_WITHIN);
-        if leg.asks.waiting.len() == 1 {
+        if leg.asks.waiting.len() == 1 && leg.asks.behind.is_none() {
             self.tell(leg, Fact::Asks);
         }
     }

@@ -6,26 +6,28 @@
 use std::net::SocketAddr;
 
 use tandem_cluster::{
+    limits::DIALOG_TEXT_LEN_MAX,
     passed::PassedHeader,
     trunk::{Dials, TrunkInvite},
 };
-use tandem_routing::name::Name;
+use tandem_routing::{name::Name, trunk::ShownIn};
 use tandem_sip::{
-    dialog::RequestParts,
-    message::{HeaderName, Headers, Method, NameAddr, Request, Response, Uri},
+    dialog::{RequestParts, session_timer},
+    message::{HeaderName, Headers, Method, NameAddr, Request, Response, StatusCode, Uri},
     text::SipText,
     transaction::ClientTx,
 };
 
 use super::{
     Ending, Heard, Leg, Stage, TimerKind, admission::leg_transport, facts::Fact,
-    progress::Provisionals, record, returning::Returning, ring::hop_of,
+    progress::Provisionals, record, refer::dialled, returning::Returning, ring::hop_of,
 };
 use crate::{
     core::Core,
     derive,
     io::Now,
     limits::{TRUNK_INVITES_MAX, TRUNK_REACTS_WITHIN},
+    replies::address_of,
     trunks::{TrunkState, is_challenge, is_server_failure, numbers::written},
 };
 
@@ -137,18 +139,48 @@ impl Core {
             self.next_route(now, leg.trunk_name()?, |name, at| !has_failed(name, at))?;
         let line = self.trunks.get(&trunk)?;
         let invitation = leg.view.as_ref()?.leg.invitation.as_ref()?;
-        let uri = |number: &str| {
-            let number = written(number, line.trunk.numbers_out, &self.settings.numbers);
-            line.uri(Some(&number)).map(|uri| uri.expose())
+        let from = match line.trunk.shown_in {
+            ShownIn::From => self.shown_uri(leg, line)?,
+            ShownIn::PreferredIdentity | ShownIn::AssertedIdentity => {
+                line.uri(Some(line.user()))?
+            }
         };
         let invite = TrunkInvite {
-            to: uri(invitation.target.contact_uri.strip_prefix("tel:")?)?,
-            from: uri(invitation.caller.expose())?,
+            to: self
+                .number_uri(line, invitation.target.contact_uri.strip_prefix("tel:")?)?
+                .expose(),
+            from: from.expose(),
             cseq,
             peer: record::endpoint(at),
             transport: leg_transport(line.transport()),
         };
         Some(Dials { trunk, invite })
+    }
+
+    fn number_uri(&self, line: &TrunkState, number: &str) -> Option<Uri> {
+        line.uri(Some(&written(number, line.trunk.numbers_out, &self.settings.numbers)))
+    }
+
+    /// The number that the called party is to see.
+    pub(super) fn shown_uri(&self, leg: &Leg, line: &TrunkState) -> Option<Uri> {
+        let dialled = leg.view.as_ref()?.leg.invitation.as_ref()?.caller.expose();
+        self.number_uri(line, line.trunk.shown_number.as_deref().unwrap_or(dialled))
+    }
+
+    /// Puts the number to show where the trunk wants it. Such a carrier checks identities against the account, so it does
+    /// not get the caller's.
+    pub(crate) fn show_number(&self, leg: &Leg, headers: &mut Headers) {
+        let Some(line) = self.trunk_state(leg) else { return };
+        let name = match line.trunk.shown_in {
+            ShownIn::From if line.trunk.shown_number.is_none() => return,
+            ShownIn::From => None,
+            ShownIn::PreferredIdentity => Some(HeaderName::PPreferredIdentity),
+            ShownIn::AssertedIdentity => Some(HeaderName::PAssertedIdentity),
+        };
+        headers.remove(&HeaderName::PAssertedIdentity);
+        if let Some((name, uri)) = name.zip(self.shown_uri(leg, line)) {
+            headers.push_address(name, &NameAddr::from_uri(uri));
+        }
     }
 
     fn log_invite(&mut self, leg: &mut Leg, dialling: Dialling) {
@@ -239,15 +271,70 @@ impl Core {
             failed.push((trunk, None));
             return self.dial_next(now, leg, failed);
         }
-        if !is_server_failure(response) {
-            return false;
+        if let Some(dials) = response.and_then(|it| self.corrected_invite(leg, it)) {
+            // If the call fails where it was sent, this address would only send it there again.
+            if record::socket(&dials.invite.peer) != Some(leg.sip.peer) {
+                failed.push((trunk, Some(leg.sip.peer)));
+            }
+            let (step, credentials) = (DialState::Logging, Headers::new());
+            self.log_invite(leg, Dialling { dials, step, credentials, failed });
+            return true;
         }
         let at = leg.sip.peer;
         let how = response.map_or("no answer".to_owned(), |it| it.status.code().to_string());
+        if !is_server_failure(response) {
+            // The other refusals are about the called number.
+            if response.is_some_and(|it| matches!(it.status.code(), 300..=403 | 420..=423 | 488)) {
+                self.trunk_fails(&trunk, format!("a call to {at} got {how}"));
+            }
+            return false;
+        }
         self.trunk_fails(&trunk, format!("a call to {at} got {how}"));
         self.avoid_peer(now, &trunk, at);
         failed.push((trunk, Some(at)));
         self.dial_next(now, leg, failed)
+    }
+
+    /// The INVITE that a 422 (RFC 4028 section 7.3) or a redirect (RFC 3261 section 8.1.3.4) asks for.
+    fn corrected_invite(&self, leg: &mut Leg, response: &Response) -> Option<Dials> {
+        let mut dials = leg.dials()?.clone();
+        dials.invite.cseq = next_cseq(leg)?;
+        if response.status == StatusCode::SESSION_INTERVAL_TOO_SMALL {
+            let longer = session_timer::after_too_small(
+                response,
+                &leg.sip.timer_policy.unwrap_or_default(),
+            )?;
+            leg.sip.timer_policy = Some(longer);
+        } else if matches!(response.status.code(), 300..=302) {
+            let (to, at) = self.redirected_to(leg, response)?;
+            (dials.invite.to, dials.invite.peer) = (to, record::endpoint(at));
+        } else {
+            return None;
+        }
+        Some(dials)
+    }
+
+    /// The first Contact of a redirect that has the same number at the same carrier. Another number would get round the
+    /// queue's `outside_numbers`, and another host would be given the trunk's credentials.
+    fn redirected_to(&self, leg: &Leg, response: &Response) -> Option<(String, SocketAddr)> {
+        let (line, dialling) = (self.trunk_state(leg)?, leg.trunk.dialling.as_ref()?);
+        let asked = Uri::parse(&dialling.dials.invite.to).ok()?;
+        let contacts = response.headers.addresses(&HeaderName::Contact).ok()?;
+        contacts.into_iter().find_map(|contact| {
+            let Uri::Sip(mut sip) = contact.uri else { return None };
+            sip.headers = None;
+            let is_domain = asked.as_sip().is_some_and(|asked| asked.host == sip.host);
+            let here = SocketAddr::new(leg.sip.peer.ip(), sip.port.unwrap_or(leg.sip.peer.port()));
+            let uri = Uri::Sip(sip);
+            let at = address_of(&uri).or(is_domain.then_some(here))?;
+            let to = uri.expose();
+            let fits = dialled(&uri) == dialled(&asked)
+                && to.len() <= DIALOG_TEXT_LEN_MAX
+                && line.networks.iter().any(|network| network.contains(at.ip()))
+                && !dialling.failed.contains(&(dialling.dials.trunk.clone(), Some(at)))
+                && (at != leg.sip.peer || to != dialling.dials.invite.to);
+            fits.then_some((to, at))
+        })
     }
 
     /// Leaves an address that has not responded at all. True when another INVITE follows.

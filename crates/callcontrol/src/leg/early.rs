@@ -63,6 +63,11 @@ impl Core {
         if has_audio {
             progress = progress.with_body(SDP, ok.response.body);
             leg.sip.stated = leg.media.local.clone();
+            // A network that sends this header may block early audio that is not announced (RFC 5009).
+            let name = HeaderName::Other(SipText::from_static("P-Early-Media"));
+            if pending.request.headers.has(&name) {
+                progress.headers.push(name, SipText::from_static("sendrecv"));
+            }
         }
         // Section 3: the first RSeq is below 2^31.
         let rseq = is_reliable.then(|| self.prng.below(1 << 30));

@@ -75,6 +75,7 @@ impl Core {
     pub(crate) fn tell(&mut self, leg: &mut Leg, fact: Fact) {
         if leg.kind == Kind::FeatureCode {
             if is_last(fact) {
+                self.stop_listening(leg);
                 leg.ownership = Ownership::Over;
             }
             return;

@@ -190,7 +190,7 @@ impl Core {
         true
     }
 
-    fn accept_update(
+    pub(super) fn accept_update(
         &mut self,
         now: Now,
         leg: &mut Leg,

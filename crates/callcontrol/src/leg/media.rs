@@ -314,6 +314,7 @@ impl Core {
                 leg.sip.silent_since = None;
                 self.clear_timer(leg.id, TimerKind::PeerProbe);
                 self.phone_is_heard(leg);
+                self.tell_of_early_media(leg);
                 // Arriving audio proves that the caller is there, whatever their signalling does.
                 if leg.takeover.is_some() {
                     self.tell(leg, Fact::Confirmed);
@@ -341,6 +342,9 @@ impl Core {
                 self.media_changed(leg);
             }
             MediaEvent::Dtmf { key, number } => self.key_pressed(now, leg, key, number),
+            MediaEvent::Played { serial, .. } if leg.kind == Kind::FeatureCode => {
+                self.message_played(leg, serial);
+            }
             MediaEvent::Played { serial, left_ms } => self.played(now, leg, serial, left_ms),
             MediaEvent::Recorded { number, ref audio } => self.recorded(leg, number, audio),
         }
@@ -412,6 +416,7 @@ fn wanted(leg: &Leg) -> SessionSpec {
         direction: media.direction,
         origin: media.origin,
         source: source(leg, &media.relay.id),
+        message: leg.played_message(),
         keys: leg.key_spec(),
         recorded: leg.recorded_spec(),
     }

@@ -1,6 +1,7 @@
 //! One leg that this node owns: its replicated row and its SIP and media state.
 //!
-//! This file holds the data. The other files in this folder hold the logic, one per stage of a leg.
+//! This file, `sip_side`, `media_side` and `timer_kind` hold the data. The other files in this folder hold the logic, one
+//! per stage of a leg.
 
 pub(crate) mod admission;
 pub(crate) mod asks;
@@ -12,7 +13,9 @@ pub(crate) mod home;
 pub(crate) mod in_dialog;
 pub(crate) mod isolation;
 pub(crate) mod keys;
+pub(crate) mod listening;
 pub(crate) mod media;
+mod media_side;
 pub(crate) mod passing;
 pub(crate) mod phone_calls;
 pub(crate) mod probe;
@@ -24,9 +27,11 @@ pub(crate) mod returning;
 pub(crate) mod ring;
 pub(crate) mod ringing;
 pub(crate) mod session_timer;
+mod sip_side;
 pub(crate) mod stream;
 pub(crate) mod successor;
 pub(crate) mod takeover;
+mod timer_kind;
 pub(crate) mod visit;
 
 use std::{
@@ -35,11 +40,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use bytes::Bytes;
 use tandem_cluster::{
     ids::{AgentId, LegEpoch, LegId, OfferNumber},
-    leg::{Codec, Control, Endpoint, LegRole, MediaDirection, StreamOrigin, Transport},
-    node::RelayRecord,
+    leg::{Control, LegRole, StreamOrigin, Transport},
     passed::PassedHeader,
     view::{Goal, LegView},
 };
@@ -48,17 +51,14 @@ use tandem_routing::{
     time::ClusterTime,
 };
 use tandem_sip::{
-    dialog::{
-        AckKeeper, Dialog, Glare, OkRetransmission,
-        session_timer::{SessionTimer, SessionTimerPolicy},
-    },
-    message::{Request, Response, StatusCode},
-    sdp::{LocalDescription, Negotiated, OfferedMedia},
-    transaction::{ClientTx, ConnectionId, Owner, ServerTx, is_behind_nat},
+    dialog::Dialog,
+    message::{Request, StatusCode},
+    sdp::OfferedMedia,
+    transaction::{ClientTx, Owner, ServerTx},
 };
 
 use crate::{
-    io::{Now, SessionSpec, Ticket},
+    io::{Now, Ticket},
     limits::FACT_AGAIN,
     settings::TrunkId,
 };
@@ -66,12 +66,14 @@ use asks::PhoneRequests;
 use dial::TrunkSide;
 use early::Early;
 use facts::{Fact, Telling};
-use home::Standing;
 use isolation::Stay;
 use keys::Keys;
+pub(crate) use media_side::{AudioState, MediaSide};
 use phone_calls::Dialled;
-use stream::StreamState;
-use successor::Successor;
+pub(crate) use sip_side::{
+    ConnectionState, OkSent, PeerProbe, Reach, Reinvite, ReinviteReason, SipSide,
+};
+pub(crate) use timer_kind::TimerKind;
 use visit::VisitSide;
 
 /// Whose leg it is.
@@ -205,44 +207,6 @@ pub(crate) enum Ending {
     Foreign { waiting: Vec<ClientTx> },
 }
 
-/// Our 2xx to an INVITE, kept until the ACK arrives.
-#[derive(Debug)]
-pub(crate) struct OkSent {
-    pub(crate) server_tx: ServerTx,
-    pub(crate) response: Response,
-    pub(crate) again: OkRetransmission,
-    /// Our offer in it, when the INVITE had none: the answer comes with the ACK.
-    pub(crate) offered: Option<OfferedMedia>,
-}
-
-/// A re-INVITE of ours.
-#[derive(Debug)]
-pub(crate) struct Reinvite {
-    pub(crate) client_tx: ClientTx,
-    pub(crate) why: ReinviteReason,
-    pub(crate) offered: OfferedMedia,
-    /// The socket that the peer knew before this re-INVITE.
-    pub(crate) stated_before: Option<Endpoint>,
-}
-
-/// An OPTIONS request that asks a silent peer whether the call still exists.
-#[derive(Debug)]
-pub(crate) struct PeerProbe {
-    pub(crate) client_tx: ClientTx,
-    pub(crate) asked: Instant,
-}
-
-/// Why we send a re-INVITE.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ReinviteReason {
-    /// We took the leg over.
-    Takeover,
-    /// The media has moved to another relay.
-    NewMedia,
-    /// The session timer is due.
-    Refresh,
-}
-
 /// A takeover under way.
 #[derive(Debug)]
 pub(crate) struct Takeover {
@@ -291,125 +255,6 @@ pub(crate) enum TakeoverStep {
     Confirming,
 }
 
-/// The SIP side.
-#[derive(Debug)]
-pub(crate) struct SipSide {
-    pub(crate) dialog: Option<Dialog>,
-    pub(crate) transport: Transport,
-    /// Where in-dialog requests go.
-    pub(crate) peer: SocketAddr,
-    /// Whether `peer` is the source of what came in rather than the Contact (phones behind NAT).
-    pub(crate) reach: Reach,
-    pub(crate) connection: Option<ConnectionId>,
-    pub(crate) description: LocalDescription,
-    pub(crate) agreed: Option<Negotiated>,
-    pub(crate) glare: Glare,
-    pub(crate) timer: Option<SessionTimer>,
-    /// Our session timer policy; `None`: no session timer.
-    pub(crate) timer_policy: Option<SessionTimerPolicy>,
-    pub(crate) refreshed: Instant,
-    pub(crate) ok: Option<Box<OkSent>>,
-    pub(crate) reinvite: Option<Box<Reinvite>>,
-    /// Our first INVITE, kept after its answer because forked phones may answer it too.
-    pub(crate) invited: Option<ClientTx>,
-    pub(crate) acks: AckKeeper,
-    /// The ACK for the last 2xx to one of our re-INVITEs, and its CSeq number.
-    pub(crate) last_ack: Option<(u32, Bytes)>,
-    pub(crate) probe: Option<PeerProbe>,
-    /// When we sent the first probe that got neither a response nor audio.
-    pub(crate) silent_since: Option<Instant>,
-    /// True from our report that the phone is silent until the phone is heard again.
-    pub(crate) is_reported_silent: bool,
-    pub(crate) standing: Standing,
-    /// True when the leg has come back to this node while it drains, because the peer admits no other.
-    pub(crate) admits_no_other: bool,
-    /// Whether our last request got to the peer.
-    pub(crate) connection_state: ConnectionState,
-    /// A re-INVITE that waits until it may be sent.
-    pub(crate) wanted: Option<ReinviteReason>,
-    /// The earliest time for the next re-INVITE, given how the last one ended.
-    pub(crate) not_before: Option<Instant>,
-    /// The socket that the peer last accepted; `None`: unknown, because it refused a takeover.
-    pub(crate) stated: Option<Endpoint>,
-    /// The Contact of the agent's phone, if it differs from the one in the leg's row.
-    pub(crate) other_contact: Option<String>,
-}
-
-/// Whether the TCP connection to the peer, if there is one, is still open.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ConnectionState {
-    Open,
-    /// It could not be sent or got no response, and the peer has sent nothing since.
-    Closed,
-}
-
-/// How the peer of a leg is reached.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Reach {
-    /// The peer is reached at its Contact, or the first route, when that is an address.
-    ByContact,
-    /// Where its messages come from.
-    BySource,
-}
-
-impl Reach {
-    /// How to reach a trunk with this next hop and this source. A private address behind a NAT is
-    /// unreachable.
-    pub(crate) fn of_trunk(next_hop: Option<SocketAddr>, source: SocketAddr) -> Self {
-        match next_hop {
-            Some(next_hop) if is_behind_nat(next_hop.ip(), source.ip()) => Self::BySource,
-            _ => Self::ByContact,
-        }
-    }
-}
-
-/// The media side.
-#[derive(Debug)]
-pub(crate) struct MediaSide {
-    pub(crate) relay: RelayRecord,
-    pub(crate) local: Option<Endpoint>,
-    pub(crate) remote: Option<Endpoint>,
-    pub(crate) codec: Codec,
-    pub(crate) payload_type: u8,
-    pub(crate) dtmf_payload_type: Option<u8>,
-    pub(crate) direction: MediaDirection,
-    pub(crate) origin: StreamOrigin,
-    pub(crate) stream: StreamState,
-    pub(crate) revision: u64,
-    /// What the relay was last told, without its revision.
-    pub(crate) told: Option<SessionSpec>,
-    pub(crate) asking: Option<Ticket>,
-    pub(crate) failures: u32,
-    /// Whether the peer's audio arrives, as last reported by the relay.
-    pub(crate) audio: AudioState,
-    /// The source of audio that the relay refused while the peer was silent, until that is logged.
-    pub(crate) refused: Option<Endpoint>,
-    /// A relay that did not answer our request before we moved to another. It may have created the session
-    /// anyway, and keeps it as long as this node is connected.
-    pub(crate) unanswered: Option<RelayRecord>,
-    /// The replacement for a relay that is about to stop.
-    pub(crate) successor: Option<Successor>,
-    /// True when the peer has refused a re-INVITE, or left it unanswered, since the leg came to this relay.
-    pub(crate) reinvite_failed: bool,
-    /// How many relays refused to be the successor.
-    pub(crate) successors_refused: usize,
-}
-
-/// Whether the peer's audio arrives at the relay.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum AudioState {
-    /// No audio has arrived yet, or the relay has changed.
-    Silent {
-        since: Instant,
-    },
-    /// Audio arrived at this relay and has stopped.
-    Stopped {
-        /// When the relay reported it.
-        since: Instant,
-    },
-    Receiving,
-}
-
 #[derive(Debug)]
 pub(crate) struct Leg {
     pub(crate) id: LegId,
@@ -451,135 +296,6 @@ pub(crate) enum Ownership {
     Over,
     /// Another node acts for it.
     Lost,
-}
-
-/// The timers of a leg.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum TimerKind {
-    /// Send the 2xx again.
-    Ok,
-    /// The phone has rung long enough.
-    Ring,
-    /// The phone should have responded by now.
-    Unheard,
-    /// Tell the log again.
-    Fact,
-    /// Ask the relay again.
-    Media,
-    /// Try the takeover or re-INVITE again.
-    Reinvite,
-    /// Refresh the session, or end it.
-    Session,
-    /// A call to an outside number has lasted as long as it may.
-    TooLong,
-    /// Ask a silent peer.
-    PeerProbe,
-    /// The peer should have answered a probe or its new owner.
-    Unanswered,
-    /// The callback confirmation tone is over.
-    EndTone,
-    /// Check whether an unconfirmed caller still sends audio.
-    Heard,
-    /// Log refused audio.
-    Refused,
-    /// Give up on an agent's request.
-    Ask,
-    /// The next key of a command should have come.
-    Keys,
-    /// The tone of a result is over.
-    Tone,
-    /// Send a waiting caller's provisional response again.
-    Progress,
-    /// The last of a prompt has been heard.
-    Tail,
-    /// The peer should have answered the offer of a new socket.
-    NewSocket,
-    /// The next digit of a caller's number should have come.
-    Digit,
-}
-
-impl MediaSide {
-    /// Notes that no audio from the peer is known to arrive.
-    pub(crate) fn falls_silent(&mut self, now: Now) {
-        self.audio = match self.audio {
-            AudioState::Receiving => AudioState::Silent { since: now.instant },
-            AudioState::Silent { since } | AudioState::Stopped { since } => {
-                AudioState::Silent { since }
-            }
-        };
-    }
-
-    /// True when the peer should send audio but has sent none for this long.
-    pub(crate) fn is_silent_for(&self, now: Now, time: Duration) -> bool {
-        let sends = [MediaDirection::SendReceive, MediaDirection::ReceiveOnly];
-        let silent = matches!(self.audio, AudioState::Silent { since } | AudioState::Stopped { since } if now.instant - since >= time);
-        silent && sends.contains(&self.direction)
-    }
-}
-
-impl TimerKind {
-    pub(crate) const ALL: [Self; 20] = [
-        Self::Ok,
-        Self::Ring,
-        Self::Unheard,
-        Self::Fact,
-        Self::Media,
-        Self::Reinvite,
-        Self::Session,
-        Self::PeerProbe,
-        Self::Unanswered,
-        Self::TooLong,
-        Self::EndTone,
-        Self::Heard,
-        Self::Refused,
-        Self::Ask,
-        Self::Keys,
-        Self::Tone,
-        Self::Progress,
-        Self::Tail,
-        Self::NewSocket,
-        Self::Digit,
-    ];
-}
-
-impl SipSide {
-    /// The SIP side of a leg whose dialog begins, with this peer.
-    pub(crate) fn new(
-        now: Now,
-        transport: Transport,
-        peer: SocketAddr,
-        reach: Reach,
-        description: LocalDescription,
-    ) -> Self {
-        Self {
-            dialog: None,
-            transport,
-            peer,
-            reach,
-            connection: None,
-            description,
-            agreed: None,
-            glare: Glare::default(),
-            timer: None,
-            timer_policy: None,
-            refreshed: now.instant,
-            ok: None,
-            reinvite: None,
-            invited: None,
-            acks: AckKeeper::new(),
-            last_ack: None,
-            probe: None,
-            silent_since: None,
-            is_reported_silent: false,
-            standing: Standing::Known,
-            admits_no_other: false,
-            connection_state: ConnectionState::Open,
-            wanted: None,
-            not_before: None,
-            stated: None,
-            other_contact: None,
-        }
-    }
 }
 
 impl Stage {

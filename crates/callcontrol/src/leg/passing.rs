@@ -4,31 +4,37 @@
 //! |---|---|---|
 //! | P-Asserted-Identity | INVITE | 3325 |
 //! | Diversion | INVITE | 5806 |
+//! | Max-Forwards, less one | INVITE to an outside party | 7332 |
 //! | History-Info, Privacy | INVITE, 2xx | 7044, 3323 |
 //! | User-to-User, Session-ID | INVITE, 2xx, BYE | 7433, 7989 |
 //!
-//! Phones and untrusted trunks are outside the trust domain. We take no asserted identity from them, and give them
-//! nothing for which privacy was asked.
+//! We take no asserted identity from phones and untrusted trunks. Only a trunk that is set to keep it private gets what
+//! privacy was asked for.
 
 use tandem_cluster::{
-    leg::Transport,
+    leg::{LegRole, Transport},
     limits::{PASSED_BYTES_MAX, PASSED_HEADERS_MAX},
-    passed::{PassedHeader, PassedIn, PassedName},
+    passed::{LOOPS_SINCE, PassedHeader, PassedIn, PassedName},
     signalling::Shown,
 };
 use tandem_sip::{
     identity::{self, Presentation, Trust},
-    message::{DisplayName, HeaderName, Headers, Request},
+    limits::MAX_FORWARDS_INITIAL,
+    message::{DisplayName, HeaderName, Headers, NameAddr, Request},
     text::SipText,
 };
 
-use super::{Kind, Leg, facts::Fact};
-use crate::{core::Core, limits::UDP_REQUEST_BYTES_MAX, trunks::TrunkState};
+use super::{Kind, Leg, ReinviteReason, facts::Fact};
+use crate::{core::Core, io::Now, limits::UDP_REQUEST_BYTES_MAX, replies::uri_of};
 
-use PassedName::{AssertedIdentity, Diversion, HistoryInfo, Privacy, SessionId, UserToUser};
+use PassedName::{
+    AssertedIdentity, Diversion, HistoryInfo, MaxForwards, Privacy, SessionId, UserToUser,
+};
 
 /// The values of Privacy that concern these headers.
 const PRIVACIES: [&str; 4] = ["id", "user", "header", "history"];
+/// A display has no room for more of the caller's entries.
+const ENTRIES_SHOWN_MAX: usize = 2;
 /// RFC 7989 section 5: the UUID of an endpoint that is not known yet.
 const NIL_UUID: &str = "00000000000000000000000000000000";
 
@@ -40,11 +46,12 @@ fn header_name(name: PassedName) -> HeaderName {
         UserToUser => HeaderName::UserToUser,
         Diversion => HeaderName::Diversion,
         HistoryInfo => HeaderName::HistoryInfo,
+        MaxForwards => HeaderName::MaxForwards,
     }
 }
 
 /// What passes from a caller's INVITE.
-pub(crate) fn of_invite(invite: &Request, trust: Trust) -> Vec<PassedHeader> {
+pub(crate) fn of_invite(invite: &Request, trust: Trust, machine_version: u16) -> Vec<PassedHeader> {
     let names = [SessionId, AssertedIdentity, UserToUser, Diversion, HistoryInfo];
     let names = names.into_iter().filter(|it| *it != AssertedIdentity || trust == Trust::Trusted);
     let mut privacy = privacy_of(&invite.headers);
@@ -55,7 +62,21 @@ pub(crate) fn of_invite(invite: &Request, trust: Trust) -> Vec<PassedHeader> {
     {
         privacy.insert(0, "id");
     }
-    collect(&invite.headers, &privacy, names)
+    let mut first = privacy_header(&privacy);
+    if let Some(hops @ ..MAX_FORWARDS_INITIAL) = invite.max_forwards
+        && machine_version >= LOOPS_SINCE
+    {
+        first.push(PassedHeader { name: MaxForwards, value: hops.to_string() });
+    }
+    collect(&invite.headers, first, names)
+}
+
+fn privacy_header(privacy: &[&str]) -> Vec<PassedHeader> {
+    if privacy.is_empty() {
+        Vec::new()
+    } else {
+        vec![PassedHeader { name: Privacy, value: privacy.join(";") }]
+    }
 }
 
 fn privacy_of(headers: &Headers) -> Vec<&'static str> {
@@ -66,16 +87,12 @@ fn privacy_of(headers: &Headers) -> Vec<&'static str> {
     PRIVACIES.into_iter().filter(is_asked).collect()
 }
 
-/// Takes each header with all its lines or not at all, while they fit. Privacy comes first, so it always does.
+/// Adds each header with all its lines or not at all, while they fit.
 fn collect(
     headers: &Headers,
-    privacy: &[&str],
+    mut passed: Vec<PassedHeader>,
     names: impl IntoIterator<Item = PassedName>,
 ) -> Vec<PassedHeader> {
-    let mut passed = Vec::new();
-    if !privacy.is_empty() {
-        passed.push(PassedHeader { name: Privacy, value: privacy.join(";") });
-    }
     for name in names {
         let line = |it: &SipText| Some(PassedHeader { name, value: it.to_str()?.to_owned() });
         let lines: Option<Vec<_>> = headers.all(&header_name(name)).map(line).collect();
@@ -106,7 +123,7 @@ fn is_private(name: PassedName, passed: &[PassedHeader]) -> bool {
         Diversion | HistoryInfo => {
             asks(&["history", "header"]) || values(Diversion).chain(values(HistoryInfo)).any(marks)
         }
-        Privacy | SessionId | UserToUser => false,
+        Privacy | SessionId | UserToUser | MaxForwards => false,
     }
 }
 
@@ -141,11 +158,18 @@ pub(crate) fn answer_session_id(headers: &mut Headers, invite: &Request) {
     }
 }
 
-/// `+442079460001 (sales, 2:05)`. Phones cut long names at the end, so the caller comes first.
-pub(crate) fn display_name(number: &str, shown: &Shown) -> DisplayName {
+/// `+442079460001 (sales, 2:05, 4711)`. Phones cut long names at the end, so the caller comes first.
+fn display_name(number: &str, shown: &Shown) -> DisplayName {
     let who = if number.is_empty() { "Anonymous" } else { number };
     let waited_s = shown.waited.0 / 1_000;
-    DisplayName::new(&format!("{who} ({}, {}:{:02})", shown.queue, waited_s / 60, waited_s % 60))
+    let typed = shown.typed.iter().take(ENTRIES_SHOWN_MAX);
+    let typed: String = typed.flat_map(|digits| [", ", digits.0.as_str()]).collect();
+    DisplayName::new(&format!(
+        "{who} ({}, {}:{:02}{typed})",
+        shown.queue,
+        waited_s / 60,
+        waited_s % 60
+    ))
 }
 
 impl Core {
@@ -154,16 +178,17 @@ impl Core {
         let Some(view) = leg.view.as_ref().filter(|view| !view.sip.passed.is_empty()) else {
             return;
         };
-        let trust = match leg.kind {
-            Kind::Caller(_) | Kind::CalledBack(_) => {
-                let own = || self.settings.trunk_of(leg.sip.peer.ip()).map(|(_, it)| it.trust);
-                self.trunk_state(leg).map(TrunkState::trust).or_else(own)
-            }
-            _ => None,
-        };
+        let gets_private = matches!(leg.kind, Kind::Caller(_) | Kind::CalledBack(_))
+            && match self.trunk_state(leg) {
+                Some(line) => line.trunk.pass_private && line.trust() == Trust::Trusted,
+                None => {
+                    let own = self.settings.trunk_of(leg.sip.peer.ip());
+                    own.is_some_and(|(_, trunk)| trunk.trust == Trust::Trusted)
+                }
+            };
         let passed = &view.sip.passed;
-        for header in passed {
-            if (trust == Some(Trust::Trusted) || !is_private(header.name, passed))
+        for header in passed.iter().filter(|header| header.name != MaxForwards) {
+            if (gets_private || !is_private(header.name, passed))
                 && let Ok(value) = SipText::copy_of(&header.value)
             {
                 headers.push(header_name(header.name), value);
@@ -173,9 +198,23 @@ impl Core {
 
     /// Completes our first INVITE of a leg.
     pub(crate) fn describe_call(&self, leg: &Leg, invite: &mut Request) {
+        if let Some(view) = leg.view.as_ref().filter(|view| view.leg.role == LegRole::Outside) {
+            let passed = view.sip.passed.iter().find(|header| header.name == MaxForwards);
+            let hops = passed.and_then(|header| header.value.parse().ok());
+            invite.max_forwards = Some(hops.unwrap_or(MAX_FORWARDS_INITIAL).saturating_sub(1));
+            // The latest diversion stands first. Carriers count them to end a loop.
+            if view.sip.is_forwarded
+                && let Some(uri) = self.trunk_state(leg).and_then(|line| self.shown_uri(leg, line))
+                && let Ok(value) =
+                    SipText::copy_of(&format!("<{}>;reason=unconditional;counter=1", uri.expose()))
+            {
+                invite.headers.push(HeaderName::Diversion, value);
+            }
+        }
         self.pass_on(leg, &mut invite.headers);
         if matches!(leg.kind, Kind::CalledBack(_)) {
             invite.headers.set(HeaderName::Supported, SipText::from_static("timer, 100rel"));
+            self.show_number(leg, &mut invite.headers);
         }
         leg.offer_attended_transfer(&mut invite.headers);
         let Some(shown) = leg.view.as_ref().and_then(|view| view.sip.shown.as_ref()) else {
@@ -194,11 +233,44 @@ impl Core {
         }
     }
 
+    /// Begins a re-INVITE for a phone that has to learn who is on the line now.
+    pub(crate) fn update_display(&mut self, now: Now, leg: &mut Leg) {
+        let is_outdated = leg.view.as_ref().is_some_and(|view| view.sip.connected.is_some());
+        if is_outdated && !leg.sip.has_named_caller && leg.sip.wanted.is_none() {
+            leg.sip.wanted = Some(ReinviteReason::Display);
+            self.next_exchange(now, leg);
+        }
+    }
+
+    /// Names that caller in a re-INVITE (RFC 5876 section 3.1).
+    pub(crate) fn name_caller(&self, leg: &mut Leg, headers: &mut Headers) {
+        if let Some((caller, shown)) =
+            leg.view.as_ref().and_then(|view| view.sip.connected.as_deref())
+        {
+            headers.push_address(
+                HeaderName::PAssertedIdentity,
+                &self.address_of_caller(caller.expose(), Some(shown)),
+            );
+            leg.sip.has_named_caller = true;
+        }
+    }
+
+    /// A caller as an agent's phone is to display them. An empty number is withheld.
+    pub(crate) fn address_of_caller(&self, number: &str, shown: Option<&Shown>) -> NameAddr {
+        let (uri, plain) = match number {
+            "" => (uri_of("anonymous", "anonymous.invalid"), Some(DisplayName::new("Anonymous"))),
+            _ => (uri_of(number, &self.settings.realm), None),
+        };
+        let mut address = NameAddr::from_uri(uri);
+        address.display = shown.map(|shown| display_name(number, shown)).or(plain);
+        address
+    }
+
     /// Tells the log the headers of an agent's answer, if they can still reach the caller in our 200.
     pub(crate) fn pass_answer(&mut self, leg: &mut Leg, headers: &Headers) {
         if leg.view.as_ref().is_some_and(|view| view.sip.caller_is_unanswered) {
             let names = [SessionId, UserToUser, HistoryInfo];
-            leg.trunk.of_answer = collect(headers, &privacy_of(headers), names);
+            leg.trunk.of_answer = collect(headers, privacy_header(&privacy_of(headers)), names);
             if !leg.trunk.of_answer.is_empty() {
                 self.tell(leg, Fact::Passes(PassedIn::Answer));
             }
@@ -208,7 +280,7 @@ impl Core {
     /// Tells the log the headers of the peer's BYE, before it learns of the BYE itself.
     pub(crate) fn pass_bye(&mut self, leg: &mut Leg, headers: &Headers) {
         if leg.is_established() && self.trunks.are_in_force() {
-            leg.trunk.of_bye = collect(headers, &[], [SessionId, UserToUser]);
+            leg.trunk.of_bye = collect(headers, Vec::new(), [SessionId, UserToUser]);
             if !leg.trunk.of_bye.is_empty() {
                 self.tell(leg, Fact::Passes(PassedIn::Bye));
             }

@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, time::Instant};
 
 use subtle::ConstantTimeEq;
 use tandem_cluster::{
-    command::{Command, LegEnd, Outcome},
+    command::{Command, LegEnd, Outcome, Reply},
     conversation::{SecondCall, Target},
     ids::{AgentId, PhoneId, TenantId},
     leg::{DialogRecord, MediaRecord},
@@ -20,7 +20,9 @@ use tandem_sip::{
     message::StatusCode,
 };
 
-use super::{Cancelled, Kind, Leg, Pending, Stage, TimerKind, refer::dialled};
+use super::{
+    Cancelled, Kind, Leg, Pending, Stage, TimerKind, listening::Listening, refer::dialled,
+};
 use crate::{
     CallControl,
     core::{Core, TicketUse},
@@ -36,7 +38,7 @@ use crate::{
 #[derive(Debug)]
 pub(crate) enum Dialled {
     Third { agent: AgentId, target: Target },
-    Code { phone: PhoneId, tenant: TenantId, step: FeatureCallState },
+    Code { phone: PhoneId, tenant: TenantId, step: FeatureCallState, listening: Option<Listening> },
 }
 
 /// How far the call of a feature code is.
@@ -48,6 +50,8 @@ pub(crate) enum FeatureCallState {
     Typing,
     /// The PIN is looked up, or the log decides.
     Waiting,
+    /// The agent hears a voicemail, and chooses what becomes of it.
+    Listening,
     /// The agent hears the result.
     Over(Tone),
 }
@@ -82,6 +86,7 @@ fn read_code(
         ("*52", None) if rest.is_empty() => return Some((FeatureCallState::Typing, String::new())),
         ("*52", None) if is_digits => return Some((FeatureCallState::Typing, format!("{rest}#"))),
         ("*53", _) if rest.is_empty() => Code::SignOut,
+        ("*55", _) if rest.is_empty() => Code::FirstMessage,
         _ => return None,
     };
     Some((FeatureCallState::Dialled(code), String::new()))
@@ -94,6 +99,9 @@ impl Dialled {
             Self::Third { .. } => None,
             Self::Code { step: FeatureCallState::Typing, .. } => Some(Source::Beep),
             Self::Code { step: FeatureCallState::Over(tone), .. } => Some(Source::Tone(*tone)),
+            Self::Code {
+                step: FeatureCallState::Listening, listening: Some(listening), ..
+            } => Some(Source::Play(Box::new(listening.play()))),
             Self::Code { .. } => Some(Source::Silence),
         }
     }
@@ -112,7 +120,7 @@ impl CallControl {
         let (kind, dialled, typed) = match (read_code(&text, phone, account.seated), account.seated)
         {
             (Some((step, typed)), _) => {
-                (Kind::FeatureCode, Dialled::Code { phone, tenant, step }, typed)
+                (Kind::FeatureCode, Dialled::Code { phone, tenant, step, listening: None }, typed)
             }
             (None, Some(agent)) if !text.starts_with('*') => (
                 Kind::SecondCall,
@@ -175,9 +183,9 @@ impl Leg {
         })))
     }
 
-    fn code(&mut self) -> Option<(PhoneId, TenantId, &mut FeatureCallState)> {
+    pub(super) fn code(&mut self) -> Option<(PhoneId, TenantId, &mut FeatureCallState)> {
         match self.dialled.as_deref_mut()? {
-            Dialled::Code { phone, tenant, step } => Some((*phone, *tenant, step)),
+            Dialled::Code { phone, tenant, step, .. } => Some((*phone, *tenant, step)),
             Dialled::Third { .. } => None,
         }
     }
@@ -192,7 +200,7 @@ impl Core {
         }
     }
 
-    fn propose_code(&mut self, leg: &mut Leg, code: Code) {
+    pub(super) fn propose_code(&mut self, leg: &mut Leg, code: Code) {
         let Some((phone, _, step)) = leg.code() else { return };
         *step = FeatureCallState::Waiting;
         let ticket = self.ticket(TicketUse::Code(leg.id));
@@ -202,7 +210,9 @@ impl Core {
 
     /// Collects NUMBER # PIN #.
     pub(crate) fn code_key(&mut self, now: Now, leg: &mut Leg, key: char) {
-        let Some((phone, tenant, FeatureCallState::Typing)) = leg.code() else { return };
+        let Some((phone, tenant, FeatureCallState::Typing)) = leg.code() else {
+            return self.listeners_key(now, leg, key);
+        };
         leg.keys.typed.push(key);
         if leg.keys.typed.len() > 2 * KEYS_PER_COMMAND_MAX {
             return self.code_refused(now, leg, "too many keys");
@@ -252,6 +262,7 @@ impl Core {
         result: Result<Outcome, NoOutcome>,
     ) {
         match result {
+            Ok(Ok(Reply::Message(message))) => self.play_message(now, leg, *message),
             Ok(Ok(_)) => self.end_code(now, leg, Tone::Done),
             Ok(Err(rejection)) => self.code_refused(now, leg, &rejection.to_string()),
             Err(_) => self.code_refused(now, leg, "no quorum took it in time"),
@@ -305,6 +316,7 @@ mod tests {
             ("*513", own, dialled(Code::NotReady(Some('3')))),
             ("*52", own, dialled(Code::SignIn(amy))),
             ("*53", shared, dialled(Code::SignOut)),
+            ("*55", own, dialled(Code::FirstMessage)),
             ("*52", shared, Some((FeatureCallState::Typing, String::new()))),
             ("*521001", shared, Some((FeatureCallState::Typing, "1001#".into()))),
             ("*521001*4711", shared, None),

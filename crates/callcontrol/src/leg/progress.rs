@@ -1,10 +1,14 @@
-//! Provisional responses to our INVITE: PRACK for the reliable ones (RFC 3262), and a carrier's early media (RFC 3960).
+//! Provisional responses to our INVITE: PRACK for the reliable ones (RFC 3262), and a carrier's early media (RFC 3960)
+//! with its changes by UPDATE (RFC 3311).
 
+use bytes::Bytes;
 use tandem_cluster::leg::MediaDirection;
 use tandem_sip::{
     dialog::{Dialog, RequestParts, Security},
-    message::{HeaderName, Method, Response, StatusCode},
+    message::{HeaderName, Method, Request, Response, StatusCode},
+    sdp::Negotiated,
     text::SipText,
+    transaction::{ClientTx, Hop, ServerTx},
 };
 
 use super::{
@@ -13,25 +17,40 @@ use super::{
     facts::Fact,
     ring::{INVITE_CSEQ, cseqs_after},
 };
-use crate::{core::Core, io::Now, limits::PRACKS_MAX, replies::address_of};
+use crate::{core::Core, io::Now, limits::PRACKS_MAX, replies::address_of, trunks::is_challenge};
 
-/// The reliable provisional responses to our INVITE that we have acknowledged.
+/// What the provisional responses to our INVITE have settled.
 #[derive(Debug)]
 pub(crate) struct Provisionals {
     invite_cseq: u32,
-    /// The To tag and the RSeq of each acknowledged response.
-    acknowledged: Vec<(SipText, u32)>,
+    /// How many PRACKs were sent. Each takes a CSeq.
+    pracks: u32,
+    /// Those that may still be challenged.
+    challengeable: Vec<(ClientTx, Request, Hop)>,
+    forks: Vec<Fork>,
+}
+
+/// One early dialog. Each has its own answer to our offer (RFC 6337 section 3.1.1).
+#[derive(Debug)]
+struct Fork {
+    tag: SipText,
+    /// Of the latest response that we have acknowledged.
+    rseq: Option<u32>,
+    /// The latest SDP in its responses.
+    answer: Bytes,
+    /// Its session, which an UPDATE may have changed since that answer.
+    agreed: Option<Negotiated>,
 }
 
 impl Default for Provisionals {
     fn default() -> Self {
-        Self { invite_cseq: INVITE_CSEQ, acknowledged: Vec::new() }
+        Self { invite_cseq: INVITE_CSEQ, pracks: 0, challengeable: Vec::new(), forks: Vec::new() }
     }
 }
 
 impl Provisionals {
     pub(crate) fn begin(&mut self, invite_cseq: u32) {
-        *self = Self { invite_cseq, acknowledged: Vec::new() };
+        *self = Self { invite_cseq, ..Self::default() };
     }
 
     pub(crate) fn invite_cseq(&self) -> u32 {
@@ -40,50 +59,110 @@ impl Provisionals {
 
     /// The highest CSeq of the INVITE and its PRACKs. The dialog goes on above it.
     pub(crate) fn cseq_used(&self) -> u32 {
-        self.invite_cseq + self.acknowledged.len() as u32
+        self.invite_cseq + self.pracks
     }
 
-    /// False for a copy, and for a response that overtook another (section 4).
-    fn is_next(&self, tag: &SipText, rseq: u32) -> bool {
-        let last = self.acknowledged.iter().rfind(|(known, _)| known == tag);
-        self.acknowledged.len() < PRACKS_MAX
-            && last.is_none_or(|(_, last)| last.checked_add(1) == Some(rseq))
+    /// The session of this response's early dialog, unless the response has another answer than the earlier ones.
+    pub(crate) fn session_of(&self, response: &Response) -> Option<Negotiated> {
+        let fork = self.forks.iter().find(|fork| Some(&fork.tag) == response.to_tag())?;
+        let is_same = response.body.is_empty() || response.body == fork.answer;
+        if is_same { fork.agreed.clone() } else { None }
+    }
+
+    fn fork(&mut self, tag: Option<&SipText>) -> Option<&mut Fork> {
+        self.forks.iter_mut().find(|fork| Some(&fork.tag) == tag)
+    }
+
+    fn has_room(&self) -> bool {
+        (self.pracks as usize) < PRACKS_MAX
     }
 }
 
 impl Core {
     /// Handles what a provisional response says beyond "it rings".
     pub(crate) fn take_progress(&mut self, now: Now, leg: &mut Leg, response: &Response) {
-        if response.status == StatusCode::TRYING {
-            return;
+        let tag = if response.status == StatusCode::TRYING { None } else { response.to_tag() };
+        let known = &mut leg.trunk.provisionals;
+        if let Some(tag) = tag
+            && known.fork(Some(tag)).is_none()
+            && known.forks.len() < PRACKS_MAX
+        {
+            let (tag, answer) = (tag.detached(), Bytes::new());
+            known.forks.push(Fork { tag, rseq: None, answer, agreed: None });
         }
-        let Some(tag) = response.to_tag() else {
-            return;
-        };
+        let has_room = known.has_room();
+        let Some(fork) = known.fork(tag) else { return };
         let is_reliable = response.headers.lists(&HeaderName::Require, "100rel");
         if is_reliable && let Ok(Some(rseq)) = response.headers.rseq() {
-            if !leg.trunk.provisionals.is_next(tag, rseq) {
+            // A copy is dropped, and so is a response that overtook another (RFC 3262 section 4).
+            if !has_room || fork.rseq.is_some_and(|last| last.checked_add(1) != Some(rseq)) {
                 return;
             }
+            fork.rseq = Some(rseq);
             self.send_prack(now, leg, response, rseq);
-            leg.trunk.provisionals.acknowledged.push((tag.detached(), rseq));
         }
         let Stage::Inviting(invite) = &leg.stage else { return };
-        let (offered, before) = (invite.offered.clone(), leg.media.remote.clone());
+        let offered = invite.offered.clone();
         if response.body.is_empty() || !matches!(leg.kind, Kind::CalledBack(_)) {
             return;
         }
-        if self.take_answer(now, leg, &offered, response) {
-            // Nobody is heard at the other end before it answers.
-            leg.media.turn(now, leg.epoch, MediaDirection::ReceiveOnly, &mut self.prng);
-            self.sync_media(leg);
-            if leg.media.remote != before {
-                self.tell(leg, Fact::Report);
-            }
+        if self.take_answer(now, leg, &offered, response)
+            && let Some(fork) = leg.trunk.provisionals.fork(tag)
+        {
+            fork.answer = Bytes::copy_from_slice(&response.body);
+            fork.agreed.clone_from(&leg.sip.agreed);
+            self.listen_early(now, leg);
         }
     }
 
-    fn send_prack(&mut self, now: Now, leg: &Leg, response: &Response, rseq: u32) {
+    /// Nobody is heard at the other end before it answers.
+    fn listen_early(&mut self, now: Now, leg: &mut Leg) {
+        leg.media.turn(now, leg.epoch, MediaDirection::ReceiveOnly, &mut self.prng);
+        self.sync_media(leg);
+    }
+
+    /// Tells the log of early media once it arrives. Until then the agent hears our ring-back, because many networks name
+    /// a socket and send nothing from it (RFC 3960 section 3.2).
+    pub(crate) fn tell_of_early_media(&mut self, leg: &mut Leg) {
+        let is_early = matches!((&leg.stage, leg.kind), (Stage::Inviting(_), Kind::CalledBack(_)));
+        if is_early {
+            self.tell(leg, Fact::Report);
+        }
+    }
+
+    /// Handles an UPDATE in one of the leg's early dialogs (RFC 3311 section 5.2).
+    pub(crate) fn early_update(
+        &mut self,
+        now: Now,
+        leg: &mut Leg,
+        server_tx: ServerTx,
+        update: &Request,
+    ) {
+        let is_ours = matches!(&leg.stage, Stage::Inviting(it)
+            if it.request.call_id == update.call_id && it.request.from.tag() == update.to_tag());
+        let fork = if is_ours { leg.trunk.provisionals.fork(update.from.tag()) } else { None };
+        let Some(is_answered) = fork.map(|fork| fork.agreed.is_some()) else {
+            return self.answer(now, server_tx, StatusCode::CALL_OR_TRANSACTION_DOES_NOT_EXIST);
+        };
+        let agreed = match self.read_offer(update) {
+            // Our own offer still waits for its answer.
+            Ok(Some(_)) if !is_answered => {
+                return self.answer(now, server_tx, StatusCode::REQUEST_PENDING);
+            }
+            Ok(agreed) => agreed,
+            Err((status, _)) => return self.answer(now, server_tx, status),
+        };
+        if !self.accept_update(now, leg, server_tx, update, agreed.as_ref()) {
+            return self.answer(now, server_tx, StatusCode::SERVER_INTERNAL_ERROR);
+        }
+        if let Some((agreed, fork)) = agreed.zip(leg.trunk.provisionals.fork(update.from.tag())) {
+            leg.media.agree(now, leg.epoch, &agreed, &mut self.prng);
+            (fork.agreed, leg.sip.agreed) = (Some(agreed.clone()), Some(agreed));
+            self.listen_early(now, leg);
+        }
+    }
+
+    fn send_prack(&mut self, now: Now, leg: &mut Leg, response: &Response, rseq: u32) {
         let (Stage::Inviting(invite) | Stage::Ending(Ending::Cancelling(invite))) = &leg.stage
         else {
             return;
@@ -103,8 +182,35 @@ impl Core {
         });
         let peer = named.unwrap_or(leg.sip.peer);
         let hop = self.hop(sip_transport(leg.sip.transport), peer, leg.sip.connection);
-        if let Err(error) = self.sip.send_request(now.instant, prack, &hop, leg.owner) {
-            self.unexpected(leg.id, error);
+        self.send_next_prack(now, leg, prack, hop);
+    }
+
+    fn send_next_prack(&mut self, now: Now, leg: &mut Leg, mut prack: Request, hop: Hop) {
+        leg.trunk.provisionals.pracks += 1;
+        prack.cseq.number = leg.trunk.provisionals.cseq_used();
+        match self.sip.send_request(now.instant, prack.clone(), &hop, leg.owner) {
+            Ok(client_tx) => leg.trunk.provisionals.challengeable.push((client_tx, prack, hop)),
+            Err(error) => self.unexpected(leg.id, error),
+        }
+    }
+
+    /// Handles a response to a PRACK, which a carrier may challenge like any request (RFC 3262 section 9).
+    pub(crate) fn prack_answered(
+        &mut self,
+        now: Now,
+        leg: &mut Leg,
+        client_tx: ClientTx,
+        response: &Response,
+    ) {
+        let is_its = |it: &mut (ClientTx, _, _)| it.0 == client_tx && response.status.is_final();
+        let sent = leg.trunk.provisionals.challengeable.extract_if(.., is_its).next();
+        if let Some(((_, mut prack, hop), trunk)) = sent.zip(leg.trunk_name().cloned())
+            && is_challenge(response.status)
+            && matches!(leg.stage, Stage::Inviting(_))
+            && leg.trunk.provisionals.has_room()
+            && self.authorize(&trunk, &mut prack, response)
+        {
+            self.send_next_prack(now, leg, prack, hop);
         }
     }
 }

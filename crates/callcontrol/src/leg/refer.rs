@@ -73,15 +73,15 @@ impl Core {
         if leg.asks.referral.is_some() {
             return self.answer(now, server_tx, StatusCode::REQUEST_PENDING);
         }
-        let to = request.headers.refer_to().ok().flatten();
-        let ask = to.and_then(|to| match to.uri.as_sip().and_then(|uri| uri.replaces()) {
-            Some(replaces) => Some(AgentRequest::Replace {
-                call_id: replaces.ok()?.call_id.text().to_str()?.to_owned(),
-            }),
-            None => {
-                Some(AgentRequest::Transfer(self.target(&dialled(&to.uri).unwrap_or_default())))
+        let ask = match request.headers.replaced_by_refer() {
+            Ok(Some(call_id)) => {
+                call_id.text().to_str().map(|it| AgentRequest::Replace { call_id: it.to_owned() })
             }
-        });
+            Ok(None) => request.headers.refer_to().ok().flatten().map(|to| {
+                AgentRequest::Transfer(self.target(&dialled(&to.uri).unwrap_or_default()))
+            }),
+            Err(_) => None,
+        };
         let Some(ask) = ask else {
             leg.asks.reported = Some((now.instant, StatusCode::BAD_REQUEST));
             return self.answer(now, server_tx, StatusCode::BAD_REQUEST);

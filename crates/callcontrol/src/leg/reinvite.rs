@@ -1,4 +1,4 @@
-//! Our re-INVITEs: for a takeover, a new relay or a session refresh.
+//! Our re-INVITEs: for a takeover, a new relay, a session refresh or the phone's display.
 
 use std::{net::SocketAddr, time::Duration};
 
@@ -117,6 +117,7 @@ impl Core {
         if let Some(policy) = &leg.sip.timer_policy {
             session_timer::offer(&mut parts.headers, policy, leg.sip.timer.as_ref());
         }
+        self.name_caller(leg, &mut parts.headers);
         let client_tx = self.send_in_dialog(now, leg, Method::Invite, parts)?;
         let stated_before = leg.sip.stated.clone();
         Some(Reinvite { client_tx, why, offered, stated_before })
@@ -238,6 +239,20 @@ impl Core {
             Settled::Glare => {
                 let wait = self.glare_wait(leg);
                 self.reinvite_later(now, leg, why, wait);
+            }
+            Settled::Unknown if why == ReinviteReason::Display => self.refused(now, leg, why),
+            Settled::Unknown if why == ReinviteReason::Refresh => {
+                // A short session would be over by then: it ends a sixth of its interval after the first try.
+                let sooner = leg
+                    .sip
+                    .timer
+                    .map(|it| Duration::from_secs(it.interval_s.into()) / (2 * REFRESH_PARTS));
+                self.reinvite_later(
+                    now,
+                    leg,
+                    why,
+                    sooner.map_or(REINVITE_AGAIN, |it| it.min(REINVITE_AGAIN)),
+                );
             }
             Settled::Unknown => self.reinvite_later(now, leg, why, REINVITE_AGAIN),
         }

@@ -192,20 +192,24 @@ impl Core {
         let id = event.find_map(|param| param.strip_prefix("id=")?.parse::<u32>().ok());
         let is_current =
             returning.progress != Progress::Over && id.is_none_or(|id| id > returning.earlier_cseq);
-        let Some(status) = status_in(&notify.body) else {
+        let status = status_in(&notify.body);
+        if status.is_none() && !notify.body.trim_ascii().is_empty() {
             return self.answer(now, server_tx, StatusCode::BAD_REQUEST);
-        };
-        self.answer(now, server_tx, StatusCode::OK);
-        match status {
-            200..=299 => self.tell_return(leg, ReturnNews::Succeeded),
-            _ if !is_current => {}
-            ..=199 => self.tell_return(leg, ReturnNews::Accepted),
-            _ => {
-                let why = format!("the carrier's call to the number got {status}");
-                self.note(Note::TransferRefused { leg: leg.id, why });
-                self.tell_return(leg, ReturnNews::Failed);
-            }
         }
+        self.answer(now, server_tx, StatusCode::OK);
+        let state = notify.headers.first(&HeaderName::SubscriptionState).and_then(SipText::to_str);
+        let state = state.and_then(|state| state.split(';').next()).unwrap_or_default();
+        let why = match status {
+            Some(200..=299) => return self.tell_return(leg, ReturnNews::Succeeded),
+            _ if !is_current => return,
+            Some(status @ 300..) => format!("the carrier's call to the number got {status}"),
+            None if state.trim().eq_ignore_ascii_case("terminated") => {
+                "the carrier has ended its reports without a result".to_owned()
+            }
+            _ => return self.tell_return(leg, ReturnNews::Accepted),
+        };
+        self.note(Note::TransferRefused { leg: leg.id, why });
+        self.tell_return(leg, ReturnNews::Failed);
     }
 
     fn tell_return(&mut self, leg: &mut Leg, news: ReturnNews) {

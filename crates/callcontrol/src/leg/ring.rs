@@ -16,8 +16,7 @@ use tandem_routing::command::DeclineCause;
 use tandem_sip::{
     dialog::{CseqBlock, Dialog, Security, TwoXx, session_timer},
     message::{
-        CallId, DisplayName, HeaderName, Host, Method, NameAddr, Request, Response, StatusCode,
-        Uri, Via,
+        CallId, HeaderName, Host, Method, NameAddr, Request, Response, StatusCode, Uri, Via,
     },
     sdp::{
         Capabilities, Codec, LocalDescription, OfferedMedia, SdpVersionBlock, accept_answer, offer,
@@ -142,18 +141,9 @@ impl Core {
     ) -> Request {
         let token = |purpose| derive::token(&self.settings.cluster_key, leg.id, purpose);
         let realm = &self.settings.realm;
-        let number = invitation.caller.expose();
-        let mut from = if number.is_empty() {
-            let mut from = NameAddr::from_uri(uri_of("anonymous", "anonymous.invalid"));
-            from.display = Some(DisplayName::new("Anonymous"));
-            from
-        } else {
-            NameAddr::from_uri(uri_of(number, realm))
-        };
         // A later CANCEL may name another wait, or none. Display names are not compared (RFC 3261 section 20.20).
-        if let Some(shown) = leg.view.as_ref().and_then(|view| view.sip.shown.as_ref()) {
-            from.display = Some(passing::display_name(number, shown));
-        }
+        let shown = leg.view.as_ref().and_then(|view| view.sip.shown.as_ref());
+        let mut from = self.address_of_caller(invitation.caller.expose(), shown);
         from.set_tag(text(&token(Purpose::Tag)));
         let agent = uri_of(invitation.agent.as_str(), realm);
         let target = Uri::parse(&phone.contact_uri).unwrap_or_else(|_| agent.clone());
@@ -292,9 +282,12 @@ impl Core {
         offered: &OfferedMedia,
         response: &Response,
     ) -> bool {
+        let early = leg.trunk.provisionals.session_of(response);
         let agreed = match described(&response.headers, &response.body) {
-            Described::Session(answer) => accept_answer(offered, &answer, &self.capabilities).ok(),
             // A provisional response may have brought the answer (RFC 3262 section 5).
+            _ if early.is_some() => early,
+            Described::Session(answer) => accept_answer(offered, &answer, &self.capabilities).ok(),
+            // Some carriers change the tag between their 183 and their 200.
             Described::Nothing => leg.sip.agreed.clone(),
             Described::Foreign | Described::Unreadable(_) => None,
         };

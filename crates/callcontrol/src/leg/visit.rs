@@ -34,6 +34,8 @@ enum Typing {
     /// A key of its own.
     #[default]
     Nothing,
+    /// The same key as in a menu a moment ago: the caller has not heard yet what it means in the queue.
+    Choice(char),
     /// Part of a number: it chooses nothing in a queue.
     Number,
     Secret,
@@ -104,7 +106,9 @@ impl VisitSide {
                         key.is_ascii_digit() && last.is_some_and(|last| number <= last)
                     };
                     let is_stray = match view.listens {
-                        Listens::To(_) => is_among(self.last_typed),
+                        Listens::To(_) => {
+                            is_among(self.last_typed) || self.last_typed == Some(number)
+                        }
                         Listens::ToAll | Listens::ToDigits => is_among(self.last_secret),
                         Listens::ToSecret { .. } => false,
                     };
@@ -218,6 +222,7 @@ impl Core {
     }
 
     /// True for a digit that is typed during a `collect` step, or that goes on with such digits when the step has ended.
+    /// Also for the `#` behind them, and for a menu's key that is pressed again.
     pub(crate) fn note_if_typed(
         &mut self,
         now: Now,
@@ -227,10 +232,18 @@ impl Core {
     ) -> bool {
         let before = std::mem::take(&mut leg.visit.typing);
         let typing = match (leg.visit_view().map(|view| &view.listens), before) {
+            (Some(Listens::To(_) | Listens::ToAll), Typing::Choice(chosen)) if chosen == key => {
+                before
+            }
+            (Some(Listens::ToAll), Typing::Nothing | Typing::Choice(_)) => {
+                self.await_digit(now, leg, Typing::Choice(key));
+                return false;
+            }
+            (_, Typing::Number | Typing::Secret) if key == '#' => Typing::Nothing,
             _ if !key.is_ascii_digit() => return false,
             (Some(Listens::ToSecret { .. }), _) | (_, Typing::Secret) => Typing::Secret,
             (Some(Listens::ToDigits), _) | (_, Typing::Number) => Typing::Number,
-            (_, Typing::Nothing) => return false,
+            (_, Typing::Nothing | Typing::Choice(_)) => return false,
         };
         leg.visit.last_typed = Some(number);
         if typing == Typing::Secret {

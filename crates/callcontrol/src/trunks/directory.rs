@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use tandem_cluster::{
     ids::NodeId,
     machine::Machine,
+    node::Node,
     seal::Sealed,
     trunk::{Health, Registration},
 };
@@ -27,6 +28,8 @@ pub(super) struct Listing {
     pub(super) role: Role,
     pub(super) password: Option<Sealed>,
     pub(super) reported: (Health, Registration),
+    /// Where the other nodes speak SIP that report a registration.
+    pub(super) registered_elsewhere: Vec<SocketAddr>,
 }
 
 /// What this node does for a trunk.
@@ -46,8 +49,7 @@ impl Directory {
             machine.queue().trunks().map(|trunk| (trunk, listing(machine, node, trunk))).collect();
         let registers = trunks.iter().any(|(_, listing)| listing.role == Role::Registrar);
         let others = machine.nodes().iter().filter(|row| registers && row.id != node);
-        let other_nodes: Vec<SocketAddr> =
-            others.flat_map(|row| &row.sip).filter_map(|sip| record::socket(&sip.at)).collect();
+        let other_nodes = sip_addresses(others);
         let known = self.trunks.iter().map(|(trunk, listing)| (trunk, listing));
         let is_same = machine_version == self.machine_version
             && other_nodes == self.other_nodes
@@ -68,9 +70,24 @@ fn listing(machine: &Machine, node: NodeId, trunk: &Trunk) -> Listing {
         _ => Role::Bystander,
     };
     let report = machine.trunk_report(node, &trunk.name);
+    let is_registered = |other: &&Node| {
+        let report = || machine.trunk_report(other.id, &trunk.name);
+        trunk.register_s.is_some()
+            && other.id != node
+            && report().is_some_and(|it| it.registration == Registration::Registered)
+    };
     Listing {
         role,
+        registered_elsewhere: sip_addresses(machine.nodes().iter().filter(is_registered)),
         password: machine.trunk_password(&trunk.name).cloned(),
         reported: report.map(|report| (report.health, report.registration)).unwrap_or_default(),
     }
+}
+
+fn sip_addresses<'a>(nodes: impl Iterator<Item = &'a Node>) -> Vec<SocketAddr> {
+    let mut all: Vec<_> =
+        nodes.flat_map(|row| &row.sip).filter_map(|sip| record::socket(&sip.at)).collect();
+    // A node's UDP and TCP usually share an address.
+    all.dedup();
+    all
 }

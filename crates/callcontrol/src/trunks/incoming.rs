@@ -58,8 +58,8 @@ impl Core {
     /// Refuses a call from an unknown address. A carrier tries another node only after a 503, so that is the answer while
     /// the address may still turn out to be a trunk's.
     pub(crate) fn refuse_stranger(&mut self, now: Now, server_tx: ServerTx) {
-        let is_looking_up = self.trunks.lines.values().any(|line| self.is_looking_up(line));
-        if self.incarnation.is_none() || is_looking_up {
+        let lacks_addresses = self.trunks.lines.values().any(|line| self.lacks_addresses(line));
+        if self.incarnation.is_none() || lacks_addresses {
             return self.refuse_busy(now, server_tx, "the trunks are not known yet");
         }
         self.refuse_call(now, server_tx, StatusCode::FORBIDDEN, "not a trunk");

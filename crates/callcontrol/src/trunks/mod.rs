@@ -1,15 +1,17 @@
 //! The trunks of the cluster's configuration, at one node.
 //!
 //! The log says which trunks exist and which node registers each (`directory`). This node looks up their names
-//! (`names`), checks their addresses (`peers`), registers (`registration`), and reports what it finds. Calls on them are
-//! in `leg/`.
+//! (`names`), checks their addresses (`peers`), registers (`registration`), and reports what it finds. `trial` tests one for
+//! an operator. Calls on them are in `leg/`.
 
 mod directory;
+mod findings;
 mod incoming;
 mod names;
 pub(crate) mod numbers;
 mod peers;
 mod registration;
+mod trial;
 
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Instant};
 
@@ -31,10 +33,13 @@ use tandem_sip::{
 
 pub use directory::Directory;
 use directory::{Listing, Role};
+pub use findings::{Check, Finding, Verdict};
 use names::Lookup;
 pub use names::{Family, Found, Query, Resolved};
 use peers::Peer;
 use registration::Account;
+use trial::Trial;
+pub use trial::{TrialId, TrunkTest};
 
 use crate::{
     core::{Core, NO_OWNER, TicketUse},
@@ -45,7 +50,7 @@ use crate::{
 
 #[derive(Debug, Default)]
 pub(crate) struct Trunks {
-    machine_version: u16,
+    pub(crate) machine_version: u16,
     other_nodes: Vec<SocketAddr>,
     lines: BTreeMap<Name, TrunkState>,
     /// Trunks as they were, until the carrier has answered the REGISTER that removes our Contact.
@@ -53,6 +58,7 @@ pub(crate) struct Trunks {
     lookups: BTreeMap<Query, Lookup>,
     /// Our OPTIONS and REGISTER requests whose transactions are open.
     asked: BTreeMap<ClientTx, Name>,
+    trials: BTreeMap<TrialId, Trial>,
     /// When [`Core::tend_trunks`] has something to do.
     due: Option<Instant>,
 }
@@ -66,6 +72,8 @@ pub(crate) struct TrunkState {
     /// Where its calls and their audio come from.
     pub(crate) networks: Arc<[Network]>,
     account: Account,
+    /// Where the other node that was registered last speaks SIP, while the carrier may still have its Contact.
+    held_by: Vec<SocketAddr>,
     /// The earliest time for the next report.
     report_after: Option<Instant>,
 }
@@ -100,7 +108,7 @@ impl Trunks {
     }
 
     fn wake(&mut self, now: Now) {
-        self.due = (!self.lines.is_empty()).then_some(now.instant);
+        self.due = (!self.lines.is_empty() || !self.trials.is_empty()).then_some(now.instant);
     }
 }
 
@@ -131,7 +139,7 @@ impl TrunkState {
     }
 
     /// The user part of our own address at the carrier.
-    fn user(&self) -> &str {
+    pub(crate) fn user(&self) -> &str {
         let user = self.trunk.user.as_deref().unwrap_or("tandem");
         // Some carriers authenticate `user@domain`.
         user.split_once('@').map_or(user, |(user, _)| user)
@@ -157,23 +165,29 @@ impl Core {
                 let what = "the carrier cannot connect to this node: set [sip] tcp";
                 self.trunk_fails(&trunk.name, what.into());
             }
-            let (peers, account, report_after) = match known.remove(&trunk.name) {
+            let (peers, account, mut held_by, report_after) = match known.remove(&trunk.name) {
                 Some(old) => {
-                    let is_same = old.trunk == trunk
-                        && old.listing.role == listing.role
-                        && old.listing.password == listing.password;
-                    let account =
-                        if is_same { old.account } else { old.account.changed(listing.role) };
+                    let account = if is_new || old.listing.password != listing.password {
+                        old.account.reconfigured(now, listing.role)
+                    } else if old.listing.role != listing.role {
+                        old.account.reassigned(now)
+                    } else {
+                        old.account
+                    };
                     let mut peers = old.peers;
                     if old.trunk != trunk {
                         peers.iter_mut().for_each(Peer::forget_check);
                     }
-                    (peers, account, old.report_after)
+                    (peers, account, old.held_by, old.report_after)
                 }
                 None => Default::default(),
             };
+            if !listing.registered_elsewhere.is_empty() {
+                held_by.clone_from(&listing.registered_elsewhere);
+            }
             let networks = Arc::default();
-            let line = TrunkState { trunk, listing, peers, networks, account, report_after };
+            let line =
+                TrunkState { trunk, listing, peers, networks, account, held_by, report_after };
             self.trunks.lines.insert(line.trunk.name.clone(), line);
         }
         self.follow_names(now);
@@ -184,7 +198,7 @@ impl Core {
         if self.trunks.due.is_none_or(|due| now.instant < due) || !self.may_act(now) {
             return;
         }
-        let mut due = vec![self.look_up_names(now)];
+        let mut due = vec![self.tend_trials(now), self.look_up_names(now)];
         let mut lines = std::mem::take(&mut self.trunks.lines);
         for line in lines.values_mut() {
             due.push(self.check_peers(now, line));
@@ -298,7 +312,8 @@ impl Core {
     }
 
     fn digest_client(&self, line: &TrunkState) -> Result<DigestClient, String> {
-        let (Some(user), Some(sealed)) = (&line.trunk.user, &line.listing.password) else {
+        let user = line.trunk.auth_user.as_ref().or(line.trunk.user.as_ref());
+        let (Some(user), Some(sealed)) = (user, &line.listing.password) else {
             return Err(
                 "the carrier asks for credentials: give the trunk a user and a password".into()
             );
@@ -325,5 +340,5 @@ pub(crate) fn is_challenge(status: StatusCode) -> bool {
 
 /// True when a response, or its absence, says that this server fails and another may not (RFC 3263 section 4.3).
 pub(crate) fn is_server_failure(response: Option<&Response>) -> bool {
-    response.is_none_or(|response| matches!(response.status.code(), 500 | 502..=504))
+    response.is_none_or(|response| matches!(response.status.code(), 408 | 500 | 502..=504))
 }

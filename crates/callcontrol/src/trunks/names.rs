@@ -1,7 +1,8 @@
 //! The addresses behind a trunk's hosts (RFC 3263). The shell asks DNS; this file decides when.
 
 use std::{
-    net::SocketAddr,
+    collections::BTreeMap,
+    net::{IpAddr, SocketAddr},
     time::{Duration, Instant},
 };
 
@@ -12,7 +13,7 @@ use super::{Peer, Role, TrunkState};
 use crate::{
     core::Core,
     io::{Now, Output},
-    limits::{LOOKUP_AGAIN, LOOKUP_KEPT_MAX, TRUNK_PEERS_MAX},
+    limits::{FORMER_ADDRESS_KEPT, LOOKUP_AGAIN, LOOKUP_KEPT_MAX, TRUNK_PEERS_MAX},
     settings::Network,
 };
 
@@ -41,6 +42,8 @@ pub struct Resolved {
     pub found: Vec<Found>,
     /// The shortest TTL among the records.
     pub ttl: Duration,
+    /// Why one of its questions has no answer, so that addresses may be old or missing.
+    pub failure: Option<String>,
 }
 
 /// One address, with the priority and weight of its SRV record (RFC 2782).
@@ -51,36 +54,52 @@ pub struct Found {
     pub weight: u16,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Lookup {
-    /// `None` until the first answer or failure.
-    found: Option<Vec<Found>>,
+    found: Vec<Found>,
+    /// Addresses that the name led to before, and until when their calls are taken. The server there may still have our
+    /// registration, and some name servers give only a part of the addresses in each answer.
+    former: BTreeMap<IpAddr, Instant>,
     /// `None` while the shell is asking.
     due: Option<Instant>,
     failure: Option<String>,
 }
 
+impl Lookup {
+    /// A failure keeps the last addresses: a carrier outlives its name servers.
+    fn take(&mut self, now: Now, answer: Resolved, former_kept: Duration) {
+        let Resolved { found, ttl, failure } = answer;
+        let gone = if found.is_empty() { found } else { std::mem::replace(&mut self.found, found) };
+        self.former.extend(gone.iter().map(|old| (old.at.ip(), now.instant + former_kept)));
+        self.former.retain(|ip, until| {
+            now.instant < *until && self.found.iter().all(|found| found.at.ip() != *ip)
+        });
+        while self.former.len() > TRUNK_PEERS_MAX {
+            let oldest = self.former.iter().min_by_key(|(_, until)| **until).map(|(ip, _)| *ip);
+            self.former.retain(|ip, _| Some(*ip) != oldest);
+        }
+        let ttl = if failure.is_some() { LOOKUP_AGAIN } else { ttl };
+        let due = now.instant + ttl.clamp(LOOKUP_AGAIN, LOOKUP_KEPT_MAX);
+        (self.due, self.failure) = (self.former.values().copied().chain([due]).min(), failure);
+    }
+}
+
 impl Core {
-    /// Takes the shell's answer. A failure keeps the last addresses: a carrier outlives its name servers.
+    /// Takes the shell's answer.
     pub(crate) fn resolved(&mut self, now: Now, query: &Query, answer: Result<Resolved, String>) {
+        let lines = self.trunks.lines.values();
+        let mut users = lines.filter(|line| self.queries(line).any(|it| it == *query));
+        let Some(trunk) = users.next().map(|line| &line.trunk) else { return };
+        let registered_for = Duration::from_secs(trunk.register_s.unwrap_or_default().into());
+        let name = trunk.name.clone();
+        drop(users);
         let Some(lookup) = self.trunks.lookups.get_mut(query) else { return };
-        match answer {
-            Ok(Resolved { found, ttl }) => {
-                let due = Some(now.instant + ttl.clamp(LOOKUP_AGAIN, LOOKUP_KEPT_MAX));
-                *lookup = Lookup { found: Some(found), due, failure: None };
-            }
-            Err(why) => {
-                lookup.found.get_or_insert_default();
-                lookup.due = Some(now.instant + LOOKUP_AGAIN);
-                let is_new = lookup.failure.replace(why.clone()).as_ref() != Some(&why);
-                let lines = self.trunks.lines.values();
-                let mut users = lines.filter(|line| self.queries(line).any(|it| it == *query));
-                let user = users.next().map(|line| line.trunk.name.clone());
-                drop(users);
-                if is_new && let Some(trunk) = user {
-                    self.trunk_fails(&trunk, format!("{} cannot be looked up: {why}", query.name));
-                }
-            }
+        let nothing = |why| Resolved { found: Vec::new(), ttl: LOOKUP_AGAIN, failure: Some(why) };
+        let answer = answer.unwrap_or_else(nothing);
+        let news = if answer.failure == lookup.failure { None } else { answer.failure.clone() };
+        lookup.take(now, answer, FORMER_ADDRESS_KEPT.max(registered_for));
+        if let Some(why) = news {
+            self.trunk_fails(&name, format!("{} cannot be looked up: {why}", query.name));
         }
         self.follow_names(now);
     }
@@ -103,7 +122,7 @@ impl Core {
         let wanted: Vec<Query> = lines.values().flat_map(|line| self.queries(line)).collect();
         self.trunks.lookups.retain(|query, _| wanted.contains(query));
         for query in wanted {
-            let new = Lookup { found: None, due: Some(now.instant), failure: None };
+            let new = Lookup { due: Some(now.instant), ..Lookup::default() };
             self.trunks.lookups.entry(query).or_insert(new);
         }
         lines.values_mut().for_each(|line| self.place_peers(line));
@@ -124,23 +143,38 @@ impl Core {
             }
         }
         let further = line.trunk.accept_from.iter().filter_map(|it| it.to_string().parse().ok());
-        line.networks =
-            line.peers.iter().map(|peer| Network::from(peer.at.ip())).chain(further).collect();
+        let former = self.lookups_of(line).flat_map(|lookup| lookup.former.keys().copied());
+        let addresses = line.peers.iter().map(|peer| peer.at.ip()).chain(former);
+        let networks = addresses.map(Network::from).chain(further).collect();
+        line.networks = networks;
     }
 
-    fn addresses(&self, line: &TrunkState, host: &Host) -> Vec<Found> {
+    /// Why the last lookup of a host has failed.
+    pub(super) fn lookup_failure(&self, line: &TrunkState, host: &Host) -> Option<&str> {
+        self.trunks.lookups.get(&self.query(line, host)?)?.failure.as_deref()
+    }
+
+    pub(super) fn addresses(&self, line: &TrunkState, host: &Host) -> Vec<Found> {
         if let HostName::Address(address) = host.name {
             let port = host.port.unwrap_or(line.transport().default_port());
             return vec![Found { at: SocketAddr::new(address, port), priority: 0, weight: 0 }];
         }
         let lookup = self.query(line, host).and_then(|query| self.trunks.lookups.get(&query));
-        lookup.and_then(|lookup| lookup.found.clone()).unwrap_or_default()
+        lookup.map(|lookup| lookup.found.clone()).unwrap_or_default()
     }
 
     /// True while a name of this trunk has had no answer yet.
     pub(super) fn is_looking_up(&self, line: &TrunkState) -> bool {
-        let is_open = |lookup: &Lookup| lookup.found.is_none();
-        self.queries(line).any(|query| self.trunks.lookups.get(&query).is_some_and(is_open))
+        self.lookups_of(line).any(|lookup| lookup.found.is_empty() && lookup.failure.is_none())
+    }
+
+    /// True while a name of this trunk has never led to an address, whatever the cause.
+    pub(super) fn lacks_addresses(&self, line: &TrunkState) -> bool {
+        self.lookups_of(line).any(|lookup| lookup.found.is_empty())
+    }
+
+    fn lookups_of<'a>(&'a self, line: &'a TrunkState) -> impl Iterator<Item = &'a Lookup> {
+        self.queries(line).filter_map(|query| self.trunks.lookups.get(&query))
     }
 
     fn queries<'a>(&'a self, line: &'a TrunkState) -> impl Iterator<Item = Query> + 'a {

@@ -316,6 +316,20 @@ fn a_refused_refresh_is_repeated() {
     over(&mut world);
 }
 
+// Goal: one server error does not end even the shortest session.
+#[test]
+fn a_refresh_meets_a_server_error() {
+    let mut world = timed(17, 90);
+    let usual = std::mem::replace(&mut world.ua("carol").plan.reinvited, Respond::Status(503));
+    let before = world.see("carol").call().requests.len();
+    world.expect(50_000, "a refresh", |w| w.see("carol").call().requests.len() > before);
+    world.run(1_000);
+    world.ua("carol").plan.reinvited = usual;
+    world.run(90_000);
+    assert_eq!(world.connected(), 1, "{}", world.describe());
+    over(&mut world);
+}
+
 // Goal: a transfer to nobody does not lose the caller: the call stands, and a phone that hangs up all the same gets them
 // again.
 #[test]

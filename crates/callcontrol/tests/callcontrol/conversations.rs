@@ -257,6 +257,12 @@ fn a_second_call() {
     let second = world.dial("amy", "12").unwrap();
     world.run(4_000);
     assert_hear(&world, &[&["amy", "bob"]]);
+    world.ua("amy").reinvite(second, "sendonly");
+    world.run(1_000);
+    assert!(
+        matches!(source(&world, "bob"), Some(Source::Music)),
+        "a third party who is held does not hear silence"
+    );
     world.ua("amy").bye(second);
     world.run(1_000);
     assert!(!world.see("bob").is_up() && world.hears_music("carol"));
@@ -272,6 +278,45 @@ fn a_second_call() {
     assert_hear(&world, &[&["carol", "bob"]]);
     assert!(!world.see("amy").is_up());
     over(world);
+}
+
+// Goal: a phone transfers without Replaces to the colleague or number that its second call is ringing, and ends that call.
+#[test]
+fn a_plain_refer_while_the_target_rings() {
+    for (target, who) in [("12", "bob"), (OUTSIDE_NUMBER, OUTSIDE)] {
+        let mut world = talking(8);
+        world.ua(who).plan.invited = Reaction::Answers(100, 3_000);
+        world.ua("amy").reinvite(0, "sendonly");
+        let second = world.dial("amy", target).unwrap();
+        world.run(1_000);
+        world.refer("amy", &format!("{target}@{REALM}"));
+        world.run(300);
+        world.ua("amy").bye(second);
+        world.run(4_000);
+        assert_hear(&world, &[&["carol", who]]);
+        over(world);
+    }
+}
+
+// Goal: a REFER that follows the end of the second call at once rings the colleague anew, whichever reaches the log first.
+#[test]
+fn a_refer_right_behind_a_bye() {
+    for seed in 0..8 {
+        let mut world = talking(seed);
+        world.ua("bob").plan.invited = Reaction::Answers(100, 3_000);
+        let second = world.dial("amy", "12").unwrap();
+        world.run(1_000);
+        // The report of this change keeps the second call's next one waiting.
+        world.log_slow = 300;
+        world.ua("amy").reinvite(second, "sendonly");
+        world.run(50);
+        world.ua("amy").bye(second);
+        world.run(20);
+        world.refer("amy", &format!("12@{REALM}"));
+        world.run(8_000);
+        assert_eq!(world.see("bob").calls.len(), 2);
+        assert_hear(&world, &[&["carol", "bob"]]);
+    }
 }
 
 // Goal: the loss of any party's node or relay leaves each stage as it was, and the transfer completes afterwards.

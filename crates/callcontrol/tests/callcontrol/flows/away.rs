@@ -2,10 +2,10 @@
 
 use tandem_callcontrol::io::{Source, Tone};
 use tandem_cluster::{
-    limits::{MESSAGES_PER_CALLER_MAX, TRANSFERS_PER_CALLER_MAX},
+    limits::{LOOP_ROUNDS_WITHHELD_MAX, MESSAGES_PER_CALLER_MAX, TRANSFERS_PER_CALLER_MAX},
     visit::VisitState,
 };
-use tandem_flow::trail::Mark;
+use tandem_flow::{play::Piece, trail::Mark};
 use tandem_routing::{
     command::{Answer, Command},
     entity::{Channel, ContactState, EndReason},
@@ -18,6 +18,7 @@ use crate::world::{
     agents::OUTSIDE,
     checks::assert_talks,
     log::{TENANT, name},
+    playing::SOUND_MS,
     ua::Reaction,
 };
 
@@ -51,9 +52,7 @@ fn message_reaches_an_agent(world: &mut World) -> Vec<u8> {
     world.run(1_000);
     let contacts: Vec<_> = world.log.machine.queue().contacts().iter().collect();
     let [message] = contacts[..] else { panic!("one message, not {contacts:?}") };
-    assert!(
-        message.channel == Channel::Task && matches!(message.state, ContactState::Offered { .. })
-    );
+    assert_eq!((message.channel, message.state), (Channel::Task, ContactState::Message));
     let (contact, audio) = (message.id, world.log.machine.recording_of(message.id));
     let (agent, answer) = (name("amy"), Answer::Accept);
     world.queue(Command::AnswerWritten { tenant: TENANT, agent, contact, answer }).unwrap();
@@ -168,16 +167,66 @@ fn a_message_outlives_the_relay() {
     world.end();
 }
 
-// Goal: silence is no message, and one without an end is cut after two minutes.
+// Goal: `#` leads from the greeting to the beep.
+#[test]
+fn the_greeting_is_skipped() {
+    let mut world = center(
+        r#"{"name": "message", "voicemail": "messages", "greeting": ["welcome", "closed"]}"#,
+    );
+    world.call(CAROL);
+    world.keys("#");
+    world.run(3_000);
+    let playings = world.playings_of(world.visit().leg);
+    assert!(
+        playings[1].at - playings[0].at < SOUND_MS && playings[1].play.pieces[0] == Piece::Beep
+    );
+    world.keys("#");
+    world.is_hung_up_on();
+    assert_ne!(message_reaches_an_agent(&mut world), [0; 0]);
+    world.end();
+}
+
+// Goal: the `#` with which a caller ends their digits does not skip the greeting behind them.
+#[test]
+fn the_hash_of_digits_skips_nothing() {
+    let mut world = center(
+        r#"{"name": "account", "collect": ["enter-number"], "digits_max": 2},
+           {"name": "message", "voicemail": "messages", "greeting": ["welcome", "closed"]}"#,
+    );
+    world.call(CAROL);
+    for (keys, skips) in [("12#", 0), ("#", 1)] {
+        world.keys(keys);
+        assert_eq!(world.did(&Mark::Pressed('#')), skips);
+    }
+}
+
+// Goal: a caller who says nothing in any try takes the way otherwise.
+#[test]
+fn a_silent_caller_goes_on() {
+    let mut world = center(
+        r#"{"name": "message", "voicemail": "messages", "tries": 1, "otherwise": "line"}, LINE"#,
+    );
+    world.relay(1).hears_silence = true;
+    world.call(CAROL);
+    world.run(4_000);
+    world.keys("#");
+    world.comes_to_wait();
+    world.is_served();
+    world.end();
+}
+
+// Goal: silence is no message, also in the second try, and one without an end is cut after two minutes.
 #[test]
 fn silent_and_endless_messages() {
     let mut world = center(r#"{"name": "message", "voicemail": "messages"}"#);
     world.relay(1).hears_silence = true;
     world.call(CAROL);
-    world.run(4_000);
-    world.keys("#");
+    for _ in 0..2 {
+        world.run(5_000);
+        world.keys("#");
+    }
     world.is_hung_up_on();
-    assert_eq!(world.heard(), "leave-a-message beep no-input");
+    assert_eq!(world.heard(), "leave-a-message beep no-input leave-a-message beep no-input");
     assert_eq!(world.checks.judge.counts().enqueued, 0);
     world.end();
 
@@ -221,7 +270,7 @@ fn messages_are_limited() {
     assert!(world.log.machine.indexes_are_true());
 }
 
-// Goal: a number that is forwarded back to the center causes only a few outside calls.
+// Goal: one caller can hold only a few outside calls.
 #[test]
 fn outside_calls_of_one_caller_are_limited() {
     let mut world =
@@ -229,6 +278,62 @@ fn outside_calls_of_one_caller_are_limited() {
     world.allow_outside();
     world.ua(OUTSIDE).plan.invited = Reaction::Answers(100, 200);
     assert_eq!(calls_of_one_number(&mut world, TRANSFERS_PER_CALLER_MAX + 2, |_| ()), 2);
+}
+
+// Goal: a call that comes back while our transfer rings, or as it is answered, is not sent out again. Those with a withheld
+// number get a few rounds, because they may be different people.
+#[test]
+fn a_call_that_comes_back_stays() {
+    for reaction in [Reaction::Rings(100), Reaction::Answers(100, 200)] {
+        for (number, rounds) in [("+442079460001", 1), ("anonymous", LOOP_ROUNDS_WITHHELD_MAX)] {
+            let mut world =
+                center(r#"{"name": "out", "transfer": "+4930123456", "otherwise": "line"}, LINE"#);
+            world.allow_outside();
+            world.ua(OUTSIDE).plan.invited = reaction;
+            world.ua(CAROL).number = Some(number.to_owned());
+            for _ in 0..=rounds {
+                world.call(CAROL);
+                world.run(500);
+            }
+            assert_eq!(world.see(OUTSIDE).calls.len(), rounds, "{reaction:?}, {number}");
+            world.comes_to_wait();
+        }
+    }
+}
+
+// Goal: an extension leads to its agent, before one who is idle longer, or to a number of the center. It never leads
+// outside, nor past a caller list, nor to an agent who takes no calls.
+#[test]
+fn extensions_are_dialled() {
+    let steps = r#"{"name": "extension", "collect": ["enter-number"]},
+        {"name": "reach", "dial": "extension", "otherwise": "sorry"}, {"name": "sorry", "say": ["closed"]}, LINE"#;
+    for (keys, rings, is_sorry) in [
+        ("12#", "bob", false),
+        ("200#", "amy", false),
+        ("201#", "amy", true),
+        ("13#", "amy", true),
+        ("4930123456#", "amy", true),
+    ] {
+        let mut world = center(steps);
+        world.allow_outside();
+        world.configure(Kind::Number, "200", r#"{"queue": "sales"}"#);
+        world.configure(
+            Kind::Number,
+            "201",
+            r#"{"queue": "sales", "list": [{"list": "vip", "only": true}]}"#,
+        );
+        for (agent, number) in [("amy", "11"), ("bob", "12"), ("cy", "13")] {
+            world.add_agent(agent, 2);
+            world.equip(agent, number);
+        }
+        world.queue(Command::LogOut { tenant: TENANT, agent: name("cy") }).unwrap();
+        world.call(CAROL);
+        world.keys(keys);
+        world.expect(19_000, keys, |w| w.connected() == 1);
+        assert!(world.see(rings).is_up() && world.see(OUTSIDE).calls.is_empty(), "{keys}");
+        assert_eq!(world.heard().contains("closed"), is_sorry, "{keys}");
+        world.end();
+    }
 }
 
 // Goal: a call with an outside party ends at its tenant's limit, for both.

@@ -2,6 +2,7 @@
 
 mod away;
 mod digits;
+mod messages;
 mod steps;
 mod waiting;
 

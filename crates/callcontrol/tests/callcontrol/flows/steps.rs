@@ -59,6 +59,21 @@ fn a_language_menu() {
     }
 }
 
+// Goal: a pause delays the first words by its length.
+#[test]
+fn a_pause_before_the_greeting() {
+    let mut world = center(
+        r#"{"name": "breath", "pause_ms": 1500}, {"name": "hello", "say": ["welcome"]}, LINE"#,
+    );
+    world.call(CAROL);
+    world.run(1_000);
+    assert_eq!(world.heard(), "");
+    world.run(1_000);
+    assert_eq!(world.heard(), "welcome");
+    world.is_served();
+    world.end();
+}
+
 // Goal: callers in a menu count for their tenant's quota, and free it when they hang up.
 #[test]
 fn a_quota_counts_callers_in_flows() {

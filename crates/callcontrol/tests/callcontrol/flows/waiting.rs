@@ -63,6 +63,37 @@ fn a_queue_speaks() {
     world.end();
 }
 
+// Goal: a number with a priority keeps other callers from hearing their place, unless the queue says otherwise.
+#[test]
+fn a_place_that_may_rise() {
+    for (may_rise, heard) in [(false, ""), (true, "place-next")] {
+        let mut world =
+            treated(&format!(r#"{{"announce": ["place"], "place_may_rise": {may_rise}}}"#));
+        world.configure(Kind::Number, "200", r#"{"queue": "sales", "priority": 5}"#);
+        world.call(CAROL);
+        world.run(3_000);
+        assert_eq!(world.heard(), heard);
+        world.end();
+    }
+}
+
+// Goal: a caller for whom phones ring in vain hears place and messages, and an answer interrupts them.
+#[test]
+fn announcements_while_a_phone_rings() {
+    let mut world = treated(
+        r#"{"announce": ["place"], "announce_every_ms": 5000, "messages": ["thank-you"], "ring_ms": 30000}"#,
+    );
+    world.add_agent("amy", 2);
+    world.ua("amy").plan.invited = Reaction::Answers(100, 10_000);
+    world.call(CAROL);
+    world.run(7_000);
+    assert_eq!(world.heard(), "");
+    world.run(4_500);
+    assert_eq!(world.heard(), "place-next thank-you");
+    assert_talks(&world);
+    world.end();
+}
+
 // Goal: once the queue knows how long its calls take, callers hear how long they will wait.
 #[test]
 fn the_wait_is_announced() {
@@ -150,6 +181,26 @@ fn surplus_digits_keep_the_caller_in_line() {
     world.is_hung_up_on();
     assert_eq!(ended(&world, EndReason::ExitKey), 1);
     world.end();
+}
+
+// Goal: a menu's key that is pressed twice does not act in the queue too. After a pause it does.
+#[test]
+fn a_second_press_keeps_the_caller_in_line() {
+    for key in ["0", "*"] {
+        let menu = format!(
+            r#"{{"name": "menu", "menu": ["welcome"], "keys": {{"{key}": "line"}}}}, LINE"#
+        );
+        let mut world = center(&menu);
+        world.put_flow("exit", r#"{"name": "end", "hang_up": true}"#);
+        world.configure(Kind::Queue, "sales", &format!(r#"{{"exit_keys": {{"{key}": "exit"}}}}"#));
+        world.call(CAROL);
+        world.keys(&key.repeat(2));
+        world.run(2_000);
+        assert!(matches!(world.visit().state, VisitState::Waiting(_)), "{key}");
+        world.keys(key);
+        world.is_hung_up_on();
+        world.end();
+    }
 }
 
 // Goal: a closed or full queue, and the longest wait, lead to `otherwise`. Without one the caller is told why she is not taken.

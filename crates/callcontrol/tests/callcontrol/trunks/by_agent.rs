@@ -159,3 +159,13 @@ fn the_place_outlives_the_node() {
         assert_eq!(arrival(&play), before);
     }
 }
+
+// Goal: a network that blocks early audio unless it is announced is told of ours, and no other network is.
+#[test]
+fn early_media_is_announced() {
+    let mut play = center(20);
+    for (asked, said) in [(&[("p-early-media", "supported")][..], "sendrecv"), (&[], "")] {
+        let progress = play.call(A, 1, NUMBER, asked, &sdp(A)).gets(&mut play, 183);
+        assert_eq!(progress.get("P-Early-Media"), said);
+    }
+}

@@ -133,3 +133,37 @@ fn an_invite_fits_into_a_datagram() {
     let has = [HISTORY, DATA, DIVERSION].map(|(name, _)| invite.msg.header(name).is_some());
     assert_eq!(has, [false, true, true]);
 }
+
+// Goal: the phone displays the digits that the caller typed. A colleague's phone learns of the caller once it has them.
+#[test]
+fn the_display_follows_the_call() {
+    let mut play = center(1);
+    play.world.put_flow("main", r#"{"name": "account", "collect": ["enter-number"]}"#);
+    play.world.configure(Kind::Number, NUMBER, r#"{"flow": "main"}"#);
+    play.world.add_agent("amy", 2);
+    play.world.add_caller("carol", 1);
+    play.world.ua("carol").number = Some(CALLER.into());
+    play.world.ua("carol").invite(NUMBER);
+    play.run(1_000);
+    play.world.type_keys("carol", "4711#", 150);
+    play.until(10_000, "they talk", |play| play.world.connected() == 1);
+    play.add_played_agent("bob", 3);
+    play.world.equip("bob", "12");
+    play.world.press_keys("amy", "*212#");
+    let invite = play.take("INVITE");
+    let from = invite.msg.get("From");
+    assert!(from.starts_with("\"amy (sales, 0:") && from.contains(", 4711)"), "{from}");
+    play.respond(&invite, 200, &[], &sdp(A));
+    play.run(1_000);
+    assert!(!play.has("INVITE"));
+    play.world.ua("amy").hang_up();
+    let again = play.take("INVITE");
+    let asserted = again.msg.get("P-Asserted-Identity");
+    assert!(
+        asserted.starts_with(&format!("\"{CALLER} (sales, ")) && asserted.contains(", 4711)"),
+        "{asserted}"
+    );
+    play.respond(&again, 200, &[], &sdp(A));
+    play.run(5_000);
+    assert!(!play.has("INVITE"));
+}

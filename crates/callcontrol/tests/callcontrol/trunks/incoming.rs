@@ -1,19 +1,12 @@
-//! Admission by a configured trunk, its names, its registration, and public addresses.
+//! Admission by a configured trunk, its names, and public addresses.
 
 use std::time::Duration;
 
 use tandem_callcontrol::io::{Found, Note, Resolved};
-use tandem_cluster::{
-    ids::NodeId,
-    trunk::{Health, Registration},
-};
-use tandem_routing::{
-    command::Command,
-    settings::{Kind, Value},
-};
+use tandem_routing::settings::{Kind, Value};
 
-use super::{A, B, PASSWORD, Play, USER, at, list, sdp};
-use crate::world::{center::NUMBER, log::name};
+use super::{A, B, Play, at, list, sdp};
+use crate::world::center::NUMBER;
 
 // Goal: a trunk admits calls from its addresses at its sites, and its capacity counts the calls of all nodes.
 #[test]
@@ -68,110 +61,32 @@ fn numbers_are_read_as_the_trunk_writes_them() {
     play.end();
 }
 
-// Goal: a name's addresses are followed when its TTL ends, and kept while DNS fails.
+// Goal: a name's addresses are followed when its TTL ends, and a former one still admits calls for ten minutes. They are
+// kept while DNS fails. Until one is known, the carrier is sent to another node.
 #[test]
 fn names_are_followed() {
     let mut play = Play::new(3);
-    let leads_to = |host| {
+    let leads_to = |play: &mut Play, host| {
         let found = vec![Found { at: at(host), priority: 0, weight: 0 }];
-        Resolved { found, ttl: Duration::from_secs(20) }
+        let answer = Resolved { found, ttl: Duration::from_secs(20), failure: None };
+        play.world.names.insert("sip.carrier.example".into(), answer);
     };
-    let admits = |play: &mut Play, from, status| {
-        let mut call = play.call(from, 1, "999", &[], &sdp(from));
-        call.gets(play, status);
+    let after = |play: &mut Play, ms, statuses: [u16; 2]| {
+        play.run(ms);
+        for (from, status) in [A, B].into_iter().zip(statuses) {
+            play.call(from, 1, "999", &[], &sdp(from)).gets(play, status);
+        }
     };
-    play.world.names.insert("sip.carrier.example".into(), leads_to(A));
     play.set(Kind::Trunk, "a", &[("hosts", list(&["sip.carrier.example"]))]);
-    play.world.names.insert("sip.carrier.example".into(), leads_to(B));
-    play.run(15_000);
-    admits(&mut play, A, 404);
-    admits(&mut play, B, 403);
-    play.run(6_000);
-    admits(&mut play, A, 403);
-    admits(&mut play, B, 404);
+    after(&mut play, 1_000, [503, 503]);
+    leads_to(&mut play, A);
+    after(&mut play, 5_000, [404, 403]);
+    leads_to(&mut play, B);
+    after(&mut play, 12_000, [404, 403]);
+    after(&mut play, 9_000, [404, 404]);
+    after(&mut play, 600_000, [403, 404]);
     play.world.names.clear();
-    play.run(60_000);
-    admits(&mut play, B, 404);
-    play.end();
-}
-
-fn registering(seed: u64, password: &str) -> Play {
-    let mut play = Play::new(seed);
-    let checks = ("check_every_ms", Value::Whole(1_000));
-    play.set(Kind::Trunk, "a", &[("hosts", list(&[A, B])), ("user", USER.into()), checks]);
-    play.set_password("a", password);
-    play.set(Kind::Trunk, "a", &[("register", Value::Flag(true))]);
-    play
-}
-
-fn registration(play: &Play, node: u64) -> Registration {
-    let reports = play.status("a").reports;
-    reports.iter().find(|it| it.node == NodeId(node)).map(|it| it.registration).unwrap_or_default()
-}
-
-// Goal: one node registers and refreshes in time. It moves to the carrier's other address when one dies. When that node
-// is lost, another takes over, removes the lost node's Contact, and keeps the duty when the first returns.
-#[test]
-fn one_node_registers() {
-    let mut play = registering(4, PASSWORD);
-    let only = |play: &Play, node: u64, host| {
-        let contact = format!("sip:{USER}@{}", play.world.nodes[&node].udp);
-        play.bindings.iter().eq([(&contact, &at(host))])
-    };
-    play.until(3_000, "node 1 registers", |play| registration(play, 1) == Registration::Registered);
-    assert!(only(&play, 1, A), "{:?}", play.bindings);
-    let before = play.registers;
-    play.run(59_000);
-    assert_eq!(
-        play.registers - before,
-        2,
-        "one refresh with its challenge, within the granted minute"
-    );
-    play.dead.insert(at(A));
-    play.until(8_000, "it moves", |play| only(play, 1, B));
-    play.world.crash_node(1, true);
-    play.until(3_000, "node 2 takes over", |play| only(play, 2, B));
-    play.run(2_000);
-    play.world.start_node(1);
-    play.run(40_000);
-    assert!(only(&play, 2, B), "{:?}", play.bindings);
-    assert_eq!(play.status("a").registrar, Some(NodeId(2)));
-    play.dead.insert(at(B));
-    play.until(10_000, "all nodes miss the carrier", |play| {
-        play.status("a").reports.iter().filter(|it| it.health == Health::Unreachable).count() == 3
-    });
-    play.dead.clear();
-    play.until(20_000, "it is back", |play| {
-        play.status("a").reports.iter().all(|it| it.health == Health::Reachable)
-    });
-    play.end();
-}
-
-// Goal: a trunk that stops registering, or is removed with its password, leaves no Contact at the carrier.
-#[test]
-fn a_registration_is_removed() {
-    let mut play = registering(7, PASSWORD);
-    play.until(3_000, "it registers", |play| play.bindings.len() == 1);
-    play.set(Kind::Trunk, "a", &[("register", Value::Flag(false))]);
-    play.until(1_000, "it unregisters", |play| play.bindings.is_empty());
-    play.set(Kind::Trunk, "a", &[("register", Value::Flag(true))]);
-    play.until(3_000, "it registers again", |play| play.bindings.len() == 1);
-    play.world.queue(Command::RemoveTrunk { trunk: name("a") }).unwrap();
-    play.until(1_000, "it unregisters again", |play| play.bindings.is_empty());
-    play.end();
-}
-
-// Goal: a wrong password is reported and not tried again and again; the right one is tried at once.
-#[test]
-fn a_wrong_password_is_reported() {
-    let mut play = registering(5, "wrong");
-    play.run(60_000);
-    assert_eq!(
-        (registration(&play, 1), play.registers),
-        (Registration::Refused { status: 401 }, 2)
-    );
-    play.set_password("a", PASSWORD);
-    play.until(2_000, "it registers", |play| registration(play, 1) == Registration::Registered);
+    after(&mut play, 60_000, [403, 404]);
     play.end();
 }
 

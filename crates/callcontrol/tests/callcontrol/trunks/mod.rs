@@ -4,7 +4,9 @@ mod by_agent;
 mod headers;
 mod incoming;
 mod outgoing;
+mod registration;
 mod returns;
+mod trial;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -60,6 +62,9 @@ struct Sent {
     msg: Msg,
 }
 
+/// How a registrar answers a REGISTER that has the right credentials. `None` accepts it.
+type Policy = fn(&Play, &Sent) -> Option<(u16, &'static [(&'static str, &'static str)])>;
+
 /// The world, and the devices that a test plays. They answer OPTIONS and REGISTER by themselves.
 struct Play {
     world: World,
@@ -69,6 +74,11 @@ struct Play {
     dead: BTreeSet<SocketAddr>,
     /// The carrier's bindings: Contact, and the address that took it last.
     bindings: BTreeMap<String, SocketAddr>,
+    /// When each REGISTER with the right credentials came.
+    registered_at: Vec<u64>,
+    policy: Policy,
+    /// REGISTERs wait for the test.
+    is_slow: bool,
     registers: usize,
     calls: usize,
 }
@@ -78,8 +88,20 @@ impl Play {
         let mut world = World::center(seed, Net::clean());
         world.by_hand = Some(Vec::new());
         world.run(200);
-        let (waiting, requests, dead, bindings) = Default::default();
-        Self { world, waiting, requests, dead, bindings, registers: 0, calls: 0 }
+        let (waiting, requests, dead, bindings, registered_at) = Default::default();
+        let policy: Policy = |_, _| None;
+        Self {
+            world,
+            waiting,
+            requests,
+            dead,
+            bindings,
+            registered_at,
+            policy,
+            is_slow: false,
+            registers: 0,
+            calls: 0,
+        }
     }
 
     fn set(&mut self, kind: Kind, of: &str, values: &[(&str, Value)]) {
@@ -139,7 +161,7 @@ impl Play {
         match msg.method().as_str() {
             "OPTIONS" | "REGISTER" if self.dead.contains(&to) => {}
             "OPTIONS" => self.respond(&sent, 200, &[], ""),
-            "REGISTER" => self.register(&sent),
+            "REGISTER" if !self.is_slow => self.register(&sent),
             method
                 if msg.is_request() && !self.requests.insert((to, method.into(), msg.branch())) => {
             }
@@ -153,6 +175,10 @@ impl Play {
             let challenge =
                 "Digest realm=\"carrier\", nonce=\"n1\", algorithm=SHA-256, qop=\"auth\"";
             return self.respond(sent, 401, &[("WWW-Authenticate", challenge)], "");
+        }
+        self.registered_at.push(self.world.now);
+        if let Some((status, headers)) = (self.policy)(self, sent) {
+            return self.respond(sent, status, headers, "");
         }
         let contact = sent.msg.contact().unwrap();
         match sent.msg.get("Expires").as_str() {
@@ -177,11 +203,23 @@ impl Play {
     }
 
     fn respond(&mut self, to: &Sent, status: u16, extra: &[(&str, &str)], body: &str) {
+        self.respond_as(to, "far", status, extra, body);
+    }
+
+    /// Responds as the fork with this tag.
+    fn respond_as(
+        &mut self,
+        to: &Sent,
+        tag: &str,
+        status: u16,
+        extra: &[(&str, &str)],
+        body: &str,
+    ) {
         let msg = &to.msg;
         let mut headers =
             ["Via", "From", "To", "Call-ID", "CSeq"].map(|it| (it, msg.get(it))).to_vec();
         if msg.tag_of_to().is_none() && status > 100 {
-            headers[2].1.push_str(";tag=far");
+            headers[2].1 = format!("{};tag={tag}", headers[2].1);
         }
         if msg.method() == "INVITE" {
             headers.push(("Contact", format!("<sip:far@{}>", to.to)));

@@ -1,6 +1,6 @@
 //! Callbacks through configured trunks: failover, digest, PRACK and early media.
 
-use tandem_callcontrol::io::Source;
+use tandem_callcontrol::io::{MediaEvent, SessionSpec, Source};
 use tandem_cluster::{
     command::Command as ClusterCommand,
     conversation::{AgentRequest, Target},
@@ -13,7 +13,7 @@ use tandem_routing::{
     settings::{Kind, Value},
 };
 
-use super::{A, B, CALLER, PASSWORD, Play, Sent, USER, at, is_authorized, list, sdp};
+use super::{A, B, CALLER, Call, PASSWORD, Play, Sent, USER, at, is_authorized, list, sdp};
 use crate::world::center::NUMBER;
 
 const C: &str = "203.0.113.3:5060";
@@ -57,6 +57,21 @@ fn answer_and_end(mut play: Play, invite: &Sent) {
 fn refuse(play: &mut Play, request: &Sent, status: u16, headers: &[(&str, &str)]) {
     play.respond(request, status, headers, "");
     play.take("ACK");
+}
+
+fn audio_arrives(play: &mut Play, invite: &Sent) {
+    play.world.relay_tells_of(&invite.msg.call_id(), MediaEvent::Flowing { from: None });
+    play.run(500);
+}
+
+fn session_of<'a>(play: &'a Play, invite: &Sent) -> &'a SessionSpec {
+    &play.world.session_of(&invite.msg.call_id()).unwrap().spec
+}
+
+/// Sends a reliable 183 of the fork with this tag, and returns its PRACK.
+fn reliable_183(play: &mut Play, invite: &Sent, tag: &str, body: &str) -> Sent {
+    play.respond_as(invite, tag, 183, &[("Require", "100rel"), ("RSeq", "7")], body);
+    play.take("PRACK")
 }
 
 // Goal: a call goes on to the next address after silence, and to the next trunk after a 503, in that trunk's number
@@ -191,6 +206,8 @@ fn early_media_and_prack() {
         play.respond(&prack, 200, &[], "");
     }
     assert!(!play.has("PRACK"));
+    assert!(!session(&play, false).0, "the agent hears ring-back until the audio comes");
+    audio_arrives(&mut play, &invite);
     let both = (true, MediaDirection::SendReceive);
     assert_eq!(
         (session(&play, false), session(&play, true)),
@@ -208,12 +225,13 @@ fn early_media_and_prack() {
 }
 
 // Goal: an agent who consults an outside number hears its early media, and the caller does not. A withheld caller's
-// asserted identity goes on to a trusted trunk only.
+// asserted identity goes on only to a trusted trunk that is set to keep it private.
 #[test]
 fn a_consultation_goes_out() {
-    for identity in ["trusted", "untrusted"] {
+    for (identity, passes) in [("trusted", true), ("trusted", false), ("untrusted", true)] {
         let mut play = center(7);
-        play.set(Kind::Trunk, "a", &[("identity", identity.into())]);
+        let privacy = [("identity", identity.into()), ("pass_private", Value::Flag(passes))];
+        play.set(Kind::Trunk, "a", &privacy);
         play.set(Kind::Trunk, "in", &[("hosts", list(&[C]))]);
         play.set(Kind::Queue, "sales", &[("outside_numbers", list(&["+49"]))]);
         play.world.add_agent("amy", 2);
@@ -229,9 +247,10 @@ fn a_consultation_goes_out() {
         let invite = play.take("INVITE");
         assert_eq!(invite.msg.uri(), "sip:+4930123456@carrier.example");
         assert_eq!(invite.msg.get("Privacy"), "id");
-        assert_eq!(format!("{invite:?}").contains(CALLER), identity == "trusted");
+        assert_eq!(format!("{invite:?}").contains(CALLER), identity == "trusted" && passes);
         play.respond(&invite, 183, &[], &sdp(A));
         play.run(500);
+        audio_arrives(&mut play, &invite);
         let (amys, outside) = (play.world.see("amy").call().call_id.clone(), invite.msg.call_id());
         let spec = |call_id: &str| &play.world.session_of(call_id).unwrap().spec;
         for (one, other) in [(&amys, &outside), (&outside, &amys)] {
@@ -241,4 +260,128 @@ fn a_consultation_goes_out() {
         assert_eq!(spec(&outside).direction, MediaDirection::ReceiveOnly);
         assert_eq!(spec(&call.id).source, Source::Music);
     }
+}
+
+// Goal: a 408 leads to the next address, a 422 to a longer interval, and a 302 to the same number at the same carrier.
+#[test]
+fn refusals_that_say_what_to_do() {
+    let mut play = center(8);
+    let first = call_back(&mut play);
+    play.respond(&first, 100, &[], "");
+    refuse(&mut play, &first, 408, &[]);
+    let second = play.take("INVITE");
+    refuse(&mut play, &second, 422, &[("Min-SE", "3600")]);
+    let third = play.take("INVITE");
+    assert_eq!((third.to, third.msg.get("Session-Expires")), (at(B), "3600".into()));
+    let routed = format!("sip:{CALLER};npdi@203.0.113.2:5070");
+    let contacts = format!("<sip:{CALLER}@{C}>, <sip:{CALLER}@{A}>, <{routed}?X=1>");
+    refuse(&mut play, &third, 302, &[("Contact", &contacts)]);
+    let fourth = play.take("INVITE");
+    assert_eq!((fourth.to, fourth.msg.uri()), (at("203.0.113.2:5070"), routed));
+    answer_and_end(play, &fourth);
+}
+
+// Goal: a call that fails where it was redirected to goes on at the next address.
+#[test]
+fn a_redirect_leads_to_a_failure() {
+    let mut play = center(13);
+    let first = call_back(&mut play);
+    refuse(&mut play, &first, 302, &[("Contact", &format!("<sip:{CALLER}@carrier.example:5070>"))]);
+    let second = play.take("INVITE");
+    refuse(&mut play, &second, 503, &[]);
+    let third = play.take("INVITE");
+    assert_eq!((second.to, third.to), (at("203.0.113.1:5070"), at(B)));
+    answer_and_end(play, &third);
+}
+
+// Goal: a redirect to another number, to another host or to itself is not followed, nor a 422 that asks for nothing.
+#[test]
+fn some_corrections_are_not_made() {
+    for (status, header, value) in [
+        (302, "Contact", format!("<sip:+449098790000@{A}>")),
+        (302, "Contact", format!("<sip:{CALLER}@{C}>")),
+        (302, "Contact", format!("<sip:{CALLER}@carrier.example>")),
+        (422, "Min-SE", "90".to_owned()),
+    ] {
+        let mut play = center(9);
+        let invite = call_back(&mut play);
+        refuse(&mut play, &invite, status, &[(header, &value)]);
+        play.run(3_000);
+        assert!(!play.has("INVITE") && play.status("a").calls == 0, "{value}");
+    }
+}
+
+// Goal: a challenged PRACK is sent again with credentials, and the dialog goes on above its CSeq.
+#[test]
+fn a_prack_is_challenged() {
+    let mut play = center(10);
+    let invite = call_back(&mut play);
+    let first = reliable_183(&mut play, &invite, "far", &sdp(A));
+    play.respond(&first, 407, &[CHALLENGE], "");
+    let second = play.take("PRACK");
+    assert!(is_authorized(&second.msg, "Proxy-Authorization"));
+    assert_eq!((second.msg.get("RAck"), second.msg.cseq().0), (first.msg.get("RAck"), 3));
+    play.respond(&second, 200, &[], "");
+    play.respond(&invite, 200, &[], "");
+    play.until(2_000, "they talk", |play| play.world.connected() == 1);
+    play.world.ua("amy").hang_up();
+    assert_eq!(play.take("BYE").msg.cseq().0, 4);
+}
+
+// Goal: audio goes to the fork that answers, at the socket of its own 183 or of its later UPDATE. That holds also if its 200
+// repeats the SDP of the 183.
+#[test]
+fn each_fork_has_its_session() {
+    for (update, in_200) in [(None, ""), (Some(C), ""), (Some(C), sdp(A).as_str())] {
+        let mut play = center(11);
+        let invite = call_back(&mut play);
+        reliable_183(&mut play, &invite, "far", &sdp(A));
+        if let Some(host) = update {
+            let mut early = Call::answered(&invite);
+            early.send(&mut play, "UPDATE", &[], &sdp(host).replace("1 1", "1 2"));
+            assert!(early.gets(&mut play, 200).sdp().is_some());
+            play.run(200);
+            assert_eq!(session_of(&play, &invite).direction, MediaDirection::ReceiveOnly);
+            early.local = early.local.replace("far", "unknown");
+            early.send(&mut play, "UPDATE", &[], "");
+            early.gets(&mut play, 481);
+        }
+        reliable_183(&mut play, &invite, "other", &sdp(B));
+        play.respond(&invite, 200, &[], in_200);
+        play.until(2_000, "they talk", |play| play.world.connected() == 1);
+        let remote = session_of(&play, &invite).remote.clone().unwrap();
+        assert_eq!(remote.address, at(update.unwrap_or(A)).ip().to_string());
+    }
+}
+
+// Goal: From has the account where the carrier wants that, and the number to show is in the header that it reads.
+#[test]
+fn the_account_and_the_number_are_apart() {
+    for (shown_in, from) in
+        [("from", "+442079460000"), ("p-preferred-identity", USER), ("p-asserted-identity", USER)]
+    {
+        let mut play = center(12);
+        let shown = [("shown_in", shown_in.into()), ("shown_number", "+442079460000".into())];
+        play.set(Kind::Trunk, "a", &shown);
+        let invite = call_back(&mut play);
+        assert!(invite.msg.get("From").starts_with(&format!("<sip:{from}@carrier.example>")));
+        assert!(invite.msg.get(shown_in).starts_with("<sip:+442079460000@carrier.example>"));
+        answer_and_end(play, &invite);
+    }
+}
+
+// Goal: a flow's transfer has one hop less than its caller's INVITE, and says who diverted it (RFC 7332, RFC 5806).
+#[test]
+fn a_transfer_counts_its_hops() {
+    let mut play = center(1);
+    play.world.put_flow("main", r#"{"name": "out", "transfer": "+4930123456"}"#);
+    play.world.configure(Kind::Number, NUMBER, r#"{"flow": "main"}"#);
+    play.world.add_caller("carol", 1);
+    let further =
+        [("Max-Forwards", "7".to_owned()), ("Diversion", "<sip:1@far.example>".to_owned())];
+    play.world.ua("carol").invite_with(NUMBER, &further, crate::world::ua::Body::Sdp);
+    let invite = play.take("INVITE").msg;
+    assert_eq!(invite.all("Max-Forwards").collect::<Vec<_>>(), ["6"]);
+    let ours = format!("<sip:{NUMBER}@carrier.example>;reason=unconditional;counter=1");
+    assert_eq!(invite.all("Diversion").collect::<Vec<_>>(), [ours.as_str(), "<sip:1@far.example>"]);
 }

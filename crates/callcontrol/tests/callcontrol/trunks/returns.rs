@@ -320,3 +320,16 @@ fn a_redirect_dies_with_its_node() {
     assert!(!play.has("SIP/2.0 302") && !play.has("INVITE"));
     assert_eq!(play.world.log.machine.conversations().len(), 0);
 }
+
+// Goal: a NOTIFY without a body is accepted. If it is the last one, the caller is with the agent again at once.
+#[test]
+fn reports_end_without_a_result() {
+    let (mut play, mut call, refer) = referred(20);
+    play.respond(&refer, 202, &[], "");
+    for (state, talks) in [("pending;expires=60", false), ("Terminated ;reason=noresource", true)] {
+        call.send(&mut play, "NOTIFY", &[("Event", "refer"), ("Subscription-State", state)], "");
+        call.gets(&mut play, 200);
+        play.run(500);
+        assert_eq!(matches!(source(&play, &call), Source::Peers(_)), talks);
+    }
+}
