@@ -82,6 +82,12 @@ const PACKAGES: &[Package] = &[
         wanted: &[For::Edge],
     },
     Package {
+        name: "ffmpeg",
+        present: || program("ffmpeg"),
+        why: "decodes prompts that come as M4A, Opus or GSM in the tests",
+        wanted: &[For::Tests],
+    },
+    Package {
         name: "tshark",
         present: || program("tshark") && program("dumpcap"),
         why: "counts in the tests what really crossed the network",

@@ -9,9 +9,12 @@ use super::{
     CliError, Consistency, Form,
     config::{self, Meant},
     connect::Session,
-    output,
+    output, site,
 };
-use tandem_node::{center_config::sheet::Center, lines};
+use tandem_node::{
+    center_config::sheet::{Center, Part},
+    lines,
+};
 
 /// Faults that are told at a time.
 const FAULTS_MAX: usize = 100;
@@ -46,6 +49,9 @@ pub(super) async fn import(
     let text = lines::read(&file)
         .map_err(|error| CliError::Local(format!("the file {name} cannot be read: {error}")))?;
     let (center, version) = center(session, Consistency::Linearizable).await?;
+    let sites = site::list(session, Consistency::Linearizable).await?.sites;
+    let center =
+        center.with_sites(sites.iter().filter_map(|site| site.name.parse().ok()).collect());
     let import = center.import(&text, &ignored).map_err(|faults| {
         for (line, fault) in faults.iter().take(FAULTS_MAX) {
             output::say(&format!("{name}:{line}: {fault}"));
@@ -58,19 +64,64 @@ pub(super) async fn import(
     if import.unchanged > 0 {
         output::say(&format!("agents who are already as the file says: {}", import.unchanged));
     }
-    if import.document.is_empty() {
-        return output::print(form, &ConfigApplied { version, changes: 0 }, config::applied);
-    }
-    let documents = vec![ConfigDocument { name, text: import.document.clone() }];
-    let request = ConfigPlanRequest { documents, tenant: session.tenant(), ..<_>::default() };
-    let in_the_sheet = |plan: &mut ConfigPlan| {
-        let line_of = |line: u32| u32::try_from(import.line_of(line as usize)).unwrap_or(u32::MAX);
-        for problem in plan.problems.iter_mut().chain(&mut plan.warnings) {
-            (problem.line, problem.column) = (line_of(problem.line), 0);
+    // The documents repeat what the sheet has no column for: they must not undo what somebody has changed since.
+    let meant = meant.for_version(version);
+    let reply = match &import.parts[..] {
+        [] => ConfigApplied { version, changes: 0 },
+        [part] => {
+            let request = request_for(session, &name, part);
+            config::apply(session, request, meant, |plan| in_the_sheet(part, plan)).await?
         }
-        plan.changes.iter_mut().for_each(|change| change.line = line_of(change.line));
+        parts => import_parts(session, &name, parts, meant).await?,
     };
-    // The document repeats what the sheet has no column for: it must not undo what somebody has changed since.
-    let reply = config::apply(session, request, meant.for_version(version), in_the_sheet).await?;
     output::print(form, &reply, config::applied)
+}
+
+/// Plans all parts, asks once, and applies each as a version of its own.
+async fn import_parts(
+    session: &Session,
+    name: &str,
+    parts: &[Part],
+    mut meant: Meant,
+) -> Result<ConfigApplied, CliError> {
+    for part in parts {
+        let mut plan = config::plan(session, request_for(session, name, part)).await?;
+        in_the_sheet(part, &mut plan);
+        config::tell_faults(&plan)?;
+    }
+    let all: usize = parts.iter().map(Part::agents).sum();
+    output::say(&format!(
+        "{all} agents are new or change, in {} versions of the configuration",
+        parts.len()
+    ));
+    meant.confirm()?;
+    let (mut whole, mut done) = (ConfigApplied::default(), 0);
+    for (at, part) in parts.iter().enumerate() {
+        let request = request_for(session, name, part);
+        let applied = config::send(&session.for_part(at), request, &meant).await.inspect_err(|_| {
+            output::say(&format!(
+                "{done} of {all} agents are imported, those above line {}; the same command goes on from there",
+                part.line_of(1)
+            ));
+        })?;
+        meant.base = Some(applied.version);
+        whole =
+            ConfigApplied { version: applied.version, changes: whole.changes + applied.changes };
+        done += part.agents();
+    }
+    Ok(whole)
+}
+
+fn request_for(session: &Session, name: &str, part: &Part) -> ConfigPlanRequest {
+    let documents = vec![ConfigDocument { name: name.to_owned(), text: part.document.clone() }];
+    ConfigPlanRequest { documents, tenant: session.tenant(), ..<_>::default() }
+}
+
+/// Lets a plan name the lines of the sheet.
+fn in_the_sheet(part: &Part, plan: &mut ConfigPlan) {
+    let line_of = |line: u32| u32::try_from(part.line_of(line as usize)).unwrap_or(u32::MAX);
+    for problem in plan.problems.iter_mut().chain(&mut plan.warnings) {
+        (problem.line, problem.column) = (line_of(problem.line), 0);
+    }
+    plan.changes.iter_mut().for_each(|change| change.line = line_of(change.line));
 }

@@ -12,9 +12,7 @@ use super::{
     output::{self, duration},
     prompt,
 };
-use tandem_node::rpc::flows_client::FlowsClient;
-
-const AUDIO_ENDINGS: [&str; 4] = ["wav", "flac", "mp3", "ogg"];
+use tandem_node::{prompts, rpc::flows_client::FlowsClient};
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
@@ -74,6 +72,5 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
 
 /// By how it is written, so that a stray file never takes the place of a prompt.
 fn names_a_file(text: &str) -> bool {
-    let ending = Path::new(text).extension().unwrap_or_default();
-    text.contains('/') || AUDIO_ENDINGS.iter().any(|it| ending.eq_ignore_ascii_case(it))
+    text.contains('/') || prompts::has_audio_ending(Path::new(text))
 }

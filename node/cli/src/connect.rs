@@ -188,6 +188,11 @@ impl Session {
         self.key.clone()
     }
 
+    /// The session for one of a command's several changes, each of which needs a key of its own.
+    pub(super) fn for_part(&self, part: usize) -> Self {
+        Self { key: format!("{}-{part}", self.key), ..self.clone() }
+    }
+
     /// Whose things the command is about.
     pub(super) fn tenant(&self) -> String {
         self.tenant.clone()

@@ -53,6 +53,18 @@ enum Command {
         #[command(flatten)]
         reading: Reading,
     },
+    /// List the voicemail that is not dealt with yet.
+    #[command(after_help = "Example:\n  tandem contact messages --agent amy")]
+    Messages {
+        /// Show only messages that this agent has, or may take.
+        #[arg(long, default_value = "", hide_default_value = true)]
+        agent: String,
+        /// Show at most this many messages.
+        #[arg(long, default_value_t = 1_000)]
+        limit: u32,
+        #[command(flatten)]
+        reading: Reading,
+    },
     /// Save a caller's voicemail and show their number. This also works after the contact has
     /// ended.
     #[command(after_help = "Example:\n  tandem contact voicemail contact_0_123 --to message.wav")]
@@ -115,7 +127,7 @@ enum Command {
         #[arg(long, default_value = "", hide_default_value = true)]
         site: String,
     },
-    /// Accept a chat, an e-mail or a task for the agent to whom it is offered.
+    /// Accept a chat, an e-mail or a task for the agent to whom it is offered. A voicemail needs no offer.
     #[command(after_help = "Example:\n  tandem contact accept contact_0_123 --agent amy")]
     Accept(Answer),
     /// Decline a chat, an e-mail or a task for the agent to whom it is offered.
@@ -182,28 +194,26 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     block_on(async {
         match arguments.command {
             Command::List { queue, held_too_long, limit, reading } => {
-                let mut request = ListContactsRequest {
-                    consistency: reading.consistency.into(),
+                let consistency = reading.consistency.into();
+                let request = ListContactsRequest {
+                    consistency,
                     queue,
                     limit,
-                    tenant: session.tenant(),
-                    page_token: String::new(),
                     held_too_long,
+                    ..<_>::default()
                 };
-                let mut whole = ListContactsReply::default();
-                loop {
-                    let page = session.look(&request, ContactsClient::list).await?;
-                    whole.as_of = whole.as_of.or(page.as_of);
-                    whole.more = page.more;
-                    whole.contacts.extend(page.contacts);
-                    request.page_token = page.next_page_token;
-                    let listed = u32::try_from(whole.contacts.len()).unwrap_or(u32::MAX);
-                    request.limit = limit.saturating_sub(listed);
-                    if request.page_token.is_empty() || request.limit == 0 {
-                        break;
-                    }
-                }
-                output::print(form, &whole, table)
+                output::print(form, &list(&session, request).await?, table)
+            }
+            Command::Messages { agent, limit, reading } => {
+                let (consistency, voicemail_for) = (reading.consistency.into(), agent);
+                let request = ListContactsRequest {
+                    consistency,
+                    limit,
+                    voicemail: true,
+                    voicemail_for,
+                    ..<_>::default()
+                };
+                output::print(form, &list(&session, request).await?, voicemail::table)
             }
             Command::Show { id, reading } => {
                 let request = ShowContactRequest {
@@ -277,6 +287,27 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             }
         }
     })
+}
+
+/// Asks for page after page, up to the request's limit.
+async fn list(
+    session: &Session,
+    request: ListContactsRequest,
+) -> Result<ListContactsReply, CliError> {
+    let mut request = ListContactsRequest { tenant: session.tenant(), ..request };
+    let (limit, mut whole) = (request.limit, ListContactsReply::default());
+    loop {
+        let page = session.look(&request, ContactsClient::list).await?;
+        whole.as_of = whole.as_of.or(page.as_of);
+        whole.more = page.more;
+        whole.contacts.extend(page.contacts);
+        request.page_token = page.next_page_token;
+        let listed = u32::try_from(whole.contacts.len()).unwrap_or(u32::MAX);
+        request.limit = limit.saturating_sub(listed);
+        if request.page_token.is_empty() || request.limit == 0 {
+            return Ok(whole);
+        }
+    }
 }
 
 /// What an agent says to a contact in writing.

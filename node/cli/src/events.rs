@@ -382,7 +382,7 @@ pub(super) fn details(event: &Event) -> String {
     words.extend((event.place > 0).then(|| format!("place {}", event.place)));
     words.extend((event.rating > 0).then(|| format!("rating {}", event.rating)));
     words.extend((event.plan > 0).then(|| format!("plan {}", event.plan)));
-    words.join(" ")
+    output::printable(&words.join(" "))
 }
 
 /// UTC to the second; empty for what no calendar has.
@@ -394,6 +394,13 @@ fn clock(utc_ms: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    // Goal: an event is one line, whatever its caller is called.
+    #[test]
+    fn a_callers_text_stays_text() {
+        let event = Event { caller: "x\r\ny\u{1b}".into(), ..Event::default() };
+        assert!(line(&event).ends_with(r"from x\r\ny\u{1b}"));
+    }
 
     // Goal: the kinds of call flows say what they are about, and the longest kind keeps to its column.
     #[test]

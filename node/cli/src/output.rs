@@ -26,7 +26,7 @@ pub(super) fn print<T: Serialize>(
     table: impl FnOnce(&T) -> String,
 ) -> Result<(), CliError> {
     let text = match form {
-        Form::Table => table(reply),
+        Form::Table => table(reply).split('\n').map(printable).collect::<Vec<_>>().join("\n"),
         Form::Json => serde_json::to_string_pretty(reply)
             .map_err(|error| CliError::Local(format!("the reply cannot be written: {error}")))?,
     };
@@ -39,6 +39,16 @@ pub(super) fn print<T: Serialize>(
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
         Err(error) => Err(CliError::Local(format!("the answer cannot be written: {error}"))),
     }
+}
+
+/// A text that cannot move the cursor or begin a line. Callers choose their own names.
+pub(super) fn printable(text: &str) -> String {
+    let steers = |it: char| it.is_control() && it != '\t';
+    let mut shown = String::with_capacity(text.len());
+    for letter in text.chars() {
+        if steers(letter) { shown.extend(letter.escape_default()) } else { shown.push(letter) }
+    }
+    shown
 }
 
 /// Tells a person something beside the data.
@@ -86,7 +96,7 @@ fn columns(head: &[&str], rows: impl Iterator<Item = Vec<String>>) -> String {
     table.load_style(NOTHING).set_content_arrangement(ContentArrangement::Disabled);
     table.set_header(head.iter().map(|title| title.to_uppercase()));
     for row in rows {
-        table.add_row(row);
+        table.add_row(row.iter().map(|cell| printable(cell)));
     }
     let text = table.to_string();
     let lines: Vec<&str> = text.lines().map(str::trim_end).collect();
@@ -113,7 +123,7 @@ fn write_csv(mark: &str, rows: impl Iterator<Item = Vec<String>>) -> Result<(), 
     let write = || {
         std::io::stdout().write_all(mark.as_bytes())?;
         for row in rows {
-            writer.write_record(row.into_iter().map(lines::guarded))?;
+            writer.write_record(row.iter().map(|cell| lines::guarded(printable(cell))))?;
         }
         writer.flush().map_err(csv::Error::from)
     };
@@ -144,6 +154,13 @@ pub(super) fn or_dash(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    // Goal: what a caller has sent makes no line of its own in a table, and reaches no terminal as a command.
+    #[test]
+    fn text_stays_text() {
+        let shown = table(["caller"], [["Zoë\r\nx\u{1b}[2J\u{9b}".to_owned()]]);
+        assert_eq!(shown.lines().last(), Some(r" Zoë\r\nx\u{1b}[2J\u{9b}"));
+    }
 
     // Goal: durations are short and their units change at the right places.
     #[test]

@@ -1,8 +1,8 @@
 //! `tandem prompt`.
 
 use std::{
-    fs::{self, File},
-    io::{self, BufReader, Write},
+    fs,
+    io::{self, Write},
     path::{Path, PathBuf},
     process::{self, Stdio},
     time::Duration,
@@ -45,7 +45,10 @@ pub(super) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Store WAV, FLAC, MP3 or Ogg Vorbis files as prompts, or replace prompts.
+    /// Store audio files as prompts, or replace prompts.
+    ///
+    /// Tandem reads WAV, FLAC, MP3, Ogg Vorbis and a PBX's .ulaw, .alaw and .sln files. M4A, Opus, GSM and
+    /// other formats need the program ffmpeg.
     ///
     /// Each file is converted to telephone quality and a common loudness, and silence at its start
     /// and end is removed. A prompt with the name of a built-in prompt plays in its place.
@@ -181,10 +184,9 @@ fn read_all(paths: &[PathBuf], name: Option<Name>) -> Result<Vec<Decoded>, CliEr
         let unreadable = |error| refuse(format!("{} cannot be read: {error}", path.display()));
         for file in files_at(path).map_err(unreadable)? {
             let shown = file.display();
-            let opened = File::open(&file).map_err(DecodeError::Unreadable);
-            let audio = match opened.and_then(|opened| prompts::decode(BufReader::new(opened))) {
+            let audio = match prompts::decode_file(&file) {
                 Ok(audio) => audio,
-                Err(DecodeError::Unknown) if file != *path => {
+                Err(DecodeError::Unknown) if file != *path && !prompts::has_audio_ending(&file) => {
                     output::say(&format!("{shown} is no audio file, and is left out"));
                     continue;
                 }
@@ -196,7 +198,9 @@ fn read_all(paths: &[PathBuf], name: Option<Name>) -> Result<Vec<Decoded>, CliEr
             })?;
             if let Some(other) = all.iter().find(|other| other.name == name) {
                 let other = other.file.display();
-                return Err(refuse(format!("{other} and {shown} would both be prompt {name}")));
+                return Err(refuse(format!(
+                    "{other} and {shown} would both be prompt {name}: name only one format, as in FOLDER/*.wav"
+                )));
             }
             bytes += audio.0.len() as u64;
             if bytes > PROMPTS_BYTES_MAX {

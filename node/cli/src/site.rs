@@ -142,7 +142,10 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     })
 }
 
-async fn list(session: &Session, consistency: Consistency) -> Result<ListSitesReply, CliError> {
+pub(super) async fn list(
+    session: &Session,
+    consistency: Consistency,
+) -> Result<ListSitesReply, CliError> {
     let request = ListSitesRequest { consistency: consistency.into() };
     session.look(&request, SitesClient::list).await
 }

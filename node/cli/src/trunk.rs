@@ -1,10 +1,11 @@
 //! `tandem trunk`.
 
-use std::path::PathBuf;
+use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, Subcommand};
 use tandem_proto::api::v1::{
-    ListTrunksReply, ListTrunksRequest, RemoveTrunkRequest, SetTrunkPasswordRequest, Trunk,
+    ListTrunksReply, ListTrunksRequest, RemoveTrunkRequest, SetTrunkPasswordRequest,
+    TestTrunkReply, TestTrunkRequest, Trunk, TrunkFinding,
 };
 use tandem_routing::settings::{Kind, TrunkEntry, trunk};
 
@@ -16,7 +17,7 @@ use super::{
     output::{self, or_dash},
     settings::{self, done},
 };
-use tandem_node::rpc::trunks_client::TrunksClient;
+use tandem_node::{rpc::trunks_client::TrunksClient, trunk_tests::TEST_WITHIN};
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
@@ -74,6 +75,21 @@ enum Command {
         #[arg(long)]
         file: PathBuf,
     },
+    /// Check a trunk's DNS names, addresses and registration from each node, and say what to change. Exits with 1 if a
+    /// check fails.
+    #[command(
+        after_help = "Examples:\n  tandem trunk test carrier\n  tandem trunk test carrier +442079460089"
+    )]
+    Test {
+        /// Name of the trunk.
+        name: String,
+        /// Also call this number from each node in turn. Each call is cancelled as soon as it rings.
+        number: Option<String>,
+        /// Number that these calls show, if the trunk has no --shown-number. Use one of the center's numbers
+        /// [default: the trunk's user].
+        #[arg(long, value_name = "NUMBER", requires = "number")]
+        from: Option<String>,
+    },
     /// Remove a trunk and its password.
     #[command(after_help = "Example:\n  tandem trunk remove carrier")]
     Remove {
@@ -103,6 +119,16 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 let reply = session.change(&request, TrunksClient::set_password).await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
+            Command::Test { name, number, from } => {
+                let (number, shown_number) = (number.unwrap_or_default(), from.unwrap_or_default());
+                let request = TestTrunkRequest { name, number, shown_number, node: String::new() };
+                let reply = test(session.clone(), request).await?;
+                output::print(form, &reply, findings)?;
+                match reply.findings.iter().filter(|finding| finding.verdict == "failed").count() {
+                    0 => Ok(()),
+                    failed => Err(CliError::Refused(format!("{failed} of the checks failed"))),
+                }
+            }
             Command::Remove { name } => {
                 let request = RemoveTrunkRequest { name, idempotency_key: session.key() };
                 let reply = session.change(&request, TrunksClient::remove).await?;
@@ -110,6 +136,44 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             }
         }
     })
+}
+
+async fn test(mut session: Session, request: TestTrunkRequest) -> Result<TestTrunkReply, CliError> {
+    // A node that keeps silent gets only its share of the time.
+    session.allow(
+        (TEST_WITHIN + Duration::from_secs(5))
+            .saturating_mul(session.nodes().len().try_into().unwrap_or(1)),
+    );
+    let without_call = TestTrunkRequest { number: String::new(), ..request.clone() };
+    let checked = session.look(&without_call, TrunksClient::test).await?;
+    if request.number.is_empty() {
+        return Ok(checked);
+    }
+    while let Some(first) = session.nodes().first()
+        && session.open(first).await.is_err()
+        && session.skip_first()
+    {}
+    let mut findings = Vec::new();
+    for of_node in checked.findings.chunk_by(|one, other| one.node == other.node) {
+        match of_node {
+            [TrunkFinding { check, .. }] if check == "node" => findings.extend_from_slice(of_node),
+            [TrunkFinding { node, .. }, ..] => {
+                let request = TestTrunkRequest { node: node.clone(), ..request.clone() };
+                // A second try would ring the number again.
+                findings.extend(session.change_once(&request, TrunksClient::test).await?.findings);
+            }
+            [] => {}
+        }
+    }
+    Ok(TestTrunkReply { findings })
+}
+
+fn findings(reply: &TestTrunkReply) -> String {
+    let rows = reply
+        .findings
+        .iter()
+        .map(|row| [&row.node, &row.check, &row.verdict, &row.text].map(String::clone));
+    output::table(["node", "check", "result", ""], rows)
 }
 
 fn table(reply: &ListTrunksReply) -> String {

@@ -1,4 +1,4 @@
-//! `tandem contact voicemail`.
+//! `tandem contact messages` and `tandem contact voicemail`.
 
 use std::{
     fs,
@@ -7,14 +7,30 @@ use std::{
     path::Path,
 };
 
-use tandem_proto::api::v1::ShowContactRequest;
+use tandem_proto::api::v1::{ListContactsReply, ShowContactRequest};
 
 use super::{
     CliError, Form, Reading,
     connect::Session,
-    output::{self, duration},
+    output::{self, duration, or_dash},
 };
 use tandem_node::{prompts, rpc::contacts_client::ContactsClient};
+
+pub(super) fn table(reply: &ListContactsReply) -> String {
+    let rows = reply.contacts.iter().map(|contact| {
+        let length_ms = contact.visit.as_ref().and_then(|visit| visit.voicemail_ms);
+        [
+            contact.id.clone(),
+            contact.queue.clone(),
+            duration(contact.waited_ms),
+            duration(length_ms.unwrap_or_default().next_multiple_of(1_000)),
+            contact.caller.clone(),
+            or_dash(&contact.agent),
+        ]
+    });
+    let text = output::table(["contact", "queue", "waited", "length", "caller", "agent"], rows);
+    if reply.more { format!("{text}\nthere are more: raise --limit") } else { text }
+}
 
 pub(super) async fn save(
     session: &Session,

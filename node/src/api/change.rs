@@ -211,6 +211,7 @@ fn code_of_rule(rule: &QueueRejection) -> Code {
         | Rule::AgentMustBeUnnamed(..)
         | Rule::ContactMustBeWritten(..)
         | Rule::AgentMustBeAsked(..)
+        | Rule::AgentMustTakeMessages(..)
         | Rule::AgentMustHaveContact(..)
         | Rule::CallbackMustBeTheOnlyOne(..)
         | Rule::ContactMustBeACall(..)

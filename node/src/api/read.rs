@@ -46,7 +46,9 @@ pub(crate) struct Counts {
 impl Counts {
     pub(crate) fn add(&mut self, contact: &Contact, now: ClusterTime) {
         match contact.state {
-            ContactState::Queued | ContactState::Resting { .. } => self.queued += 1,
+            ContactState::Queued | ContactState::Resting { .. } | ContactState::Message => {
+                self.queued += 1
+            }
             ContactState::Unconfirmed => self.unconfirmed += 1,
             ContactState::Offered { .. } => self.offered += 1,
             ContactState::Connected { .. } | ContactState::Calling { .. } => self.connected += 1,
@@ -227,7 +229,7 @@ impl View<'_> {
 
     pub(super) fn contact(&self, contact: &Contact) -> api::Contact {
         let (state, agent) = match contact.state {
-            ContactState::Queued => ("queued", None),
+            ContactState::Queued | ContactState::Message => ("queued", None),
             ContactState::Unconfirmed => ("unconfirmed", None),
             ContactState::Offered { agent, .. } => ("offered", Some(agent)),
             ContactState::Connected { agent, .. } => ("connected", Some(agent)),

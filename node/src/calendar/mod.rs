@@ -6,10 +6,13 @@
 //! (`cluster/tasks/calendars.rs`).
 
 mod compile;
+mod icalendar;
+mod recurrence;
 mod sheet;
 mod source;
 mod words;
 
 pub use compile::{COMPILED_AHEAD_MAX, Compiled, EXTEND_BELOW, next_closing, next_opening};
+pub use icalendar::{Holidays, holidays, is_icalendar};
 pub use sheet::sentences;
 pub use source::{Source, SourceError};

@@ -127,16 +127,24 @@ impl Planned<'_> {
             }
         }
         for queue in queues.iter().filter_map(|name| self.queue(name)) {
-            let Some((key, text)) = self.of_callbacks(queue) else { continue };
-            let at = said.at_key(Kind::Queue, &queue.name, key);
-            let message = format!("queue {}: {text}", queue.name);
-            warnings.push(Problem { place: at.and_then(|at| texts.place(at)), message });
+            for (key, text) in self.of_callbacks(queue).into_iter().chain(self.of_places(queue)) {
+                let at = said.at_key(Kind::Queue, &queue.name, key);
+                let message = format!("queue {}: {text}", queue.name);
+                warnings.push(Problem { place: at.and_then(|at| texts.place(at)), message });
+            }
         }
         warnings
     }
 
     fn queue(&self, name: &str) -> Option<&Queue> {
         self.state.queue_named(self.tenant, &name.parse().ok()?)
+    }
+
+    fn of_places(&self, queue: &Queue) -> Option<(&'static str, String)> {
+        let text = "callers whom a higher priority could pass hear no place; set place_may_rise to tell them anyway";
+        let announces = self.state.treatment(queue)?.announced.contains(&Announced::Place);
+        (announces && self.state.priorities_hide_places(queue))
+            .then(|| (ANNOUNCE.key, text.to_owned()))
     }
 
     /// What does not fit a queue's callback key, and the setting that says it.
@@ -191,10 +199,16 @@ impl Planned<'_> {
 
     fn of_messages(&self, queue: &Queue) -> Vec<String> {
         let name = &queue.name;
-        let is_served = self.staff.taking_tasks.contains(&queue.id);
-        let unserved = (!is_served).then(|| {
-            format!("no agent of queue {name} takes messages; give one capacity = {{ task = 1 }}")
-        });
+        let unserved = if self.state.keeps_messages(queue) {
+            (!self.staff.served.contains(&queue.id))
+                .then(|| format!("no agent serves queue {name}, so nobody hears its messages"))
+        } else {
+            (!self.staff.taking_tasks.contains(&queue.id)).then(|| {
+                format!(
+                    "no agent of queue {name} takes messages; give one capacity = {{ task = 1 }}"
+                )
+            })
+        };
         let limited = (queue.wait_max.0 > 0)
             .then(|| format!("queue {name} ends messages that have waited for its wait_max_ms"));
         unserved.into_iter().chain(limited).collect()

@@ -1,7 +1,7 @@
 //! Agents as a spreadsheet: a row for each agent, a column for each option of `tandem agent set`.
 //!
 //! An import becomes a document with the agents who change. So it is planned, applied as a whole and taken back like
-//! any other document.
+//! any other document. Agents that do not fit into one log entry go into further documents.
 
 use std::collections::BTreeMap;
 
@@ -37,13 +37,40 @@ pub type Fault = (usize, String);
 #[derive(Debug, Default)]
 pub struct Import {
     /// The agents who are new or change.
-    pub document: String,
-    /// For the first line of each agent in the document, the line of the sheet.
-    lines: BTreeMap<usize, usize>,
+    pub parts: Vec<Part>,
     pub unchanged: usize,
 }
 
+/// As many agents as one version of the configuration can change.
+#[derive(Debug, Default)]
+pub struct Part {
+    pub document: String,
+    /// For the first line of each agent in the document, the line of the sheet.
+    lines: BTreeMap<usize, usize>,
+    lines_written: usize,
+    changes: usize,
+}
+
 impl Import {
+    fn add(&mut self, text: &str, changes: usize, line: usize) {
+        let has_room = |part: &Part| {
+            part.changes + changes <= CONFIGURATION_CHANGES_MAX
+                && part.document.len() + text.len() <= CONFIGURATION_BYTES_MAX
+        };
+        let mut part = self.parts.pop_if(|part| has_room(part)).unwrap_or_default();
+        part.lines.insert(part.lines_written + 1, line);
+        part.lines_written += text.lines().count();
+        part.changes += changes;
+        part.document.push_str(text);
+        self.parts.push(part);
+    }
+}
+
+impl Part {
+    pub fn agents(&self) -> usize {
+        self.lines.len()
+    }
+
     /// The line of the sheet that a line of the document comes from.
     pub fn line_of(&self, line: usize) -> usize {
         self.lines.range(..=line).next_back().map_or(0, |(_, line)| *line)
@@ -52,7 +79,11 @@ impl Import {
 
 /// The configuration that a node has exported.
 #[derive(Debug)]
-pub struct Center(Whole);
+pub struct Center {
+    whole: Whole,
+    /// The export of another tenant than the default one names no sites.
+    sites: Vec<Name>,
+}
 
 impl Center {
     pub fn read(exported: String) -> Result<Self, String> {
@@ -64,7 +95,13 @@ impl Center {
                 "this program cannot read the cluster's configuration ({problem}): use the version that the nodes run"
             ));
         }
-        Ok(Self(said.over(&Whole::default(), Prune::Yes)))
+        Ok(Self { whole: said.over(&Whole::default(), Prune::Yes), sites: Vec::new() })
+    }
+
+    /// Adds the names of the cluster's sites.
+    #[must_use]
+    pub fn with_sites(self, sites: Vec<Name>) -> Self {
+        Self { sites, ..self }
     }
 
     /// The header, and a row for each agent.
@@ -76,17 +113,16 @@ impl Center {
             let cells = columns.iter().map(|column| column.items(&values).join(" "));
             [agent.name().to_string()].into_iter().chain(cells).collect()
         };
-        [header.collect()].into_iter().chain(self.0.agents.values().map(row)).collect()
+        [header.collect()].into_iter().chain(self.whole.agents.values().map(row)).collect()
     }
 
     /// Lays a sheet over the agents. What has no column stays as it is; an empty cell gives the default.
     pub fn import(&self, text: &str, ignored: &[String]) -> Result<Import, Vec<Fault>> {
         let lines = lines::table(text);
         let (columns, rows) = header(&lines, ignored)?;
-        let mut spellings = Spellings::of(&self.0);
+        let mut spellings = Spellings::of(self);
         let (mut import, mut faults) = (Import::default(), Vec::new());
-        let (mut seen, mut written) = (BTreeMap::new(), 0);
-        let (mut changes, mut bytes) = (0, 0);
+        let (mut seen, mut numbers) = (BTreeMap::new(), BTreeMap::new());
         for row in rows {
             if faults.len() >= FAULTS_MAX {
                 break;
@@ -100,11 +136,20 @@ impl Center {
             };
             let name = agent.name();
             // Twins that the cluster has may both be in the sheet.
-            let known = self.0.agents.get(name);
+            let known = self.whole.agents.get(name);
             let key =
                 known.map_or_else(|| name.as_str().to_ascii_lowercase(), |_| name.to_string());
+            let number = agent.extras.get(agent::NUMBER.key).and_then(Value::as_text);
             if let Some(first) = seen.insert(key, row.number) {
                 faults.push((row.number, format!("agent {name} is in line {first} too")));
+            } else if let Some(number) = number
+                // The plan of one part would not see that another part has it.
+                && let Some(first) = numbers.insert(number.to_owned(), row.number)
+            {
+                faults.push((
+                    row.number,
+                    format!("the agent in line {first} has the number {number} too"),
+                ));
             } else if known == Some(&agent) {
                 import.unchanged += 1;
             } else {
@@ -112,17 +157,7 @@ impl Center {
                 export::entry(&mut text, &agent);
                 // Settings such as the display name take a change of their own.
                 let extras = known.map_or(!agent.extras.is_empty(), |it| it.extras != agent.extras);
-                (changes, bytes) = (changes + 1 + usize::from(extras), bytes + text.len());
-                if changes > CONFIGURATION_CHANGES_MAX || bytes > CONFIGURATION_BYTES_MAX {
-                    let fit = import.lines.len();
-                    let fault = format!(
-                        "one import can change at most {fit} such agents: split the file above this line"
-                    );
-                    return Err(vec![(row.number, fault)]);
-                }
-                import.lines.insert(written + 1, row.number);
-                written += text.lines().count();
-                import.document.push_str(&text);
+                import.add(&text, 1 + usize::from(extras), row.number);
             }
         }
         if faults.is_empty() { Ok(import) } else { Err(faults) }
@@ -151,7 +186,7 @@ impl Center {
         let name: Name = name.parse().map_err(|error| {
             format!("{error}. It is the login of the agent's phone; a column display_name takes any name")
         })?;
-        let known = self.0.agents.get(&name);
+        let known = self.whole.agents.get(&name);
         let mut values = known.map(Entry::values).unwrap_or_default();
         values.insert(agent::NAME.key.to_owned(), name.as_str().into());
         for column in columns {
@@ -171,8 +206,13 @@ impl Center {
                 ));
             }
             for item in items {
-                let value = notation.read(&item).map_err(|cause| {
-                    format!("{item:?} in column {} cannot be read: {cause}", title(notation))
+                let read = notation.read(&item);
+                let read = read.or_else(|cause| notation.read(whole_number(&item)).or(Err(cause)));
+                let value = read.map_err(|cause| match column {
+                    Column::OneKey(_, key) => {
+                        format!("{:?} in the column of {key} cannot be read: {cause}", cell(at))
+                    }
+                    _ => format!("{item:?} in column {} cannot be read: {cause}", title(notation)),
                 })?;
                 let value = spellings.correct(notation, value);
                 edit(
@@ -344,6 +384,14 @@ fn typed(cell: &str) -> &str {
     cell.strip_prefix('\'').filter(|rest| lines::is_formula(rest)).unwrap_or(cell)
 }
 
+/// `7.0` and `7,00` without their fraction. Programs write a column of whole numbers so if it has an empty cell.
+fn whole_number(item: &str) -> &str {
+    let whole =
+        item.strip_suffix('0').and_then(|it| it.trim_end_matches('0').strip_suffix(['.', ',']));
+    // `1.000` may mean a thousand.
+    whole.filter(|whole| item.len() - whole.len() <= ".00".len()).unwrap_or(item)
+}
+
 /// The items of a cell: `sales, support`, `french = 5; spanish:7`.
 fn items(notation: &Notation, cell: &str) -> Vec<String> {
     if !notation.is_repeated() {
@@ -365,8 +413,8 @@ fn items(notation: &Notation, cell: &str) -> Vec<String> {
 struct Spellings(BTreeMap<(Option<Kind>, String), Vec<String>>);
 
 impl Spellings {
-    fn of(whole: &Whole) -> Self {
-        let sites = whole.sites.keys().map(|name| (Some(Kind::Site), name));
+    fn of(Center { whole, sites }: &Center) -> Self {
+        let sites = whole.sites.keys().chain(sites).map(|name| (Some(Kind::Site), name));
         let queues = whole.queues.keys().map(|name| (Some(Kind::Queue), name));
         let asked = whole.queues.values().flat_map(|queue| queue.requirements());
         let asked = asked.chain(whole.numbers.values().map(|number| &number.spec.requirement));

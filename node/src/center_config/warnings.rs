@@ -219,6 +219,8 @@ pub(super) struct Staff<'a> {
     levels: BTreeMap<&'a Name, u8>,
     /// The queues in which somebody takes tasks.
     pub(super) taking_tasks: BTreeSet<QueueId>,
+    /// The queues that somebody serves.
+    pub(super) served: BTreeSet<QueueId>,
 }
 
 impl<'a> Staff<'a> {
@@ -231,6 +233,7 @@ impl<'a> Staff<'a> {
         let agents = after.agents().iter().filter(|agent| agent.capacity.most(Channel::Task) > 0);
         Self {
             levels,
+            served: after.agents().iter().flat_map(|agent| agent.queues.iter().copied()).collect(),
             taking_tasks: agents.flat_map(|agent| agent.queues.iter().copied()).collect(),
         }
     }

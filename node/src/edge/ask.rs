@@ -2,30 +2,47 @@
 //!
 //! Requests and answers hold personal data and secret digits, so no part of either is logged.
 
-use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    error::Error,
+    io,
+    net::SocketAddr,
+    path::PathBuf,
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::{Request, StatusCode, Uri, header};
+use http_body_util::{BodyExt, Full};
+use hyper::{Request, StatusCode, Uri, body::Incoming, header};
 use hyper_util::rt::TokioIo;
 use rustls::{
-    ClientConfig, RootCertStore,
+    ClientConfig, RootCertStore, SignatureScheme,
+    client::ResolvesClientCert,
     pki_types::{CertificateDer, PrivateKeyDer, ServerName, pem::PemObject},
+    sign::CertifiedKey,
 };
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tandem_callcontrol::io::Secrets;
 use tandem_cluster::playing::Question;
 use tandem_flow::{trail::Personal, walk::Answer};
-use tokio::{net::TcpStream, sync::Semaphore};
+use tokio::{net::TcpStream, sync::Semaphore, task::JoinSet};
 use tokio_rustls::TlsConnector;
 
 use crate::{exit::Exit, metrics::ASKS, node_config::Config};
 
-/// Requests of one node at once. Further ones wait within their step's time.
+/// Requests of `ask` steps at one node at once.
+/// At the limit: further ones wait within their step's time.
 const AT_ONCE_MAX: usize = 256;
-/// Bytes of an answer.
+/// The answer to an `ask` step, in bytes.
+/// At the limit: the caller takes the way `otherwise`.
 const ANSWER_BYTES_MAX: usize = 16 * 1024;
+/// A host's next address is tried beside the earlier ones after this time (RFC 8305 section 5).
+const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(250);
 
 /// Asks programs.
 #[derive(Debug, Clone)]
@@ -47,18 +64,57 @@ enum NoAnswer {
     Tls(String),
     #[error("it answered {0}, not 200")]
     Status(StatusCode),
-    #[error(
-        "its answer is not JSON like {{\"answer\": \"yes\", \"attributes\": {{}}}}, or is longer than \
-         {ANSWER_BYTES_MAX} bytes"
-    )]
+    #[error("it has rejected the connection, perhaps for this node's certificate: {0}")]
+    Rejected(String),
+    #[error("its answer broke off: {0}")]
+    BrokenOff(String),
+    #[error("its answer is longer than {ANSWER_BYTES_MAX} bytes")]
+    TooLong,
+    #[error("its answer is not JSON like {{\"answer\": \"yes\", \"attributes\": {{}}}}")]
     Unreadable,
+}
+
+impl NoAnswer {
+    fn unreachable(error: impl Error) -> Self {
+        Self::Unreachable(causes(&error))
+    }
+
+    /// In TLS 1.3 a server rejects a certificate when the request is on its way. Its alert can be lost in the reset that
+    /// the unread request causes.
+    fn of_request(error: &hyper::Error) -> Self {
+        let io = error.source().and_then(|cause| cause.downcast_ref::<io::Error>());
+        let is_rejected = io.is_some_and(|io| {
+            let tls = io.get_ref().and_then(|inner| inner.downcast_ref());
+            matches!(tls, Some(rustls::Error::AlertReceived(_)))
+                || matches!(io.kind(), io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe)
+        });
+        if is_rejected { Self::Rejected(causes(error)) } else { Self::unreachable(error) }
+    }
+}
+
+/// This node's certificate, and whether a server has asked for it.
+#[derive(Debug)]
+struct Identity {
+    key: Arc<CertifiedKey>,
+    was_shown: AtomicBool,
+}
+
+impl ResolvesClientCert for Identity {
+    fn resolve(&self, _: &[&[u8]], _: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+        // Only the first connection shows it.
+        (!self.was_shown.swap(true, Ordering::Relaxed)).then(|| Arc::clone(&self.key))
+    }
+
+    fn has_certs(&self) -> bool {
+        true
+    }
 }
 
 #[derive(Deserialize, Default)]
 #[serde(default)]
 struct Said {
     answer: Value,
-    attributes: BTreeMap<String, Value>,
+    attributes: Value,
 }
 
 impl Asker {
@@ -110,60 +166,139 @@ impl Asker {
     }
 
     async fn post(&self, question: &Question, secrets: &Secrets) -> Result<Answer, NoAnswer> {
-        let unreachable = |why: &dyn std::fmt::Display| NoAnswer::Unreachable(why.to_string());
-        let _turn = self.turns.acquire().await.map_err(|it| unreachable(&it))?;
-        let url: Uri = question.url.parse().map_err(|it| unreachable(&it))?;
-        let authority = url.authority().ok_or_else(|| unreachable(&"its address has no host"))?;
-        let host = authority.host().trim_matches(['[', ']']);
+        let _turn = self.turns.acquire().await.map_err(NoAnswer::unreachable)?;
+        let url: Uri = question.url.parse().map_err(NoAnswer::unreachable)?;
         let request = Request::post(url.path_and_query().map_or("/", |it| it.as_str()))
-            .header(header::HOST, authority.as_str())
+            .header(header::HOST, url.authority().map_or("", |it| it.as_str()))
             .header(header::CONTENT_TYPE, "application/json")
             .header(header::USER_AGENT, concat!("tandem/", env!("CARGO_PKG_VERSION")))
             .header("Idempotency-Key", &question.key)
             .body(Full::new(Bytes::from(body(question, secrets).to_string())))
-            .map_err(|it| unreachable(&it))?;
+            .map_err(NoAnswer::unreachable)?;
+        self.send(&url, request).await
+    }
 
-        let name = ServerName::try_from(host.to_owned()).map_err(|it| unreachable(&it))?;
-        let connector =
-            TlsConnector::from(Arc::new(self.tls().map_err(|it| NoAnswer::Tls(it.to_string()))?));
-        let stream = TcpStream::connect((host, authority.port_u16().unwrap_or(443))).await;
-        let stream = stream
-            .and_then(|it| it.set_nodelay(true).map(|()| it))
-            .map_err(|it| unreachable(&it))?;
-        let stream =
-            connector.connect(name, stream).await.map_err(|it| NoAnswer::Tls(it.to_string()))?;
-        let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream))
-            .await
-            .map_err(|it| unreachable(&it))?;
-        let exchange = async {
-            let response = sender.send_request(request).await.map_err(|it| unreachable(&it))?;
-            if !response.status().is_success() {
-                return Err(NoAnswer::Status(response.status()));
+    /// A server that takes certificates of another authority ends the connection at ours, and may need none. Many do not
+    /// name their authorities, so only a second try can tell.
+    async fn send(&self, url: &Uri, request: Request<Full<Bytes>>) -> Result<Answer, NoAnswer> {
+        let (tls, identity) = self.tls().map_err(|it| NoAnswer::Tls(it.to_string()))?;
+        match exchange(&tls, url, request.clone()).await {
+            Err(first @ (NoAnswer::Tls(_) | NoAnswer::Rejected(_)))
+                if identity.was_shown.load(Ordering::Relaxed) =>
+            {
+                exchange(&tls, url, request).await.map_err(|second| match second {
+                    NoAnswer::BrokenOff(_) | NoAnswer::TooLong | NoAnswer::Unreadable => second,
+                    _ => first,
+                })
             }
-            let body = Limited::new(response.into_body(), ANSWER_BYTES_MAX).collect().await;
-            read(&body.map_err(|_| NoAnswer::Unreadable)?.to_bytes())
-        };
-        // The exchange learns of the connection's end, and says why.
-        let carried = async {
-            connection.await.ok();
-            std::future::pending().await
-        };
-        tokio::select! {
-            answer = exchange => answer,
-            never = carried => never,
+            answer => answer,
         }
     }
 
-    fn tls(&self) -> anyhow::Result<ClientConfig> {
+    fn tls(&self) -> anyhow::Result<(TlsConnector, Arc<Identity>)> {
         let (cert, key) = &*self.identity;
         let chain = CertificateDer::pem_file_iter(cert)?.collect::<Result<_, _>>()?;
         #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
         let provider = rustls::crypto::ring::default_provider();
-        Ok(ClientConfig::builder_with_provider(provider.into())
+        let key = CertifiedKey::from_der(chain, PrivateKeyDer::from_pem_file(key)?, &provider)?;
+        let identity = Arc::new(Identity { key: key.into(), was_shown: false.into() });
+        let mut config = ClientConfig::builder_with_provider(provider.into())
             .with_safe_default_protocol_versions()?
             .with_root_certificates(Arc::clone(&self.authorities))
-            .with_client_auth_cert(chain, PrivateKeyDer::from_pem_file(key)?)?)
+            .with_client_cert_resolver(Arc::<Identity>::clone(&identity));
+        config.resumption = rustls::client::Resumption::disabled();
+        Ok((Arc::new(config).into(), identity))
     }
+}
+
+async fn exchange(
+    tls: &TlsConnector,
+    url: &Uri,
+    request: Request<Full<Bytes>>,
+) -> Result<Answer, NoAnswer> {
+    let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
+    let name = ServerName::try_from(host.to_owned()).map_err(NoAnswer::unreachable)?;
+    let addresses = tokio::net::lookup_host((host, url.port_u16().unwrap_or(443))).await;
+    let addresses = addresses.map_err(NoAnswer::unreachable)?;
+    let stream = first_to_connect(by_turns(addresses.collect()), TcpStream::connect).await;
+    let stream = stream.and_then(|it| it.set_nodelay(true).map(|()| it));
+    let stream = tls.connect(name, stream.map_err(NoAnswer::unreachable)?).await;
+    let stream = TokioIo::new(stream.map_err(|it| NoAnswer::Tls(it.to_string()))?);
+    let (mut sender, connection) =
+        hyper::client::conn::http1::handshake(stream).await.map_err(NoAnswer::unreachable)?;
+    // A request whose connection has ended says only that it was cancelled.
+    let ended = OnceLock::new();
+    let carried = async {
+        if let Err(error) = connection.await {
+            ended.get_or_init(|| error);
+        }
+        std::future::pending().await
+    };
+    let answer = async {
+        let response = sender.send_request(request).await;
+        let response = response.map_err(|it| NoAnswer::of_request(ended.get().unwrap_or(&it)))?;
+        if !response.status().is_success() {
+            return Err(NoAnswer::Status(response.status()));
+        }
+        read_body(response.into_body()).await
+    };
+    tokio::select! {
+        answer = answer => answer,
+        never = carried => never,
+    }
+}
+
+/// Lets IPv4 and IPv6 take turns, because one of them may be broken as a whole (RFC 8305 section 4).
+fn by_turns(addresses: Vec<SocketAddr>) -> impl Iterator<Item = SocketAddr> {
+    let first = addresses.first().map(SocketAddr::is_ipv4);
+    let (same, other): (Vec<_>, Vec<_>) =
+        addresses.into_iter().partition(|at| Some(at.is_ipv4()) == first);
+    let turns = 0..same.len().max(other.len());
+    turns.flat_map(move |turn| [same.get(turn).copied(), other.get(turn).copied()]).flatten()
+}
+
+/// Connects to one address after the other, without waiting for those that are silent.
+async fn first_to_connect<T: Send + 'static, F: Future<Output = io::Result<T>> + Send + 'static>(
+    mut addresses: impl Iterator<Item = SocketAddr>,
+    connect: impl Fn(SocketAddr) -> F,
+) -> io::Result<T> {
+    let (mut tries, mut failure) = (JoinSet::new(), io::Error::other("its name has no address"));
+    loop {
+        let next = addresses.next().map(|at| tries.spawn(connect(at)));
+        tokio::select! {
+            tried = tries.join_next() => match tried.transpose()? {
+                Some(Ok(stream)) => return Ok(stream),
+                Some(Err(error)) => failure = error,
+                None => return Err(failure),
+            },
+            () = tokio::time::sleep(NEXT_ADDRESS_AFTER), if next.is_some() => {}
+        }
+    }
+}
+
+async fn read_body(mut body: Incoming) -> Result<Answer, NoAnswer> {
+    let mut bytes = Vec::new();
+    while let Some(frame) = body.frame().await {
+        match frame {
+            Ok(frame) => bytes.extend_from_slice(frame.data_ref().map_or(&[][..], |data| data)),
+            // Simple servers end their answer by closing the connection, without telling TLS. JSON shows whether it is
+            // whole.
+            Err(error) => {
+                let whole = if bytes.contains(&b'{') { read(&bytes).ok() } else { None };
+                return whole.ok_or_else(|| NoAnswer::BrokenOff(causes(&error)));
+            }
+        }
+        if bytes.len() > ANSWER_BYTES_MAX {
+            return Err(NoAnswer::TooLong);
+        }
+    }
+    read(&bytes)
+}
+
+/// An error with what has caused it.
+fn causes(error: &dyn Error) -> String {
+    let causes = std::iter::successors(error.source(), |cause| (*cause).source());
+    causes.fold(error.to_string(), |all, cause| format!("{all}: {cause}"))
 }
 
 fn body(question: &Question, secrets: &Secrets) -> Value {
@@ -195,7 +330,13 @@ fn read(body: &[u8]) -> Result<Answer, NoAnswer> {
         Value::Null | Value::Array(_) | Value::Object(_) => None,
     };
     let attribute = |(name, value)| Some((name, Personal(text(value)?)));
-    let attributes = said.attributes.into_iter().filter_map(attribute).collect();
+    let attributes = match said.attributes {
+        Value::Object(pairs) => pairs.into_iter().filter_map(attribute).collect(),
+        // Go writes an empty map as null, and PHP as an empty list.
+        Value::Null => BTreeMap::new(),
+        Value::Array(list) if list.is_empty() => BTreeMap::new(),
+        _ => return Err(NoAnswer::Unreadable),
+    };
     Ok(Answer { answer: text(said.answer), attributes })
 }
 
@@ -210,6 +351,10 @@ mod tests {
         assert_eq!(word(r#"{"answer": "gold", "more": 1}"#), Some(Some("gold".into())));
         assert_eq!(word("\u{feff} {\"answer\": true}\n"), Some(Some("true".into())));
         assert_eq!((word(""), word("{}")), (Some(None), Some(None)));
+        for none in ["null", "[]"] {
+            let body = format!(r#"{{"answer": "gold", "attributes": {none}}}"#);
+            assert_eq!(word(&body), Some(Some("gold".into())), "{none}");
+        }
         for wrong in ["gold", "[\"gold\"]", "<html>", "{\"attributes\": 3}", "{\"answer\": \"go"] {
             assert_eq!(word(wrong), None, "{wrong}");
         }
@@ -218,6 +363,76 @@ mod tests {
         let said: Vec<_> =
             said.unwrap().attributes.into_iter().map(|(name, it)| (name, it.0)).collect();
         assert_eq!(said, [("due".to_owned(), "12.5".to_owned()), ("name".into(), "Ada".into())]);
+    }
+
+    // Goal: an address that is silent or refuses does not keep the next one from being tried.
+    #[tokio::test]
+    async fn addresses_are_tried_side_by_side() {
+        let connect = async |at: SocketAddr| match at.port() {
+            1 => std::future::pending().await,
+            2 => Err(io::Error::other("refused")),
+            port => Ok(port),
+        };
+        let at = |port| SocketAddr::from(([127, 0, 0, 1], port));
+        let began = tokio::time::Instant::now();
+        assert_eq!(first_to_connect([1, 2, 3, 4].map(at).into_iter(), connect).await.unwrap(), 3);
+        assert!(began.elapsed() >= NEXT_ADDRESS_AFTER);
+        let six = |port| SocketAddr::from((std::net::Ipv6Addr::LOCALHOST, port));
+        assert!(by_turns(vec![six(1), six(2), at(3)]).eq([six(1), at(3), six(2)]));
+        let none = first_to_connect([2, 2].map(at).into_iter(), connect).await;
+        assert_eq!(none.unwrap_err().to_string(), "refused");
+    }
+
+    /// Asks a server that takes optional certificates of another authority. It sends this, and closes without telling TLS.
+    async fn ask_simple_server(response: &'static str) -> Result<Answer, NoAnswer> {
+        use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+        let made = |name: &str| rcgen::generate_simple_self_signed([name.to_owned()]).unwrap();
+        let (server, node) = (made("127.0.0.1"), made("node"));
+        let mut authorities = RootCertStore::empty();
+        authorities.add(server.cert.der().clone()).unwrap();
+        let authorities = Arc::new(authorities);
+        #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
+        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let clients = rustls::server::WebPkiClientVerifier::builder_with_provider(
+            Arc::clone(&authorities),
+            Arc::clone(&provider),
+        );
+        let key = PrivateKeyDer::try_from(server.signing_key.serialize_der()).unwrap();
+        let config = rustls::ServerConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()
+            .unwrap()
+            .with_client_cert_verifier(clients.allow_unauthenticated().build().unwrap())
+            .with_single_cert(vec![server.cert.der().clone()], key);
+        let acceptor = tokio_rustls::TlsAcceptor::from(Arc::new(config.unwrap()));
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("https://{}/", listener.local_addr().unwrap()).parse().unwrap();
+        tokio::spawn(async move {
+            while let Ok((stream, _)) = listener.accept().await {
+                if let Ok(mut stream) = acceptor.accept(stream).await {
+                    assert_ne!(stream.read(&mut [0; 1_024]).await.unwrap(), 0);
+                    stream.write_all(response.as_bytes()).await.unwrap();
+                    stream.flush().await.unwrap();
+                }
+            }
+        });
+        let folder = tempfile::tempdir().unwrap();
+        let identity = (folder.path().join("cert"), folder.path().join("key"));
+        std::fs::write(&identity.0, node.cert.pem()).unwrap();
+        std::fs::write(&identity.1, node.signing_key.serialize_pem()).unwrap();
+        let asker =
+            Asker { authorities, identity: identity.into(), turns: Semaphore::new(1).into() };
+        asker.send(&url, Request::new(Full::default())).await
+    }
+
+    // Goal: a server that does not know our certificate is asked without it, and an answer without a length counts if it
+    // is whole.
+    #[tokio::test]
+    async fn simple_servers_are_understood() {
+        let whole = ask_simple_server("HTTP/1.0 200 OK\r\n\r\n{\"answer\": \"gold\"}").await;
+        assert_eq!(whole.unwrap().answer.as_deref(), Some("gold"));
+        let cut = ask_simple_server("HTTP/1.0 200 OK\r\n\r\n{\"answer\": \"go").await;
+        assert!(matches!(cut, Err(NoAnswer::BrokenOff(_))), "{cut:?}");
     }
 
     // Goal: a program's damaged answer is read or refused.

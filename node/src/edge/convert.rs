@@ -66,6 +66,7 @@ pub(super) fn session(spec: &SessionSpec, now: ClusterTime) -> wire::Session {
         },
         keys_done: Some(spec.keys.done),
         keys_numbered: spec.keys.numbered,
+        has_commands: spec.keys.has_commands,
         signalled_keys: spec.keys.signalled.iter().map(signalled_key).collect(),
         play: match &spec.source {
             Source::Play(wanted) => Some(play(wanted)),
@@ -245,6 +246,7 @@ pub(super) mod tests {
                 told_by: epoch,
             },
             source: Source::Silence,
+            message: None,
             keys: Default::default(),
             recorded: Default::default(),
         }

@@ -3,8 +3,10 @@
 //! A trunk's transport is a setting, so NAPTR records are not needed. Call control decides when to ask again.
 
 use std::{
+    collections::BTreeMap,
     io,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
+    sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
 
@@ -29,16 +31,45 @@ const ROUNDS: usize = 2;
 const SERVERS_MAX: usize = 3;
 /// Without EDNS an answer has 512 bytes at most. Some servers send more.
 const DATAGRAM_BYTES_MAX: usize = 4_096;
+/// Answers that are remembered for a time in which DNS fails.
+const REMEMBERED_MAX: usize = 10_000;
+
+/// The latest answer to each question, by its name and type.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Memory(Arc<Mutex<BTreeMap<(String, u16), Records>>>);
+
+impl Memory {
+    /// Asks. If that fails, gives the latest answer and the cause, because a carrier outlives its name servers.
+    async fn ask(
+        &self,
+        servers: &[SocketAddr],
+        name: &str,
+        kind: TYPE,
+    ) -> (Records, Option<String>) {
+        let (answer, key) = (ask(servers, name, kind).await, (name.to_owned(), kind.into()));
+        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        match answer {
+            Ok(records) => {
+                if known.len() >= REMEMBERED_MAX {
+                    known.clear();
+                }
+                known.insert(key, records.clone());
+                (records, None)
+            }
+            Err(why) => (known.get(&key).cloned().unwrap_or_default(), Some(why)),
+        }
+    }
+}
 
 /// The records of one answer that we can use.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct Records {
     services: Vec<Service>,
     addresses: Vec<IpAddr>,
     ttl_s: Option<u32>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Service {
     target: String,
     port: u16,
@@ -47,12 +78,17 @@ struct Service {
 }
 
 /// Finds the addresses of a host, by these name servers or else by the system's.
-pub(super) async fn resolve(servers: &[SocketAddr], query: &Query) -> Result<Resolved, String> {
+pub(super) async fn resolve(
+    servers: &[SocketAddr],
+    memory: &Memory,
+    query: &Query,
+) -> Result<Resolved, String> {
     let servers = if servers.is_empty() { system_servers().await? } else { servers.to_vec() };
-    let mut srv = match query.port {
-        Some(_) => Records::default(),
-        None => ask(&servers, &format!("{}.{}", query.service, query.name), TYPE::SRV).await?,
+    let (mut srv, mut failure) = match query.port {
+        Some(_) => Default::default(),
+        None => memory.ask(&servers, &format!("{}.{}", query.service, query.name), TYPE::SRV).await,
     };
+    // Also after a failure: some name servers fail on all SRV questions.
     if srv.services.is_empty() {
         let (target, port) = (query.name.clone(), query.port.unwrap_or(SIP_PORT));
         srv.services.push(Service { target, port, priority: 0, weight: 0 });
@@ -63,16 +99,12 @@ pub(super) async fn resolve(servers: &[SocketAddr], query: &Query) -> Result<Res
     let kind = if query.family == Family::V4 { TYPE::A } else { TYPE::AAAA };
     let mut lookups = JoinSet::new();
     for service in srv.services.into_iter().take(TRUNK_PEERS_MAX) {
-        let servers = servers.clone();
-        lookups.spawn(async move { (ask(&servers, &service.target, kind).await, service) });
+        let (servers, memory) = (servers.clone(), memory.clone());
+        lookups.spawn(async move { (memory.ask(&servers, &service.target, kind).await, service) });
     }
-    let (mut found, mut ttls_s, mut failure) = (Vec::new(), vec![srv.ttl_s], None);
-    for (answer, Service { port, priority, weight, .. }) in lookups.join_all().await {
-        let records = answer.unwrap_or_else(|why| {
-            failure = Some(why);
-            // The other targets' addresses are used, and this one is asked for again soon.
-            Records { ttl_s: Some(0), ..Records::default() }
-        });
+    let (mut found, mut ttls_s) = (Vec::new(), vec![srv.ttl_s]);
+    for ((records, why), Service { port, priority, weight, .. }) in lookups.join_all().await {
+        failure = failure.or(why);
         ttls_s.push(records.ttl_s);
         let at = records.addresses.into_iter().map(|address| SocketAddr::new(address, port));
         found.extend(at.map(|at| Found { at, priority, weight }));
@@ -82,7 +114,7 @@ pub(super) async fn resolve(servers: &[SocketAddr], query: &Query) -> Result<Res
     }
     found.sort_by_key(|found| (found.priority, found.at));
     let ttl_s = ttls_s.into_iter().flatten().min().unwrap_or_default();
-    Ok(Resolved { found, ttl: Duration::from_secs(ttl_s.into()) })
+    Ok(Resolved { found, ttl: Duration::from_secs(ttl_s.into()), failure })
 }
 
 async fn system_servers() -> Result<Vec<SocketAddr>, String> {
@@ -212,7 +244,12 @@ mod tests {
             }
             "one.test" => vec![a(60, 1)],
             "two.test" => vec![a(90, 2)],
-            "carrier.test" => vec![a(120, 9)],
+            "carrier.test" | "no-srv.test" => vec![a(120, 9)],
+            "_sip._udp.half.test" => vec![srv(10, 5060, "one.test"), srv(20, 5060, "broken.test")],
+            "_sip._udp.no-srv.test" | "broken.test" => {
+                *reply.rcode_mut() = RCODE::ServerFailure;
+                Vec::new()
+            }
             _ => {
                 *reply.rcode_mut() = RCODE::NameError;
                 Vec::new()
@@ -258,22 +295,30 @@ mod tests {
     }
 
     // Goal: SRV records come first unless the host has a port, a name without them has the SIP port, a truncated answer
-    // is fetched over TCP, and the shortest TTL counts.
+    // is fetched over TCP, and the shortest TTL counts. A question that fails has its last answer.
     #[tokio::test]
     async fn hosts_are_found_as_rfc_3263_says() {
-        let servers = [server().await];
+        let (servers, memory) = ([server().await], Memory::default());
         let find = async |name: &str, port| {
             let query = Query { name: name.into(), port, service: "_sip._udp", family: Family::V4 };
-            let Resolved { found, ttl } = resolve(&servers, &query).await?;
+            let Resolved { found, ttl, failure } = resolve(&servers, &memory, &query).await?;
             let found: Vec<_> =
                 found.iter().map(|it| format!("{} {}", it.at, it.priority)).collect();
-            Ok::<_, String>(format!("{} for {}", found.join(", "), ttl.as_secs()))
+            let more = if failure.is_some() { ", or more" } else { "" };
+            Ok::<_, String>(format!("{} for {}{more}", found.join(", "), ttl.as_secs()))
         };
         let both = "192.0.2.1:5060 10, 192.0.2.2:5070 20 for 60";
         assert_eq!(find("carrier.test", None).await.unwrap(), both);
         assert_eq!(find("large.test", None).await.unwrap(), both);
         assert_eq!(find("carrier.test", Some(5080)).await.unwrap(), "192.0.2.9:5080 0 for 120");
         assert_eq!(find("two.test", None).await.unwrap(), "192.0.2.2:5060 0 for 90");
+        assert_eq!(find("half.test", None).await.unwrap(), "192.0.2.1:5060 10 for 60, or more");
+        let earlier = Records { addresses: vec![[192, 0, 2, 7].into()], ..Records::default() };
+        memory.0.lock().unwrap().insert(("broken.test".into(), TYPE::A.into()), earlier);
+        let with_earlier = "192.0.2.1:5060 10, 192.0.2.7:5060 20 for 60, or more";
+        assert_eq!(find("half.test", None).await.unwrap(), with_earlier);
+        let last_resort = "192.0.2.9:5060 0 for 120, or more";
+        assert_eq!(find("no-srv.test", None).await.unwrap(), last_resort);
         assert_eq!(find("none.test", None).await.unwrap_err(), "it has no A record");
     }
 

@@ -1,7 +1,7 @@
 //! The one task that owns call control: it waits for the next input, feeds it in, and carries out the outputs.
 
 use std::{
-    collections::{BTreeSet, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
@@ -10,7 +10,8 @@ use tandem_callcontrol::{
     CallControl,
     duties::Duties,
     io::{
-        AgentPin, Grant, Input, LegState, MediaReply, NoOutcome, Now, Output, PhoneAccount, Ticket,
+        AgentPin, Finding, Grant, Input, LegState, MediaReply, NoOutcome, Now, Output,
+        PhoneAccount, Ticket, TrialId,
     },
     limits::LEGS_MAX,
     settings::Settings,
@@ -22,7 +23,7 @@ use tandem_sip::{
     prng::Prng,
     transaction::{Transmit, Transport},
 };
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 
 use super::{INBOX_MAX, Inbox, Sockets, dns, lease, meter::Meter, notes::Notes, relays::Relays};
 use crate::{
@@ -61,6 +62,8 @@ pub struct Driver {
     notes: Notes,
     meter: Meter,
     sleeps: SleepDetector,
+    /// Who waits for the findings of each test of a trunk.
+    trials: BTreeMap<TrialId, oneshot::Sender<Vec<Finding>>>,
 }
 
 impl Driver {
@@ -86,6 +89,7 @@ impl Driver {
             site_state: None,
             duties: Duties::default(),
             sleeps: SleepDetector::after(Moment::now()),
+            trials: BTreeMap::new(),
         }
     }
 
@@ -93,7 +97,9 @@ impl Driver {
     pub async fn run(mut self, mut registrations: RegistrationWatch) {
         self.sockets.udp.start(&self.inbox);
         self.sockets.tcp.start(&self.inbox);
-        let observed = Arc::clone(&self.core.observed);
+        let (core, observed) = (Arc::clone(&self.core), Arc::clone(&self.core.observed));
+        // One future serves many turns, so that a turn costs no more for it.
+        let mut next_test = Box::pin(core.trunk_tests.next());
         let mut leases = self.core.lease.subscribe();
         let mut applied = observed.applied.subscribe();
         let mut inputs = Vec::with_capacity(INPUTS_PER_TURN);
@@ -119,6 +125,12 @@ impl Driver {
                     self.legs_changed(&changed);
                 }
                 Ok(()) = applied.changed() => self.site_changed(),
+                Some((test, findings)) = &mut next_test => {
+                    next_test.set(core.trunk_tests.next());
+                    let id = TrialId(self.trials.last_key_value().map_or(0, |(last, _)| last.0 + 1));
+                    self.trials.insert(id, findings);
+                    self.feed(Input::TestTrunk { id, test });
+                }
                 () = sleep_until(wake) => self.feed(Input::Timeout),
                 count = self.inputs.recv_many(&mut inputs, INPUTS_PER_TURN) => {
                     if count == 0 {
@@ -288,8 +300,9 @@ impl Driver {
             }
             Output::Resolve(query) => {
                 let (servers, inbox) = (self.sockets.name_servers.clone(), self.inbox.clone());
+                let memory = self.sockets.names.clone();
                 tokio::spawn(async move {
-                    let answer = dns::resolve(&servers, &query).await;
+                    let answer = dns::resolve(&servers, &memory, &query).await;
                     inbox.send(Input::Resolved { query, answer }).await.ok();
                 });
                 None
@@ -300,6 +313,11 @@ impl Driver {
                     let answer = asker.ask(&question, &secrets).await;
                     inbox.send(Input::Answered { ticket, answer }).await.ok();
                 });
+                None
+            }
+            Output::TrunkTested { id, findings } => {
+                // The operator may have stopped waiting.
+                self.trials.remove(&id)?.send(findings).ok();
                 None
             }
             Output::Note(note) => {

@@ -44,6 +44,7 @@ pub struct Sockets {
     pub asker: ask::Asker,
     /// Where the names of trunks are looked up; empty: at the system's servers.
     pub name_servers: Vec<std::net::SocketAddr>,
+    names: dns::Memory,
 }
 
 impl Sockets {
@@ -57,6 +58,7 @@ impl Sockets {
             udp: UdpEdge::bind(&config.sip.udp)?,
             tcp: TcpEdge::bind(&config.sip.tcp)?,
             name_servers: config.sip.name_servers.clone(),
+            names: dns::Memory::default(),
         })
     }
 }

@@ -12,7 +12,7 @@ use tandem_callcontrol::io::{
     Input, MediaOperation, MediaReply, MediaRequest, SessionSpec, Ticket,
 };
 use tandem_cluster::{
-    ids::{LegEpoch, LegId, NodeId},
+    ids::{ContactId, LegEpoch, LegId, NodeId},
     leg::Endpoint,
     node::Node,
 };
@@ -304,17 +304,26 @@ impl Server {
     }
 
     fn hold(&mut self, Put { ticket, spec, waits }: Put, result: &wire::PutResult) {
+        let message = spec.message;
         let job = Job { ticket, what: MediaOperation::Put(Box::new(spec)), waits };
         let missing = convert::missing_sounds(result);
         for id in self.held.hold(tokio::time::Instant::now(), job, missing) {
             let shared = self.shared.clone();
-            self.uploads.spawn(async move { (id, upload(shared, id).await) });
+            self.uploads.spawn(async move { (id, upload(shared, id, message).await) });
         }
     }
 }
 
-async fn upload(Shared { store, relay, sounds, .. }: Shared, sound: SoundId) -> Upload {
-    let Some(samples) = store.read(|replica, _| crate::prompts::audio(&replica.0, sound)) else {
+async fn upload(
+    Shared { store, relay, sounds, .. }: Shared,
+    sound: SoundId,
+    message: Option<ContactId>,
+) -> Upload {
+    let samples = store.read(|replica, _| {
+        let recording = || Some(replica.0.recording_of(message?).0);
+        crate::prompts::audio(&replica.0, sound).or_else(recording)
+    });
+    let Some(samples) = samples.filter(|samples| !samples.is_empty()) else {
         tracing::info!(%sound, "a prompt was replaced or removed meanwhile, and is left out");
         return Upload::Failed;
     };

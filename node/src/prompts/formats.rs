@@ -1,12 +1,30 @@
-//! Tells a file's format by its content, and decodes it piece by piece.
+//! Tells a file's format by its content, or by its name if it has no header, and decodes it piece by piece.
 
-use std::io::{BufRead, Read, Seek, SeekFrom};
+use std::{
+    fs::File,
+    io::{BufRead, BufReader, Read, Seek, SeekFrom},
+    path::Path,
+};
 
 use lewton::{OggReadError, VorbisError, inside_ogg::OggStreamReader, samples::InterleavedSamples};
+use tandem_rtp::g711::Codec;
 
-use super::{DecodeError, narrow::Narrow, wave};
+use super::{
+    DecodeError, RATE, ffmpeg,
+    narrow::Narrow,
+    wave::{self, Format},
+};
 
-/// Formats that people have and Tandem cannot read: where their mark stands, the mark, and their name.
+/// More than the longest prompt has at the highest bit rate.
+const MP3_BYTES_SEARCHED: u64 = 32 * 1024 * 1024;
+
+/// The endings of files that have a header.
+const ENDINGS: [&str; 16] = [
+    "wav", "wav49", "flac", "mp3", "ogg", "oga", "opus", "m4a", "mp4", "aac", "wma", "webm", "aif",
+    "aiff", "caf", "amr",
+];
+
+/// Formats that only ffmpeg reads: where their mark stands, the mark, and their name.
 const FOREIGN: [(usize, &[u8], &str); 11] = [
     (4, b"ftyp", "M4A or MP4 (AAC)"),
     (0, b"\xff\xf1", "AAC"),
@@ -20,6 +38,56 @@ const FOREIGN: [(usize, &[u8], &str); 11] = [
     (0, b".snd", "Sun audio"),
     (0, b"RF64", "RF64"),
 ];
+
+/// What a PBX keeps in a file without a header.
+enum Raw {
+    Samples(Format),
+    /// Its name, and ffmpeg's.
+    Coded(&'static str, &'static str),
+}
+
+impl Raw {
+    /// The endings are those of Asterisk, FreeSWITCH and SoX.
+    fn by_ending(ending: &str) -> Option<Self> {
+        Some(Self::Samples(match ending {
+            "ulaw" | "ul" | "mu" | "ulw" | "pcmu" => Format::g711(Codec::Pcmu),
+            "alaw" | "al" | "alw" | "pcma" => Format::g711(Codec::Pcma),
+            "sln" | "slin" | "r8" => Format::linear(RATE),
+            "sln16" | "slin16" | "r16" => Format::linear(16_000),
+            "sln32" | "slin32" | "r32" => Format::linear(32_000),
+            "sln48" | "slin48" => Format::linear(48_000),
+            "gsm" => return Some(Self::Coded("GSM", "gsm")),
+            "g722" => return Some(Self::Coded("G.722", "g722")),
+            _ => return None,
+        }))
+    }
+}
+
+fn ending_of(path: &Path) -> String {
+    path.extension().unwrap_or_default().to_string_lossy().to_ascii_lowercase()
+}
+
+/// True for the name of an audio file.
+#[must_use]
+pub fn has_audio_ending(path: &Path) -> bool {
+    let ending = ending_of(path);
+    ENDINGS.contains(&ending.as_str()) || Raw::by_ending(&ending).is_some()
+}
+
+/// Reads a file of any format. Raw samples can look like any header, so their ending counts unless the file is a WAV.
+pub(super) fn read_file(path: &Path) -> Result<Vec<f32>, DecodeError> {
+    let mut file = BufReader::new(File::open(path)?);
+    let head = head_at(&mut file, 0)?;
+    let raw = if head.starts_with(b"RIFF") { None } else { Raw::by_ending(&ending_of(path)) };
+    match raw {
+        Some(Raw::Samples(format)) => format.read_raw(file)?.end(),
+        Some(Raw::Coded(what, format)) => ffmpeg::read(path, what, Some(format))?.end(),
+        None => match read(file) {
+            Err(DecodeError::Unsupported(what)) => ffmpeg::read(path, &what, None)?.end(),
+            read => read,
+        },
+    }
+}
 
 /// The file's audio in mono at 8 kHz.
 pub(super) fn read(mut file: impl BufRead + Seek) -> Result<Vec<f32>, DecodeError> {
@@ -117,12 +185,12 @@ fn vorbis(mut file: impl Read + Seek) -> Result<Narrow, DecodeError> {
     Ok(narrow)
 }
 
-fn mp3(file: impl Read + Seek) -> Result<Narrow, DecodeError> {
+fn mp3(mut file: impl Read + Seek) -> Result<Narrow, DecodeError> {
     let error = |error| match error {
         nanomp3::Error::Io(error) => DecodeError::from(error),
         other => DecodeError::damaged(other),
     };
-    let mut reader = nanomp3::Reader::<_, f32>::new(file).map_err(error)?;
+    let mut reader = nanomp3::Reader::<_, f32>::new(&mut file).map_err(error)?;
     let channels = match reader.channels().ok_or(DecodeError::Unknown)? {
         nanomp3::Channels::Mono => 1,
         nanomp3::Channels::Stereo => 2,
@@ -140,6 +208,14 @@ fn mp3(file: impl Read + Seek) -> Result<Narrow, DecodeError> {
     }
     if narrow.frames() < expected && !reader.has_vbr_tag() {
         return Err(mixed());
+    }
+    // The decoder stops at the length that the first frame gives, also if another file was appended.
+    let mut bytes = Vec::new();
+    file.rewind()?;
+    file.take(MP3_BYTES_SEARCHED).read_to_end(&mut bytes)?;
+    let in_frames: usize = nanomp3::frames(&bytes).map(|frame| frame.samples).sum();
+    if in_frames as u64 > narrow.frames() + 8 * 1_152 {
+        return Err(DecodeError::damaged("several recordings are joined in it"));
     }
     narrow.with_at_least(expected)
 }

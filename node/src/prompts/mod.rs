@@ -1,19 +1,22 @@
 //! The audio of prompts: stored ones, the first set, and the files that people bring and take.
 
+mod ffmpeg;
 mod first_set;
 mod formats;
 mod narrow;
-mod polish;
 #[cfg(test)]
 mod tests;
 mod wave;
 
-use std::io::{self, BufRead, Seek};
+use std::{
+    io::{self, BufRead, Seek},
+    path::Path,
+};
 
 use tandem_cluster::{limits::PROMPT_MS_MAX, machine::Machine};
 use tandem_flow::play::{Audio, SoundId};
 
-pub use self::wave::wav;
+pub use self::{formats::has_audio_ending, wave::wav};
 
 /// Samples a second on a telephone line.
 const RATE: u32 = 8_000;
@@ -31,7 +34,19 @@ pub fn audio(machine: &Machine, id: SoundId) -> Option<Vec<u8>> {
 /// # Errors
 /// [`DecodeError`].
 pub fn decode(file: impl BufRead + Seek) -> Result<Audio, DecodeError> {
-    polish::polish(formats::read(file)?)
+    polished(formats::read(file)?)
+}
+
+/// The same for a file of any format that people have. Some need `ffmpeg`.
+///
+/// # Errors
+/// [`DecodeError`].
+pub fn decode_file(path: &Path) -> Result<Audio, DecodeError> {
+    polished(formats::read_file(path)?)
+}
+
+fn polished(samples: Vec<f32>) -> Result<Audio, DecodeError> {
+    tandem_rtp::polish::polish(samples).map(Audio).ok_or(DecodeError::Silent)
 }
 
 /// Why a file gives no prompt. The text goes on after the file's name.
@@ -42,10 +57,13 @@ pub enum DecodeError {
     #[error("is empty")]
     Empty,
     #[error(
-        "is no WAV, FLAC, MP3 or Ogg Vorbis file: convert it, as with `ffmpeg -i FILE prompt.wav`"
+        "is no WAV, MP3 or other audio file that Tandem knows: convert it to WAV. A file without a header needs an \
+         ending that names its format: .ulaw, .alaw, .sln, .sln16, .gsm or .g722"
     )]
     Unknown,
-    #[error("is {0}, which Tandem cannot read: convert it, as with `ffmpeg -i FILE prompt.wav`")]
+    #[error(
+        "is {0}, for which Tandem needs the program ffmpeg: install that, or convert the file to WAV"
+    )]
     Unsupported(String),
     #[error("ends before its audio does: copy or export it again")]
     Truncated,

@@ -6,10 +6,13 @@ use tandem_cluster::prompt::sound_id;
 use tandem_flow::first_set::ALL;
 use tandem_rtp::g711::Codec;
 
-use super::{
-    polish::{LOUDNESS_DB, loudness_db},
-    *,
-};
+use super::*;
+
+const LOUDNESS_DB: f32 = -20.0;
+
+fn loudness_db(samples: &[f32]) -> Option<f32> {
+    tandem_rtp::polish::loudness(samples).map(|power| 10.0 * power.log10())
+}
 
 const FLAC: &[u8] = include_bytes!("samples/tones.flac");
 const MP3: &[u8] = include_bytes!("samples/tones.mp3");
@@ -108,6 +111,44 @@ fn other_formats() {
     }
 }
 
+// Goal: the files of a PBX, a phone's recorder and a messenger give the same two tones, whatever their names hold.
+#[test]
+fn files_that_people_have() {
+    let folder = tempfile::tempdir().unwrap();
+    let source = folder.path().join("tones.flac");
+    std::fs::write(&source, FLAC).unwrap();
+    for (name, options) in [
+        ("a.ULAW", "-ar 8000 -f mulaw"),
+        ("a.alaw", "-ar 8000 -f alaw"),
+        ("a.sln", "-ar 8000 -f s16le"),
+        ("a.sln16", "-ar 16000 -f s16le"),
+        ("wav.ulaw", "-f wav"),
+        ("a.gsm", "-ar 8000 -f gsm"),
+        ("a.g722", "-ar 16000 -f g722"),
+        ("gsm.wav", "-ar 8000 -c:a libgsm_ms"),
+        ("adpcm.wav", "-ar 8000 -c:a adpcm_ima_wav"),
+        ("memo 10:15.m4a", "-c:a aac"),
+        ("-a.ogg", "-c:a libopus"),
+    ] {
+        let file = folder.path().join(name);
+        let mut ffmpeg = std::process::Command::new("ffmpeg");
+        ffmpeg.args(["-v", "error", "-i"]).arg(&source).args(["-ac", "1"]).args(options.split(' '));
+        assert!(ffmpeg.arg(&file).status().unwrap().success() && has_audio_ending(&file), "{name}");
+        let samples = linear(&decode_file(&file).unwrap().0);
+        let shares = (share(&samples[400..2_000], 440), share(&samples[2_800..4_400], 1_000));
+        assert!(shares.0 > 0.9 && shares.1 > 0.9 && samples.len() < 5_400, "{name}: {shares:?}");
+    }
+    for (name, content, words) in [
+        ("cut.m4a", b"\0\0\0\x20ftypM4A ".to_vec(), "ffmpeg cannot read it as M4A"),
+        ("long.ulaw", vec![0x70; 4_800_001], "more than 10 minutes"),
+        ("a.raw", vec![0x70; 8_000], ".ulaw"),
+    ] {
+        std::fs::write(folder.path().join(name), content).unwrap();
+        let said = decode_file(&folder.path().join(name)).expect_err(name).to_string();
+        assert!(said.contains(words), "{name}: {said}");
+    }
+}
+
 // Goal: resampling keeps the telephone's band, and nothing from above it folds back in.
 #[test]
 fn resampling_is_clean() {
@@ -165,6 +206,7 @@ fn refusals() {
         (floats(0, &[0.5]), "0 Hz"),
         (floats(RATE, &[0.5, f32::NAN]), "damaged"),
         (flipped, "damaged"),
+        (MP3.repeat(2), "several recordings"),
         (floats(44_100, &[0.25; 9_000]), "only silence"),
         (floats(RATE, &tone(RATE, 440, 300, 0.000_5)), "only silence"),
         (file(&[1], 1, 1, 1_000, &vec![0; 600_001]), "more than 10 minutes"),

@@ -37,7 +37,8 @@ pub fn wav(audio: &[u8]) -> Vec<u8> {
     file
 }
 
-struct Format {
+/// How samples are written.
+pub(super) struct Format {
     rate: u32,
     channels: usize,
     sample_bytes: usize,
@@ -46,6 +47,26 @@ struct Format {
 }
 
 impl Format {
+    /// 16 bits with the low byte first, in mono.
+    pub(super) fn linear(rate: u32) -> Self {
+        Self { rate, channels: 1, sample_bytes: 2, sample: |[a, b, ..]| of_32_bits([0, 0, a, b]) }
+    }
+
+    pub(super) fn g711(codec: Codec) -> Self {
+        let sample = match codec {
+            Codec::Pcma => a_law,
+            Codec::Pcmu => mu_law,
+        };
+        Self { rate: RATE, channels: 1, sample_bytes: 1, sample }
+    }
+
+    /// Reads a file that holds nothing but samples.
+    pub(super) fn read_raw(&self, mut file: impl Read + Seek) -> Result<Narrow, DecodeError> {
+        let size = file.seek(SeekFrom::End(0))?;
+        file.rewind()?;
+        samples(file.take(size), self, 0)
+    }
+
     fn of(chunk: &[u8; 26]) -> Result<Self, DecodeError> {
         let word = |at: usize| u16::from_le_bytes([chunk[at], chunk[at + 1]]);
         let tag = if word(0) == EXTENSIBLE { word(24) } else { word(0) };
@@ -59,8 +80,8 @@ impl Format {
             (PCM, 4) => |[a, b, c, d, ..]| of_32_bits([a, b, c, d]),
             (FLOAT, 4) => |[a, b, c, d, ..]| f32::from_le_bytes([a, b, c, d]),
             (FLOAT, 8) => |bytes| f64::from_le_bytes(bytes) as f32,
-            (A_LAW, 1) => |[a, ..]| f32::from(Codec::Pcma.decode(a)) / 32_768.0,
-            (MU_LAW, 1) => |[a, ..]| f32::from(Codec::Pcmu.decode(a)) / 32_768.0,
+            (A_LAW, 1) => a_law,
+            (MU_LAW, 1) => mu_law,
             (PCM | FLOAT | A_LAW | MU_LAW, _) => {
                 return Err(DecodeError::damaged("no sample has such a size"));
             }
@@ -76,6 +97,14 @@ impl Format {
         };
         Ok(Self { rate, channels, sample_bytes, sample })
     }
+}
+
+fn a_law([byte, ..]: [u8; 8]) -> f32 {
+    f32::from(Codec::Pcma.decode(byte)) / 32_768.0
+}
+
+fn mu_law([byte, ..]: [u8; 8]) -> f32 {
+    f32::from(Codec::Pcmu.decode(byte)) / 32_768.0
 }
 
 fn of_32_bits(bytes: [u8; 4]) -> f32 {

@@ -102,7 +102,7 @@ pub(super) struct Meant {
     /// Refuse the change unless the configuration is still at this version, which `tandem config
     /// plan` prints.
     #[arg(long, value_name = "VERSION")]
-    base: Option<u64>,
+    pub(super) base: Option<u64>,
     /// Reason for the change, recorded in the history.
     #[arg(long, default_value = "", hide_default_value = true)]
     comment: String,
@@ -119,6 +119,10 @@ impl Meant {
     pub(super) fn for_version(self, version: u64) -> Self {
         Self { base: self.base.or(Some(version)), ..self }
     }
+
+    pub(super) fn confirm(&self) -> Result<(), CliError> {
+        if self.yes { Ok(()) } else { output::confirm() }
+    }
 }
 
 pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
@@ -129,7 +133,9 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             Command::Plan { documents } => {
                 let plan = plan(&session, documents.request(&session)?).await?;
                 output::print(form, &plan, show::plan)?;
-                sound(&plan)
+                // Standard output may have gone to a file or a program.
+                let first = plan.problems.first().map_or("", |problem| &problem.message);
+                sound(&plan).map_err(|error| CliError::Refused(format!("{error}: {first}")))
             }
             Command::Apply { documents, meant } => {
                 let request = documents.request(&session)?;
@@ -178,7 +184,10 @@ pub(super) async fn export(
     session.look(&request, ConfigClient::export).await
 }
 
-async fn plan(session: &Session, request: ConfigPlanRequest) -> Result<ConfigPlan, CliError> {
+pub(super) async fn plan(
+    session: &Session,
+    request: ConfigPlanRequest,
+) -> Result<ConfigPlan, CliError> {
     session.look(&request, ConfigClient::plan).await
 }
 
@@ -191,6 +200,12 @@ fn sound(plan: &ConfigPlan) -> Result<(), CliError> {
             Err(CliError::Refused("these must be corrected first; nothing was changed".to_owned()))
         }
     }
+}
+
+/// Shows a plan's problems and warnings without its changes, and refuses it if it has problems.
+pub(super) fn tell_faults(plan: &ConfigPlan) -> Result<(), CliError> {
+    show::faults(plan).for_each(|line| output::say(&line));
+    sound(plan)
 }
 
 /// Plans, shows, asks, and applies for the version that was planned for. `adapt` changes the plan before it is shown.
@@ -207,11 +222,18 @@ pub(super) async fn apply(
     if plan.changes.is_empty() {
         return Ok(ConfigApplied { version: plan.base_version, changes: 0 });
     }
-    if !meant.yes {
-        output::confirm()?;
-    }
-    let base_version = Some(meant.base.unwrap_or(plan.base_version));
-    let (author, comment, idempotency_key) = (meant.author, meant.comment, session.key());
+    meant.confirm()?;
+    send(session, request, &meant.for_version(plan.base_version)).await
+}
+
+/// Applies what was planned.
+pub(super) async fn send(
+    session: &Session,
+    request: ConfigPlanRequest,
+    meant: &Meant,
+) -> Result<ConfigApplied, CliError> {
+    let (base_version, idempotency_key) = (meant.base, session.key());
+    let (author, comment) = (meant.author.clone(), meant.comment.clone());
     match request.version {
         Some(version) => {
             let (keep_new, tenant) = (!request.prune, request.tenant);

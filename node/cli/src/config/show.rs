@@ -33,6 +33,11 @@ pub(super) fn plan(plan: &ConfigPlan) -> String {
     text
 }
 
+pub(super) fn faults(plan: &ConfigPlan) -> impl Iterator<Item = String> {
+    let warnings = plan.warnings.iter().map(|warning| format!("warning: {}", problem(warning)));
+    plan.problems.iter().map(problem).chain(warnings)
+}
+
 fn lines(lines: impl Iterator<Item = String>) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }

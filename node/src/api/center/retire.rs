@@ -59,6 +59,7 @@ pub(crate) fn preview(
             ContactState::Queued
             | ContactState::Unconfirmed
             | ContactState::Resting { .. }
+            | ContactState::Message
             | ContactState::Offered { .. } => shown.waiting += 1,
         }) && numbers.each(look, state.numbers(), |number| {
             if number.queue == id {

@@ -103,13 +103,19 @@ pub(crate) fn explanation(
 fn waits(contact: &Contact) -> bool {
     matches!(
         contact.state,
-        ContactState::Queued | ContactState::Unconfirmed | ContactState::Resting { .. }
+        ContactState::Queued
+            | ContactState::Unconfirmed
+            | ContactState::Resting { .. }
+            | ContactState::Message
     )
 }
 
 fn while_live(view: View<'_>, contact: &Contact, agent: &Agent) -> (&'static str, String) {
     match &contact.decision {
         Some(decision) if !waits(contact) => then(view, contact, decision, agent),
+        _ if contact.state == ContactState::Message => {
+            ("not-offered", "a voicemail waits until an agent takes it".to_owned())
+        }
         _ if matches!(contact.state, ContactState::Resting { .. }) => (
             "resting",
             "the caller was called back and not reached; the next try comes later".to_owned(),

@@ -12,6 +12,7 @@ use tandem_cluster::{
     history::EndedContact,
     ids::{ContactId, GroupId, Ordinal},
     machine::{Machine, history_key},
+    visit::VisitState,
 };
 use tandem_proto::api::v1::{
     AddContactReply, AddContactRequest, AnswerContactReply, AnswerContactRequest, AsOf,
@@ -22,7 +23,7 @@ use tandem_proto::api::v1::{
 };
 use tandem_routing::{
     command::{Answer, Command, Enqueue, Rejection as QueueRejection, Reply},
-    entity::{Channel, Contact as Row, EndReason, WaitKey},
+    entity::{Channel, Contact as Row, ContactState, EndReason, WaitKey},
     ids::QueueId,
     limits::NUMBER_LEN_MAX,
     name::{CallerNumber, Name},
@@ -85,7 +86,12 @@ impl Contacts for Api {
         };
         let queue = if asked.queue.is_empty() { None } else { Some(name("queue", &asked.queue)?) };
         let page = Page::asked(asked.limit, &asked.page_token, read_standing)?;
-        let list = contacts(Filter { queue, held_too_long: asked.held_too_long }, limit, page.from);
+        let messages = match asked.voicemail_for.as_str() {
+            "" => asked.voicemail.then_some(Messages::All),
+            agent => Some(Messages::For(name("voicemail_for", agent)?)),
+        };
+        let filter = Filter { queue, held_too_long: asked.held_too_long, messages };
+        let list = contacts(filter, limit, page.from);
         let (as_of, found) = self.survey(&asked.tenant, asked.consistency, list).await?;
         Ok(Response::new(ListContactsReply {
             as_of: Some(as_of),
@@ -366,6 +372,15 @@ type Standing = (QueueId, WaitKey);
 pub(crate) struct Filter {
     pub(crate) queue: Option<Name>,
     pub(crate) held_too_long: bool,
+    pub(crate) messages: Option<Messages>,
+}
+
+/// Which voicemail a list has, in place of all contacts.
+#[derive(Debug)]
+pub(crate) enum Messages {
+    All,
+    /// What this agent has, or may take.
+    For(Name),
 }
 
 /// A page of a tenant's live contacts, in the order of their queues.
@@ -387,10 +402,27 @@ pub(crate) fn contacts(
                 None => return Err(refused(QueueRejection::QueueMustExist(name.clone()))),
             },
         };
+        let listener = match &filter.messages {
+            Some(Messages::For(name)) => {
+                let missing = || refused(QueueRejection::AgentMustExist(name.clone()));
+                Some(state.agent_named(view.tenant, name).ok_or_else(missing)?)
+            }
+            Some(Messages::All) | None => None,
+        };
+        let is_message = |row: &Row| {
+            let visit = view.machine.visits().get(&row.id);
+            visit.is_some_and(|visit| matches!(visit.state, VisitState::Message { .. }))
+                && listener.is_none_or(|listener| match row.state {
+                    ContactState::Connected { agent, .. } => agent == listener.id,
+                    _ => listener.may_hear(row),
+                })
+        };
         let all = cursor.each(look, state.contacts(), |row| {
             let at = (row.queue, row.wait_key());
             let is_own = row.tenant == view.tenant && wanted.is_none_or(|id| row.queue == id);
-            let is_wanted = is_own && (!filter.held_too_long || view.is_held_too_long(row));
+            let is_wanted = is_own
+                && (!filter.held_too_long || view.is_held_too_long(row))
+                && (filter.messages.is_none() || is_message(row));
             if is_wanted && from.is_none_or(|from| at >= from) {
                 first.insert(at, row.id);
                 if first.len() > limit + 1 {
@@ -405,7 +437,10 @@ pub(crate) fn contacts(
             let Some((at, id)) = first.pop_first() else { break };
             // Who has left in the meantime is in no list.
             let Some(row) = state.contacts().get(&id) else { continue };
-            let shown = view.contact(row);
+            let mut shown = view.contact(row);
+            if filter.messages.is_some() {
+                shown.visit = Visited::live(view, id).as_ref().map(Visited::shown);
+            }
             bytes += shown.encoded_len() + 6;
             if bytes > PAGE_BYTES_MAX && !rows.is_empty() {
                 first.insert(at, id);

@@ -1,9 +1,11 @@
 //! `Trunks`: the cluster's connections to carriers.
 
+use futures_util::future::join_all;
 use tandem_cluster::{
     command::Command,
     ids::{NodeId, TenantId},
     machine::Machine,
+    node::Node,
     trunk::{Health, Registration, password_context},
 };
 use tandem_proto::api::v1 as api;
@@ -12,14 +14,16 @@ use tandem_routing::{
     settings::{Entry, Kind, TrunkEntry},
     trunk::Trunk,
 };
-use tonic::{Request, Response, Status};
+use tonic::{Code, Request, Response, Status};
 
 use crate::{
     api::{
         Api, center::queues::put, name, settings, telephony::secrets::check_password,
         tenancy::refused,
     },
+    cluster::consensus::Core,
     rpc::trunks_server::Trunks,
+    trunk_tests,
 };
 
 #[tonic::async_trait]
@@ -62,6 +66,69 @@ impl Trunks for Api {
             .await?;
         Ok(Response::new(api::SetPasswordReply {}))
     }
+
+    async fn test(
+        &self,
+        request: Request<api::TestTrunkRequest>,
+    ) -> Result<Response<api::TestTrunkReply>, Status> {
+        let asked = Self::admit(request)?;
+        let trunk = trunk_tests::read(&asked)?.trunk;
+        if asked.node.is_empty() && !asked.number.is_empty() {
+            return Err(Status::invalid_argument(
+                "name the node that is to call: calls at once would find the number busy",
+            ));
+        }
+        let members = |machine: &Machine| {
+            machine.queue().trunk_named(&trunk)?;
+            let is_meant = |node: &&Node| {
+                node.is_member() && (asked.node.is_empty() || node.name.as_str() == asked.node)
+            };
+            Some(machine.nodes().iter().filter(is_meant).cloned().collect::<Vec<_>>())
+        };
+        let (_, nodes) = self.read(0, members).await?;
+        let nodes = nodes.ok_or_else(|| refused(QueueRejection::TrunkMustExist(trunk)))?;
+        if nodes.is_empty() {
+            return Err(Status::not_found(
+                "there is no such node; `tandem cluster status` lists them",
+            ));
+        }
+        let core = self.core()?;
+        let findings = join_all(nodes.iter().map(|node| test_at(&core, node, &asked))).await;
+        Ok(Response::new(api::TestTrunkReply { findings: findings.concat() }))
+    }
+}
+
+async fn test_at(
+    core: &Core,
+    node: &Node,
+    asked: &api::TestTrunkRequest,
+) -> Vec<api::TrunkFinding> {
+    let test = async {
+        if node.id == core.member.node {
+            return core.trunk_tests.run(asked).await;
+        }
+        if !node.is_up() {
+            return Err(Status::unavailable("it is not running"));
+        }
+        let (mut client, disk) = core.peer(node.id)?;
+        Ok(client.test_trunk(core.signed(node.id, disk, asked.clone())).await?.into_inner())
+    };
+    let mut findings = match tokio::time::timeout(trunk_tests::TEST_WITHIN, test).await {
+        Ok(Ok(reply)) => reply.findings,
+        Ok(Err(status)) if status.code() == Code::Unimplemented => {
+            vec![trunk_tests::failure(
+                "this node's program cannot test trunks; upgrade it".to_owned(),
+            )]
+        }
+        Ok(Err(status)) => {
+            vec![trunk_tests::failure(format!("this node was not tested: {}", status.message()))]
+        }
+        Err(_) => vec![trunk_tests::failure(
+            "this node gave no result in time; see `tandem cluster status`".to_owned(),
+        )],
+    };
+    findings.iter_mut().for_each(|finding| finding.node = node.name.to_string());
+    findings
 }
 
 fn show(machine: &Machine, trunk: &Trunk) -> api::Trunk {

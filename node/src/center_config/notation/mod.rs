@@ -84,6 +84,7 @@ impl Notation {
                 Shape::Written(Syntax::Language) => "LANGUAGE",
                 Shape::Written(Syntax::Digits) => "DIGITS",
                 Shape::Written(Syntax::Prefix) => "PREFIX",
+                Shape::Written(Syntax::Number) => "NUMBER",
                 Shape::Written(Syntax::Host) => "HOST[:PORT]",
                 Shape::Written(Syntax::Network) => "NETWORK",
                 Shape::OneOf(_) => "WORD",

@@ -87,7 +87,7 @@ fn the_example_is_taken_and_exported() {
     let mut state = State::default();
     let made = apply(&mut state, &[example()], Prune::No);
     let told = warnings(&made);
-    assert!(told.iter().all(|it| it.contains("no agent of queue messages")), "{told:?}");
+    assert!(told.iter().all(|it| it.contains("no agent serves queue messages")), "{told:?}");
     assert_eq!(state.flow_named(TENANT, "main").expect("a flow").steps.len(), 6);
     let exported = export(&state, TENANT);
     for text in [example(), &exported] {
@@ -186,7 +186,7 @@ fn doubts_are_told_with_their_line() {
         (5, "nobody is in list members"),
         (6, "asks for german, which no agent has"),
         (6, "de lacks offer, so"),
-        (8, "no agent of queue messages takes messages"),
+        (8, "no agent serves queue messages"),
         (8, "wait_max_ms"),
         (9, "step lost: nothing leads to it"),
         (15, "key 1 both leads to flow main and asks for a callback"),
@@ -199,4 +199,9 @@ fn doubts_are_told_with_their_line() {
     let open_end = flow(&["name = 'bye', say = 'goodbye'"]);
     let found = told(&format!("{open_end}{queue}announce = ['callback']\n"), &stored("de"));
     assert!(are(&found, &[(4, "add a step queue or hang_up"), (8, "callback.key")]), "{found:#?}");
+    let favoured = "[[number]]\nnumber = '109'\nqueue = 'vip'\npriority = 5\n[[queue]]\nname = 'vip'\nannounce = ['place']\n";
+    for (more, warns) in [("", true), ("place_may_rise = true", false)] {
+        let found = told(&format!("{favoured}{more}"), &stored("de"));
+        assert_eq!(format!("{found:?}").contains("hear no place"), warns, "{found:#?}");
+    }
 }

@@ -14,7 +14,9 @@ fn imported(mut state: State, sheet: &str, ignored: &[&str]) -> State {
     let ignored: Vec<String> = ignored.iter().map(|title| (*title).to_owned()).collect();
     let import =
         of(&state).import(sheet, &ignored).unwrap_or_else(|faults| panic!("{sheet}\n{faults:?}"));
-    apply(&mut state, &[&import.document], Prune::No);
+    for part in &import.parts {
+        apply(&mut state, &[&part.document], Prune::No);
+    }
     state
 }
 
@@ -34,12 +36,21 @@ fn sheets_as_people_save_them() {
         "name,display_name,site,queues,skills\ndan,\"O'Neil, Dan\",lon,sales support,english=4 welsh=2\n",
         "Agents, March\n\n;;;;\nSkills;Queue;SITE;Display name;Name\nEnglish: 4, welsh = 2;Sales, Support;Lon;O'Neil, Dan;dan\n;;;;\n",
         "Agent\n\nLogin\tName\tSite\tQueues\tSkill:English\tskill: welsh\tskill:billing\t\r\ndan\tO'Neil, Dan\tlon\t\"sales\nsupport\"\t4\t2\t\t\r\n",
+        "name;display_name;site;queues;skill:english;skill:welsh\ndan;O'Neil, Dan;lon;sales support;4.0;2,00\n",
         "sep=,\n\"name\",\"full name\",\"site\",\"queues\",\"skills\",\"Desk\"\n\"dan\",\"O'Neil, Dan\",\"lon\",\"sales;support\",\"english=4;welsh=2\",\"7\"",
     ] {
         let state = imported(center(), sheet, &["desk", "#"]);
         let found = cells(&state, "dan", &["display_name", "site", "queues", "skills"]);
         assert_eq!(found, ["O'Neil, Dan", "lon", "sales support", "english=4 welsh=2"], "{sheet}");
     }
+}
+
+// Goal: a site is found in any letter case also for a tenant, whose export has no sites.
+#[test]
+fn a_tenant_knows_the_sites() {
+    let center = Center::read(String::new()).unwrap().with_sites(vec!["lon".parse().unwrap()]);
+    let document = center.import("name,site\nana,LON\n", &[]).unwrap().parts.remove(0).document;
+    assert!(document.contains("site = \"lon\""), "{document}");
 }
 
 // Goal: what has no column stays, an empty cell gives the default, and a column of one skill leaves the others.
@@ -66,7 +77,7 @@ fn an_export_comes_back() {
         |row: Vec<String>| row.into_iter().map(crate::lines::guarded).collect::<Vec<_>>().join(";");
     let sheet = of(&state).rows().into_iter().map(guarded).collect::<Vec<_>>().join("\n");
     let again = of(&state).import(&sheet, &[]).expect("an export");
-    assert_eq!((again.document.as_str(), again.unchanged), ("", 3));
+    assert_eq!((again.parts.len(), again.unchanged), (0, 3));
     assert_eq!(export(&imported(center(), &sheet, &[]), TENANT), export(&state, TENANT));
 }
 
@@ -80,6 +91,7 @@ fn faults_have_their_lines() {
             "Title\nname,skils,password\ndan,,\n",
             &[(2, "the nearest is skills"), (2, "tandem agent password")],
         ),
+        ("name,site,number\ndan,lon,21\neve,lon,21\n", &[(3, "line 2 has the number 21 too")]),
         ("name,queue,Queues\ndan,,\n", &[(1, "two columns give queues")]),
         (
             "name,site,skills\nDan O,lon,\n\neve,,\n,lon,\nfay,lon,x=11\ngus,lon,x\nhal,lon,x=1,y=2\nian,lon,\nIan,lon,\n",
@@ -105,6 +117,21 @@ fn faults_have_their_lines() {
     }
     let import =
         of(&center()).import("name,site\n\nbob,fra\ndan,lon\n\neve,mars\n", &[]).expect("read");
-    let line = import.document.lines().position(|line| line.contains("mars")).expect("eve") + 1;
-    assert_eq!((import.line_of(line), import.unchanged), (6, 1));
+    let line =
+        import.parts[0].document.lines().position(|line| line.contains("mars")).expect("eve") + 1;
+    assert_eq!((import.parts[0].line_of(line), import.unchanged), (6, 1));
+}
+
+// Goal: agents that do not fit into one log entry go into further parts, each of which knows its lines of the sheet.
+#[test]
+fn a_long_sheet_has_parts() {
+    let rows: String = (0..12_000).map(|at| format!("agent-{at},lon\n")).collect();
+    let parts = of(&center()).import(&format!("name,site\n{rows}"), &[]).unwrap().parts;
+    assert!(parts.len() > 1);
+    let mut line = 2;
+    for part in &parts {
+        assert_eq!(part.line_of(1), line);
+        line += part.agents();
+    }
+    assert_eq!(line, 12_002);
 }

@@ -96,6 +96,7 @@ fn value(shape: &Shape) -> BoxedStrategy<settings::Value> {
         // So few that agents take each other's.
         Shape::Written(Syntax::Digits) => word(&["1", "01", "1001"]),
         Shape::Written(Syntax::Prefix) => word(&["+49", "+1"]),
+        Shape::Written(Syntax::Number) => word(&["+442079460000", "+4930123456"]),
         Shape::Written(Syntax::Host) => {
             word(&["192.0.2.1", "[2001:db8::1]:5070", "sip.example.net"])
         }

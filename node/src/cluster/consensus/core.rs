@@ -67,6 +67,8 @@ pub struct Core {
     pub lease: LeaseWatch,
     /// Shows that call control is running.
     pub call_progress: ProgressCounter,
+    /// Operators' tests of trunks, on their way to call control.
+    pub trunk_tests: crate::trunk_tests::TrunkTests,
     /// Whether new callers are accepted.
     pub intake: Intake,
     /// The other nodes' wall-clock times.

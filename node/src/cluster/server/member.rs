@@ -332,6 +332,7 @@ impl Membership {
         );
         let renewals = Quorum::of_heartbeats(raft.clone(), network.clone(), stall);
         Ok(Arc::new(Core {
+            trunk_tests: crate::trunk_tests::TrunkTests::default(),
             member,
             renewals,
             quorum: Quorum::start(raft.clone(), network, stall),

@@ -8,6 +8,7 @@ use tandem_cluster::{
     ids::{Epoch, NodeId},
 };
 use tandem_common::identity::Role;
+use tandem_proto::api::v1::{TestTrunkReply, TestTrunkRequest};
 use tandem_proto::cluster::v1 as wire;
 use tandem_raft_store::format::records::decode_node;
 use tandem_routing::time::{ClusterTime, UtcMillis};
@@ -221,6 +222,13 @@ impl Peer for PeerService {
         let contact = request.get_ref().contact.parse();
         let contact = contact.map_err(|_| Status::invalid_argument("that is no contact's id"))?;
         Ok(Response::new(traces::here(&core, contact).await))
+    }
+
+    async fn test_trunk(
+        &self,
+        request: Request<TestTrunkRequest>,
+    ) -> Result<Response<TestTrunkReply>, Status> {
+        self.core(&request)?.trunk_tests.run(request.get_ref()).await.map(Response::new)
     }
 }
 
