@@ -20,6 +20,8 @@ pub enum Room {
     Shell,
     Store,
     Conversations,
+    Flows,
+    Trunks,
 }
 
 /// Switches the bug off when dropped.

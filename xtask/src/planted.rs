@@ -21,8 +21,17 @@ use crate::{
 
 const FOLDER: &str = "tests/planted";
 /// The variants of `Room` in `switch.rs`. Each has a `.bugs` file of the same name in lower case.
-const ROOMS: [&str; 7] =
-    ["Routing", "Rules", "Cluster", "Callcontrol", "Shell", "Store", "Conversations"];
+const ROOMS: [&str; 9] = [
+    "Routing",
+    "Rules",
+    "Cluster",
+    "Callcontrol",
+    "Shell",
+    "Store",
+    "Conversations",
+    "Flows",
+    "Trunks",
+];
 /// The sources that receive the switch.
 const HOST: &str = "crates/routing/src";
 

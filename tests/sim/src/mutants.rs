@@ -3,7 +3,7 @@
 
 pub use tandem_routing::planted::{Planted, Room};
 
-use crate::plan::{Plan, Report, conversations, run::run_planted};
+use crate::plan::{Plan, Report, conversations, flows, run::run_planted, trunks};
 
 /// Runs within which a planted fault must show. The rarest show in about one run of 200, and each change to the
 /// product deals the runs anew.
@@ -21,7 +21,12 @@ pub struct Catch {
 /// Plays one seed after the other until a judge objects; `None` when none did within `runs_max` runs.
 #[must_use]
 pub fn first_catch(planted: Planted, runs_max: u64) -> Option<Catch> {
-    let first = if planted.room() == Room::Conversations { conversations::FIRST_SEED } else { 0 };
+    let first = match planted.room() {
+        Room::Conversations => conversations::FIRST_SEED,
+        Room::Flows => flows::FIRST_SEED,
+        Room::Trunks => trunks::FIRST_SEED,
+        _ => 0,
+    };
     (0..runs_max).find_map(|run| {
         let report = run_planted(&Plan::from_seed(first + run), planted);
         (!report.is_clean()).then_some(Catch { runs: run + 1, report })

@@ -1,7 +1,7 @@
 //! Runs of the simulation: many seeds, kept plans, the same trace twice, and planted bugs, each of which
 //! some judge must catch.
 
-use tandem_sim::plan::{Plan, Report, conversations, flows, run, shrink};
+use tandem_sim::plan::{Plan, Report, conversations, flows, run, shrink, trunks};
 
 /// Seeds that every test run plays.
 const SEEDS: u64 = 200;
@@ -22,7 +22,7 @@ const KEPT: &[(&str, &str)] = &[
     ),
 ];
 
-/// A seed of the plain plans. Higher seeds add conversations and flows, so all runs must stay below those.
+/// A seed of the plain plans. Higher seeds add conversations, flows and trunks, so all runs must stay below those.
 fn first_seed() -> u64 {
     tandem_seed::seed() % (conversations::FIRST_SEED - SEEDS)
 }
@@ -47,6 +47,13 @@ fn seeds_with_flows() {
     for step in flows::step_names() {
         assert!(steps.contains_key(&step), "nobody came to {step}: {steps:?}");
     }
+}
+
+// Goal: the same with a configured trunk, whose carrier has the manners of real ones; and calls do go out.
+#[test]
+fn seeds_with_trunks() {
+    let steps = play(trunks::FIRST_SEED + first_seed(), SEEDS / 4).steps;
+    assert!(steps["out"] > SEEDS / 2, "{steps:?}");
 }
 
 /// Returns the sums of transfers and steps.

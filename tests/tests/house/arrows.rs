@@ -14,7 +14,7 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
     ("tandem-sip", &[], &[]),
     ("tandem-rtp", &[], &[]),
     ("tandem-proto", &[], &[]),
-    ("tandem-cluster", &["tandem-flow", "tandem-routing"], &[]),
+    ("tandem-cluster", &["tandem-flow", "tandem-routing", "tandem-rtp"], &[]),
     (
         "tandem-callcontrol",
         &["tandem-cluster", "tandem-flow", "tandem-routing", "tandem-rtp", "tandem-sip"],

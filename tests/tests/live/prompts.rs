@@ -68,7 +68,7 @@ async fn prompts_are_put_heard_and_removed() {
     fs::copy(sample("tones.ogg"), path("fr/music.ogg")).unwrap();
     fs::write(path("fr/notes.txt"), "recorded in May").unwrap();
     fs::write(path("fr/welcome.m4a"), b"\0\0\0\x20ftypM4A ").unwrap();
-    assert_refused(&lab, &["put", &folder], 1, "welcome.m4a is M4A");
+    assert_refused(&lab, &["put", &folder], 1, "welcome.m4a is damaged");
     fs::remove_file(path("fr/welcome.m4a")).unwrap();
     assert_refused(&lab, &["put", &folder, "--name", "one"], 1, "single file");
     assert_refused(&lab, &["put", &flac, &sample("tones.ogg")], 1, "both be prompt tones");

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::world::{group::Adversary, net::Net};
+use crate::world::{carrier::Manners, group::Adversary, net::Net};
 
 /// What there is in a world, and what may go wrong in it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,6 +43,9 @@ pub struct Features {
     /// Sites keep the conversations inside them for so long after a takeover, in ms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keep_conversations_ms: Option<u64>,
+    /// A configured trunk registers at a carrier with these manners, and takes calls in and out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub carrier: Option<Manners>,
 }
 
 /// How datagrams fare.

@@ -10,6 +10,7 @@ mod perform;
 pub mod run;
 mod settle;
 pub mod shrink;
+pub mod trunks;
 
 use serde::{Deserialize, Serialize};
 
@@ -53,7 +54,8 @@ impl Plan {
         match seed {
             ..conversations::FIRST_SEED => plan,
             conversations::FIRST_SEED..flows::FIRST_SEED => conversations::add_to(plan),
-            flows::FIRST_SEED.. => flows::add_to(plan),
+            flows::FIRST_SEED..trunks::FIRST_SEED => flows::add_to(plan),
+            trunks::FIRST_SEED.. => trunks::add_to(plan),
         }
     }
 
@@ -134,7 +136,10 @@ mod tests {
     // Goal: a plan survives being written and read; one that names strangers is refused.
     #[test]
     fn plans_are_text() {
-        for seed in (0..50).chain(flows::FIRST_SEED..flows::FIRST_SEED + 10) {
+        for seed in [0, flows::FIRST_SEED, trunks::FIRST_SEED]
+            .into_iter()
+            .flat_map(|first| first..first + 20)
+        {
             let plan = Plan::from_seed(seed);
             assert_eq!(Plan::from_json(&plan.to_json()).unwrap(), plan, "seed {seed}");
         }

@@ -15,7 +15,9 @@ use tandem_routing::{
     time::Millis,
 };
 
-use super::{AGENTS, CALLERS, Features, NODES, Plan, features::Network, flows, perform, settle};
+use super::{
+    AGENTS, CALLERS, Features, NODES, Plan, features::Network, flows, perform, settle, trunks,
+};
 use crate::world::{
     OnViolation, World,
     log::{TENANT, name},
@@ -193,6 +195,9 @@ fn build(seed: u64, features: &Features) -> World {
     }
     if features.flows {
         flows::build(&mut world);
+    }
+    if let Some(manners) = features.carrier {
+        trunks::build(&mut world, manners);
     }
     world.run(200);
     world.net = features.network.net();

@@ -13,7 +13,7 @@ use tandem_routing::{
     time::Millis,
 };
 
-use super::{AGENTS, CALLERS, Features, NODES};
+use super::{AGENTS, CALLERS, Features, NODES, trunks};
 use crate::world::{
     World,
     agents::OUTSIDE,
@@ -46,6 +46,7 @@ pub(super) fn settle(world: &mut World, features: &Features) -> bool {
         && reopen(world, features)
         && await_all(world, STANDS_WITHIN, "what stands is confirmed and heard", unsettled)
         && serve(world, features)
+        && features.carrier.is_none_or(|manners| trunks::keeps_working(world, manners))
         && end_all(world, features)
 }
 
@@ -75,7 +76,7 @@ fn people(features: &Features) -> impl Iterator<Item = &'static str> + use<> {
 }
 
 /// Runs until nothing is in the way, or says what is.
-fn await_all(
+pub(super) fn await_all(
     world: &mut World,
     within: u64,
     what: &str,
@@ -99,7 +100,7 @@ fn await_all(
     }
 }
 
-fn out_of_service(world: &World) -> Vec<String> {
+pub(super) fn out_of_service(world: &World) -> Vec<String> {
     let mut wrong = Vec::new();
     if world.leader().is_none() {
         wrong.push("nobody leads".to_owned());
@@ -302,6 +303,9 @@ fn end_all(world: &mut World, features: &Features) -> bool {
     // A phone whose answer died with its node knows of no end.
     for who in people(features).filter(|who| !CALLERS.contains(who)) {
         world.ua(who).hang_up();
+    }
+    if features.carrier.is_some() && !trunks::remove(world) {
+        return false;
     }
     let is_at_rest = await_all(world, REST_WITHIN, "nothing is left over", checks::at_rest);
     world.checks.violations.extend(visits::rows(&mut world.log.machine));

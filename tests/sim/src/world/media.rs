@@ -220,7 +220,12 @@ impl World {
 
     /// The relay tells the owner of this user agent's last call what happened to its session.
     pub fn relay_tells(&mut self, ua: &str, event: MediaEvent) {
-        let session = self.session_of(&self.see(ua).call().call_id).expect("a call with a session");
+        self.relay_tells_of(&self.see(ua).call().call_id.clone(), event);
+    }
+
+    /// The same for the call with this Call-ID.
+    pub fn relay_tells_of(&mut self, call_id: &str, event: MediaEvent) {
+        let session = self.session_of(call_id).expect("a call with a session");
         let (leg, epoch, (node, process)) = (session.spec.leg, session.spec.epoch, session.owner);
         let input = NodeInput::Plain(Input::MediaEvent { leg, epoch, event });
         self.at(1, Ev::Node { node, process, input });

@@ -5,6 +5,7 @@
 //! clients, feeding of views) follows `tandem_callcontrol::io`'s contract and nothing more.
 
 pub mod agents;
+pub mod carrier;
 pub mod center;
 pub mod checks;
 pub mod clock;
@@ -33,7 +34,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use tandem_callcontrol::io::{Input, MediaRequest, Resolved};
+use tandem_callcontrol::io::{Finding, Input, MediaRequest, Resolved};
 use tandem_cluster::{
     command::{Envelope, Evidence, Outcome},
     ids::Epoch,
@@ -279,6 +280,10 @@ pub struct World {
     pub uas: Vec<Ua>,
     /// Datagrams for sockets at which nobody of this world listens, once a test has asked for them: it plays that device by hand.
     pub by_hand: Option<Vec<(SocketAddr, Vec<u8>)>>,
+    /// The carrier of a configured trunk.
+    pub carrier: Option<carrier::Carrier>,
+    /// What the last test of a trunk has found.
+    pub findings: Option<Vec<Finding>>,
     /// What DNS answers.
     pub names: BTreeMap<String, Resolved>,
     /// What flows ask.
@@ -364,6 +369,8 @@ impl World {
             nodes: BTreeMap::new(),
             uas: Vec::new(),
             by_hand: None,
+            carrier: None,
+            findings: None,
             names: BTreeMap::new(),
             program: flows::Program::default(),
             relays: Vec::new(),

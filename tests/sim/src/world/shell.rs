@@ -3,7 +3,9 @@
 
 use std::{collections::VecDeque, time::Duration};
 
-use tandem_callcontrol::io::{AgentPin, Input, LegState, NoOutcome, Output, PhoneAccount};
+use tandem_callcontrol::io::{
+    AgentPin, Input, LegState, NoOutcome, Output, PhoneAccount, TrialId, TrunkTest,
+};
 use tandem_cluster::{command::Command, ids::NodeId};
 use tandem_routing::time::{ClusterTime, Millis};
 
@@ -84,6 +86,12 @@ impl World {
         if let Some(process) = self.node_mut(node).process.as_mut() {
             process.asleep_since = process.asleep_since.or(Some(now));
         }
+    }
+
+    /// An operator tests a trunk at a running node. The result comes to [`World::findings`].
+    pub fn test_trunk(&mut self, node: u64, test: TrunkTest) {
+        let process = self.nodes[&node].process.as_ref().expect("a running node").number;
+        self.input(node, process, NodeInput::Plain(Input::TestTrunk { id: TrialId(0), test }));
     }
 
     /// A node's clock runs so much faster from now on, in parts per million.
@@ -241,6 +249,10 @@ impl World {
             }
             Output::Ask { ticket, question, secrets } => {
                 self.ask_program((node, process), ticket, *question, secrets);
+                None
+            }
+            Output::TrunkTested { findings, .. } => {
+                self.findings = Some(findings);
                 None
             }
             Output::Note(note) => {

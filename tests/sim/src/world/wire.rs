@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use tandem_callcontrol::io::Input;
 use tandem_sip::transaction::{ConnectionId, Flow, TransactionId, Transmit, Transport};
 
-use super::{Conn, Ev, NodeInput, World, checks, node, ua::Ua};
+use super::{Conn, Ev, NodeInput, World, carrier, checks, node, ua::Ua};
 
 impl World {
     /// Sends what user agents want sent.
@@ -52,6 +52,9 @@ impl World {
     }
 
     pub(super) fn datagram(&mut self, from: SocketAddr, to: SocketAddr, bytes: Vec<u8>) {
+        if self.carrier.is_some() && carrier::ADDRESSES.contains(&to.to_string().as_str()) {
+            return self.reach_carrier(from, to, &bytes);
+        }
         let passed_on = bytes.starts_with(b"INVITE ");
         let hears = |ua: &Ua| ua.addr == to && !ua.tcp || ua.proxied == Some(to) && passed_on;
         if let Some(ua) = self.uas.iter_mut().find(|ua| hears(ua)) {

@@ -173,6 +173,12 @@ async fn demand_everything(transport: Transport) {
     run(&lab, &format!("queue set {QUEUE} --outside-number +44"));
     let mut rig = Rig { lab, world, carrier };
     rig.until_registered(0, 0).await;
+    let tested = run(&rig.lab, "trunk test carrier");
+    let findings = tested["findings"].as_array().unwrap();
+    let passed = |check: &str| {
+        findings.iter().filter(|it| it["check"] == check && it["verdict"] == "passed").count()
+    };
+    assert_eq!(["dns", "reach", "registration"].map(passed), [3, 6, 1], "{tested}");
     let (node, agent) = (rig.lab.cluster.sip(0), &agents[0].name);
     let at_carrier = format!("<sip:{OUTSIDE}@{DOMAIN}>");
 
@@ -192,7 +198,12 @@ async fn demand_everything(transport: Transport) {
     assert!(from.starts_with(&format!("\"{CALLER} ({QUEUE}, 0:")), "{from}");
     desk.send_audio(SentAudio::Tone { hz: AGENT_HZ }).await.unwrap();
     rig.both_hear(&desk).await;
+    if transport == Transport::Tcp {
+        // This carrier delivers calls only over the connection that has registered.
+        rig.carrier.state().bindings.clear();
+    }
     rig.carrier.servers[0].close_connections();
+    rig.until_registered(0, 0).await;
     rig.both_hear(&desk).await;
     run(&rig.lab, &format!("agent not-ready {agent}"));
     rig.hang_up(&desk).await;

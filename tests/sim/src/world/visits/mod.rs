@@ -163,7 +163,7 @@ fn lost(machine: &Machine, leg: &Leg, was: Option<&Visit>, is: Option<&Visit>) -
     let step = flow.and_then(|flow| flow.step(&visit.walk.step)).filter(|_| is_new)?;
     let is_meant = match step.action {
         Action::HangUp | Action::Voicemail { .. } | Action::Announce(_) => true,
-        Action::Queue(_) => step.otherwise.is_none(),
+        Action::Queue(_) | Action::Dial { .. } => step.otherwise.is_none(),
         _ => false,
     };
     (!is_meant).then(|| format!("lost: {id} is bid farewell in step {}", step.name))
