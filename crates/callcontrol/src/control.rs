@@ -325,6 +325,8 @@ impl CallControl {
     pub(crate) fn abandon(&mut self, id: LegId) {
         let Some(mut leg) = self.forget(id) else { return };
         self.core.sip.drop_transactions(leg.owner);
+        // Those may be of phones that the leg had given up on, and their end is never reported.
+        self.core.orphans.retain(|client_tx, _| self.core.sip.is_running(*client_tx));
         self.core.leave_unowned(&mut leg);
         if leg.has_unknown_session() {
             self.core.release_media(&mut leg);

@@ -175,9 +175,10 @@ impl Core {
     /// If the phone rings or answers later, we end that call.
     fn cancel_other(&mut self, now: Now, other: OtherPhone, why: CancelledFor) {
         // One that has ended by itself needs no CANCEL.
-        self.sip.cancel(now.instant, other.client_tx, &[why.reason()]).ok();
-        let hop = self.hop_to(&other.at);
-        self.orphans.insert(other.client_tx, Orphan { invite: other.request, hop });
+        if self.sip.cancel(now.instant, other.client_tx, &[why.reason()]).is_ok() {
+            let hop = self.hop_to(&other.at);
+            self.orphans.insert(other.client_tx, Orphan { invite: other.request, hop });
+        }
     }
 
     /// Cancels what a lost node sent to the agent's other phones. Nobody waits for their answers.

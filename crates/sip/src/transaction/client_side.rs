@@ -250,6 +250,12 @@ impl TransactionLayer {
         Sent::Yes
     }
 
+    /// True until a client transaction has terminated or was dropped.
+    #[must_use]
+    pub fn is_running(&self, client_tx: ClientTx) -> bool {
+        self.clients.entries.contains_key(&client_tx)
+    }
+
     /// Drops all client transactions of an owner without sending or reporting anything. Returns how
     /// many.
     pub fn drop_client_transactions(&mut self, owner: Owner) -> usize {
