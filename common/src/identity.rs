@@ -123,6 +123,12 @@ impl PeerIdentity {
         Self::from_der(chain.first().ok_or(IdentityError::Missing)?.as_ref())
     }
 
+    /// The name that it has with a role, if it has one.
+    #[must_use]
+    pub fn name(&self, role: Role) -> Option<&str> {
+        self.dns_names.iter().find_map(|name| name.strip_suffix(role.dns_name())?.strip_suffix('.'))
+    }
+
     /// Demands a role.
     pub fn require_role(&self, role: Role) -> Result<(), IdentityError> {
         if self.has(role.dns_name()) {

@@ -4,9 +4,12 @@
 use std::{
     collections::HashMap,
     io,
-    net::{IpAddr, SocketAddr},
+    net::{IpAddr, Ipv6Addr, SocketAddr},
     pin::Pin,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     task::{Context, Poll},
     time::{Duration, Instant},
 };
@@ -22,10 +25,24 @@ use tonic::transport::server::{Connected, TcpConnectInfo};
 /// Cluster and API connections from one address.
 /// At the limit: further ones are closed.
 const PER_SOURCE_MAX: usize = 2_048;
+/// Connections to `[api] listen`, and to `[web] listen`.
+/// At the limit: further ones are closed.
+const CONNECTIONS_MAX: usize = 16_384;
+/// Time for a connection to `[api] listen` to show a credential.
+/// At the limit: it is closed.
+const STRANGERS_STAY: Duration = Duration::from_secs(120);
 /// Pause after a connection that could not be taken.
 const PAUSE: Duration = Duration::from_millis(100);
 /// What goes on for long is said so often.
 const SAID_EVERY: Duration = Duration::from_secs(60);
+
+/// What counts as one source: whoever has one IPv6 address has its whole /64.
+pub(crate) fn network_of(source: IpAddr) -> IpAddr {
+    match source.to_canonical() {
+        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
+        v4 => v4,
+    }
+}
 
 /// How many connections each address has.
 type Sources = Arc<Mutex<HashMap<IpAddr, usize>>>;
@@ -34,11 +51,40 @@ type Sources = Arc<Mutex<HashMap<IpAddr, usize>>>;
 pub(crate) fn incoming(
     setting: &'static str,
     listener: TcpListener,
-) -> impl Stream<Item = io::Result<Connection>> {
+) -> impl Stream<Item = io::Result<Connection<TcpConnectInfo>>> {
     stream::unfold(Port::new(setting, listener, PER_SOURCE_MAX), |mut port| async move {
         let (stream, _, place) = port.next().await;
-        Some((Ok(Connection { stream, _place: place }), port))
+        Some((
+            Ok(Connection { info: stream.connect_info(), stream, stay: None, _place: place }),
+            port,
+        ))
     })
+}
+
+/// The same for a port that takes connections without a certificate. One that makes no admitted call is closed.
+pub(crate) fn visitors(
+    setting: &'static str,
+    listener: TcpListener,
+) -> impl Stream<Item = io::Result<Connection<Visitor>>> {
+    stream::unfold(Port::new(setting, listener, PER_SOURCE_MAX), |mut port| async move {
+        let (stream, from, place) = port.next_of_anybody().await;
+        let info = Visitor { source: from.ip(), is_known: Arc::default() };
+        let stay = Some((Instant::now() + STRANGERS_STAY, Arc::clone(&info.is_known)));
+        Some((Ok(Connection { stream, info, stay, _place: place }), port))
+    })
+}
+
+/// Who is at the other end of a connection.
+#[derive(Debug, Clone)]
+pub(crate) struct Visitor {
+    pub(crate) source: IpAddr,
+    is_known: Arc<AtomicBool>,
+}
+
+impl Visitor {
+    pub(crate) fn may_stay(&self) {
+        self.is_known.store(true, Ordering::Relaxed);
+    }
 }
 
 /// A listening socket that takes only so many connections from one address.
@@ -55,12 +101,25 @@ impl Port {
         Self { per_source_max, setting, listener, sources: Sources::default(), said: None }
     }
 
+    /// The same as [`Self::next`] for a port that strangers can use: together they must leave files for calls.
+    pub(crate) async fn next_of_anybody(&mut self) -> (TcpStream, SocketAddr, Place) {
+        loop {
+            let taken = self.next().await;
+            // The port and each place hold one reference.
+            if Arc::strong_count(&self.sources) <= CONNECTIONS_MAX + 1 {
+                return taken;
+            }
+            self.say(&format!("it has {CONNECTIONS_MAX} connections: no more are taken"));
+        }
+    }
+
     /// The next connection, and where it comes from. It counts until its place is dropped.
     pub(crate) async fn next(&mut self) -> (TcpStream, SocketAddr, Place) {
         loop {
             match self.listener.accept().await {
                 Ok((stream, from)) => {
-                    let place = Place::take(&self.sources, from.ip(), self.per_source_max);
+                    let place =
+                        Place::take(&self.sources, network_of(from.ip()), self.per_source_max);
                     // Answers leave at once. Otherwise one that follows another closely, as those to a leader's
                     // entries do, waits until the first was acknowledged: between cities two round trips more for a
                     // commit.
@@ -121,30 +180,38 @@ impl Drop for Place {
 }
 
 /// A connection that counts as long as it lives.
-pub(crate) struct Connection {
+pub(crate) struct Connection<I> {
     stream: TcpStream,
+    info: I,
+    /// Until when it may stay, unless it becomes known. The answers to our pings bring it to be checked.
+    stay: Option<(Instant, Arc<AtomicBool>)>,
     _place: Place,
 }
 
-impl Connected for Connection {
-    type ConnectInfo = TcpConnectInfo;
+impl<I: Clone + Send + Sync + 'static> Connected for Connection<I> {
+    type ConnectInfo = I;
 
-    fn connect_info(&self) -> TcpConnectInfo {
-        self.stream.connect_info()
+    fn connect_info(&self) -> I {
+        self.info.clone()
     }
 }
 
-impl AsyncRead for Connection {
+impl<I: Unpin> AsyncRead for Connection<I> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
+        if self.stay.as_ref().is_some_and(|(until, is_known)| {
+            !is_known.load(Ordering::Relaxed) && Instant::now() > *until
+        }) {
+            return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
+        }
         Pin::new(&mut self.stream).poll_read(context, buffer)
     }
 }
 
-impl AsyncWrite for Connection {
+impl<I: Unpin> AsyncWrite for Connection<I> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,

@@ -9,8 +9,10 @@ const DECISIONS: &[f64] = &[0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 
 const TAKEOVERS: &[f64] = &[0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
 
 /// Everything that a node serves.
-pub const GROUPS: &[Group] =
-    &[QUEUES, PROMISES, SITES, VOICEMAIL, TRUNKS, MEMBERS, NODE, CONSENSUS, DISK, SIP, PROCESS];
+pub const GROUPS: &[Group] = &[
+    QUEUES, PROMISES, SITES, VOICEMAIL, TRUNKS, WEBHOOKS, MEMBERS, NODE, API, CONSENSUS, DISK, SIP,
+    PROCESS,
+];
 
 // Fifteen series for each queue on each node: one more takes 1,000 queues on three nodes to the limit of 50,000.
 declare!(QUEUES, "Queues: what callers get", Cluster {
@@ -74,6 +76,11 @@ declare!(TRUNKS, "Configured trunks", Cluster {
     TRUNK_REGISTERED: Gauge "tandem_trunk_registered" [trunk] "1 while a node is registered; absent without the setting register.";
 });
 
+declare!(WEBHOOKS, "Webhooks", Cluster {
+    WEBHOOK_LAG: Gauge "tandem_webhook_lag_seconds" [tenant, webhook]
+        "Now - the time of the oldest event that is not known to be sent; 0 when there is none. The tenant is empty for a webhook of all tenants.";
+});
+
 declare!(MEMBERS, "Members of the cluster", Cluster {
     MEMBER_UP: Gauge "tandem_cluster_member_up" [member, site] "1 while the log has the node as up; 0 when it is lost, stopped or not started yet.";
     MEMBER_DIVERGED: Gauge "tandem_cluster_member_diverged" [member, site]
@@ -103,6 +110,14 @@ declare!(NODE, "A node's service", Process {
     CLOCK_OFFSET: Gauge "tandem_clock_offset_seconds" [] "This machine's clock - the log's, which follows the middle clock of all nodes.";
     ASKS: Counter "tandem_flow_asks_total" [outcome] "Requests to the programs of call flows: answered, or failed.";
     SPANS: Counter "tandem_otlp_spans_total" [outcome] "Spans for the OpenTelemetry collector: sent, or dropped because it was slow, missing or refused them.";
+});
+
+declare!(API, "The API", Process {
+    API_REFUSED: Counter "tandem_api_refused_total" [reason]
+        "Calls that this node refused: no-credential, unknown-token, wrong-sign-in, no-role, other-tenant, no-right, too-often.";
+    EVENT_READERS: Gauge "tandem_event_readers" [] "Streams of events that this node serves.";
+    WEBHOOK_REQUESTS: Counter "tandem_webhook_requests_total" [outcome] "Requests that this node sent to webhooks: acknowledged, or failed.";
+    WEB_CERTIFICATE_EXPIRY: Gauge "tandem_web_certificate_expiry_timestamp_seconds" [] "When the certificate of [web] listen ends, as Unix time; absent without that port.";
 });
 
 declare!(CONSENSUS, "Consensus", Process {

@@ -19,44 +19,36 @@ use tokio::{
     signal::unix::{SignalKind, signal},
     sync::watch,
 };
-use tonic::{service::interceptor::InterceptedService, transport::Server};
+use tonic::{
+    service::interceptor::InterceptedService,
+    transport::{Server, ServerTlsConfig},
+};
+use tower::ServiceExt;
 
 use crate::{
-    api::{Api, DOCUMENTS_MESSAGE_BYTES_MAX, PROMPT_MESSAGE_BYTES_MAX},
+    api::gate::{Gate, grpc},
     backups,
     cluster::{
         server::{Membership, PeerService, RaftService},
-        tasks::{outbound_trunk, registration},
+        tasks::{outbound_trunk, registration, web_address},
         transport::{MESSAGE_BYTES_MAX, Peers},
     },
-    edge::{Driver, Sockets},
+    edge::{Driver, Sockets, ask::Asker},
     exit::{Exit, port_error},
-    incoming::incoming,
+    incoming::{incoming, visitors},
     keys,
     node_config::{self, Config, DigestAlgorithm, SipConfig, StartRelay, TrunkIdentity},
-    relay,
+    outbound, relay,
     rpc::{
-        agents_server::AgentsServer, attestation_server::AttestationServer,
-        calendars_server::CalendarsServer, callers_server::CallersServer,
-        cluster_server::ClusterServer, config_server::ConfigServer,
-        contacts_server::ContactsServer, conversations_server::ConversationsServer,
-        events_server::EventsServer, flows_server::FlowsServer, peer_server::PeerServer,
-        phones_server::PhonesServer, prompts_server::PromptsServer, queues_server::QueuesServer,
-        raft_server::RaftServer, rebalance_server::RebalanceServer,
-        settings_server::SettingsServer, sites_server::SitesServer, skills_server::SkillsServer,
-        statistics_server::StatisticsServer, tenants_server::TenantsServer,
-        trunks_server::TrunksServer,
+        attestation_server::AttestationServer, peer_server::PeerServer, raft_server::RaftServer,
     },
     supervisor,
     telemetry::{self, Probe, otlp},
     ticks,
     tls::{Only, Tls},
+    web,
 };
 
-/// A call of the API that changes one thing, in bytes. What it asks for must fit into a command, which has half as many.
-/// At the limit: OUT_OF_RANGE.
-const CHANGE_MESSAGE_BYTES_MAX: usize = 2 * 64 * 1024;
-const _: () = assert!(CHANGE_MESSAGE_BYTES_MAX == 2 * tandem_cluster::limits::COMMAND_BYTES_MAX);
 /// How often a connection of a peer or operator is tested.
 const KEEP_ALIVE: Duration = Duration::from_secs(5);
 
@@ -96,7 +88,9 @@ pub fn check(file: &Path) -> Result<(), Exit> {
     let config = node_config::load(file).map_err(|error| Exit::Config(error.to_string()))?;
     let tls = Tls::of_node(&config.tls, &config.node.name)
         .map_err(|error| Exit::Security(error.to_string()))?;
-    server(&tls)?;
+    server(tls.server())?;
+    web::check(&config)?;
+    outbound::Client::new(&config)?;
     if config.node.start_relay == StartRelay::Node {
         let relay = config.relay.relay_id().map_err(|error| Exit::Config(error.to_string()))?;
         TlsMaterial::load(&config.tls, &relay)
@@ -123,16 +117,22 @@ where
     let key = keys::read(&config.security.cluster_key)?;
     let cluster = listen("[cluster] listen", config.cluster.listen)?;
     let api = listen("[api] listen", config.api.listen)?;
-    let sockets = Sockets::bind(&config)?;
+    let outbound = outbound::Client::new(&config)?;
+    let sockets = Sockets::bind(&config, Asker::new(&config, outbound.clone(), key.clone()))?;
     let settings = settings(&config, &key)?;
     let probe = Probe::start(&config, tls.ends_s(&config.tls.cert).map_err(security)?)?;
+    let web = web::Server::bind(&config)?;
 
     let peers = Peers::new(tls.clone());
     relay::start(Arc::clone(&config), file, &peers).await?;
     let membership = Membership::begin(Arc::clone(&config), peers).await?;
     let failed = watch::Sender::new(None);
     serve_peers(&membership, &tls, cluster, &failed)?;
-    serve_operators(&membership, &tls, api, &settings, &failed)?;
+    let gate = Gate::start(Arc::clone(&membership), &settings, outbound);
+    serve_operators(Arc::clone(&gate), &tls, api, &failed)?;
+    if let Some(web) = web {
+        web.serve(gate);
+    }
     tracing::info!(
         node = config.node.name,
         cluster = %config.cluster.listen,
@@ -187,6 +187,7 @@ async fn serve_calls(
     let core = membership.until_member().await;
     let trunk = config.sip.trunk.iter().find_map(|trunk| trunk.calls_to);
     tokio::spawn(outbound_trunk::keep(Arc::clone(&core), trunk, membership.registrations()));
+    tokio::spawn(web_address::keep(Arc::clone(&core), config.web.origin()));
     let witness = relay::keep_witness(Arc::clone(&core), config, membership.registrations());
     tokio::spawn(witness);
     Driver::new(core, settings, sockets).run(membership.registrations()).await;
@@ -200,7 +201,7 @@ fn serve_peers(
 ) -> Result<(), Exit> {
     let raft = RaftService::new(Arc::clone(membership));
     let peer = PeerService::new(Arc::clone(membership));
-    let mut server = server(tls)?;
+    let mut server = server(tls.server())?;
     let server = server
         .add_service(InterceptedService::new(
             RaftServer::new(raft)
@@ -226,64 +227,30 @@ fn serve_peers(
 }
 
 fn serve_operators(
-    membership: &Arc<Membership>,
+    gate: Arc<Gate>,
     tls: &Tls,
     listener: TcpListener,
-    settings: &Settings,
     failed: &watch::Sender<Option<Exit>>,
 ) -> Result<(), Exit> {
-    let api = Api::new(Arc::clone(membership), settings);
     let (health, health_service) = tonic_health::server::health_reporter();
-    let mut server = server(tls)?;
-    let server = server
-        .add_service(health_service)
-        .add_service(ClusterServer::new(api.clone()))
-        .add_service(
-            SitesServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
-        )
-        .add_service(
-            QueuesServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
-        )
-        .add_service(
-            AgentsServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
-        )
-        .add_service(ContactsServer::new(api.clone()))
-        .add_service(ConversationsServer::new(api.clone()))
-        .add_service(RebalanceServer::new(api.clone()))
-        .add_service(
-            CalendarsServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
-        )
-        .add_service(CallersServer::new(api.clone()))
-        .add_service(
-            TenantsServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
-        )
-        .add_service(
-            SettingsServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
-        )
-        .add_service(
-            SkillsServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
-        )
-        .add_service(
-            FlowsServer::new(api.clone()).max_decoding_message_size(DOCUMENTS_MESSAGE_BYTES_MAX),
-        )
-        .add_service(
-            TrunksServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
-        )
-        .add_service(
-            PhonesServer::new(api.clone()).max_decoding_message_size(CHANGE_MESSAGE_BYTES_MAX),
-        )
-        .add_service(
-            PromptsServer::new(api.clone()).max_decoding_message_size(PROMPT_MESSAGE_BYTES_MAX),
-        )
-        .add_service(
-            ConfigServer::new(api.clone()).max_decoding_message_size(DOCUMENTS_MESSAGE_BYTES_MAX),
-        )
-        .add_service(StatisticsServer::new(api.clone()))
-        .add_service(EventsServer::new(api));
+    tokio::spawn(keep_health(Arc::clone(&gate.membership), health));
+    let calls = tower::service_fn(move |request: hyper::Request<tonic::body::Body>| {
+        let (gate, health_service) = (Arc::clone(&gate), health_service.clone());
+        async move {
+            if request.uri().path().starts_with("/grpc.health.v1.Health/") {
+                grpc::keep_checker(&request);
+                return health_service.oneshot(request).await;
+            }
+            Ok(grpc::answer(gate, request).await)
+        }
+    });
+    // A caller without a certificate shows a token.
+    let server = server(tls.server().client_auth_optional(true))?;
     let failed = failed.clone();
-    tokio::spawn(keep_health(Arc::clone(membership), health));
     tokio::spawn(async move {
-        if let Err(error) = server.serve_with_incoming(incoming("[api] listen", listener)).await {
+        if let Err(error) =
+            server.serve_with_incoming(calls, visitors("[api] listen", listener)).await
+        {
             failed.send_replace(Some(Exit::Port(format!("[api] listen broke: {error}"))));
         }
     });
@@ -308,9 +275,9 @@ async fn keep_health(membership: Arc<Membership>, health: tonic_health::server::
     }
 }
 
-fn server(tls: &Tls) -> Result<Server, Exit> {
+fn server(tls: ServerTlsConfig) -> Result<Server, Exit> {
     Server::builder()
-        .tls_config(tls.server())
+        .tls_config(tls)
         .map(|server| {
             server
                 .http2_keepalive_interval(Some(KEEP_ALIVE))

@@ -96,16 +96,29 @@ impl Tls {
         self.identity(cert).map(|identity| identity.ends_s())
     }
 
+    /// Reads the authority alone, for a client that shows a token in place of a certificate.
+    ///
+    /// # Errors
+    /// [`TlsError`].
+    pub fn of_authority(ca: &Path) -> Result<Self, TlsError> {
+        install_provider();
+        Ok(Self { ca: read(ca)?, cert: Vec::new(), key: Vec::new() })
+    }
+
+    /// Tells one cluster's authority from another's.
+    #[must_use]
+    pub fn authority_id(&self) -> String {
+        use sha2::Digest;
+        let first = CertificateDer::from_pem_slice(&self.ca).unwrap_or_else(|_| Vec::new().into());
+        sha2::Sha256::digest(first)[..8].iter().map(|byte| format!("{byte:02x}")).collect()
+    }
+
     /// Reads three PEM files.
     ///
     /// # Errors
     /// [`TlsError`].
     pub fn read(ca: &Path, cert: &Path, key: &Path) -> Result<Self, TlsError> {
         install_provider();
-        let read = |path: &Path| {
-            tandem_common::text::read_small(path)
-                .map_err(|error| TlsError::Unreadable { path: path.to_owned(), error })
-        };
         Ok(Self { ca: read(ca)?, cert: read(cert)?, key: read(key)? })
     }
 
@@ -128,11 +141,19 @@ impl Tls {
     /// Towards a process with this role.
     #[must_use]
     pub fn client(&self, to: Role) -> ClientTlsConfig {
-        ClientTlsConfig::new()
+        let config = ClientTlsConfig::new()
             .domain_name(to.dns_name())
-            .identity(Identity::from_pem(&self.cert, &self.key))
-            .ca_certificate(Certificate::from_pem(&self.ca))
+            .ca_certificate(Certificate::from_pem(&self.ca));
+        if self.cert.is_empty() && self.key.is_empty() {
+            return config;
+        }
+        config.identity(Identity::from_pem(&self.cert, &self.key))
     }
+}
+
+fn read(path: &Path) -> Result<Vec<u8>, TlsError> {
+    tandem_common::text::read_small(path)
+        .map_err(|error| TlsError::Unreadable { path: path.to_owned(), error })
 }
 
 /// Makes ring the provider of this process, for libraries that ask for a default.
@@ -152,8 +173,12 @@ const READ_MAX: usize = 1_024;
 
 /// Who makes a call.
 fn caller<T>(request: &Request<T>) -> Result<PeerIdentity, Status> {
+    identity_of(&request.peer_certs().unwrap_or_default())
+}
+
+/// Whose certificate a connection has shown.
+pub(crate) fn identity_of(chain: &[CertificateDer<'_>]) -> Result<PeerIdentity, Status> {
     let refused = |error: IdentityError| Status::permission_denied(error.to_string());
-    let chain = request.peer_certs().ok_or_else(|| refused(IdentityError::Missing))?;
     let shown = chain.first().ok_or_else(|| refused(IdentityError::Missing))?;
     if let Some(known) = READ.lock().get(shown.as_ref()) {
         return Ok(known.clone());

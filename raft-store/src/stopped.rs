@@ -159,6 +159,11 @@ impl<M: Machine> StoppedStore<M> {
         (machine, self)
     }
 
+    /// Adds a row to the history that a cluster founded on this state begins with.
+    pub fn add_to_history(&mut self, (key, value): Row) {
+        self.history.push(RowChange::Put { key, value });
+    }
+
     fn apply(&mut self, entry: Entry) {
         match entry.payload {
             Payload::Blank => {}

@@ -9,6 +9,7 @@ use tandem_routing::{
 };
 
 use crate::{
+    access::AccessCommand,
     command::{Command, Outcome},
     ids::{Epoch, GroupId, NodeId},
     limits::{
@@ -252,7 +253,7 @@ impl Command {
     /// How large it may be, encoded: a change of the configuration applies as one and is larger than others.
     #[must_use]
     pub fn bytes_max(&self) -> usize {
-        match self {
+        match self.plain() {
             Self::ApplyConfiguration(_) => CONFIGURATION_BYTES_MAX,
             _ => COMMAND_BYTES_MAX,
         }
@@ -275,7 +276,21 @@ impl Command {
     /// counts.
     #[must_use]
     pub fn fingerprint(&self) -> u128 {
+        let blank = |sealed: &mut Sealed| {
+            *sealed = Sealed { key: sealed.key, nonce: [0; 24], bytes: Vec::new() };
+        };
         let encoded = match self {
+            // A repeat may come by another node, at another time.
+            Self::Attributed(attributed) => return attributed.command.fingerprint(),
+            Self::Access(access) => {
+                let mut access = access.clone();
+                access.secret_mut().into_iter().for_each(blank);
+                // "From now" is a later place when it is repeated.
+                if let AccessCommand::PutWebhook(spec) = &mut *access {
+                    spec.from = None;
+                }
+                encode(&Self::Access(access))
+            }
             Self::PutCredential { .. } | Self::PutTrunkPassword { .. } | Self::Phone(_) => {
                 let mut command = self.clone();
                 if let Self::PutCredential { sealed, .. }
@@ -285,7 +300,7 @@ impl Command {
                     | PhoneCommand::PutPin { sealed, .. },
                 ) = &mut command
                 {
-                    *sealed = Sealed { key: sealed.key, nonce: [0; 24], bytes: Vec::new() };
+                    blank(sealed);
                 }
                 encode(&command)
             }
@@ -387,7 +402,7 @@ pub fn decode_outcome(bytes: &[u8]) -> Result<Outcome, BatchError> {
     decode(bytes)
 }
 
-fn encoded_len<T: Serialize>(value: &T) -> usize {
+pub(crate) fn encoded_len<T: Serialize>(value: &T) -> usize {
     match postcard::serialize_with_flavor(value, postcard::ser_flavors::Size::default()) {
         Ok(bytes) => bytes,
         Err(error) => unreachable!("counting bytes cannot fail: {error}"),

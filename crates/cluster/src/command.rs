@@ -18,6 +18,7 @@ pub use crate::batch::{
     encode_outcome,
 };
 use crate::{
+    access::{AccessCommand, AccessRejection, Attributed},
     binding::PhoneTarget,
     configuration::ApplyConfiguration,
     conversation::{AgentRequest, PhoneAsks, Refusal, ReturnReport, SecondCall},
@@ -148,6 +149,27 @@ pub enum Command {
     SendLegHome(LegFact<()>),
     /// An agent's phone neither sends audio nor answers. [`Command::LegConfirmed`] says that it is back.
     LegSilent(LegFact<()>),
+    /// A command of a person or a program, with its author.
+    Attributed(Box<Attributed>),
+    /// Users, tokens, hosts and webhooks.
+    Access(Box<AccessCommand>),
+}
+
+impl Command {
+    /// The command without its author.
+    #[must_use]
+    pub fn plain(&self) -> &Self {
+        match self {
+            Self::Attributed(attributed) => &attributed.command,
+            other => other,
+        }
+    }
+}
+
+impl From<AccessCommand> for Command {
+    fn from(command: AccessCommand) -> Self {
+        Self::Access(Box::new(command))
+    }
 }
 
 /// A node that is let into the cluster.
@@ -331,6 +353,8 @@ pub enum Reply {
     CallWaitsUnanswered { contact: ContactId },
     /// The voicemail that an agent's phone is to play.
     Message(Box<crate::phone::SpokenMessage>),
+    /// The secret that a webhook has from now on.
+    Secret(Sealed),
 }
 
 /// Why a command was not carried out.
@@ -562,6 +586,8 @@ pub enum Rejection {
         "{user} names the prompt {prompt}, which the cluster does not have: add it with `tandem prompt put`"
     )]
     PromptMustExist { prompt: String, user: String },
+    #[error(transparent)]
+    Access(#[from] AccessRejection),
 }
 
 fn explain_malformed(stored: &str) -> String {

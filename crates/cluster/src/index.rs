@@ -7,10 +7,11 @@ use tandem_routing::{
     limits::CONFIRM_HOLD_MS,
     name::{CallerNumber, Name},
     table::Table,
-    time::{ClusterTime, Millis},
+    time::{ClusterTime, Millis, UtcMillis},
 };
 
 use crate::{
+    access::{Author, Token, TokenDigest},
     binding::Binding,
     conversation::{Conversation, Party, Stage},
     ids::{AgentId, ContactId, LegId, NodeId, OfferNumber, PhoneId, TenantId},
@@ -75,6 +76,10 @@ pub(crate) struct Index {
     visits_by_caller: BTreeSet<(TenantId, CallerNumber, ContactId)>,
     /// No zeros are kept.
     pub(crate) recorded_bytes: BTreeMap<TenantId, usize>,
+    pub(crate) tokens_by_holder: BTreeSet<(Author, TokenDigest)>,
+    pub(crate) sessions_by_end: BTreeSet<(UtcMillis, TokenDigest)>,
+    /// The idempotency keys of credentials that are limited to a tenant. No zeros are kept.
+    pub(crate) keys_by_tenant: BTreeMap<TenantId, usize>,
 }
 
 impl Index {
@@ -258,8 +263,32 @@ impl Index {
         row.expires().map(|at| (at, Expiry::Sound(row.id)))
     }
 
-    pub(crate) fn idempotency_expiry(row: &IdempotencyRow) -> (ClusterTime, Expiry) {
-        (row.expires, Expiry::Idempotency(row.key.clone()))
+    pub(crate) fn add_idempotency(&mut self, row: &IdempotencyRow) {
+        self.expiries.insert((row.expires, Expiry::Idempotency(row.key.clone())));
+        if let Some(tenant) = Author::tenant_of_key(&row.key) {
+            *self.keys_by_tenant.entry(tenant).or_default() += 1;
+        }
+    }
+
+    pub(crate) fn remove_idempotency(&mut self, row: &IdempotencyRow) {
+        self.expiries.remove(&(row.expires, Expiry::Idempotency(row.key.clone())));
+        if let Some(tenant) = Author::tenant_of_key(&row.key)
+            && let Some(keys @ 2..) = self.keys_by_tenant.remove(&tenant)
+        {
+            self.keys_by_tenant.insert(tenant, keys - 1);
+        }
+    }
+
+    pub(crate) fn add_token(&mut self, token: &Token) {
+        self.tokens_by_holder.insert((token.holder.clone(), token.digest));
+        if token.is_session() {
+            self.sessions_by_end.insert((token.expires, token.digest));
+        }
+    }
+
+    pub(crate) fn remove_token(&mut self, token: &Token) {
+        self.tokens_by_holder.remove(&(token.holder.clone(), token.digest));
+        self.sessions_by_end.remove(&(token.expires, token.digest));
     }
 }
 

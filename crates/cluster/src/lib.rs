@@ -2,11 +2,13 @@
 //!
 //! [`machine::Machine`] combines the queue with the envelope that makes commands apply exactly once
 //! ([`command`]), node states and epochs ([`node`]), legs ([`leg`]), registrations ([`binding`]), sealed
-//! secrets ([`seal`]) and the versioned configuration ([`configuration`]). It knows SIP and media only as
+//! secrets ([`seal`]), the versioned configuration ([`configuration`]), users ([`access`]) and the [`audit`]. It knows SIP and media only as
 //! these records, and nothing of Raft: the log hands it entries.
 //!
 //! Where to look: `apply/` has the commands, and [`view`] tells the owner of a leg what to do.
 
+pub mod access;
+pub mod audit;
 mod batch;
 pub mod binding;
 pub mod command;

@@ -36,7 +36,7 @@ pub const CONFIGURATION_DOCUMENT_BYTES_MAX: usize = 256 * 1024;
 /// At the limit: refused.
 pub const CONFIGURATION_TEXT_LEN_MAX: usize = 512;
 /// Lines of `config history`.
-/// At the limit: the oldest is dropped.
+/// At the limit: the tenant that has most loses its oldest.
 ///
 /// A run of single changes is one line.
 pub const CONFIGURATION_VERSIONS_KEPT: usize = 50;
@@ -65,6 +65,9 @@ pub const BINDINGS_PER_AGENT_MAX: usize = 4;
 /// Remembered idempotency keys.
 /// At the limit: calls with a new key are refused.
 pub const IDEMPOTENCY_KEYS_MAX: usize = 100_000;
+/// Remembered idempotency keys of one tenant's users and tokens.
+/// At the limit: their calls with a new key are refused.
+pub const IDEMPOTENCY_KEYS_PER_TENANT_MAX: usize = 30_000;
 /// Age of an idempotency key.
 /// At the limit: a repeated call applies again.
 pub const IDEMPOTENCY_MS: u64 = 600_000;
@@ -188,3 +191,48 @@ pub const VISIT_INTERVALS_MAX: usize = 500_000;
 /// Calls with a withheld number in a row, each of which came while a flow transferred the one before to the same number.
 /// At the limit: they count as a loop, and the next one takes the step's way `otherwise`.
 pub const LOOP_ROUNDS_WITHHELD_MAX: usize = 5;
+/// Users.
+/// At the limit: refused.
+pub const USERS_MAX: usize = 200_000;
+/// Users of one tenant.
+/// At the limit: refused.
+pub const USERS_PER_TENANT_MAX: usize = 30_000;
+/// Phones of one tenant, when its own administrators add them.
+/// At the limit: refused; the cluster's administrator can add more.
+pub const PHONES_PER_TENANT_MAX: usize = 30_000;
+/// Callers in the lists of one tenant, when its own people add them.
+/// At the limit: refused; the cluster's staff can add more.
+pub const LISTED_CALLERS_PER_TENANT_MAX: usize = 20_000;
+/// Tokens of one tenant, and tokens that are limited to none.
+/// At the limit: refused.
+pub const TOKENS_PER_TENANT_MAX: usize = 1_000;
+/// Age of a session.
+/// At the limit: the person signs in again.
+pub const SESSION_MS: u64 = 12 * 3_600_000;
+/// Sessions of one person.
+/// At the limit: the oldest ends.
+pub const SESSIONS_PER_USER_MAX: usize = 20;
+/// Sessions.
+/// At the limit: nobody can sign in; tokens and the operator's certificate work.
+pub const SESSIONS_MAX: usize = 1_000_000;
+/// Allowed hosts of all tenants.
+/// At the limit: refused.
+pub const HOSTS_MAX: usize = 10_000;
+/// Webhooks.
+/// At the limit: refused.
+pub const WEBHOOKS_MAX: usize = 500;
+/// Webhooks of one tenant, and webhooks for all tenants.
+/// At the limit: refused.
+pub const WEBHOOKS_PER_TENANT_MAX: usize = 20;
+/// Time for which a webhook's old secret signs beside the new one.
+/// At the limit: only the new one signs.
+pub const OLD_SECRET_MS: u64 = 24 * 3_600_000;
+/// Age of a record of the audit.
+/// At the limit: it is deleted.
+pub const AUDIT_KEPT_MS: u64 = 400 * 24 * 3_600_000;
+/// Things of one `config apply` whose old and new values are in the audit.
+/// At the limit: the others are only named; `config history` has their values.
+pub const AUDIT_THINGS_COMPARED_MAX: usize = 1_000;
+/// Old and new values in one record of the audit.
+/// At the limit: further things are only named.
+pub const AUDIT_FIELDS_BYTES_MAX: usize = 512 * 1024;

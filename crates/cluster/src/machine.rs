@@ -22,6 +22,7 @@ use tandem_routing::{
 };
 
 use crate::{
+    access::{AllowedHost, Provider, Token, User, VersionAuthors, WebAddress, Webhook},
     binding::{Binding, Credential},
     command::{Batch, BatchError, Command, EncodedOutcomes, Envelope, Outcome, Rejection, Reply},
     configuration::ConfigurationVersion,
@@ -142,6 +143,13 @@ tables! {
             pub(crate) recorded: RecordedPart,
             pub(crate) announcements: Announcement,
             pub(crate) visit_intervals: VisitInterval,
+            pub(crate) users: User,
+            pub(crate) tokens: Token,
+            pub(crate) provider: Provider,
+            pub(crate) allowed_hosts: AllowedHost,
+            pub(crate) webhooks: Webhook,
+            pub(crate) web_addresses: WebAddress,
+            pub(crate) version_authors: VersionAuthors,
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,
@@ -153,8 +161,8 @@ tables! {
         pub(crate) takeover_left: usize,
         pub(crate) effects: Vec<Effect>,
         pub(crate) history: Vec<EndedContact>,
-        /// The visits that ended in the running entry, as rows of the history.
-        pub(crate) ended_visits: Vec<RowChange>,
+        /// The running entry's other rows of the history: ended visits, and records of the audit.
+        pub(crate) history_rows: Vec<RowChange>,
         /// Records of the feed that the running entry has made.
         pub(crate) feed: Draft,
         /// A buffer for the running command's records of the feed.
@@ -387,13 +395,13 @@ impl Machine {
         self.queue.begin_command();
         let (event_count, effect_count) = (events.len(), self.effects.len());
         let (history_count, feed_mark) = (self.history.len(), self.feed.mark());
-        let visit_count = self.ended_visits.len();
+        let row_count = self.history_rows.len();
         let incident = self.queue.counters().ordinal.0;
         let run = catch_unwind(AssertUnwindSafe(|| {
             if let Some(hook) = &self.hooks.before_command {
-                hook(&envelope.command);
+                hook(envelope.command.plain());
             }
-            let outcome = self.run(envelope, events);
+            let outcome = self.run(envelope, &envelope.command, events);
             self.compose(event_count, events);
             let composed = events.len();
             self.take_over(events);
@@ -411,7 +419,7 @@ impl Machine {
             events.truncate(event_count);
             self.effects.truncate(effect_count);
             self.history.truncate(history_count);
-            self.ended_visits.truncate(visit_count);
+            self.history_rows.truncate(row_count);
             self.feed.cut(feed_mark);
             self.effects.push(Effect::Bug { incident, message: panic_message(&*panic) });
             Err(Rejection::Bug { incident })
@@ -441,7 +449,7 @@ impl Machine {
         self.commit_tables();
         self.effects.clear();
         self.history.clear();
-        self.ended_visits.clear();
+        self.history_rows.clear();
         self.feed = Draft::default();
         self.take_changes(&mut Vec::new());
         self.convert_all();
@@ -450,7 +458,7 @@ impl Machine {
     fn take_history(&mut self) -> Vec<RowChange> {
         let group = self.group;
         let contacts = std::mem::take(&mut self.history).into_iter().map(|row| row.stored(group));
-        contacts.chain(std::mem::take(&mut self.ended_visits)).collect()
+        contacts.chain(std::mem::take(&mut self.history_rows)).collect()
     }
 
     fn take_changes(&mut self, changes: &mut Vec<RowChange>) {
@@ -472,12 +480,13 @@ impl Machine {
         self.bindings.iter().for_each(|binding| index.add_binding(binding));
         self.conversations.iter().for_each(|row| index.add_conversation(row));
         index.seats.extend(self.seats.iter().map(|seat| (seat.agent, seat.phone)));
-        index.expiries.extend(self.idempotency.iter().map(Index::idempotency_expiry));
+        self.idempotency.iter().for_each(|row| index.add_idempotency(row));
         index.expiries.extend(self.sounds.iter().filter_map(Index::sound_expiry));
         self.trunk_legs.iter().for_each(|row| index.add_trunk_leg(row));
         self.visits.iter().for_each(|row| index.add_visit(row));
         self.announcements.iter().for_each(|row| index.add_announcement(row));
         self.recorded.iter().for_each(|row| index.add_recorded(row));
+        self.tokens.iter().for_each(|row| index.add_token(row));
         self.index = index;
     }
 
@@ -520,11 +529,16 @@ pub fn history_key(group: GroupId, contact: crate::ids::ContactId) -> Vec<u8> {
 
 impl Machine {
     /// One command; see `apply/`.
-    fn run(&mut self, envelope: &Envelope, events: &mut Vec<Event>) -> Outcome {
+    pub(crate) fn run(
+        &mut self,
+        envelope: &Envelope,
+        command: &Command,
+        events: &mut Vec<Event>,
+    ) -> Outcome {
         let (node, epoch) = (envelope.node, envelope.epoch);
         let proposer = crate::leg::Owner { node, epoch };
-        envelope.command.check_version(self.header().machine_version)?;
-        match &envelope.command {
+        command.check_version(self.header().machine_version)?;
+        match command {
             Command::Initialise { cluster, machine_version } => {
                 self.initialise(*cluster, *machine_version)
             }
@@ -585,6 +599,10 @@ impl Machine {
             Command::Announce { tenant, prompt } => self.announce(*tenant, prompt.as_ref()),
             Command::SendLegHome(fact) => self.send_leg_home(proposer, fact, events),
             Command::LegSilent(fact) => self.leg_silent(proposer, fact),
+            Command::Attributed(attributed) => self.run_attributed(envelope, attributed, events),
+            Command::Access(command) => {
+                self.access_command(node, command, self.queue.utc().unwrap_or_default())
+            }
         }
         .map(|reply| match reply {
             Reply::Queue(tandem_routing::command::Reply::Done) => Reply::Done,

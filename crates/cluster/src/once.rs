@@ -7,8 +7,10 @@ use crate::{
         Command, EncodedOutcomes, Envelope, Outcome, Rejection, decode_outcome, encode_outcome,
     },
     ids::{Epoch, NodeId},
-    index::Index,
-    limits::{IDEMPOTENCY_KEYS_MAX, IDEMPOTENCY_MS, REPLY_ROW_BYTES, WINDOW_MAX},
+    limits::{
+        IDEMPOTENCY_KEYS_MAX, IDEMPOTENCY_KEYS_PER_TENANT_MAX, IDEMPOTENCY_MS, REPLY_ROW_BYTES,
+        WINDOW_MAX,
+    },
     machine::Machine,
     node::{IdempotencyRow, NodeState, ReplyRow, Window},
 };
@@ -76,8 +78,24 @@ impl Machine {
                 let (what, limit) = ("remembered idempotency keys", IDEMPOTENCY_KEYS_MAX as u64);
                 Admission::Settled(Err(Rejection::LimitReached { what: what.into(), limit }))
             }
+            None if self.has_used_its_keys(&envelope.command) => {
+                let what = "remembered idempotency keys of this tenant".into();
+                let limit = IDEMPOTENCY_KEYS_PER_TENANT_MAX as u64;
+                Admission::Settled(Err(Rejection::LimitReached { what, limit }))
+            }
             None => Admission::New,
         }
+    }
+
+    /// One tenant must not use up the keys of all.
+    fn has_used_its_keys(&self, command: &Command) -> bool {
+        let Command::Attributed(attributed) = command else { return false };
+        let used = attributed
+            .origin
+            .author
+            .limit()
+            .and_then(|tenant| self.index.keys_by_tenant.get(&tenant));
+        used.is_some_and(|used| *used >= IDEMPOTENCY_KEYS_PER_TENANT_MAX)
     }
 
     /// Keeps the outcome of a command that was carried out under its idempotency key.
@@ -92,7 +110,7 @@ impl Machine {
             outcome: encode_outcome(outcome),
             expires: self.queue.now() + Millis(IDEMPOTENCY_MS),
         };
-        self.index.expiries.insert(Index::idempotency_expiry(&row));
+        self.index.add_idempotency(&row);
         self.idempotency.insert(row);
     }
 
@@ -165,7 +183,7 @@ impl Machine {
 
     pub(crate) fn remove_idempotency(&mut self, key: &String) {
         if let Some(row) = self.idempotency.remove(key) {
-            self.index.expiries.remove(&Index::idempotency_expiry(row));
+            self.index.remove_idempotency(row);
         }
     }
 }

@@ -16,6 +16,7 @@ use tandem_routing::{
 };
 
 use crate::{
+    access::{AllowedHost, bounds::host_of},
     ids::ContactId,
     leg::{Leg, LegPhase},
     machine::Machine,
@@ -64,6 +65,9 @@ pub struct Question {
     /// The same for each repetition of this request, by whichever node.
     pub key: String,
     pub url: String,
+    pub tenant: Name,
+    /// The host of the URL, with the token that is sent there.
+    pub host: AllowedHost,
     pub timeout_ms: u32,
     /// The answers that the step knows.
     pub answers: Vec<String>,
@@ -160,7 +164,11 @@ impl Machine {
         }
         let step = self.queue.flow_named(visit.tenant, &walk.flow)?.step(&walk.step)?;
         let Action::Ask(ask) = &step.action else { return None };
+        let key = (visit.tenant, host_of(&ask.url).unwrap_or_default());
+        let token = self.allowed_hosts.get(&key).and_then(|row| row.token.clone());
         Some(Question {
+            tenant: self.tenant_name(visit.tenant)?,
+            host: AllowedHost { tenant: key.0, host: key.1, token },
             ask: walk.asks,
             key: format!("{}-{}-{}", self.header().cluster, visit.contact, walk.asks + 1),
             url: ask.url.clone(),

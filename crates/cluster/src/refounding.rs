@@ -10,6 +10,7 @@ use tandem_routing::{
 };
 
 use crate::{
+    access::Token,
     command::{AdmitNode, Rejection},
     ids::{ClusterId, ContactId, DiskId, LegId},
     leg::EndCause,
@@ -72,6 +73,8 @@ impl Machine {
         for leg in legs {
             self.update_leg(leg, |leg| leg.epoch.0 += OWNERSHIPS_PASSED);
         }
+        // This state does not know who has signed out or was removed since.
+        self.remove_tokens(Token::is_session);
         // The log's time stood still meanwhile, for days perhaps.
         self.queue.forget_wall();
         self.seal_refounded();

@@ -8,6 +8,7 @@
 use tandem_routing::{MESSAGES_SINCE, command::DeclineCause, settings::FLOWS_SINCE};
 
 use crate::{
+    access::{ACCESS_SINCE, AccessCommand},
     command::{Command, DutySpec, Evidence, LegEnd, Rejection},
     conversation::{AgentRequest, CONVERSATIONS_SINCE, RequestId, ReturnNews, Target},
     node::DUTY_SINCE,
@@ -124,6 +125,26 @@ impl Command {
             },
             Self::Announce { .. } => FLOWS_SINCE,
             Self::SendLegHome(_) | Self::LegSilent(_) => REACH_SINCE,
+            Self::Attributed(attributed) => attributed.command.since().max(ACCESS_SINCE),
+            Self::Access(command) => match **command {
+                AccessCommand::PutUser { .. }
+                | AccessCommand::RemoveUser(_)
+                | AccessCommand::SetPassword { .. }
+                | AccessCommand::SetSecondFactor { .. }
+                | AccessCommand::SignIn { .. }
+                | AccessCommand::PutToken(_)
+                | AccessCommand::RevokeToken { .. }
+                | AccessCommand::SignOut(_)
+                | AccessCommand::EndSessions(_)
+                | AccessCommand::SetProvider(_)
+                | AccessCommand::PutHost(_)
+                | AccessCommand::RemoveHost { .. }
+                | AccessCommand::PutWebhook(_)
+                | AccessCommand::RemoveWebhook { .. }
+                | AccessCommand::ReportDeliveries(_)
+                | AccessCommand::SetWebAddress(_)
+                | AccessCommand::Note(_) => ACCESS_SINCE,
+            },
         }
     }
 

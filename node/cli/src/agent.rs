@@ -275,7 +275,7 @@ pub(super) fn password(file: PathBuf) -> Result<String, CliError> {
 }
 
 /// Reads a secret without the line break behind it.
-fn secret(what: &str, file: &Path) -> Result<String, CliError> {
+pub(super) fn secret(what: &str, file: &Path) -> Result<String, CliError> {
     let text = lines::read(file).map_err(|error| {
         CliError::Local(format!("the {what} file {} cannot be read: {error}", file.display()))
     })?;

@@ -3,7 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use tandem_proto::api::v1::{ConfigApplied, ConfigDocument, ConfigPlan, ConfigPlanRequest};
+use tandem_proto::api::v1::{
+    ConfigApplied, ConfigDocument, ConfigPlan, ConfigPlanRequest, WhoAmIRequest,
+};
 
 use super::{
     CliError, Consistency, Form,
@@ -14,6 +16,7 @@ use super::{
 use tandem_node::{
     center_config::sheet::{Center, Part},
     lines,
+    rpc::sessions_client::SessionsClient,
 };
 
 /// Faults that are told at a time.
@@ -49,7 +52,12 @@ pub(super) async fn import(
     let text = lines::read(&file)
         .map_err(|error| CliError::Local(format!("the file {name} cannot be read: {error}")))?;
     let (center, version) = center(session, Consistency::Linearizable).await?;
-    let sites = site::list(session, Consistency::Linearizable).await?.sites;
+    // A tenant's own credential may not list the sites. The plan then refuses one that does not exist.
+    let who = session.look_ahead(&WhoAmIRequest {}, SessionsClient::who_am_i).await?;
+    let sites = match who.is_some_and(|who| !who.tenant.is_empty()) {
+        true => Vec::new(),
+        false => site::list(session, Consistency::Linearizable).await?.sites,
+    };
     let center =
         center.with_sites(sites.iter().filter_map(|site| site.name.parse().ok()).collect());
     let import = center.import(&text, &ignored).map_err(|faults| {

@@ -15,6 +15,7 @@ use rcgen::{
 };
 use serde::Serialize;
 use tandem_common::identity::Role;
+use tandem_routing::trunk::Host;
 
 use super::{CliError, Form, output};
 
@@ -23,7 +24,7 @@ use super::{CliError, Form, output};
 /// Existing files are kept. To add a node, run the command again with one more --node.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example:\n  tandem cluster certs --dir certs --node lon-1 --node par-1 --node ber-1\n\nEach --node NAME gets NAME.pem and NAME.key, and its relay NAME.relay.pem and NAME.relay.key."
+    after_help = "Example:\n  tandem cluster certs --dir certs --node lon-1 --node par-1 --node ber-1\n  tandem cluster certs --dir certs --node lon-1 --web lon-1.example.net --web 192.0.2.10\n\nEach --node NAME gets NAME.pem and NAME.key, and its relay NAME.relay.pem and NAME.relay.key."
 )]
 pub(super) struct Arguments {
     /// Folder to write the files to. It is created if necessary.
@@ -33,6 +34,10 @@ pub(super) struct Arguments {
     /// the same name (`id` in `[relay]`).
     #[arg(long, value_name = "NAME", required = true)]
     node: Vec<String>,
+    /// Host name or address for web.pem and web.key, a certificate for `[web] listen`; may be
+    /// repeated. These two files are replaced.
+    #[arg(long, value_name = "HOST")]
+    web: Vec<String>,
     /// Format of the result on standard output.
     #[arg(long, value_enum, default_value_t = Form::Table, help_heading = super::CONNECTION_HEADING)]
     output: Form,
@@ -52,6 +57,16 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), CliError> {
     for node in &arguments.node {
         check_name(node)?;
     }
+    // A role's name would make it a certificate of the cluster.
+    let is_host = |host: &&String| {
+        Host::parse(host).is_some_and(|host| host.port.is_none())
+            && !host.to_ascii_lowercase().contains("tandem.internal")
+    };
+    if let Some(wrong) = arguments.web.iter().find(|host| !is_host(host)) {
+        return Err(CliError::Local(format!(
+            "--web {wrong:?} must be a host's own name or address, without a port"
+        )));
+    }
     fs::create_dir_all(dir).map_err(|error| failed("the folder cannot be made", &error))?;
     let mut made = Made { made: Vec::new(), kept: Vec::new() };
     let issuer = authority(dir, &mut made).map_err(|error| failed("the authority", &error))?;
@@ -68,6 +83,12 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), CliError> {
         }
         issue(&issuer, role, &name, &cert, &key)
             .map_err(|error| failed(&format!("the certificate of {name}"), &error))?;
+        made.made.extend([cert, key]);
+    }
+    if !arguments.web.is_empty() {
+        let (cert, key) = (dir.join("web.pem"), dir.join("web.key"));
+        issue_for_web(&issuer, &arguments.web, &cert, &key)
+            .map_err(|error| failed("the web certificate", &error))?;
         made.made.extend([cert, key]);
     }
     let key = dir.join("cluster.key");
@@ -136,9 +157,31 @@ fn issue(
     let names = vec![role.dns_name().to_owned(), role.dns_name_of(name)];
     let mut params = CertificateParams::new(names)?;
     params.distinguished_name = named(&format!("{name} ({role})"));
-    params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.extended_key_usages =
         vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
+    sign(issuer, params, cert, key)
+}
+
+fn issue_for_web(
+    issuer: &Issuer<'static, KeyPair>,
+    hosts: &[String],
+    cert: &Path,
+    key: &Path,
+) -> Result<(), Error> {
+    let hosts: Vec<_> = hosts.iter().map(|host| host.trim_matches(['[', ']']).to_owned()).collect();
+    let mut params = CertificateParams::new(hosts)?;
+    params.distinguished_name = named("Tandem web");
+    params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+    sign(issuer, params, cert, key)
+}
+
+fn sign(
+    issuer: &Issuer<'static, KeyPair>,
+    mut params: CertificateParams,
+    cert: &Path,
+    key: &Path,
+) -> Result<(), Error> {
+    params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.use_authority_key_identifier_extension = true;
     let pair = KeyPair::generate()?;
     let own = params.signed_by(&pair, issuer)?;
@@ -177,6 +220,7 @@ mod tests {
         let arguments = |nodes: &[&str]| Arguments {
             dir: folder.path().join("certs"),
             node: nodes.iter().map(ToString::to_string).collect(),
+            web: Vec::new(),
             output: Form::Json,
         };
         run(&arguments(&["lon-1"])).expect("made");

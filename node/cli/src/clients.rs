@@ -23,6 +23,7 @@ macro_rules! clients {
 
 clients! {
     agents_client::AgentsClient,
+    audit_client::AuditClient,
     calendars_client::CalendarsClient,
     callers_client::CallersClient,
     cluster_client::ClusterClient,
@@ -30,14 +31,20 @@ clients! {
     contacts_client::ContactsClient,
     conversations_client::ConversationsClient,
     flows_client::FlowsClient,
+    hosts_client::HostsClient,
     phones_client::PhonesClient,
     prompts_client::PromptsClient,
     queues_client::QueuesClient,
     rebalance_client::RebalanceClient,
+    sessions_client::SessionsClient,
     settings_client::SettingsClient,
+    sign_on_client::SignOnClient,
     sites_client::SitesClient,
     skills_client::SkillsClient,
     statistics_client::StatisticsClient,
     tenants_client::TenantsClient,
+    tokens_client::TokensClient,
     trunks_client::TrunksClient,
+    users_client::UsersClient,
+    webhooks_client::WebhooksClient,
 }

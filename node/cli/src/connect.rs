@@ -17,11 +17,18 @@ use tonic::{
     transport::{Channel, Endpoint},
 };
 
-use super::{Connection, clients::Client};
+use super::{
+    Connection,
+    clients::Client,
+    credential::{self, Bearer, SessionFile},
+};
+use tandem_cluster::ids::TenantId;
 use tandem_node::{
     cluster::server::NO_MEMBER,
+    rpc::sessions_client::SessionsClient,
     tls::{Tls, TlsError},
 };
+use tandem_proto::api::v1::WhoAmIRequest;
 
 /// How long one connection may take to be made.
 const CONNECT_WITHIN: Duration = Duration::from_secs(2);
@@ -107,16 +114,24 @@ impl Failed {
     }
 }
 
-/// A connection that tells the node how long its caller waits.
-pub(super) type ApiChannel = InterceptedService<Channel, Patience>;
+/// A connection that tells the node who calls, and how long they wait.
+pub(super) type ApiChannel = InterceptedService<Channel, Headers>;
 
-/// How long a caller waits.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Patience(Duration);
+/// What each call carries besides its request.
+#[derive(Debug, Clone)]
+pub(super) struct Headers {
+    patience: Option<Duration>,
+    bearer: Option<Bearer>,
+}
 
-impl Interceptor for Patience {
+impl Interceptor for Headers {
     fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
-        request.set_timeout(self.0);
+        if let Some(patience) = self.patience {
+            request.set_timeout(patience);
+        }
+        if let Some(bearer) = &self.bearer {
+            request.metadata_mut().insert("authorization", bearer.clone());
+        }
         Ok(request)
     }
 }
@@ -132,13 +147,29 @@ pub(super) struct Session {
     /// What this command takes otherwise.
     usual: Duration,
     key: String,
-    tenant: String,
+    tenant: Option<String>,
+    bearer: Option<Bearer>,
 }
 
 impl Session {
+    /// With the first credential that there is.
     pub(super) fn new(connection: &Connection) -> Result<Self, CliError> {
+        let session = Self::anonymous(connection)?;
+        let token = match (credential::given_token()?, session.file()) {
+            (None, Some(file)) => file.read()?,
+            (token, _) => token,
+        };
+        if let Some(token) = token {
+            return session.showing(&token);
+        }
         let file = |name: &str| connection.certs.join(name);
         let tls = Tls::read(&file("ca.pem"), &file("operator.pem"), &file("operator.key"));
+        Ok(Self { tls: tls.map_err(|error| CliError::Security(certificates(&error)))?, ..session })
+    }
+
+    /// Without a credential.
+    pub(super) fn anonymous(connection: &Connection) -> Result<Self, CliError> {
+        let tls = Tls::of_authority(&connection.certs.join("ca.pem"));
         Ok(Self {
             nodes: connection.node.clone(),
             tls: tls.map_err(|error| CliError::Security(certificates(&error)))?,
@@ -147,7 +178,22 @@ impl Session {
             usual: USUAL_TIMEOUT,
             key: format!("cli-{:032x}", tandem_node::entropy::random_u128()),
             tenant: connection.tenant.clone(),
+            bearer: None,
         })
+    }
+
+    pub(super) fn showing(self, token: &str) -> Result<Self, CliError> {
+        Ok(Self { bearer: Some(credential::bearer(token)?), ..self })
+    }
+
+    /// Where `tandem login` keeps its session with this cluster.
+    pub(super) fn file(&self) -> Option<SessionFile> {
+        SessionFile::of(&self.tls)
+    }
+
+    /// A connection for a call that has no deadline.
+    pub(super) fn lasting(&self, channel: Channel) -> ApiChannel {
+        ApiChannel::new(channel, Headers { patience: None, bearer: self.bearer.clone() })
     }
 
     /// Gives a command that takes its time more of it, unless the operator said how much.
@@ -193,9 +239,25 @@ impl Session {
         Self { key: format!("{}-{part}", self.key), ..self.clone() }
     }
 
-    /// Whose things the command is about.
+    /// Whose things the command is about. For a token, the node knows: its own tenant's, or the default one's.
     pub(super) fn tenant(&self) -> String {
-        self.tenant.clone()
+        let usual = if self.bearer.is_some() { "" } else { TenantId::DEFAULT_NAME };
+        self.tenant.as_deref().unwrap_or(usual).to_owned()
+    }
+
+    /// The same by its name, for a call in which an empty tenant means all.
+    pub(super) async fn own_tenant(&self) -> Result<String, CliError> {
+        let mut tenant = self.tenant();
+        if tenant.is_empty() && self.bearer.is_some() {
+            tenant = self.look(&WhoAmIRequest {}, SessionsClient::who_am_i).await?.tenant;
+            tenant = if tenant.is_empty() { TenantId::DEFAULT_NAME.to_owned() } else { tenant };
+        }
+        Ok(tenant)
+    }
+
+    /// The tenant that was named, for what may also belong to none.
+    pub(super) fn named_tenant(&self) -> String {
+        self.tenant.clone().unwrap_or_default()
     }
 
     /// Looks at something: calls until a node has an answer that another try cannot better.
@@ -361,7 +423,10 @@ impl Session {
         let channel = self.connect(node, until).await?;
         // The node hears how long it has, and answers before.
         let left = until.saturating_duration_since(Instant::now());
-        let mut client = C::on(ApiChannel::new(channel, Patience(left)));
+        let mut client = C::on(ApiChannel::new(
+            channel,
+            Headers { patience: Some(left), bearer: self.bearer.clone() },
+        ));
         match tokio::time::timeout_at(until.into(), call(&mut client, request.clone())).await {
             Ok(reply) => {
                 reply.map(Response::into_inner).map_err(|status| self.diagnose(node, &status))
@@ -375,7 +440,10 @@ impl Session {
     pub(super) fn diagnose(&self, node: &str, status: &Status) -> Failed {
         let failed = of_status(node, status);
         let is_from_node = std::error::Error::source(status).is_none();
-        if is_from_node || status.message() == TIME_IS_OVER || matches!(failed, Failed::ForGood(_))
+        if is_from_node
+            || self.bearer.is_some()
+            || status.message() == TIME_IS_OVER
+            || matches!(failed, Failed::ForGood(_))
         {
             return failed;
         }
@@ -444,9 +512,18 @@ fn no_node() -> CliError {
 /// Why the operator's files cannot be used, in the words of who typed the command.
 fn certificates(error: &TlsError) -> String {
     match error {
+        TlsError::Unreadable { path, .. }
+            if !path.exists() && path.with_file_name("ca.pem").exists() =>
+        {
+            format!(
+                "nobody is signed in, and there is no {}: run `tandem login`, set TANDEM_TOKEN, or let --certs (or \
+             TANDEM_CERTS) name the folder with operator.pem and operator.key",
+                path.display()
+            )
+        }
         TlsError::Unreadable { path, error } => format!(
             "{} cannot be read: {error}; --certs (or TANDEM_CERTS) names the folder with ca.pem, \
-             operator.pem and operator.key",
+             operator.pem and operator.key; with `tandem login` or TANDEM_TOKEN, ca.pem is enough",
             path.display()
         ),
         other => other.to_string(),

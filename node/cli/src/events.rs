@@ -67,7 +67,7 @@ pub(super) struct Arguments {
 
 /// Where to begin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Place {
+pub(super) enum Place {
     Now,
     Oldest,
     At(u64, u32),
@@ -85,11 +85,31 @@ enum Format {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum Callers {
-    /// Print only the last two digits.
+pub(super) enum Callers {
+    /// Only the last two digits.
     Hidden,
-    /// Print the whole number.
+    /// The whole number. This needs the right caller-numbers, and is audited.
     Shown,
+}
+
+impl Place {
+    /// As requests have it: start, index and position.
+    pub(super) fn parts(self) -> (EventStart, u64, u32) {
+        match self {
+            Self::Now => (EventStart::Now, 0, 0),
+            Self::Oldest => (EventStart::Oldest, 0, 0),
+            Self::At(index, position) => (EventStart::At, index, position),
+        }
+    }
+}
+
+impl From<Callers> for CallerNumbers {
+    fn from(callers: Callers) -> Self {
+        match callers {
+            Callers::Hidden => Self::Hidden,
+            Callers::Shown => Self::Shown,
+        }
+    }
 }
 
 pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
@@ -105,18 +125,15 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     });
     let usual = if arguments.until_now { Place::Oldest } else { Place::Now };
     let end = if arguments.until_now { EventEnd::Now } else { EventEnd::Never };
-    let tenant = if arguments.all_tenants { String::new() } else { session.tenant() };
+    let tenant =
+        if arguments.all_tenants { String::new() } else { block_on(session.own_tenant())? };
     let request = WatchEventsRequest {
         end: end.into(),
         tenant,
         kinds: arguments.kind,
         queue: arguments.queue,
         agent: arguments.agent,
-        caller_numbers: match callers {
-            Callers::Hidden => CallerNumbers::Hidden,
-            Callers::Shown => CallerNumbers::Shown,
-        }
-        .into(),
+        caller_numbers: CallerNumbers::from(callers).into(),
         ..WatchEventsRequest::default()
     };
     let place = arguments.from.unwrap_or(usual);
@@ -191,14 +208,10 @@ impl Follow {
             Ok(channel) => channel,
             Err(failed) => return left(failed),
         };
-        let (start, index, position) = match self.place {
-            Place::Now => (EventStart::Now, 0, 0),
-            Place::Oldest => (EventStart::Oldest, 0, 0),
-            Place::At(index, position) => (EventStart::At, index, position),
-        };
+        let (start, index, position) = self.place.parts();
         let request =
             WatchEventsRequest { start: start.into(), index, position, ..self.request.clone() };
-        let mut client = EventsClient::new(channel);
+        let mut client = EventsClient::new(self.session.lasting(channel));
         let silent = || {
             Left::Again(CliError::Unavailable(format!(
                 "{node} keeps silent: it is frozen or cut off"
@@ -306,7 +319,7 @@ fn left(failed: Failed) -> Left {
 }
 
 /// `INDEX`, `INDEX:POSITION` or `oldest`.
-fn place(text: &str) -> Result<Place, String> {
+pub(super) fn place(text: &str) -> Result<Place, String> {
     if text == "oldest" {
         return Ok(Place::Oldest);
     }
@@ -386,7 +399,7 @@ pub(super) fn details(event: &Event) -> String {
 }
 
 /// UTC to the second; empty for what no calendar has.
-fn clock(utc_ms: u64) -> String {
+pub(super) fn clock(utc_ms: u64) -> String {
     let seconds = i64::try_from(utc_ms / 1_000).unwrap_or(i64::MAX);
     jiff::Timestamp::from_second(seconds).map(|moment| moment.to_string()).unwrap_or_default()
 }

@@ -8,6 +8,7 @@ mod agent;
 mod agent_sheet;
 mod agent_states;
 mod announcement;
+mod audit;
 mod calendar;
 mod caller_files;
 mod callers;
@@ -18,12 +19,16 @@ mod config;
 mod connect;
 mod contact;
 mod conversation;
+mod credential;
 mod draining;
 mod events;
 mod explain;
 mod flow;
 mod flow_stats;
+mod grant;
+mod host;
 mod joining;
+mod login;
 mod members;
 mod offline;
 mod options;
@@ -36,15 +41,19 @@ mod queue_log;
 mod rebalance;
 mod retire;
 mod settings;
+mod sign_on;
 mod site;
 mod skill;
 mod stats;
 mod tenant;
+mod token;
 mod top;
 mod trace;
 mod trunk;
+mod user;
 mod voicemail;
 mod warnings;
+mod webhook;
 
 use std::path::PathBuf;
 
@@ -142,6 +151,32 @@ enum Command {
         after_help = "Examples:\n  tandem events\n  tandem events --queue sales --output json\n  tandem events --from 48211 --format queue_log >> queue_log\n  tandem events --until-now --format json > events.jsonl"
     )]
     Events(events::Arguments),
+    /// Manage webhooks, which are sent the events.
+    Webhook(webhook::Arguments),
+    /// Manage the hosts that a tenant's ask steps and webhooks may reach.
+    Host(host::Arguments),
+    /// Manage users, their roles and their passwords.
+    User(user::Arguments),
+    /// Manage the tokens of programs.
+    Token(token::Arguments),
+    /// Let people sign on with an OpenID Connect provider.
+    SignOn(sign_on::Arguments),
+    /// Sign in. For 12 hours, the other commands on this machine then act as you.
+    #[command(
+        after_help = "Examples:\n  tandem login ada\n  tandem login sam@acme.example --tenant acme\n  tandem login --sso"
+    )]
+    Login(login::Arguments),
+    /// End your session. Commands then use the operator's certificate again, if it is here.
+    #[command(after_help = "Example:\n  tandem logout")]
+    Logout(Connection),
+    /// Show as whom your commands act.
+    #[command(after_help = "Example:\n  tandem whoami")]
+    Whoami(Connection),
+    /// Show who changed what, who read personal data, and who was refused: of all tenants, or of --tenant.
+    #[command(
+        after_help = "Examples:\n  tandem audit\n  tandem audit --object site/lon --from yesterday\n  tandem audit --author ada --from 2026-01-01 --csv > ada.csv"
+    )]
+    Audit(audit::Arguments),
     /// Fetch the health or metrics of a node or relay. Exits with 0 if the HTTP status is 200.
     #[command(
         after_help = "Examples:\n  tandem probe\n  tandem probe http://127.0.0.1:9471/livez\n  tandem probe http://192.0.2.10:9470/metrics"
@@ -191,7 +226,8 @@ pub(crate) struct Connection {
         help_heading = CONNECTION_HEADING
     )]
     node: Vec<String>,
-    /// Folder with ca.pem, operator.pem and operator.key.
+    /// Folder with ca.pem, operator.pem and operator.key. With a token in TANDEM_TOKEN, or after
+    /// `tandem login`, ca.pem is enough.
     #[arg(
         long,
         value_name = "DIR",
@@ -202,16 +238,16 @@ pub(crate) struct Connection {
     )]
     certs: PathBuf,
     /// Tenant whose queues, numbers, agents, phones, contacts, calendars, prompts and lists the
-    /// command uses. All tenants share sites, nodes and trunks.
+    /// command uses [default: the one to which you are limited, else `default`]. Users, tokens and
+    /// webhooks belong to no tenant without it. All tenants share sites, nodes and trunks.
     #[arg(
         long,
         value_name = "NAME",
         env = "TANDEM_TENANT",
-        default_value = "default",
         global = true,
         help_heading = CONNECTION_HEADING
     )]
-    tenant: String,
+    tenant: Option<String>,
     /// Format of the result on standard output.
     #[arg(long, value_enum, default_value_t = Form::Table, global = true, help_heading = CONNECTION_HEADING)]
     output: Form,
@@ -276,6 +312,15 @@ pub fn run(arguments: Arguments) -> u8 {
         Command::Config(arguments) => config::run(arguments),
         Command::Stats(arguments) => stats::run(arguments),
         Command::Events(arguments) => events::run(arguments),
+        Command::Webhook(arguments) => webhook::run(arguments),
+        Command::Host(arguments) => host::run(arguments),
+        Command::User(arguments) => user::run(arguments),
+        Command::Token(arguments) => token::run(arguments),
+        Command::SignOn(arguments) => sign_on::run(arguments),
+        Command::Login(arguments) => login::login(arguments),
+        Command::Logout(connection) => login::logout(&connection),
+        Command::Whoami(connection) => login::whoami(&connection),
+        Command::Audit(arguments) => audit::run(arguments),
         Command::Trace(arguments) => trace::run(arguments),
         Command::Top(arguments) => top::run(&arguments),
         Command::Probe(arguments) => probe::run(&arguments),

@@ -66,6 +66,10 @@ pub(super) struct Arguments {
 
 /// The beginning of what people name, and its end.
 fn moment(text: &str) -> Result<(Timestamp, Timestamp), String> {
+    // As the audit and the events print it, or with another offset.
+    if let Ok(at) = text.parse::<Timestamp>() {
+        return Ok((at, at));
+    }
     let now = ZonedDateTime::now();
     let date = match text.trim() {
         "today" => Some(now.date()),
@@ -89,7 +93,7 @@ fn moment(text: &str) -> Result<(Timestamp, Timestamp), String> {
     };
     let found = found.map(|(begin, end)| (begin.timestamp(), end.timestamp()));
     found.ok_or_else(|| {
-        "write it as 09:00, 2026-12-24, '2026-12-24 09:00', today or yesterday".to_owned()
+        "write it as 09:00, 2026-12-24, '2026-12-24 09:00', 2026-12-24T08:00:00Z, today or yesterday".to_owned()
     })
 }
 
@@ -97,7 +101,7 @@ pub(super) fn from(text: &str) -> Result<Timestamp, String> {
     moment(text).map(|(begin, _)| begin)
 }
 
-fn to(text: &str) -> Result<Timestamp, String> {
+pub(super) fn to(text: &str) -> Result<Timestamp, String> {
     moment(text).map(|(_, end)| end)
 }
 

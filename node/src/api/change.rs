@@ -3,8 +3,11 @@
 use std::time::Duration;
 
 use tandem_cluster::{
+    access::{ACCESS_SINCE, AccessCommand, AccessRejection},
+    audit::{Note, Thing, Verdict},
     command::{Command, Outcome, Rejection, Reply},
     conversation::Refusal,
+    ids::TenantId,
     limits::IDEMPOTENCY_KEY_LEN_MAX,
     prompt::PromptRejection,
 };
@@ -15,7 +18,10 @@ use tandem_routing::command::{
 use tonic::{Code, Status};
 
 use super::Api;
-use crate::cluster::consensus::{ProposeError, Then};
+use crate::{
+    access::notes::Refused,
+    cluster::consensus::{ProposeError, Then},
+};
 
 impl Api {
     /// Proposes a command to the queue.
@@ -23,13 +29,12 @@ impl Api {
         &self,
         command: QueueCommand,
         idempotency_key: String,
-        within: Duration,
     ) -> Result<QueueReply, Status> {
         let settings = match &command {
             QueueCommand::ChangeSettings { tenant, spec } => Some((*tenant, spec.clone())),
             _ => None,
         };
-        let result = self.send(Command::Queue(command), idempotency_key, within).await?;
+        let result = self.send(Command::Queue(command), idempotency_key, self.within()).await?;
         // The log says only that settings do not fit. This node works out why.
         if let (
             Ok(Err(Rejection::Queue(QueueRejection::SettingsMustFit { .. }))),
@@ -54,12 +59,11 @@ impl Api {
         &self,
         command: Command,
         idempotency_key: String,
-        within: Duration,
     ) -> Result<Reply, Status> {
-        outcome(self.send(command, idempotency_key, within).await?)
+        outcome(self.send(command, idempotency_key, self.within()).await?)
     }
 
-    /// Proposes a command, and leaves it to the caller what its outcome means.
+    /// Proposes a command in the caller's name, and leaves it to the handler what its outcome means.
     pub(super) async fn send(
         &self,
         command: Command,
@@ -72,8 +76,44 @@ impl Api {
             )));
         }
         let core = self.core()?;
-        let key = (!idempotency_key.is_empty()).then_some(idempotency_key);
-        Ok(core.proposer.propose(command, key, within, Then::Forget).await)
+        let key =
+            (!idempotency_key.is_empty()).then(|| self.caller.author.own_key(idempotency_key));
+        let command = core.attribute(self.origin(&core), command);
+        let result = core.proposer.propose(command, key, within, Then::Forget).await;
+        if let Ok(Err(rejection)) = &result
+            && code_of(rejection) == Code::PermissionDenied
+        {
+            self.count_refusal(Refused::OtherTenant);
+        }
+        Ok(result)
+    }
+
+    /// Records that personal data is about to be handed out. Without the record, the call is refused.
+    pub(super) async fn note_reading(&self, tenant: TenantId, thing: Thing) -> Result<(), Status> {
+        self.note_first(Note { tenant, verdict: Verdict::Read, things: vec![thing] }).await.map_err(|status| {
+            Status::unavailable(format!(
+                "personal data is handed out only once the audit has recorded that, and it could not: {}",
+                status.message()
+            ))
+        })
+    }
+
+    /// Records what is about to be done outside the log.
+    pub(super) async fn note_first(&self, note: Note) -> Result<(), Status> {
+        // During an upgrade there is no audit yet, and only the operator's certificate.
+        if self.core()?.store.read(|replica, _| replica.0.header().machine_version < ACCESS_SINCE) {
+            return Ok(());
+        }
+        self.propose(AccessCommand::Note(note).into(), String::new()).await.map(drop)
+    }
+
+    /// Records something that this node has done outside the log. The record follows as soon as the log takes it.
+    pub(super) fn note_done(&self, thing: Thing) {
+        if let Some(core) = self.membership.core() {
+            let note =
+                Note { tenant: TenantId::CLUSTER, verdict: Verdict::Done, things: vec![thing] };
+            tokio::spawn(crate::access::notes::record(self.origin(&core), note, core));
+        }
     }
 }
 
@@ -96,6 +136,25 @@ fn code_of(rejection: &Rejection) -> Code {
         Rejection::Queue(rule) | Rejection::Conversation(Refusal::Queue(rule)) => {
             code_of_rule(rule)
         }
+        Rejection::Access(rule) => match rule {
+            AccessRejection::TenantMustExist
+            | AccessRejection::UserMustExist(_)
+            | AccessRejection::TokenMustExist(_)
+            | AccessRejection::WebhookMustExist(_)
+            | AccessRejection::HostMustExist(_) => Code::NotFound,
+            AccessRejection::TokenMustBeNew(_) => Code::AlreadyExists,
+            AccessRejection::NameMustBePlain(_) => Code::InvalidArgument,
+            AccessRejection::ShareMustHaveRoom { .. } => Code::ResourceExhausted,
+            AccessRejection::HostMustBeUnused { .. } => Code::FailedPrecondition,
+            AccessRejection::SignInMustBeCurrent
+            | AccessRejection::CodeMustBeNew
+            | AccessRejection::ProviderMustExist => Code::Unauthenticated,
+            AccessRejection::ChangeMustStayInTenant
+            | AccessRejection::NumberMustBeGiven(_)
+            | AccessRejection::NumberMustStay(_)
+            | AccessRejection::AgentMustNotBeLent(_)
+            | AccessRejection::HostMustBeAllowed(_) => Code::PermissionDenied,
+        },
         Rejection::Conversation(Refusal::UnknownTarget)
         | Rejection::PromptMustExist { .. }
         | Rejection::NodeMustBeMember(_)

@@ -1,15 +1,17 @@
-//! The API for operators and applications: gRPC with mutual TLS on its own port.
+//! The API for operators, people and programs.
 //!
-//! Any node answers any call: readings come from its own copy of the state (with how old that is,
-//! or after a proof that it is current), changes go to the leader. Each folder holds the services of one
-//! subject. All of them use `read`, `change`, `paging` and `tenancy`.
+//! Every call passes the gate, by gRPC or as JSON. Any node answers any call: readings come from its own copy of
+//! the state (with how old that is, or after a proof that it is current), changes go to the leader. Each folder holds
+//! the services of one subject. All of them use `read`, `change`, `paging` and `tenancy`.
 
+pub(crate) mod access;
 mod center;
 mod change;
 pub mod cluster;
 mod contacts;
 mod events;
 mod flows;
+pub(crate) mod gate;
 pub(crate) mod paging;
 pub(crate) mod read;
 pub mod settings;
@@ -18,28 +20,29 @@ mod telephony;
 mod tenancy;
 #[cfg(test)]
 mod tests;
+pub(crate) mod webhooks;
 
 pub use center::callers::entry;
-pub(crate) use flows::prompts::PROMPT_MESSAGE_BYTES_MAX;
 pub use settings::documents::{DOCUMENTS_BYTES_MAX, DOCUMENTS_MAX, DOCUMENTS_MESSAGE_BYTES_MAX};
 
-use std::{sync::Arc, time::Duration};
+use std::{net::IpAddr, ops::Deref, sync::Arc, time::Duration};
 
-use tandem_callcontrol::settings::Settings;
-use tandem_cluster::{machine::Machine, seal::ClusterKey};
-use tandem_common::identity::Role;
+use tandem_cluster::{access::Origin, machine::Machine};
 use tandem_proto::api::v1::{AsOf, Consistency};
 use tandem_routing::name::Name;
-use tandem_sip::numbering::NumberPlan;
-use tokio::sync::Semaphore;
-use tonic::{Request, Status};
+use tonic::Status;
 
+use self::gate::Gate;
 use crate::{
+    access::{
+        Caller,
+        notes::{Refusal, Refused},
+        rules::Rule,
+    },
     cluster::{
         consensus::{Core, ReadError},
-        server::{Membership, no_member},
+        server::no_member,
     },
-    tls::require_role,
 };
 
 /// Time for a change through the API.
@@ -48,40 +51,52 @@ const CHANGE_WITHIN: Duration = Duration::from_secs(5);
 /// The part of a caller's patience after which it gets its answer.
 const ANSWER_IN_PERCENT: u32 = 70;
 
-/// All services of one node.
+/// One call that the gate has admitted. All services are methods of it, and only the gate makes one.
 #[derive(Debug, Clone)]
-pub struct Api {
-    membership: Arc<Membership>,
-    key: ClusterKey,
-    realm: String,
-    numbers: NumberPlan,
-    /// Places for consumers of events.
-    consumers: Arc<Semaphore>,
+pub(crate) struct Api {
+    gate: Arc<Gate>,
+    rule: &'static Rule,
+    pub(crate) caller: Caller,
+    source: IpAddr,
+    /// How long the caller waits, if they have said so.
+    patience: Option<Duration>,
+}
+
+/// What all calls of a node share.
+impl Deref for Api {
+    type Target = Gate;
+
+    fn deref(&self) -> &Gate {
+        &self.gate
+    }
 }
 
 impl Api {
-    /// The services of this node.
-    #[must_use]
-    pub fn new(membership: Arc<Membership>, settings: &Settings) -> Self {
-        let consumers = Arc::new(Semaphore::new(events::CONSUMERS_MAX));
-        let (key, realm) = (settings.cluster_key.clone(), settings.realm.clone());
-        let numbers = settings.numbers.clone();
-        Self { membership, key, realm, numbers, consumers }
+    /// How long a change may take: a caller who set a deadline hears before it what became of the change.
+    fn within(&self) -> Duration {
+        let in_time = |patience| CHANGE_WITHIN.min(patience * ANSWER_IN_PERCENT / 100);
+        self.patience.map_or(CHANGE_WITHIN, in_time)
     }
 
-    /// Lets operators in. A node's certificate lies on its host, where no operator's key need be.
-    fn admit<T>(request: Request<T>) -> Result<T, Status> {
-        require_role(&request, &[Role::Operator])?;
-        Ok(request.into_inner())
+    /// What the audit is to say of this call.
+    fn origin(&self, core: &Core) -> Origin {
+        let (author, call) = (self.caller.author.clone(), self.rule.name.clone());
+        Origin { author, call, source: self.source.to_string(), utc: core.utc() }
     }
 
-    /// Lets operators change something, and says how long that may take: a caller who set a deadline
-    /// hears before it what became of the change.
-    fn admit_change<T>(request: Request<T>) -> Result<(T, Duration), Status> {
-        let within = patience(&request).map_or(CHANGE_WITHIN, |patience| {
-            CHANGE_WITHIN.min(patience * ANSWER_IN_PERCENT / 100)
-        });
-        Ok((Self::admit(request)?, within))
+    fn refusal(&self, why: Refused) -> Refusal {
+        let author = self.caller.author.clone();
+        Refusal { author, source: Some(self.source), call: &self.rule.name, why, user: None }
+    }
+
+    fn count_refusal(&self, why: Refused) {
+        self.refusals.count(self.refusal(why));
+    }
+
+    /// Refuses what the caller may not do, and counts that for the audit.
+    fn deny(&self, why: Refused, text: impl ToString) -> Status {
+        self.count_refusal(why);
+        Status::new(why.code(), text.to_string())
     }
 
     fn core(&self) -> Result<Arc<Core>, Status> {
@@ -106,15 +121,19 @@ impl Api {
             let index = applied.map_or(0, |applied| applied.index);
             (index, replica.0.now().0, look(&replica.0))
         });
-        let as_of = AsOf {
-            node: core.member.node.0,
-            index,
-            last_index: index,
-            cluster_time_ms: time,
-            leader: core.leader().map_or(0, |leader| leader.0),
-            silent_ms: core.leader_silent_ms(),
-        };
-        Ok((as_of, seen))
+        Ok((as_of(&core, index, time), seen))
+    }
+}
+
+/// What a reading at this entry and time is based on.
+fn as_of(core: &Core, index: u64, cluster_time_ms: u64) -> AsOf {
+    AsOf {
+        node: core.member.node.0,
+        index,
+        last_index: index,
+        cluster_time_ms,
+        leader: core.leader().map_or(0, |leader| leader.0),
+        silent_ms: core.leader_silent_ms(),
     }
 }
 
@@ -130,51 +149,4 @@ fn narrow<T: TryFrom<u64>>(field: &str, value: impl Into<u64>) -> Result<T, Stat
     let value = value.into();
     T::try_from(value)
         .map_err(|_| Status::invalid_argument(format!("{field} {value} is out of range")))
-}
-
-/// How long the caller waits, as gRPC's own header says it: up to eight digits and a unit
-/// (<https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md>, "Timeout").
-fn patience<T>(request: &Request<T>) -> Option<Duration> {
-    let text = request.metadata().get("grpc-timeout")?.to_str().ok()?;
-    let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
-    let number: u64 = digits.parse().ok().filter(|_| digits.len() <= 8)?;
-    Some(match unit {
-        "H" => Duration::from_secs(number * 3_600),
-        "M" => Duration::from_secs(number * 60),
-        "S" => Duration::from_secs(number),
-        "m" => Duration::from_millis(number),
-        "u" => Duration::from_micros(number),
-        "n" => Duration::from_nanos(number),
-        _ => return None,
-    })
-}
-
-#[cfg(test)]
-mod patience_tests {
-    use super::*;
-
-    // Goal: a caller's patience is read as the protocol writes it; what is no patience counts as none.
-    #[test]
-    fn a_callers_patience() {
-        for (text, expected) in [
-            ("2S", Some(2_000)),
-            ("1500m", Some(1_500)),
-            ("3000000u", Some(3_000)),
-            ("99999999n", Some(99)),
-            ("1M", Some(60_000)),
-            ("1H", Some(3_600_000)),
-            ("", None),
-            ("S", None),
-            ("5", None),
-            ("-1S", None),
-            ("123456789S", None),
-            ("1 S", None),
-        ] {
-            let mut request = Request::new(());
-            request.metadata_mut().insert("grpc-timeout", text.parse().expect("ASCII"));
-            let read = patience(&request).map(|patience| patience.as_millis());
-            assert_eq!(read, expected, "{text:?}");
-        }
-        assert_eq!(patience(&Request::new(())), None);
-    }
 }

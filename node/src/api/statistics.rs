@@ -58,18 +58,21 @@ impl Statistics for Api {
         &self,
         request: Request<api::IntervalsRequest>,
     ) -> Result<Response<api::IntervalsReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let only = |field: &str, text: &str| {
             if text.is_empty() { Ok(None) } else { name(field, text).map(Some) }
         };
         let (queue, agent) = (only("queue", &asked.queue)?, only("agent", &asked.agent)?);
         let span = Span::asked(asked.from_utc_ms, asked.to_utc_ms, asked.last);
         let page = Page::asked(asked.page_size, &asked.page_token, |at| at.parse().ok())?;
-        let (as_of, found) = if asked.agents || agent.is_some() {
+        let (as_of, mut found) = if asked.agents || agent.is_some() {
             self.survey(&asked.tenant, asked.consistency, of_agents(agent, span, page)).await?
         } else {
             self.survey(&asked.tenant, asked.consistency, intervals(queue, span, page)).await?
         };
+        if self.caller.limit().is_some() {
+            found.sites.clear();
+        }
         let interval_ms = INTERVAL_MS;
         Ok(Response::new(api::IntervalsReply { as_of: Some(as_of), interval_ms, ..found }))
     }
@@ -78,7 +81,7 @@ impl Statistics for Api {
         &self,
         request: Request<api::SumsRequest>,
     ) -> Result<Response<api::StepSumsReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let sums = statistics::steps(&asked);
         let (as_of, steps) = self.survey(&asked.tenant, asked.consistency, sums).await?;
         Ok(Response::new(api::StepSumsReply { as_of: Some(as_of), steps }))
@@ -88,7 +91,7 @@ impl Statistics for Api {
         &self,
         request: Request<api::SumsRequest>,
     ) -> Result<Response<api::RatingSumsReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let sums = statistics::ratings(&asked);
         let (as_of, found) = self.survey(&asked.tenant, asked.consistency, sums).await?;
         Ok(Response::new(api::RatingSumsReply { as_of: Some(as_of), ..found }))

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use tandem_cluster::{command::Rejection, ids::ContactId, machine::Machine};
+use tandem_cluster::{
+    access::bounds::Bounds, command::Rejection, ids::ContactId, machine::Machine,
+};
 use tandem_proto::api::v1::{self as api, AsOf, Consistency};
 use tandem_routing::{
     command::Rejection as QueueRejection,
@@ -21,7 +23,7 @@ pub(super) const SOMEBODY: &str = "an agent of another tenant";
 
 /// Events and traces hold only names, so an agent is foreign when the tenant has nobody of that name and another
 /// tenant has.
-fn is_foreign(state: &State, own: TenantId, agent: &str) -> bool {
+pub(super) fn is_foreign(state: &State, own: TenantId, agent: &str) -> bool {
     let Ok(name) = agent.parse() else { return false };
     let has_agent = |tenant| state.agent_named(tenant, &name).is_some();
     let mut tenants = state.tenants().iter().map(|row| row.id).chain([TenantId::DEFAULT]);
@@ -36,6 +38,26 @@ pub(super) fn hide_foreign_agents(state: &State, events: &mut [api::Event]) {
         };
         for shown in [&mut event.agent, &mut event.to_agent] {
             if is_foreign(state, own, shown) {
+                SOMEBODY.clone_into(shown);
+            }
+        }
+    }
+}
+
+/// A tenant's own credentials must not learn the name of a lent agent who has been removed since. That hides the
+/// tenant's own removed agents too, except in the events of their own states.
+pub(super) fn is_unknown(state: &State, own: TenantId, event: &api::Event, agent: &str) -> bool {
+    !event.contact.is_empty()
+        && agent.parse().is_ok_and(|name| state.agent_named(own, &name).is_none())
+}
+
+/// Replaces the names that are [unknown](is_unknown).
+pub(super) fn hide_unknown_agents(state: &State, own: TenantId, events: &mut [api::Event]) {
+    for event in events {
+        let hidden =
+            [&event.agent, &event.to_agent].map(|agent| is_unknown(state, own, event, agent));
+        for (shown, is_hidden) in [&mut event.agent, &mut event.to_agent].into_iter().zip(hidden) {
+            if is_hidden {
                 SOMEBODY.clone_into(shown);
             }
         }
@@ -94,6 +116,17 @@ impl Api {
             }
             known => known,
         }
+    }
+
+    /// The tenant to which a user, a token or a webhook is limited; none is [`TenantId::CLUSTER`].
+    pub(super) async fn tenant_or_cluster(&self, asked: &str) -> Result<TenantId, Status> {
+        if asked.is_empty() { Ok(TenantId::CLUSTER) } else { self.tenant(asked).await }
+    }
+
+    /// What the caller may not configure, if they are limited to a tenant.
+    pub(super) fn bounds(&self) -> Result<Option<Bounds>, Status> {
+        let core = self.core()?;
+        Ok(self.caller.limit().map(|tenant| core.store.read(|replica, _| replica.0.bounds(tenant))))
     }
 
     /// Looks at what a tenant has.

@@ -33,6 +33,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use tandem_cluster::{
+    access::bounds::Bounds,
     configuration::{
         Document,
         trial::{Impact, trial},
@@ -45,7 +46,7 @@ use tandem_routing::{
     command::{Command, Rejection},
     limits::{CALENDARS_MAX, SITE_WEIGHT_MAX},
     name::Name,
-    settings::{Kind, SiteEntry},
+    settings::{Entry, Kind, SiteEntry, Values},
     state::State,
     time::UtcMillis,
 };
@@ -144,7 +145,33 @@ pub fn plan(
     plan_and_try(state, prompts, tenant, sources, prune, now).map(|(plan, _)| plan)
 }
 
-/// The same, with the state that the plan leads to.
+/// Refuses documents that ask for more than the administrator of one tenant may. A plan would tell them what other
+/// tenants have, so this comes first.
+pub(crate) fn check_bounds(
+    state: &State,
+    bounds: Option<&Bounds>,
+    sources: &[Source],
+) -> Result<(), NoPlan> {
+    fn each<E: Entry>(
+        entries: &document::Entries<E>,
+    ) -> impl Iterator<Item = (Kind, &Name, Values, At)> {
+        entries.iter().map(|(name, placed)| (E::KIND, name, placed.entry.values(), placed.at))
+    }
+    let Some(bounds) = bounds else { return Ok(()) };
+    let texts = Texts::of(sources);
+    let said = document::read(&texts);
+    let all = each(&said.numbers)
+        .chain(each(&said.agents))
+        .chain(each(&said.phones))
+        .chain(each(&said.flows));
+    let problem = |(kind, name, values, at)| {
+        Some((at, bounds.check_settings(state, kind, name, &values).err()?.to_string()))
+    };
+    let problems: Vec<_> = all.filter_map(problem).collect();
+    if problems.is_empty() { Ok(()) } else { Err(NoPlan::Documents(told(&texts, problems))) }
+}
+
+/// The same as [`plan`], with the state that the plan leads to.
 pub(crate) fn plan_and_try(
     state: &State,
     prompts: &Prompts,

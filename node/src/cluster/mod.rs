@@ -26,6 +26,6 @@ pub(crate) mod members;
 pub mod replica;
 pub mod server;
 pub(crate) mod status;
-mod storage;
+pub(crate) mod storage;
 pub(crate) mod tasks;
 pub mod transport;

@@ -3,54 +3,62 @@
 //! Requests and answers hold personal data and secret digits, so no part of either is logged.
 
 use std::{
-    collections::BTreeMap,
-    error::Error,
-    io,
-    net::SocketAddr,
+    collections::{BTreeMap, HashMap},
     path::PathBuf,
     sync::{
-        Arc, OnceLock,
+        Arc, Weak,
         atomic::{AtomicBool, Ordering},
     },
     time::Duration,
 };
 
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full};
-use hyper::{Request, StatusCode, Uri, body::Incoming, header};
-use hyper_util::rt::TokioIo;
+use http_body_util::BodyExt;
+use hyper::{Request, StatusCode, body::Incoming, header};
+use parking_lot::Mutex;
 use rustls::{
-    ClientConfig, RootCertStore, SignatureScheme,
+    SignatureScheme,
     client::ResolvesClientCert,
-    pki_types::{CertificateDer, PrivateKeyDer, ServerName, pem::PemObject},
+    pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
     sign::CertifiedKey,
 };
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tandem_callcontrol::io::Secrets;
-use tandem_cluster::playing::Question;
+use tandem_cluster::{
+    access::{AllowedHost, SecretKind},
+    playing::Question,
+    seal::{self, ClusterKey, SealError},
+};
 use tandem_flow::{trail::Personal, walk::Answer};
-use tokio::{net::TcpStream, sync::Semaphore, task::JoinSet};
-use tokio_rustls::TlsConnector;
+use tokio::sync::{AcquireError, OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 
-use crate::{exit::Exit, metrics::ASKS, node_config::Config};
+use crate::{
+    metrics::ASKS,
+    node_config::Config,
+    outbound::{Client, Failure, causes},
+};
 
+/// Requests of `ask` steps to one host, at one node at once.
+/// At the limit: further ones wait within their step's time.
+const PER_HOST_MAX: usize = 256;
 /// Requests of `ask` steps at one node at once.
 /// At the limit: further ones wait within their step's time.
-const AT_ONCE_MAX: usize = 256;
+const AT_ONCE_MAX: usize = 2_048;
 /// The answer to an `ask` step, in bytes.
 /// At the limit: the caller takes the way `otherwise`.
 const ANSWER_BYTES_MAX: usize = 16 * 1024;
-/// A host's next address is tried beside the earlier ones after this time (RFC 8305 section 5).
-const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(250);
 
 /// Asks programs.
 #[derive(Debug, Clone)]
 pub struct Asker {
-    authorities: Arc<RootCertStore>,
+    client: Client,
+    key: ClusterKey,
     /// This node's certificate and key, for programs that ask who calls. Read each time, because they get renewed.
     identity: Arc<(PathBuf, PathBuf)>,
     turns: Arc<Semaphore>,
+    /// The turns of the hosts that are being asked.
+    hosts: Arc<Mutex<HashMap<String, Weak<Semaphore>>>>,
 }
 
 /// Why a program gave no answer.
@@ -58,38 +66,18 @@ pub struct Asker {
 enum NoAnswer {
     #[error("it did not answer within the step's timeout_ms")]
     TimedOut,
-    #[error("it cannot be reached: {0}")]
-    Unreachable(String),
-    #[error("TLS failed: {0}; add a private certificate authority to [ask] ca_file")]
-    Tls(String),
+    #[error(transparent)]
+    Failed(#[from] Failure),
+    #[error(transparent)]
+    Token(#[from] SealError),
     #[error("it answered {0}, not 200")]
     Status(StatusCode),
-    #[error("it has rejected the connection, perhaps for this node's certificate: {0}")]
-    Rejected(String),
     #[error("its answer broke off: {0}")]
     BrokenOff(String),
     #[error("its answer is longer than {ANSWER_BYTES_MAX} bytes")]
     TooLong,
     #[error("its answer is not JSON like {{\"answer\": \"yes\", \"attributes\": {{}}}}")]
     Unreadable,
-}
-
-impl NoAnswer {
-    fn unreachable(error: impl Error) -> Self {
-        Self::Unreachable(causes(&error))
-    }
-
-    /// In TLS 1.3 a server rejects a certificate when the request is on its way. Its alert can be lost in the reset that
-    /// the unread request causes.
-    fn of_request(error: &hyper::Error) -> Self {
-        let io = error.source().and_then(|cause| cause.downcast_ref::<io::Error>());
-        let is_rejected = io.is_some_and(|io| {
-            let tls = io.get_ref().and_then(|inner| inner.downcast_ref());
-            matches!(tls, Some(rustls::Error::AlertReceived(_)))
-                || matches!(io.kind(), io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe)
-        });
-        if is_rejected { Self::Rejected(causes(error)) } else { Self::unreachable(error) }
-    }
 }
 
 /// This node's certificate, and whether a server has asked for it.
@@ -118,37 +106,15 @@ struct Said {
 }
 
 impl Asker {
-    /// # Errors
-    /// [`Exit::Security`] when `[ask] ca_file` holds no certificates.
-    pub fn new(config: &Config) -> Result<Self, Exit> {
-        let mut authorities = RootCertStore::empty();
-        // A machine without a store of authorities can still ask programs that `ca_file` covers.
-        authorities.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        if let Some(file) = &config.ask.ca_file {
-            let unusable = |why: String| {
-                Exit::Security(format!(
-                    "[ask] ca_file {} cannot be used: {why}; name a PEM file with the certificates of authorities",
-                    file.display()
-                ))
-            };
-            let read = CertificateDer::pem_file_iter(file)
-                .and_then(Iterator::collect::<Result<Vec<_>, _>>);
-            let (added, _) =
-                authorities.add_parsable_certificates(read.map_err(|it| unusable(it.to_string()))?);
-            if added == 0 {
-                return Err(unusable("it holds no certificate".to_owned()));
-            }
-        }
-        if authorities.is_empty() {
-            tracing::warn!(
-                "this machine trusts no authority, so every ask step of a flow will fail: install ca-certificates, or set [ask] ca_file"
-            );
-        }
-        Ok(Self {
-            authorities: authorities.into(),
+    #[must_use]
+    pub fn new(config: &Config, client: Client, key: ClusterKey) -> Self {
+        Self {
+            client,
+            key,
+            hosts: Arc::default(),
             identity: (config.tls.cert.clone(), config.tls.key.clone()).into(),
             turns: Semaphore::new(AT_ONCE_MAX).into(),
-        })
+        }
     }
 
     /// The program's answer; `None` if it gave none within the question's time.
@@ -166,27 +132,49 @@ impl Asker {
     }
 
     async fn post(&self, question: &Question, secrets: &Secrets) -> Result<Answer, NoAnswer> {
-        let _turn = self.turns.acquire().await.map_err(NoAnswer::unreachable)?;
-        let url: Uri = question.url.parse().map_err(NoAnswer::unreachable)?;
-        let request = Request::post(url.path_and_query().map_or("/", |it| it.as_str()))
-            .header(header::HOST, url.authority().map_or("", |it| it.as_str()))
+        let AllowedHost { tenant, host, token } = &question.host;
+        let mut request = Request::post(&question.url)
             .header(header::CONTENT_TYPE, "application/json")
-            .header(header::USER_AGENT, concat!("tandem/", env!("CARGO_PKG_VERSION")))
-            .header("Idempotency-Key", &question.key)
-            .body(Full::new(Bytes::from(body(question, secrets).to_string())))
-            .map_err(NoAnswer::unreachable)?;
-        self.send(&url, request).await
+            .header("Idempotency-Key", &question.key);
+        if let Some(sealed) = token {
+            let token =
+                seal::open(&self.key, &SecretKind::HostToken.context(*tenant, host), sealed)?;
+            request = request.header(header::AUTHORIZATION, [b"Bearer ", &token[..]].concat());
+        }
+        let request = request.body(body(question, secrets).to_string().into());
+        let request = request.map_err(Failure::unreachable)?;
+        let _turn = self.turn(host).await.map_err(Failure::unreachable)?;
+        self.send(request).await
+    }
+
+    /// The host's turn comes first, so that those who wait for a host that hangs hold none of the node's.
+    async fn turn(
+        &self,
+        host: &str,
+    ) -> Result<(OwnedSemaphorePermit, SemaphorePermit<'_>), AcquireError> {
+        Ok((self.turns_of(host).acquire_owned().await?, self.turns.acquire().await?))
+    }
+
+    fn turns_of(&self, host: &str) -> Arc<Semaphore> {
+        let mut hosts = self.hosts.lock();
+        hosts.get(host).and_then(Weak::upgrade).unwrap_or_else(|| {
+            hosts.retain(|_, turns| turns.strong_count() > 0);
+            let turns = Arc::new(Semaphore::new(PER_HOST_MAX));
+            hosts.insert(host.to_owned(), Arc::downgrade(&turns));
+            turns
+        })
     }
 
     /// A server that takes certificates of another authority ends the connection at ours, and may need none. Many do not
     /// name their authorities, so only a second try can tell.
-    async fn send(&self, url: &Uri, request: Request<Full<Bytes>>) -> Result<Answer, NoAnswer> {
-        let (tls, identity) = self.tls().map_err(|it| NoAnswer::Tls(it.to_string()))?;
-        match exchange(&tls, url, request.clone()).await {
-            Err(first @ (NoAnswer::Tls(_) | NoAnswer::Rejected(_)))
+    async fn send(&self, request: Request<Bytes>) -> Result<Answer, NoAnswer> {
+        let identity = self.identity().map_err(|error| Failure::Tls(error.to_string()))?;
+        let client = self.client.showing(Arc::<Identity>::clone(&identity));
+        match exchange(&client, request.clone()).await {
+            Err(first @ NoAnswer::Failed(Failure::Tls(_) | Failure::Rejected(_)))
                 if identity.was_shown.load(Ordering::Relaxed) =>
             {
-                exchange(&tls, url, request).await.map_err(|second| match second {
+                exchange(&client, request).await.map_err(|second| match second {
                     NoAnswer::BrokenOff(_) | NoAnswer::TooLong | NoAnswer::Unreadable => second,
                     _ => first,
                 })
@@ -195,85 +183,22 @@ impl Asker {
         }
     }
 
-    fn tls(&self) -> anyhow::Result<(TlsConnector, Arc<Identity>)> {
+    fn identity(&self) -> anyhow::Result<Arc<Identity>> {
         let (cert, key) = &*self.identity;
         let chain = CertificateDer::pem_file_iter(cert)?.collect::<Result<_, _>>()?;
-        #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
-        let provider = rustls::crypto::ring::default_provider();
+        let provider = tandem_common::tls::provider();
         let key = CertifiedKey::from_der(chain, PrivateKeyDer::from_pem_file(key)?, &provider)?;
-        let identity = Arc::new(Identity { key: key.into(), was_shown: false.into() });
-        let mut config = ClientConfig::builder_with_provider(provider.into())
-            .with_safe_default_protocol_versions()?
-            .with_root_certificates(Arc::clone(&self.authorities))
-            .with_client_cert_resolver(Arc::<Identity>::clone(&identity));
-        config.resumption = rustls::client::Resumption::disabled();
-        Ok((Arc::new(config).into(), identity))
+        Ok(Arc::new(Identity { key: key.into(), was_shown: false.into() }))
     }
 }
 
-async fn exchange(
-    tls: &TlsConnector,
-    url: &Uri,
-    request: Request<Full<Bytes>>,
-) -> Result<Answer, NoAnswer> {
-    let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
-    let name = ServerName::try_from(host.to_owned()).map_err(NoAnswer::unreachable)?;
-    let addresses = tokio::net::lookup_host((host, url.port_u16().unwrap_or(443))).await;
-    let addresses = addresses.map_err(NoAnswer::unreachable)?;
-    let stream = first_to_connect(by_turns(addresses.collect()), TcpStream::connect).await;
-    let stream = stream.and_then(|it| it.set_nodelay(true).map(|()| it));
-    let stream = tls.connect(name, stream.map_err(NoAnswer::unreachable)?).await;
-    let stream = TokioIo::new(stream.map_err(|it| NoAnswer::Tls(it.to_string()))?);
-    let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(stream).await.map_err(NoAnswer::unreachable)?;
-    // A request whose connection has ended says only that it was cancelled.
-    let ended = OnceLock::new();
-    let carried = async {
-        if let Err(error) = connection.await {
-            ended.get_or_init(|| error);
-        }
-        std::future::pending().await
-    };
-    let answer = async {
-        let response = sender.send_request(request).await;
-        let response = response.map_err(|it| NoAnswer::of_request(ended.get().unwrap_or(&it)))?;
-        if !response.status().is_success() {
-            return Err(NoAnswer::Status(response.status()));
-        }
-        read_body(response.into_body()).await
-    };
-    tokio::select! {
-        answer = answer => answer,
-        never = carried => never,
+async fn exchange(client: &Client, request: Request<Bytes>) -> Result<Answer, NoAnswer> {
+    let mut connection = client.connect(request.uri()).await?;
+    let response = connection.send(request).await?;
+    if !response.status().is_success() {
+        return Err(NoAnswer::Status(response.status()));
     }
-}
-
-/// Lets IPv4 and IPv6 take turns, because one of them may be broken as a whole (RFC 8305 section 4).
-fn by_turns(addresses: Vec<SocketAddr>) -> impl Iterator<Item = SocketAddr> {
-    let first = addresses.first().map(SocketAddr::is_ipv4);
-    let (same, other): (Vec<_>, Vec<_>) =
-        addresses.into_iter().partition(|at| Some(at.is_ipv4()) == first);
-    let turns = 0..same.len().max(other.len());
-    turns.flat_map(move |turn| [same.get(turn).copied(), other.get(turn).copied()]).flatten()
-}
-
-/// Connects to one address after the other, without waiting for those that are silent.
-async fn first_to_connect<T: Send + 'static, F: Future<Output = io::Result<T>> + Send + 'static>(
-    mut addresses: impl Iterator<Item = SocketAddr>,
-    connect: impl Fn(SocketAddr) -> F,
-) -> io::Result<T> {
-    let (mut tries, mut failure) = (JoinSet::new(), io::Error::other("its name has no address"));
-    loop {
-        let next = addresses.next().map(|at| tries.spawn(connect(at)));
-        tokio::select! {
-            tried = tries.join_next() => match tried.transpose()? {
-                Some(Ok(stream)) => return Ok(stream),
-                Some(Err(error)) => failure = error,
-                None => return Err(failure),
-            },
-            () = tokio::time::sleep(NEXT_ADDRESS_AFTER), if next.is_some() => {}
-        }
-    }
+    read_body(response.into_body()).await
 }
 
 async fn read_body(mut body: Incoming) -> Result<Answer, NoAnswer> {
@@ -295,16 +220,11 @@ async fn read_body(mut body: Incoming) -> Result<Answer, NoAnswer> {
     read(&bytes)
 }
 
-/// An error with what has caused it.
-fn causes(error: &dyn Error) -> String {
-    let causes = std::iter::successors(error.source(), |cause| (*cause).source());
-    causes.fold(error.to_string(), |all, cause| format!("{all}: {cause}"))
-}
-
 fn body(question: &Question, secrets: &Secrets) -> Value {
     let attributes: BTreeMap<_, _> =
         question.attributes.iter().map(|(name, it)| (name, &it.0)).collect();
     json!({
+        "tenant": question.tenant.as_str(),
         "contact": question.contact.to_string(),
         "flow": question.flow,
         "step": question.step,
@@ -365,31 +285,13 @@ mod tests {
         assert_eq!(said, [("due".to_owned(), "12.5".to_owned()), ("name".into(), "Ada".into())]);
     }
 
-    // Goal: an address that is silent or refuses does not keep the next one from being tried.
-    #[tokio::test]
-    async fn addresses_are_tried_side_by_side() {
-        let connect = async |at: SocketAddr| match at.port() {
-            1 => std::future::pending().await,
-            2 => Err(io::Error::other("refused")),
-            port => Ok(port),
-        };
-        let at = |port| SocketAddr::from(([127, 0, 0, 1], port));
-        let began = tokio::time::Instant::now();
-        assert_eq!(first_to_connect([1, 2, 3, 4].map(at).into_iter(), connect).await.unwrap(), 3);
-        assert!(began.elapsed() >= NEXT_ADDRESS_AFTER);
-        let six = |port| SocketAddr::from((std::net::Ipv6Addr::LOCALHOST, port));
-        assert!(by_turns(vec![six(1), six(2), at(3)]).eq([six(1), at(3), six(2)]));
-        let none = first_to_connect([2, 2].map(at).into_iter(), connect).await;
-        assert_eq!(none.unwrap_err().to_string(), "refused");
-    }
-
     /// Asks a server that takes optional certificates of another authority. It sends this, and closes without telling TLS.
     async fn ask_simple_server(response: &'static str) -> Result<Answer, NoAnswer> {
         use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
         let made = |name: &str| rcgen::generate_simple_self_signed([name.to_owned()]).unwrap();
         let (server, node) = (made("127.0.0.1"), made("node"));
-        let mut authorities = RootCertStore::empty();
+        let mut authorities = rustls::RootCertStore::empty();
         authorities.add(server.cert.der().clone()).unwrap();
         let authorities = Arc::new(authorities);
         #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
@@ -406,7 +308,7 @@ mod tests {
             .with_single_cert(vec![server.cert.der().clone()], key);
         let acceptor = tokio_rustls::TlsAcceptor::from(Arc::new(config.unwrap()));
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let url = format!("https://{}/", listener.local_addr().unwrap()).parse().unwrap();
+        let url = format!("https://{}/", listener.local_addr().unwrap());
         tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
                 if let Ok(mut stream) = acceptor.accept(stream).await {
@@ -420,9 +322,14 @@ mod tests {
         let identity = (folder.path().join("cert"), folder.path().join("key"));
         std::fs::write(&identity.0, node.cert.pem()).unwrap();
         std::fs::write(&identity.1, node.signing_key.serialize_pem()).unwrap();
-        let asker =
-            Asker { authorities, identity: identity.into(), turns: Semaphore::new(1).into() };
-        asker.send(&url, Request::new(Full::default())).await
+        let asker = Asker {
+            client: Client::trusting(authorities, None, &[]).unwrap(),
+            key: ClusterKey::new([0; 32]),
+            identity: identity.into(),
+            turns: Semaphore::new(1).into(),
+            hosts: Arc::default(),
+        };
+        asker.send(Request::get(url).body(Bytes::new()).unwrap()).await
     }
 
     // Goal: a server that does not know our certificate is asked without it, and an answer without a length counts if it
@@ -433,6 +340,25 @@ mod tests {
         assert_eq!(whole.unwrap().answer.as_deref(), Some("gold"));
         let cut = ask_simple_server("HTTP/1.0 200 OK\r\n\r\n{\"answer\": \"go").await;
         assert!(matches!(cut, Err(NoAnswer::BrokenOff(_))), "{cut:?}");
+    }
+
+    // Goal: however many callers wait for a host that hangs, another host is asked at once.
+    #[tokio::test]
+    async fn a_host_that_hangs_holds_up_no_other() {
+        use futures_util::FutureExt;
+
+        let asker = Asker {
+            client: Client::trusting(rustls::RootCertStore::empty().into(), None, &[]).unwrap(),
+            key: ClusterKey::new([0; 32]),
+            identity: Arc::default(),
+            turns: Semaphore::new(AT_ONCE_MAX).into(),
+            hosts: Arc::default(),
+        };
+        let turn = |host| tokio::task::unconstrained(asker.turn(host)).boxed();
+        let mut waiting: Vec<_> = (0..2 * AT_ONCE_MAX).map(|_| turn("slow:443")).collect();
+        let hanging: Vec<_> = waiting.iter_mut().filter_map(FutureExt::now_or_never).collect();
+        assert_eq!(hanging.len(), PER_HOST_MAX);
+        assert!(turn("quick:443").now_or_never().is_some());
     }
 
     // Goal: a program's damaged answer is read or refused.

@@ -9,7 +9,7 @@
 //! What a message means is decided in `crates/callcontrol`; here bytes become inputs and outputs
 //! become bytes, calls and commands.
 
-mod ask;
+pub(crate) mod ask;
 mod convert;
 mod dns;
 mod driver;
@@ -52,9 +52,12 @@ impl Sockets {
     ///
     /// # Errors
     /// The error names the setting.
-    pub fn bind(config: &crate::node_config::Config) -> Result<Self, crate::exit::Exit> {
+    pub fn bind(
+        config: &crate::node_config::Config,
+        asker: ask::Asker,
+    ) -> Result<Self, crate::exit::Exit> {
         Ok(Self {
-            asker: ask::Asker::new(config)?,
+            asker,
             udp: UdpEdge::bind(&config.sip.udp)?,
             tcp: TcpEdge::bind(&config.sip.tcp)?,
             name_servers: config.sip.name_servers.clone(),

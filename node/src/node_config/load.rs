@@ -62,7 +62,8 @@ pub const TABLES: &[(&str, &[&str])] = &[
     ("log", &["format", "level"]),
     ("telemetry", TelemetryConfig::KEYS),
     ("backup", &["every_hours", "keep"]),
-    ("ask", &["ca_file"]),
+    ("web", &["listen", "url", "cert", "key"]),
+    ("ask", &["ca_file", "proxy", "no_proxy"]),
 ];
 
 /// Why settings cannot be used.
@@ -118,6 +119,8 @@ pub fn load(path: &Path) -> Result<Config, ConfigError> {
         &mut config.tls.relay_key,
         &mut config.node.backup_dir,
         &mut config.ask.ca_file,
+        &mut config.web.cert,
+        &mut config.web.key,
     ];
     for file in paths.into_iter().chain(optional.into_iter().flatten()) {
         *file = beside.join(&file);
@@ -265,6 +268,14 @@ keep = 7
 
 [ask]
 ca_file = "/etc/tandem/certs/crm-ca.pem"
+proxy = "http://proxy.example.net:3128"
+no_proxy = ["example.net"]
+
+[web]
+listen = "127.0.1.1:7443"
+url = "https://lon-1.example.net:7443"
+cert = "web.pem"
+key = "web.key"
 "#;
 
     fn error(text: &str) -> String {
@@ -362,6 +373,9 @@ ca_file = "/etc/tandem/certs/crm-ca.pem"
             ("every_hours = 24", "every_hours = -1", "write 24 for one a day"),
             ("every_hours = 24", "every_hours = nan", "write 24 for one a day"),
             ("keep = 7", "keep = 0", "[backup] keep"),
+            ("http://proxy.", "socks5://bob:s3cret@proxy.", "[ask] proxy"),
+            ("example.net:7443", "example.net:7443/tandem", "[web] url"),
+            ("key = \"web.key\"", "", "set both, or none"),
             ("trace_legs", "trace_leg", "the nearest is \"trace_legs\""),
         ] {
             let said = error(&FULL.replace(from, to));

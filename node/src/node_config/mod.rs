@@ -6,6 +6,7 @@
 
 mod load;
 mod sip;
+mod web;
 
 use std::{net::SocketAddr, path::PathBuf, time::Duration};
 
@@ -17,6 +18,7 @@ use tonic::transport::{Endpoint, Uri};
 
 pub use load::{ConfigError, TABLES, load, parse};
 pub use sip::{DigestAlgorithm, SipConfig, TrunkConfig, TrunkIdentity};
+pub use web::{AskConfig, WebConfig};
 
 /// The whole file.
 #[derive(Debug, Clone, Deserialize, Serialize)]
@@ -43,17 +45,12 @@ pub struct Config {
     /// Scheduled backups.
     #[serde(default)]
     pub backup: BackupConfig,
-    /// The programs that call flows ask.
+    /// The API as JSON.
+    #[serde(default)]
+    pub web: WebConfig,
+    /// Requests to other programs: `ask` steps, webhooks and sign-on.
     #[serde(default)]
     pub ask: AskConfig,
-}
-
-/// `[ask]`
-#[derive(Debug, Clone, Default, Deserialize, Serialize)]
-#[serde(default)]
-pub struct AskConfig {
-    /// Authorities that are trusted besides the system's, as PEM.
-    pub ca_file: Option<PathBuf>,
 }
 
 /// `[node]`
@@ -241,6 +238,8 @@ impl Config {
         self.cluster.check()?;
         self.sip.check()?;
         self.backup.check()?;
+        self.web.check()?;
+        self.ask.proxy()?;
         range("telemetry", "trace_legs", self.telemetry.trace_legs.into(), 0, 1_000_000)?;
         self.collector()?;
         // What is told to the others must be an address that they can reach.

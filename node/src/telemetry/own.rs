@@ -29,6 +29,8 @@ pub(super) fn announce(config: &Config) {
         (m::MEDIA_MOVES, &["planned", "relay-lost"]),
         (m::SIP_OVER_RATE, &["INVITE", "REGISTER"]),
         (m::ASKS, &["answered", "failed"]),
+        (m::WEBHOOK_REQUESTS, &["acknowledged", "failed"]),
+        (m::API_REFUSED, &crate::access::notes::Refused::ALL.map(|why| why.label())),
         (m::SPANS, &["sent", "dropped"]),
     ] {
         values.iter().for_each(|value| metric.add(&[value], 0));
@@ -37,6 +39,7 @@ pub(super) fn announce(config: &Config) {
     for trunk in &config.sip.trunk {
         m::CALLS_REFUSED.add(&[&trunk.name, "503"], 0);
     }
+    m::EVENT_READERS.gauge(&[]).increment(0);
     m::TAKEOVER.announce(&[]);
     ["call", "answer", "hang-up"].iter().for_each(|event| m::DECISION.announce(&[event]));
 }

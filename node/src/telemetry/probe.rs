@@ -15,6 +15,7 @@ use tokio::runtime::Handle;
 
 use super::{center::Center, own};
 use crate::{
+    api::webhooks,
     cluster::{
         server::Membership,
         status::takes_calls::{self, Answer, Takes},
@@ -120,7 +121,11 @@ impl Source for Probe {
         let core = self.0.membership.get().and_then(|membership| membership.core());
         let is_current = core.is_some_and(|core| {
             own::read(&core, page);
-            self.0.center.lock().read(&core, page)
+            let is_current = self.0.center.lock().read(&core, page);
+            if is_current {
+                webhooks::write_lags(&core, page);
+            }
+            is_current
         });
         page.flag(&metrics::IS_CURRENT, &[], is_current);
     }

@@ -1,8 +1,11 @@
 //! Applies a whole configuration atomically, and counts single changes as versions.
 
+use std::cmp::Reverse;
+
 use tandem_routing::command::{Command as QueueCommand, Event};
 
 use crate::{
+    access::ACCESS_SINCE,
     command::{Outcome, Rejection, Reply},
     configuration::{ApplyConfiguration, ConfigurationVersion, Document, Made, owner},
     ids::{AgentId, TenantId},
@@ -45,6 +48,7 @@ impl Machine {
         }
         apply.changes.iter().for_each(|change| self.forget_removed_trunk(change));
         apply.changes.iter().for_each(|change| self.forget_removed_tenants_prompts(change));
+        apply.changes.iter().for_each(|change| self.forget_removed_tenants_access(change));
         self.keep_document(current, apply.tenant, apply.before.as_ref());
         let version = current + 1;
         let made = Made::Whole {
@@ -124,8 +128,15 @@ impl Machine {
         let (first, last) = (version, version);
         self.configuration.insert(ConfigurationVersion { first, last, tenant, at, made, document });
         while self.configuration.len() > CONFIGURATION_VERSIONS_KEPT {
-            let Some(oldest) = self.configuration.iter().next().map(|row| row.first) else { break };
-            self.configuration.remove(&oldest);
+            // One tenant's changes must not wipe out the history of the others.
+            let is_by_tenant = self.header().machine_version >= ACCESS_SINCE;
+            let share = |tenant| {
+                self.configuration.iter().filter(|row| is_by_tenant && row.tenant == tenant).count()
+            };
+            let going = self.configuration.iter().min_by_key(|row| Reverse(share(row.tenant)));
+            let Some(first) = going.map(|row| row.first) else { break };
+            self.configuration.remove(&first);
+            self.version_authors.remove(&first);
         }
     }
 

@@ -298,6 +298,7 @@ impl Machine {
         }
         self.forget_removed_trunk(command);
         self.forget_removed_tenants_prompts(command);
+        self.forget_removed_tenants_access(command);
         if !goes_on {
             self.count_configured(command, &events[before..]);
         }

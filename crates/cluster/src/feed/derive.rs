@@ -562,7 +562,7 @@ impl<'a> Noting<'a> {
 
     /// What an operator configured by this command.
     fn configured(&mut self) {
-        match &self.envelope.command {
+        match self.envelope.command.plain() {
             Command::Queue(command) => self.configured_by(command),
             Command::ApplyConfiguration(all) => {
                 all.changes.iter().for_each(|command| self.configured_by(command));

@@ -4,7 +4,18 @@ use super::{FeedHead, FeedRow, feed_key, read_feed_key};
 use crate::ids::GroupId;
 
 /// A place in the feed: before the record at `position` of the entry at `index`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Default,
+    serde::Serialize,
+    serde::Deserialize,
+)]
 pub struct At {
     /// Log index of an entry, with records or without.
     pub index: u64,

@@ -136,15 +136,19 @@ impl Machine {
     }
 
     /// The announcement for everybody is exempt: it is recorded in emergencies.
-    fn check_prompt_quota(&self, prompt: &Prompt) -> Result<(), Rejection> {
+    ///
+    /// # Errors
+    /// When the tenant has no room for a prompt of so many bytes.
+    pub fn check_prompt_quota(&self, prompt: &Prompt, bytes: u64) -> Result<(), Rejection> {
         if prompt.name.as_str() == ANNOUNCEMENT_PROMPT {
             return Ok(());
         }
         let seconds_with_it = || {
             let stays = |row: &&Prompt| row.tenant == prompt.tenant && row.key() != prompt.key();
-            let all = self.prompts.iter().filter(stays).chain([prompt]);
-            let sounds = all.filter_map(|row| self.sounds.get(&row.sound));
-            sounds.map(|sound| u64::from(sound.bytes)).sum::<u64>().div_ceil(AUDIO_BYTES_PER_S)
+            let sounds =
+                self.prompts.iter().filter(stays).filter_map(|row| self.sounds.get(&row.sound));
+            let others: u64 = sounds.map(|sound| u64::from(sound.bytes)).sum();
+            (others + bytes).div_ceil(AUDIO_BYTES_PER_S)
         };
         let quota = (&QUOTA_PROMPTS_S, "prompt-seconds");
         self.queue.check_quota(prompt.tenant, quota, seconds_with_it).map_err(Rejection::Queue)
@@ -158,7 +162,7 @@ impl Machine {
             SoundState::Unnamed { .. } => 1,
             SoundState::Named { prompts } => prompts + 1,
         };
-        self.check_prompt_quota(prompt)?;
+        self.check_prompt_quota(prompt, sound.bytes.into())?;
         self.put_sound(Sound { state: SoundState::Named { prompts }, ..*sound });
         self.drop_prompt(&prompt.key());
         self.prompts.insert(prompt.clone());
@@ -201,7 +205,7 @@ impl Machine {
         }
     }
 
-    fn has_tenant(&self, tenant: TenantId) -> bool {
+    pub(crate) fn has_tenant(&self, tenant: TenantId) -> bool {
         tenant == TenantId::DEFAULT || self.queue.tenants().contains(&tenant)
     }
 

@@ -1,6 +1,7 @@
 //! Tests of the replicated state machine: commands go in, and rows, replies and effects come out.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
+mod access;
 mod agents_gone;
 mod bounds;
 mod callbacks;

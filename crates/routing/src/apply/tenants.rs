@@ -145,6 +145,14 @@ impl State {
         Ok(Reply::Done)
     }
 
+    /// True when a tenant's lists hold at least so many callers.
+    #[must_use]
+    pub fn lists_hold(&self, tenant: TenantId, callers: usize) -> bool {
+        let from = (tenant, Name::before_all(), CallerNumber::default());
+        let own = self.listed.iter_from(&from).take_while(|row| row.tenant == tenant);
+        self.listed.len() >= callers && own.take(callers).count() == callers
+    }
+
     /// True when somebody is in a list.
     #[must_use]
     pub fn has_list(&self, tenant: TenantId, list: &Name) -> bool {

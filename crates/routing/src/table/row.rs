@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 9 } else { 8 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 10 } else { 9 };
 
 /// An entity of the replicated state that is kept as one row.
 ///
@@ -125,6 +125,15 @@ pub enum TableTag {
     RecordedPart = 60,
     Announcement = 61,
     VisitInterval = 62,
+    User = 63,
+    Token = 64,
+    Provider = 65,
+    AllowedHost = 66,
+    Webhook = 67,
+    WebAddress = 68,
+    VersionAuthors = 69,
+    /// Rows of the history, never of the state.
+    Audit = 70,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

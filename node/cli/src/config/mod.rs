@@ -106,7 +106,7 @@ pub(super) struct Meant {
     /// Reason for the change, recorded in the history.
     #[arg(long, default_value = "", hide_default_value = true)]
     comment: String,
-    /// Author of the change, recorded in the history.
+    /// Your name for the history, with the operator's certificate. A session or token gives its own.
     #[arg(long, env = "USER", default_value = "", hide_default_value = true)]
     author: String,
     /// Do not ask for confirmation.

@@ -1,7 +1,5 @@
 //! `Agents`: who they are, and their states.
 
-use std::time::Duration;
-
 use tandem_cluster::{
     command::Command,
     limits::IDEMPOTENCY_KEY_LEN_MAX,
@@ -45,7 +43,7 @@ impl Agents for Api {
         &self,
         request: Request<ListAgentsRequest>,
     ) -> Result<Response<ListAgentsReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let only = if asked.name.is_empty() { None } else { Some(name("name", &asked.name)?) };
         let page =
             Page::asked(asked.page_size, &asked.page_token, |id| id.parse().ok().map(AgentId))?;
@@ -59,7 +57,7 @@ impl Agents for Api {
     }
 
     async fn put(&self, request: Request<PutAgentRequest>) -> Result<Response<PutReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         if !asked.password.is_empty() {
             check_password(&asked.password)?;
         }
@@ -72,7 +70,7 @@ impl Agents for Api {
         let who = name("name", &asked.name)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let command = put_command(tenant, &asked)?;
-        let reply = self.change(command, asked.idempotency_key.clone(), within).await?;
+        let reply = self.change(command, asked.idempotency_key.clone()).await?;
         if !asked.password.is_empty() {
             let user =
                 self.core()?.store.read(|replica, _| phone_user(&replica.0, tenant, &who))?;
@@ -80,7 +78,7 @@ impl Agents for Api {
                 "" => String::new(),
                 key => format!("{key}{PASSWORD_KEY}"),
             };
-            self.put_password(tenant, &user, &who, &asked.password, key, within).await?;
+            self.put_password(tenant, &user, &who, &asked.password, key).await?;
         }
         Ok(put(reply))
     }
@@ -89,24 +87,24 @@ impl Agents for Api {
         &self,
         request: Request<RemoveAgentRequest>,
     ) -> Result<Response<PutReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let agent = name("name", &asked.name)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let command = QueueCommand::RemoveAgent { tenant, agent };
-        self.change(command, asked.idempotency_key, within).await.map(put)
+        self.change(command, asked.idempotency_key).await.map(put)
     }
 
     async fn set_password(
         &self,
         request: Request<SetPasswordRequest>,
     ) -> Result<Response<SetPasswordReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let agent = name("name", &asked.name)?;
         check_password(&asked.password)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let user = self.core()?.store.read(|replica, _| phone_user(&replica.0, tenant, &agent))?;
         let key = asked.idempotency_key;
-        self.put_password(tenant, &user, &agent, &asked.password, key, within).await?;
+        self.put_password(tenant, &user, &agent, &asked.password, key).await?;
         Ok(Response::new(SetPasswordReply {}))
     }
 
@@ -114,13 +112,13 @@ impl Agents for Api {
         &self,
         request: Request<SetPinRequest>,
     ) -> Result<Response<SetPasswordReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let agent = name("name", &asked.name)?;
         check_pin(&asked.pin)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let sealed = self.seal(&pin_context(tenant, &agent), asked.pin.as_bytes())?;
         let command = Command::Phone(PhoneCommand::PutPin { tenant, agent, sealed });
-        self.propose(command, asked.idempotency_key, within).await?;
+        self.propose(command, asked.idempotency_key).await?;
         Ok(Response::new(SetPasswordReply {}))
     }
 
@@ -128,7 +126,7 @@ impl Agents for Api {
         &self,
         request: Request<LogInRequest>,
     ) -> Result<Response<AgentStateReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let as_state = if asked.ready {
             Readiness::Ready
         } else {
@@ -137,57 +135,57 @@ impl Agents for Api {
         let agent = name("name", &asked.name)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let command = QueueCommand::LogIn { tenant, agent, as_state };
-        self.change(command, asked.idempotency_key, within).await.map(state)
+        self.change(command, asked.idempotency_key).await.map(state)
     }
 
     async fn log_out(
         &self,
         request: Request<LogOutRequest>,
     ) -> Result<Response<AgentStateReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let agent = name("name", &asked.name)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let command = QueueCommand::LogOut { tenant, agent };
-        self.change(command, asked.idempotency_key, within).await.map(state)
+        self.change(command, asked.idempotency_key).await.map(state)
     }
 
     async fn set_ready(
         &self,
         request: Request<SetReadyRequest>,
     ) -> Result<Response<AgentStateReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let tenant = self.tenant(&asked.tenant).await?;
         let to = Readiness::Ready;
-        self.set_readiness(tenant, &asked.name, to, asked.idempotency_key, within).await
+        self.set_readiness(tenant, &asked.name, to, asked.idempotency_key).await
     }
 
     async fn set_not_ready(
         &self,
         request: Request<SetNotReadyRequest>,
     ) -> Result<Response<AgentStateReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let to = Readiness::NotReady(reason(&asked.reason)?);
         let tenant = self.tenant(&asked.tenant).await?;
-        self.set_readiness(tenant, &asked.name, to, asked.idempotency_key, within).await
+        self.set_readiness(tenant, &asked.name, to, asked.idempotency_key).await
     }
 
     async fn extend_wrap_up(
         &self,
         request: Request<ExtendWrapUpRequest>,
     ) -> Result<Response<AgentStateReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let agent = name("name", &asked.name)?;
         let by = Millis(asked.by_ms);
         let tenant = self.tenant(&asked.tenant).await?;
         let command = QueueCommand::ExtendWrapUp { tenant, agent, by };
-        self.change(command, asked.idempotency_key, within).await.map(state)
+        self.change(command, asked.idempotency_key).await.map(state)
     }
 
     async fn release(
         &self,
         request: Request<ReleaseRequest>,
     ) -> Result<Response<AgentStateReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let agent = name("name", &asked.name)?;
         let to = if asked.ready {
             Readiness::Ready
@@ -196,7 +194,7 @@ impl Agents for Api {
         };
         let tenant = self.tenant(&asked.tenant).await?;
         let command = QueueCommand::Release { tenant, agent, to };
-        self.change(command, asked.idempotency_key, within).await.map(state)
+        self.change(command, asked.idempotency_key).await.map(state)
     }
 }
 
@@ -222,11 +220,10 @@ impl Api {
         agent: &str,
         to: Readiness,
         idempotency_key: String,
-        within: Duration,
     ) -> Result<Response<AgentStateReply>, Status> {
         let agent = name("name", agent)?;
         let command = QueueCommand::SetReadiness { tenant, agent, to };
-        self.change(command, idempotency_key, within).await.map(state)
+        self.change(command, idempotency_key).await.map(state)
     }
 
     /// Only digests of the password leave this function, sealed.
@@ -237,7 +234,6 @@ impl Api {
         agent: &Name,
         password: &str,
         idempotency_key: String,
-        within: Duration,
     ) -> Result<(), Status> {
         let sealed = self.seal_credential(user, password)?;
         let command = Command::PutCredential {
@@ -246,7 +242,7 @@ impl Api {
             realm: self.realm.clone(),
             sealed,
         };
-        self.propose(command, idempotency_key, within).await.map(|_| ())
+        self.propose(command, idempotency_key).await.map(|_| ())
     }
 }
 

@@ -1,7 +1,5 @@
 //! `Calendars`: opening hours, from the text that people write.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
     command::{CalendarSpec, Command, Rejection},
@@ -24,7 +22,7 @@ impl Calendars for Api {
         &self,
         request: Request<api::ListCalendarsRequest>,
     ) -> Result<Response<api::ListCalendarsReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let (as_of, calendars) =
             self.look(&asked.tenant, asked.consistency, |view| Ok(calendars(view))).await?;
         Ok(Response::new(api::ListCalendarsReply { as_of: Some(as_of), calendars }))
@@ -34,7 +32,7 @@ impl Calendars for Api {
         &self,
         request: Request<api::ShowCalendarRequest>,
     ) -> Result<Response<api::Calendar>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let name = name("name", &asked.name)?;
         let look = |view: View<'_>| find(view, name).map(|calendar| show(view, calendar));
         let (_, calendar) = self.look(&asked.tenant, asked.consistency, look).await?;
@@ -45,18 +43,18 @@ impl Calendars for Api {
         &self,
         request: Request<api::PutCalendarRequest>,
     ) -> Result<Response<api::PutCalendarReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let source = source(&asked)?;
         let tenant = self.tenant(&asked.tenant).await?;
-        let command = put_command(tenant, &asked, &source, self.utc()?)?;
-        let compiled = source.compile(self.utc()?);
+        let command = put_command(tenant, &asked, &source, self.core()?.utc())?;
+        let compiled = source.compile(self.core()?.utc());
         let reply = api::PutCalendarReply {
             zone: source.zone_name().to_owned(),
             spans: u32::try_from(compiled.open.len()).unwrap_or(u32::MAX),
             known_until: source.read_out(compiled.until),
-            notes: source.notes(source.date_of(self.utc()?)),
+            notes: source.notes(source.date_of(self.core()?.utc())),
         };
-        self.change(command, asked.idempotency_key, within).await?;
+        self.change(command, asked.idempotency_key).await?;
         Ok(Response::new(reply))
     }
 
@@ -64,26 +62,12 @@ impl Calendars for Api {
         &self,
         request: Request<api::RemoveCalendarRequest>,
     ) -> Result<Response<api::RemoveCalendarReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let calendar = name("name", &asked.name)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let command = Command::RemoveCalendar { tenant, calendar };
-        self.change(command, asked.idempotency_key, within).await?;
+        self.change(command, asked.idempotency_key).await?;
         Ok(Response::new(api::RemoveCalendarReply {}))
-    }
-}
-
-impl Api {
-    /// What time it is for people, by the log, and by this node's clock before the log knows.
-    pub(crate) fn utc(&self) -> Result<UtcMillis, Status> {
-        let core = self.core()?;
-        let now = core.clock.now();
-        let wall = core.store.read(|replica, _| replica.0.queue().counters().wall);
-        let own = || {
-            let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-            UtcMillis(u64::try_from(since.as_millis()).unwrap_or_default())
-        };
-        Ok(wall.map_or_else(own, |anchor| anchor.utc_at(now)))
     }
 }
 

@@ -6,12 +6,14 @@ use std::{
     ops::ControlFlow,
 };
 
+use tandem_cluster::audit::Thing;
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
     command::{Command, ListSpec, Rejection},
     entity::{ListedCaller, Matches},
     limits::{LIST_CHANGES_MAX, LISTED_CALLERS_MAX, NUMBER_LEN_MAX},
     name::{CallerNumber, Name},
+    settings::Value,
 };
 use tandem_sip::numbering::{NumberError, NumberPlan, Scope};
 use tonic::{Request, Response, Status};
@@ -37,7 +39,7 @@ impl Callers for Api {
         &self,
         request: Request<api::ListCallerListsRequest>,
     ) -> Result<Response<api::ListCallerListsReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let (as_of, lists) =
             self.survey(&asked.tenant, asked.consistency, lists(&self.numbers)).await?;
         Ok(Response::new(api::ListCallerListsReply { as_of: Some(as_of), lists }))
@@ -47,7 +49,7 @@ impl Callers for Api {
         &self,
         request: Request<api::ShowCallersRequest>,
     ) -> Result<Response<api::ShowCallersReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let list = name("list", &asked.list)?;
         let after = match asked.after.as_str() {
             "" => None,
@@ -63,7 +65,10 @@ impl Callers for Api {
             limit => limit.min(LIMIT_MAX),
         };
         let (as_of, shown) =
-            self.survey(&asked.tenant, asked.consistency, show(list, after, limit)).await?;
+            self.survey(&asked.tenant, asked.consistency, show(list.clone(), after, limit)).await?;
+        let count = [("callers", Value::Whole(shown.callers.len() as u64))];
+        self.note_reading(self.tenant(&asked.tenant).await?, Thing::named("list", list, count))
+            .await?;
         Ok(Response::new(api::ShowCallersReply { as_of: Some(as_of), ..shown }))
     }
 
@@ -71,7 +76,7 @@ impl Callers for Api {
         &self,
         request: Request<api::ChangeCallersRequest>,
     ) -> Result<Response<api::ChangeCallersReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let read = match self.read_change(&asked).await? {
             Ok(read) => read,
             Err((at, error)) => {
@@ -84,7 +89,7 @@ impl Callers for Api {
         };
         let tenant = self.tenant(&asked.tenant).await?;
         let command = Command::ChangeList { tenant, change: read.change };
-        Api::change(self, command, asked.idempotency_key, within).await?;
+        Api::change(self, command, asked.idempotency_key).await?;
         Ok(Response::new(api::ChangeCallersReply { as_shown: read.as_shown }))
     }
 
@@ -92,7 +97,7 @@ impl Callers for Api {
         &self,
         request: Request<api::ChangeCallersRequest>,
     ) -> Result<Response<api::CheckCallersReply>, Status> {
-        Ok(Response::new(match self.read_change(&Self::admit(request)?).await? {
+        Ok(Response::new(match self.read_change(&request.into_inner()).await? {
             Ok(Change { new, room, .. }) => api::CheckCallersReply { new, room, ..<_>::default() },
             Err((at, error)) => api::CheckCallersReply {
                 problem: error.to_string(),

@@ -40,7 +40,7 @@ impl Queues for Api {
         &self,
         request: Request<ListQueuesRequest>,
     ) -> Result<Response<ListQueuesReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let page =
             Page::asked(asked.page_size, &asked.page_token, |id| id.parse().ok().map(QueueId))?;
         let (as_of, found) = self.survey(&asked.tenant, asked.consistency, statuses(page)).await?;
@@ -52,35 +52,35 @@ impl Queues for Api {
     }
 
     async fn put(&self, request: Request<PutQueueRequest>) -> Result<Response<PutReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let tenant = self.tenant(&asked.tenant).await?;
         let command = put_command(tenant, asked.queue)?;
-        self.change(command, asked.idempotency_key, within).await.map(put)
+        self.change(command, asked.idempotency_key).await.map(put)
     }
 
     async fn preview_change(
         &self,
         request: Request<api::PreviewChangeRequest>,
     ) -> Result<Response<api::ChangePreview>, Status> {
-        self.foresee(Self::admit(request)?).await.map(Response::new)
+        self.foresee(request.into_inner()).await.map(Response::new)
     }
 
     async fn remove(
         &self,
         request: Request<RemoveQueueRequest>,
     ) -> Result<Response<PutReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let queue = name("name", &asked.name)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let command = Command::RemoveQueue { tenant, queue };
-        self.change(command, asked.idempotency_key, within).await.map(put)
+        self.change(command, asked.idempotency_key).await.map(put)
     }
 
     async fn preview_retire(
         &self,
         request: Request<RetireQueueRequest>,
     ) -> Result<Response<RetirePreview>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         // What would be done now, as well as this node knows it.
         let consistency = Consistency::Linearizable.into();
         let preview = retire::preview(&asked);
@@ -92,11 +92,11 @@ impl Queues for Api {
         &self,
         request: Request<RetireQueueRequest>,
     ) -> Result<Response<RetireQueueReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let (queue, to) = retire::names(&asked)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let command = Command::RetireQueue { tenant, queue, to };
-        self.change(command, asked.idempotency_key, within).await?;
+        self.change(command, asked.idempotency_key).await?;
         Ok(Response::new(RetireQueueReply {}))
     }
 
@@ -104,7 +104,7 @@ impl Queues for Api {
         &self,
         request: Request<ListNumbersRequest>,
     ) -> Result<Response<ListNumbersReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let page = Page::asked(asked.page_size, &asked.page_token, |number| number.parse().ok())?;
         let (as_of, found) = self.survey(&asked.tenant, asked.consistency, numbers(page)).await?;
         Ok(Response::new(ListNumbersReply {
@@ -118,21 +118,21 @@ impl Queues for Api {
         &self,
         request: Request<PutNumberRequest>,
     ) -> Result<Response<PutReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let command = number_command(self.tenant(&asked.tenant).await?, asked.number)?;
         self.check_lists(&asked.tenant, &command).await?;
-        self.change(command, asked.idempotency_key, within).await.map(put)
+        self.change(command, asked.idempotency_key).await.map(put)
     }
 
     async fn remove_number(
         &self,
         request: Request<RemoveNumberRequest>,
     ) -> Result<Response<PutReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let number = called(&asked.number)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let command = Command::RemoveNumber { tenant, number };
-        self.change(command, asked.idempotency_key, within).await.map(put)
+        self.change(command, asked.idempotency_key).await.map(put)
     }
 }
 

@@ -31,7 +31,7 @@ impl Rebalance for Api {
         &self,
         request: Request<api::PlanRequest>,
     ) -> Result<Response<api::PlanPreview>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let plan = plan(&asked)?;
         // What the leader would do now, as well as this node knows it.
         let consistency = api::Consistency::Linearizable.into();
@@ -48,7 +48,7 @@ impl Rebalance for Api {
         &self,
         request: Request<api::PlanRequest>,
     ) -> Result<Response<api::PlanReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let plan = Box::new(plan(&asked)?);
         let tenant = self.tenant(&asked.tenant).await?;
         if !asked.strand {
@@ -57,14 +57,14 @@ impl Rebalance for Api {
             self.must_strand_nobody(&asked.tenant, preview).await?;
         }
         let command = Command::ApplyPlan { tenant, plan };
-        self.change(command, asked.idempotency_key, within).await.and_then(begun)
+        self.change(command, asked.idempotency_key).await.and_then(begun)
     }
 
     async fn status(
         &self,
         request: Request<api::PlanStatusRequest>,
     ) -> Result<Response<api::PlanStatusReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let (as_of, plans) =
             self.look(&asked.tenant, asked.consistency, |view| Ok(plans(view))).await?;
         Ok(Response::new(api::PlanStatusReply { as_of: Some(as_of), plans }))
@@ -74,7 +74,7 @@ impl Rebalance for Api {
         &self,
         request: Request<api::UndoPlanRequest>,
     ) -> Result<Response<api::PlanReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let plan = Ordinal(asked.plan);
         let tenant = self.tenant(&asked.tenant).await?;
         if !asked.strand {
@@ -82,7 +82,7 @@ impl Rebalance for Api {
             self.must_strand_nobody(&asked.tenant, preview).await?;
         }
         let command = Command::UndoPlan { tenant, plan };
-        self.change(command, asked.idempotency_key, within).await.and_then(begun)
+        self.change(command, asked.idempotency_key).await.and_then(begun)
     }
 }
 

@@ -28,7 +28,7 @@ impl Sites for Api {
         &self,
         request: Request<ListSitesRequest>,
     ) -> Result<Response<ListSitesReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let (as_of, sites) = self.survey("", asked.consistency, sites()).await?;
         Ok(Response::new(ListSitesReply { as_of: Some(as_of), sites }))
     }
@@ -37,27 +37,27 @@ impl Sites for Api {
         &self,
         request: Request<SetSiteStateRequest>,
     ) -> Result<Response<SiteChangedReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let command = state_command(&asked)?;
-        self.change(command, asked.idempotency_key, within).await.map(changed)
+        self.change(command, asked.idempotency_key).await.map(changed)
     }
 
     async fn set_weight(
         &self,
         request: Request<SetSiteWeightRequest>,
     ) -> Result<Response<SiteChangedReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let command = weight_command(&asked)?;
-        self.change(command, asked.idempotency_key, within).await.map(changed)
+        self.change(command, asked.idempotency_key).await.map(changed)
     }
 
     async fn set_cap(
         &self,
         request: Request<SetSiteCapRequest>,
     ) -> Result<Response<SiteChangedReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let command = cap_command(&asked)?;
-        self.change(command, asked.idempotency_key, within).await.map(changed)
+        self.change(command, asked.idempotency_key).await.map(changed)
     }
 }
 

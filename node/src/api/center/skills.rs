@@ -27,7 +27,7 @@ impl Skills for Api {
         &self,
         request: Request<api::ListSkillsRequest>,
     ) -> Result<Response<api::ListSkillsReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let only = match asked.name.as_str() {
             "" => None,
             only => Some(name("name", only)?),
@@ -40,7 +40,7 @@ impl Skills for Api {
         &self,
         request: Request<api::RemoveSkillRequest>,
     ) -> Result<Response<api::RemoveSkillReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let users = match (asked.replace.as_str(), asked.drop) {
             ("", false) => SkillUsers::None,
             ("", true) => SkillUsers::Drop,
@@ -53,7 +53,7 @@ impl Skills for Api {
         let skill = name("name", &asked.name)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let command = Command::RemoveSkill { tenant, skill, users };
-        self.change(command, asked.idempotency_key, within).await?;
+        self.change(command, asked.idempotency_key).await?;
         Ok(Response::new(api::RemoveSkillReply {}))
     }
 }

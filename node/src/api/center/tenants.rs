@@ -20,7 +20,7 @@ impl Tenants for Api {
         &self,
         request: Request<api::ListTenantsRequest>,
     ) -> Result<Response<api::ListTenantsReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let (as_of, tenants) = self
             .look("", asked.consistency, |view| {
                 let state = view.machine.queue();
@@ -58,13 +58,13 @@ impl Tenants for Api {
         &self,
         request: Request<api::PutTenantRequest>,
     ) -> Result<Response<api::PutTenantReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let mut values = asked.quotas.unwrap_or_default().values();
         values.insert(Kind::Tenant.named_by().to_owned(), asked.name.as_str().into());
         let TenantEntry { name, quotas, .. } =
             Entry::checked(&values).map_err(Status::invalid_argument)?;
         let command = Command::PutTenant { name, quotas };
-        self.change(command, asked.idempotency_key, within).await?;
+        self.change(command, asked.idempotency_key).await?;
         Ok(Response::new(api::PutTenantReply {}))
     }
 
@@ -72,9 +72,9 @@ impl Tenants for Api {
         &self,
         request: Request<api::RemoveTenantRequest>,
     ) -> Result<Response<api::RemoveTenantReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let command = Command::RemoveTenant { name: name("name", &asked.name)? };
-        self.change(command, asked.idempotency_key, within).await?;
+        self.change(command, asked.idempotency_key).await?;
         Ok(Response::new(api::RemoveTenantReply {}))
     }
 }

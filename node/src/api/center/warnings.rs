@@ -1,5 +1,6 @@
 //! What a person should know before a change: whom it leaves with nobody.
 
+use tandem_cluster::access::AccessRejection;
 use tandem_proto::api::v1::{self as api, preview_change_request::Change};
 use tandem_routing::{
     command::Command,
@@ -9,6 +10,7 @@ use tandem_routing::{
 use tonic::Status;
 
 use crate::{
+    access::notes::Refused,
     api::{
         Api,
         center::{agents, calendars, queues, rebalance::stranded_queues, sites},
@@ -27,6 +29,17 @@ impl Api {
     ) -> Result<api::ChangePreview, Status> {
         let change = asked.change.ok_or_else(|| Status::invalid_argument("change is missing"))?;
         let command = self.command_of(self.tenant(&asked.tenant).await?, change)?;
+        if let Some(bounds) = self.bounds()? {
+            let checked = match &command {
+                Command::SetSiteState { .. }
+                | Command::SetSiteWeight { .. }
+                | Command::SetSiteCap { .. } => Err(AccessRejection::ChangeMustStayInTenant),
+                _ => {
+                    self.core()?.store.read(|replica, _| bounds.check(replica.0.queue(), &command))
+                }
+            };
+            checked.map_err(|why| self.deny(Refused::OtherTenant, why))?;
+        }
         let consistency = api::Consistency::Linearizable.into();
         let spec = settings::spec_of(&command);
         let copy = |view: View<'_>| {
@@ -102,9 +115,12 @@ impl Api {
             Change::PutAgent(asked) => agents::put_command(tenant, &asked)?,
             Change::PutNumber(asked) => queues::number_command(tenant, asked.number)?,
             Change::ChangeSettings(asked) => self.change_command(tenant, &asked)?,
-            Change::PutCalendar(asked) => {
-                calendars::put_command(tenant, &asked, &calendars::source(&asked)?, self.utc()?)?
-            }
+            Change::PutCalendar(asked) => calendars::put_command(
+                tenant,
+                &asked,
+                &calendars::source(&asked)?,
+                self.core()?.utc(),
+            )?,
         })
     }
 }

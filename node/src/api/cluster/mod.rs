@@ -10,7 +10,8 @@ use std::{
 use openraft::type_config::async_runtime::watch::WatchReceiver;
 use tandem_callcontrol::limits::LEGS_MAX;
 use tandem_cluster::{
-    ids::NodeId,
+    audit::{self, Note, Thing},
+    ids::{NodeId, TenantId},
     leg::Transport,
     machine::Machine,
     node::{NodeState, Verdict},
@@ -24,7 +25,7 @@ use tandem_proto::{
     cluster::v1::{self as wire, HandOverRequest},
 };
 use tandem_raft_store::OpenError;
-use tandem_routing::{entity::LoginState, name::Name};
+use tandem_routing::{entity::LoginState, name::Name, settings::Value};
 use tonic::{Request, Response, Status};
 
 use crate::{
@@ -54,20 +55,24 @@ const CATCH_UP_PAUSE: Duration = Duration::from_millis(100);
 
 #[tonic::async_trait]
 impl Cluster for Api {
-    async fn init(&self, request: Request<InitRequest>) -> Result<Response<InitReply>, Status> {
-        Self::admit(request)?;
+    async fn init(&self, _: Request<InitRequest>) -> Result<Response<InitReply>, Status> {
         let cluster = self.membership.found().await?;
         let node = self.membership.config().node.id;
+        self.note_done(Thing::named("cluster", cluster, []));
         Ok(Response::new(InitReply { cluster: cluster.to_string(), node }))
     }
 
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let role = Role::from_api(asked.role)?;
         let leaves = (asked.replaces > 0).then_some(NodeId(asked.replaces));
         let (who, voters) = match asked.dry_run {
             true => self.membership.preview_join(&asked.address, leaves).await?,
-            false => self.membership.admit(&asked.address, role, leaves).await?,
+            false => {
+                self.membership
+                    .admit(self.origin(&*self.core()?), &asked.address, role, leaves)
+                    .await?
+            }
         };
         Ok(Response::new(JoinReply {
             node: who.node.0,
@@ -82,8 +87,16 @@ impl Cluster for Api {
         &self,
         request: Request<SetRoleRequest>,
     ) -> Result<Response<SetRoleReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let role = Role::from_api(asked.role)?;
+        let said = if asked.role() == api::Role::Voter { "voter" } else { "learner" };
+        let thing = Thing::named("node", asked.node, [("role", said.into())]);
+        self.note_first(Note {
+            tenant: TenantId::CLUSTER,
+            verdict: audit::Verdict::Begun,
+            things: vec![thing],
+        })
+        .await?;
         let voters = roles::ask(&self.core()?, NodeId(asked.node), None, role).await?;
         Ok(Response::new(SetRoleReply { node: asked.node, voters }))
     }
@@ -92,8 +105,10 @@ impl Cluster for Api {
         &self,
         request: Request<RemoveNodeRequest>,
     ) -> Result<Response<RemoveNodeReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
-        let voters = removal::remove(&self.core()?, NodeId(asked.node), within).await?;
+        let asked = request.into_inner();
+        let core = self.core()?;
+        let voters =
+            removal::remove(&core, self.origin(&core), NodeId(asked.node), self.within()).await?;
         Ok(Response::new(RemoveNodeReply { node: asked.node, voters }))
     }
 
@@ -101,7 +116,7 @@ impl Cluster for Api {
         &self,
         request: Request<StatusRequest>,
     ) -> Result<Response<StatusReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let version = env!("CARGO_PKG_VERSION").to_owned();
         let Ok(core) = self.core() else {
             // A new disk: that is a state, not an error.
@@ -158,7 +173,7 @@ impl Cluster for Api {
         &self,
         request: Request<TransferLeaderRequest>,
     ) -> Result<Response<TransferLeaderReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let core = self.core()?;
         let leader = core.leader().ok_or_else(|| Status::unavailable("no leader is known now"))?;
         let to = NodeId(asked.to);
@@ -170,6 +185,7 @@ impl Cluster for Api {
             let reply = client.hand_over(core.signed(leader, disk, message)).await;
             reply.map_err(from_leader)?.into_inner().leader
         };
+        self.note_done(Thing::named("node", leader, [("role", "leader".into())]));
         Ok(Response::new(TransferLeaderReply { leader }))
     }
 
@@ -177,8 +193,16 @@ impl Cluster for Api {
         &self,
         request: Request<api::DrainRequest>,
     ) -> Result<Response<api::DrainReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
-        let reply = draining::set(&self.core()?, NodeId(asked.node), asked.duty(), within).await?;
+        let asked = request.into_inner();
+        let core = self.core()?;
+        let reply = draining::set(
+            &core,
+            self.origin(&core),
+            NodeId(asked.node),
+            asked.duty(),
+            self.within(),
+        )
+        .await?;
         Ok(Response::new(reply))
     }
 
@@ -186,7 +210,7 @@ impl Cluster for Api {
         &self,
         request: Request<BackupRequest>,
     ) -> Result<Response<BackupReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let core = self.core()?;
         let name = backup_name(&asked.name)?;
         let directory = self.membership.config().node.backup_dir().join(&name);
@@ -210,6 +234,7 @@ impl Cluster for Api {
             ))
         })?;
         tracing::info!(directory = %directory.display(), rows = report.rows, behind, "backed up");
+        self.note_done(Thing::named("backup", name, [("node", Value::Whole(core.member.node.0))]));
         Ok(Response::new(BackupReply {
             node: core.member.node.0,
             directory: directory.display().to_string(),

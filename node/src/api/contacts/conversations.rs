@@ -1,7 +1,5 @@
 //! `Conversations`: holding, consulting and transferring, for a contact's agent.
 
-use std::time::Duration;
-
 use tandem_cluster::{
     command::Command,
     conversation::{AgentRequest, Party, Purpose, Stage, Target},
@@ -26,46 +24,38 @@ type Answer = Result<Response<ConversationReply>, Status>;
 #[tonic::async_trait]
 impl Conversations for Api {
     async fn transfer(&self, request: Request<ThirdPartyRequest>) -> Answer {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let (asked, target) = split(asked, &self.numbers)?;
-        self.converse(
-            (asked, within),
-            target.map_or(AgentRequest::Complete, AgentRequest::Transfer),
-        )
-        .await
+        self.converse(asked, target.map_or(AgentRequest::Complete, AgentRequest::Transfer)).await
     }
 
     async fn consult(&self, request: Request<ThirdPartyRequest>) -> Answer {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let (asked, target) = split(asked, &self.numbers)?;
         let target = target.ok_or_else(|| {
             Status::invalid_argument("say whom to consult: agent, queue or number")
         })?;
-        self.converse((asked, within), AgentRequest::Consult(target)).await
+        self.converse(asked, AgentRequest::Consult(target)).await
     }
 
     async fn join(&self, request: Request<ConversationRequest>) -> Answer {
-        self.converse(Self::admit_change(request)?, AgentRequest::Join).await
+        self.converse(request.into_inner(), AgentRequest::Join).await
     }
 
     async fn hold(&self, request: Request<ConversationRequest>) -> Answer {
-        self.converse(Self::admit_change(request)?, AgentRequest::Hold).await
+        self.converse(request.into_inner(), AgentRequest::Hold).await
     }
 
     async fn resume(&self, request: Request<ConversationRequest>) -> Answer {
-        self.converse(Self::admit_change(request)?, AgentRequest::Resume).await
+        self.converse(request.into_inner(), AgentRequest::Resume).await
     }
 }
 
 impl Api {
-    async fn converse(
-        &self,
-        (asked, within): (ConversationRequest, Duration),
-        ask: AgentRequest,
-    ) -> Answer {
+    async fn converse(&self, asked: ConversationRequest, ask: AgentRequest) -> Answer {
         let contact = contact_id(&asked.id)?;
         self.must_be_own(&asked.tenant, contact).await?;
-        self.propose(Command::Converse { contact, ask }, asked.idempotency_key, within).await?;
+        self.propose(Command::Converse { contact, ask }, asked.idempotency_key).await?;
         Ok(Response::new(ConversationReply {}))
     }
 }

@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 
 use prost::Message;
 use tandem_cluster::{
+    access::Right,
+    audit::Thing,
     history::EndedContact,
     ids::{ContactId, GroupId, Ordinal},
     machine::{Machine, history_key},
@@ -40,7 +42,7 @@ use crate::{
         name, narrow,
         paging::{Cursor, Found, Look, PAGE_BYTES_MAX, PAGE_ROWS_MAX, Page, Seen},
         read::View,
-        tenancy::{hide_foreign_legs, no_contact, refused},
+        tenancy::{hide_foreign_legs, hide_unknown_agents, no_contact, refused},
     },
     cluster::{consensus::Core, status::traces},
     rpc::contacts_server::Contacts,
@@ -49,7 +51,22 @@ use crate::{
 /// Contacts in one answer, when nothing else is asked for.
 const LIMIT: usize = 1_000;
 
+/// Stands for personal data that the caller has no right to.
+const HIDDEN: &str = "…";
+
 impl Api {
+    /// Takes out what the caller may not see: legs name nodes and relays, and attributes are personal data.
+    fn hide_from_caller(&self, contact: &mut Contact) {
+        if self.caller.limit().is_some() {
+            contact.legs.clear();
+        }
+        if let Some(visit) =
+            contact.visit.as_mut().filter(|_| !self.caller.has(Right::CallerNumbers))
+        {
+            visit.attributes.values_mut().for_each(|value| HIDDEN.clone_into(value));
+        }
+    }
+
     /// A contact, live or ended, with the time from its admission to its end or to now; `None` for an id without one.
     async fn subject(
         &self,
@@ -79,7 +96,7 @@ impl Contacts for Api {
         &self,
         request: Request<ListContactsRequest>,
     ) -> Result<Response<ListContactsReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let limit = match asked.limit as usize {
             0 => LIMIT,
             limit => limit.min(PAGE_ROWS_MAX),
@@ -92,7 +109,8 @@ impl Contacts for Api {
         };
         let filter = Filter { queue, held_too_long: asked.held_too_long, messages };
         let list = contacts(filter, limit, page.from);
-        let (as_of, found) = self.survey(&asked.tenant, asked.consistency, list).await?;
+        let (as_of, mut found) = self.survey(&asked.tenant, asked.consistency, list).await?;
+        found.rows.iter_mut().for_each(|contact| self.hide_from_caller(contact));
         Ok(Response::new(ListContactsReply {
             as_of: Some(as_of),
             contacts: found.rows,
@@ -105,7 +123,7 @@ impl Contacts for Api {
         &self,
         request: Request<ShowContactRequest>,
     ) -> Result<Response<Contact>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let id = contact_id(&asked.id)?;
         let (_, subject) = self.subject(&asked.tenant, asked.consistency, id).await?;
         let visit = self.visit(&asked.tenant, id).await?;
@@ -116,23 +134,31 @@ impl Contacts for Api {
             }
             None => visit.as_ref().map(Visited::as_contact).ok_or_else(|| no_contact(id)),
         };
-        Ok(Response::new(self.look(&asked.tenant, 0, shown).await?.1))
+        let (_, mut contact) = self.look(&asked.tenant, 0, shown).await?;
+        self.hide_from_caller(&mut contact);
+        Ok(Response::new(contact))
     }
 
     async fn get_voicemail(
         &self,
         request: Request<ShowContactRequest>,
     ) -> Result<Response<Voicemail>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let id = contact_id(&asked.id)?;
-        self.voicemail(&asked.tenant, asked.consistency, id).await.map(Response::new)
+        let mut voicemail = self.voicemail(&asked.tenant, asked.consistency, id).await?;
+        if !self.caller.has(Right::CallerNumbers) {
+            voicemail.caller.clear();
+        }
+        self.note_reading(self.tenant(&asked.tenant).await?, Thing::named("voicemail", id, []))
+            .await?;
+        Ok(Response::new(voicemail))
     }
 
     async fn explain(
         &self,
         request: Request<ExplainRequest>,
     ) -> Result<Response<Explanation>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let id = contact_id(&asked.id)?;
         let only = if asked.agent.is_empty() { None } else { Some(name("agent", &asked.agent)?) };
         let limit = match asked.limit as usize {
@@ -157,7 +183,17 @@ impl Contacts for Api {
             explanation.contact.get_or_insert_default().visit = Some(visit.shown());
             explanation.trail = self.trail(&asked.tenant, visit).await?;
         }
-        let story = story::of(&*self.core()?, id, time).await?;
+        explanation.contact.iter_mut().for_each(|contact| self.hide_from_caller(contact));
+        if !self.caller.has(Right::CallerNumbers) {
+            let typed = explanation.trail.iter_mut().filter(|mark| mark.kind == "typed");
+            typed.for_each(|mark| mark.text = format!("types {HIDDEN}"));
+        }
+        let core = self.core()?;
+        let mut story = story::of(&core, id, time).await?;
+        if let Some(own) = self.caller.limit() {
+            core.store
+                .read(|replica, _| hide_unknown_agents(replica.0.queue(), own, &mut story.events));
+        }
         Ok(Response::new(Explanation {
             as_of: Some(as_of),
             story: story.events,
@@ -167,7 +203,7 @@ impl Contacts for Api {
     }
 
     async fn trace(&self, request: Request<TraceRequest>) -> Result<Response<TraceReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let id = contact_id(&asked.id)?;
         let (as_of, subject) = self.subject(&asked.tenant, asked.consistency, id).await?;
         let (subject, time) = subject.ok_or_else(|| no_contact(id))?;
@@ -200,7 +236,7 @@ impl Contacts for Api {
         &self,
         request: Request<EndContactRequest>,
     ) -> Result<Response<EndContactReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let contact = contact_id(&asked.id)?;
         self.must_be_own(&asked.tenant, contact).await?;
         let reason = match asked.by.as_str() {
@@ -217,7 +253,7 @@ impl Contacts for Api {
             self.must_be_written(contact)?;
         }
         let command = Command::End { contact, reason };
-        self.change(command, asked.idempotency_key, within).await?;
+        self.change(command, asked.idempotency_key).await?;
         Ok(Response::new(EndContactReply {}))
     }
 
@@ -225,7 +261,7 @@ impl Contacts for Api {
         &self,
         request: Request<AddContactRequest>,
     ) -> Result<Response<AddContactReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let called = name("to", &asked.to)?;
         let channel = channel(&asked.channel)?.written().ok_or_else(|| {
             Status::invalid_argument(
@@ -250,7 +286,7 @@ impl Contacts for Api {
         let caller = CallerNumber::new(&asked.from);
         let enqueue = Enqueue { called, caller, ingress, waited: Millis(0) };
         let command = Command::EnqueueWritten { enqueue, channel };
-        match self.change(command, asked.idempotency_key, within).await? {
+        match self.change(command, asked.idempotency_key).await? {
             Reply::Enqueued { contact, queue_len } => {
                 Ok(Response::new(AddContactReply { id: contact.to_string(), queue_len }))
             }
@@ -262,33 +298,33 @@ impl Contacts for Api {
         &self,
         request: Request<AnswerContactRequest>,
     ) -> Result<Response<AnswerContactReply>, Status> {
-        self.answer(request, Answer::Accept).await
+        self.answer_written(request, Answer::Accept).await
     }
 
     async fn decline(
         &self,
         request: Request<AnswerContactRequest>,
     ) -> Result<Response<AnswerContactReply>, Status> {
-        self.answer(request, Answer::Decline).await
+        self.answer_written(request, Answer::Decline).await
     }
 
     async fn give_back(
         &self,
         request: Request<AnswerContactRequest>,
     ) -> Result<Response<AnswerContactReply>, Status> {
-        self.answer(request, Answer::GiveBack).await
+        self.answer_written(request, Answer::GiveBack).await
     }
 
     async fn set_priority(
         &self,
         request: Request<SetPriorityRequest>,
     ) -> Result<Response<ContactPlacedReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let contact = contact_id(&asked.id)?;
         self.must_be_own(&asked.tenant, contact).await?;
         let command =
             Command::SetPriority { contact, priority: narrow("priority", asked.priority)? };
-        self.change(command, asked.idempotency_key, within).await?;
+        self.change(command, asked.idempotency_key).await?;
         Ok(Response::new(ContactPlacedReply {}))
     }
 
@@ -296,14 +332,14 @@ impl Contacts for Api {
         &self,
         request: Request<PlaceContactRequest>,
     ) -> Result<Response<ContactPlacedReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let contact = contact_id(&asked.id)?;
         let before = if asked.before.is_empty() { None } else { Some(contact_id(&asked.before)?) };
         for contact in [Some(contact), before].into_iter().flatten() {
             self.must_be_own(&asked.tenant, contact).await?;
         }
         let command = Command::Place { contact, before };
-        self.change(command, asked.idempotency_key, within).await?;
+        self.change(command, asked.idempotency_key).await?;
         Ok(Response::new(ContactPlacedReply {}))
     }
 
@@ -311,30 +347,30 @@ impl Contacts for Api {
         &self,
         request: Request<CallBackRequest>,
     ) -> Result<Response<CallBackReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let contact = contact_id(&asked.id)?;
         self.must_be_own(&asked.tenant, contact).await?;
         // As it is written, which is how the trunk dials it.
         let to = (!asked.to.is_empty()).then(|| NumberPlan::default().read(&asked.to)).transpose();
         let to = to.map_err(|error| Status::invalid_argument(format!("to {error}")))?;
         let to = to.map(|read| CallerNumber::new(read.number.expose()));
-        self.change(Command::CallBack { contact, to }, asked.idempotency_key, within).await?;
+        self.change(Command::CallBack { contact, to }, asked.idempotency_key).await?;
         Ok(Response::new(CallBackReply {}))
     }
 }
 
 impl Api {
-    async fn answer(
+    async fn answer_written(
         &self,
         request: Request<AnswerContactRequest>,
         answer: Answer,
     ) -> Result<Response<AnswerContactReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let contact = contact_id(&asked.id)?;
         let agent = name("agent", &asked.agent)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let command = Command::AnswerWritten { tenant, agent, contact, answer };
-        self.change(command, asked.idempotency_key, within).await?;
+        self.change(command, asked.idempotency_key).await?;
         Ok(Response::new(AnswerContactReply {}))
     }
 

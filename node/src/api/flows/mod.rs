@@ -46,7 +46,7 @@ impl Flows for Api {
         &self,
         request: Request<api::ListFlowsRequest>,
     ) -> Result<Response<api::ListFlowsReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let only = (!asked.name.is_empty()).then(|| name("name", &asked.name)).transpose()?;
         let (as_of, flows) = self.survey(&asked.tenant, asked.consistency, flows(only)).await?;
         Ok(Response::new(api::ListFlowsReply { as_of: Some(as_of), flows }))
@@ -56,20 +56,23 @@ impl Flows for Api {
         &self,
         request: Request<api::RemoveFlowRequest>,
     ) -> Result<Response<api::PutReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let flow = name("name", &asked.name)?;
         let command = QueueCommand::RemoveFlow { tenant: self.tenant(&asked.tenant).await?, flow };
-        self.change(command, asked.idempotency_key, within).await.map(put)
+        self.change(command, asked.idempotency_key).await.map(put)
     }
 
     async fn test(
         &self,
         request: Request<api::TestFlowRequest>,
     ) -> Result<Response<api::FlowTest>, Status> {
-        let asked = Self::admit(request)?;
-        let now = self.utc()?;
+        let asked = request.into_inner();
+        let now = self.core()?.utc();
         let test = FlowTest::asked(&asked, &self.numbers, now)?;
-        let sources = sources(asked.documents)?;
+        let (sources, bounds) = (sources(asked.documents)?, self.bounds()?);
+        if !sources.is_empty() {
+            self.tenant_of_documents(&asked.tenant).await?;
+        }
         let copy = |View { machine, tenant, .. }: View<'_>| {
             let rows = machine.queue().rows_with_lists(tenant, &test.script.caller);
             Ok((tenant, rows, Prompts::of(machine, tenant), TestCall::prepare(machine, tenant)))
@@ -79,6 +82,8 @@ impl Flows for Api {
         let play = Box::new(move || {
             if !sources.is_empty() {
                 let state = rows.into_state();
+                center_config::check_bounds(&state, bounds.as_ref(), &sources)
+                    .map_err(|why| no_plan(&why))?;
                 let tried =
                     center_config::plan_and_try(&state, &prompts, tenant, &sources, Prune::No, now);
                 let (_, planned) = tried.map_err(|why| no_plan(&why))?;
@@ -93,7 +98,7 @@ impl Flows for Api {
         &self,
         request: Request<api::ShowAnnouncementRequest>,
     ) -> Result<Response<api::Announcement>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let (as_of, shown) =
             self.look(&asked.tenant, asked.consistency, |view| Ok(announcement(view))).await?;
         Ok(Response::new(api::Announcement { as_of: Some(as_of), ..shown }))
@@ -103,11 +108,11 @@ impl Flows for Api {
         &self,
         request: Request<api::AnnounceRequest>,
     ) -> Result<Response<api::AnnounceReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let prompt =
             (!asked.prompt.is_empty()).then(|| name("prompt", &asked.prompt)).transpose()?;
         let command = Command::Announce { tenant: self.tenant(&asked.tenant).await?, prompt };
-        self.propose(command, asked.idempotency_key, within).await?;
+        self.propose(command, asked.idempotency_key).await?;
         Ok(Response::new(api::AnnounceReply {}))
     }
 }

@@ -17,8 +17,8 @@ use tandem_routing::name::Name;
 use tonic::{Request, Response, Status};
 
 use crate::{
-    api::{ANSWER_IN_PERCENT, Api, CHANGE_WITHIN, change::refusal, name, patience, read::View},
-    cluster::consensus::ProposeError,
+    api::{ANSWER_IN_PERCENT, Api, CHANGE_WITHIN, change::refusal, name, read::View},
+    cluster::consensus::{ProposeError, Then},
     rpc::prompts_server::Prompts,
 };
 
@@ -33,7 +33,7 @@ impl Prompts for Api {
         &self,
         request: Request<api::ListPromptsRequest>,
     ) -> Result<Response<api::ListPromptsReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let (as_of, prompts) =
             self.look(&asked.tenant, asked.consistency, |view| Ok(all(view))).await?;
         Ok(Response::new(api::ListPromptsReply { as_of: Some(as_of), prompts }))
@@ -43,7 +43,7 @@ impl Prompts for Api {
         &self,
         request: Request<api::GetPromptRequest>,
     ) -> Result<Response<api::GetPromptReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let language = language(&asked.language)?.unwrap_or_default();
         let heard = |view: View<'_>| heard(view, &asked.name, &language);
         Ok(Response::new(self.look(&asked.tenant, asked.consistency, heard).await?.1))
@@ -53,9 +53,9 @@ impl Prompts for Api {
         &self,
         request: Request<api::PutPromptRequest>,
     ) -> Result<Response<api::Prompt>, Status> {
-        let until = Instant::now()
-            + patience(&request).map_or(UPLOAD_WITHIN, |it| it * ANSWER_IN_PERCENT / 100);
-        let asked = Self::admit(request)?;
+        let until =
+            Instant::now() + self.patience.map_or(UPLOAD_WITHIN, |it| it * ANSWER_IN_PERCENT / 100);
+        let asked = request.into_inner();
         let (name, language) = (name("name", &asked.name)?, language(&asked.language)?);
         let audio = Audio(asked.audio.into());
         let bytes = audio.0.len() as u64;
@@ -65,6 +65,10 @@ impl Prompts for Api {
         let spelled = |view: View<'_>| check_letter_case(view, &name).map(|()| view.tenant);
         let (_, tenant) = self.look(&asked.tenant, 0, spelled).await?;
         let prompt = Prompt { tenant, name, language, sound: sound_id(&audio.0) };
+        // Parts take room from all tenants, so the quota is checked before them too.
+        let fits =
+            self.core()?.store.read(|replica, _| replica.0.check_prompt_quota(&prompt, bytes));
+        fits.map_err(|rejection| refusal(&rejection))?;
         // A try whose time ran out has left parts. The last of them goes again, which keeps them from expiring.
         let stored = self.core()?.store.read(|replica, _| replica.0.stored_parts(prompt.sound));
         let mut uploaded = self.upload(&audio, stored.saturating_sub(1), until).await?;
@@ -74,7 +78,8 @@ impl Prompts for Api {
         uploaded.map_err(|rejection| refusal(&rejection))?;
         let shown = stored_one(&prompt, bytes.div_ceil(Audio::BYTES_PER_MS));
         let put = Command::Prompt(PromptCommand::Put(prompt));
-        self.propose(put, asked.idempotency_key, step_within(until)?).await?;
+        let outcome = self.send(put, asked.idempotency_key, step_within(until)?).await??;
+        outcome.map_err(|rejection| refusal(&rejection))?;
         Ok(Response::new(shown))
     }
 
@@ -82,14 +87,14 @@ impl Prompts for Api {
         &self,
         request: Request<api::RemovePromptRequest>,
     ) -> Result<Response<api::RemovePromptReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let languages = match &asked.language {
             None => Languages::All,
             Some(tag) => Languages::Only(language(tag)?),
         };
         let (tenant, name) = (self.tenant(&asked.tenant).await?, name("name", &asked.name)?);
         let remove = Command::Prompt(PromptCommand::Remove { tenant, name, languages });
-        self.propose(remove, asked.idempotency_key, within).await?;
+        self.propose(remove, asked.idempotency_key).await?;
         Ok(Response::new(api::RemovePromptReply {}))
     }
 }
@@ -102,8 +107,11 @@ impl Api {
         first_part: usize,
         until: Instant,
     ) -> Result<Result<(), Rejection>, Status> {
+        let core = self.core()?;
         for part in PromptCommand::uploads(audio).skip(first_part) {
-            match self.send(Command::Prompt(part), String::new(), step_within(until)?).await? {
+            // A part changes nothing that anybody can hear, so it has no author and no record.
+            let (part, within) = (Command::Prompt(part), step_within(until)?);
+            match core.proposer.propose(part, None, within, Then::Forget).await {
                 Ok(Ok(_)) => {}
                 Ok(Err(rejection)) => return Ok(Err(rejection)),
                 // Whatever became of the part, no prompt has changed.

@@ -1,8 +1,9 @@
 //! `Config`: a tenant's configuration as documents, planned, applied, gone back to, exported.
 
-use std::time::{Duration, Instant};
+use std::{collections::BTreeMap, time::Instant};
 
 use tandem_cluster::{
+    access::Proof,
     command::{Command, Rejection, Reply},
     configuration::{ApplyConfiguration, ConfigurationVersion, Document, Made},
     ids::TenantId,
@@ -17,6 +18,7 @@ use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
 use crate::{
+    access::notes::Refused,
     api::{Api, change::refusal, flows},
     center_config::nesting::{TABLES_MAX, TOKENS_MAX, hold_too_much},
     center_config::{self, Action, Change, NoPlan, Plan, Problem, Prompts, Prune, Source},
@@ -62,8 +64,8 @@ impl Config for Api {
         &self,
         request: Request<api::ConfigPlanRequest>,
     ) -> Result<Response<api::ConfigPlan>, Status> {
-        let request = Self::admit(request)?;
-        let tenant = self.tenant(&request.tenant).await?;
+        let request = request.into_inner();
+        let tenant = self.tenant_of_documents(&request.tenant).await?;
         let asked = asked(tenant, request.documents, request.prune, request.version)?;
         let (as_of, base, _, made) = self.make_plan(asked).await?;
         let can_call_out = self.core()?.store.read(|replica, _| replica.0.can_call_out());
@@ -89,41 +91,45 @@ impl Config for Api {
         &self,
         request: Request<api::ConfigApplyRequest>,
     ) -> Result<Response<api::ConfigApplied>, Status> {
-        let (request, within) = Self::admit_change(request)?;
-        let tenant = self.tenant(&request.tenant).await?;
+        let request = request.into_inner();
+        let tenant = self.tenant_of_documents(&request.tenant).await?;
         let asked = asked(tenant, request.documents, request.prune, None)?;
         let meant =
             Meant { base: request.base_version, author: request.author, comment: request.comment };
-        self.carry_out(asked, meant, request.idempotency_key, within).await
+        self.carry_out(asked, meant, request.idempotency_key).await
     }
 
     async fn rollback(
         &self,
         request: Request<api::ConfigRollbackRequest>,
     ) -> Result<Response<api::ConfigApplied>, Status> {
-        let (request, within) = Self::admit_change(request)?;
-        let tenant = self.tenant(&request.tenant).await?;
+        let request = request.into_inner();
+        let tenant = self.tenant_of_documents(&request.tenant).await?;
         let asked = asked(tenant, Vec::new(), !request.keep_new, Some(request.version))?;
         let meant =
             Meant { base: request.base_version, author: request.author, comment: request.comment };
-        self.carry_out(asked, meant, request.idempotency_key, within).await
+        self.carry_out(asked, meant, request.idempotency_key).await
     }
 
     async fn history(
         &self,
         request: Request<api::ConfigHistoryRequest>,
     ) -> Result<Response<api::ConfigHistory>, Status> {
-        let asked = Self::admit(request)?;
-        let tenant = self.tenant(&asked.tenant).await?;
+        let asked = request.into_inner();
+        let tenant = self.tenant_of_documents(&asked.tenant).await?;
         let now = self.core()?.clock.now();
-        let (as_of, (version, mut rows)) = self
+        let (as_of, (version, mut rows, authors)) = self
             .read(asked.consistency, |machine| {
                 let rows: Vec<_> = machine.configuration_of(tenant).cloned().collect();
-                (machine.configuration_version(), rows)
+                let authors = |row: &ConfigurationVersion| {
+                    (row.first, machine.authors_of_version(row.first).to_vec())
+                };
+                let authors: BTreeMap<_, _> = rows.iter().map(authors).collect();
+                (machine.configuration_version(), rows, authors)
             })
             .await?;
         rows.reverse();
-        let versions = match asked.version {
+        let mut versions: Vec<_> = match asked.version {
             None => rows.iter().map(|row| show_version(row, now)).collect(),
             Some(wanted) => {
                 let (at, row) = rows
@@ -136,6 +142,14 @@ impl Config for Api {
                 vec![aside(move || show_whole(&row, before.as_ref(), now)).await?]
             }
         };
+        for shown in &mut versions {
+            let authors = authors.get(&shown.first).into_iter().flatten();
+            shown.credentials =
+                authors.map(|author| author.seen_from(self.caller.limit()).to_string()).collect();
+            if shown.author.is_empty() || self.caller.limit().is_some() {
+                shown.author = shown.credentials.join(", ");
+            }
+        }
         Ok(Response::new(api::ConfigHistory { as_of: Some(as_of), version, versions }))
     }
 
@@ -143,8 +157,8 @@ impl Config for Api {
         &self,
         request: Request<api::ConfigExportRequest>,
     ) -> Result<Response<api::ConfigExport>, Status> {
-        let asked = Self::admit(request)?;
-        let tenant = self.tenant(&asked.tenant).await?;
+        let asked = request.into_inner();
+        let tenant = self.tenant_of_documents(&asked.tenant).await?;
         let (as_of, version, document) = match asked.version {
             None => {
                 let (as_of, (version, rows)) = self
@@ -174,6 +188,18 @@ struct Meant {
 }
 
 impl Api {
+    /// The default tenant's documents also hold sites, trunks and tenants.
+    pub(crate) async fn tenant_of_documents(&self, asked: &str) -> Result<TenantId, Status> {
+        if self.caller.limit() == Some(TenantId::DEFAULT) {
+            return Err(self.deny(
+                Refused::OtherTenant,
+                "the configuration files of the tenant default also hold the cluster's sites, trunks and tenants, so \
+                 they need a credential that is not limited to a tenant",
+            ));
+        }
+        self.tenant(asked).await
+    }
+
     /// Plans on a copy of the state, beside the threads that serve calls.
     async fn make_plan(
         &self,
@@ -190,9 +216,12 @@ impl Api {
             let text = text_of(back_to, document.as_ref())?;
             sources = vec![Source { name: format!("version {back_to}"), text }];
         }
-        let now = self.utc()?;
+        let now = self.core()?.utc();
+        let bounds = self.bounds()?;
         let made = aside(move || {
-            center_config::plan(&rows.into_state(), &prompts, tenant, &sources, prune, now)
+            let state = rows.into_state();
+            center_config::check_bounds(&state, bounds.as_ref(), &sources)?;
+            center_config::plan(&state, &prompts, tenant, &sources, prune, now)
         });
         Ok((as_of, version, kept, made.await?))
     }
@@ -203,7 +232,6 @@ impl Api {
         asked: Asked,
         meant: Meant,
         idempotency_key: String,
-        within: Duration,
     ) -> Result<Response<api::ConfigApplied>, Status> {
         for (field, text) in [("author", &meant.author), ("comment", &meant.comment)] {
             if text.len() > CONFIGURATION_TEXT_LEN_MAX {
@@ -219,7 +247,11 @@ impl Api {
             changes: Vec::new(),
             before: None,
             after: None,
-            author: meant.author,
+            // Many people may share a certificate. Any other credential says who it is.
+            author: match self.caller.author.proof {
+                Proof::Certificate if !meant.author.is_empty() => meant.author,
+                _ => self.caller.author.to_string(),
+            },
             comment: meant.comment,
             summary: String::new(),
             restores,
@@ -230,7 +262,7 @@ impl Api {
             let (_, current) = self.read(consistency, Machine::configuration_version).await?;
             if meant != current {
                 // It is stale, or a repeat of what was done: the log knows.
-                return self.propose_configuration(apply, &[], idempotency_key, within).await;
+                return self.propose_configuration(apply, &[], idempotency_key, began).await;
             }
         }
         let (_, base, kept, made) = self.make_plan(asked).await?;
@@ -243,8 +275,7 @@ impl Api {
         apply.before = plan.before.filter(|_| !kept);
         apply.after = plan.after;
         apply.summary = plan.summary;
-        let within = within.saturating_sub(began.elapsed());
-        self.propose_configuration(apply, &plan.places, idempotency_key, within).await
+        self.propose_configuration(apply, &plan.places, idempotency_key, began).await
     }
 
     async fn propose_configuration(
@@ -252,7 +283,7 @@ impl Api {
         apply: ApplyConfiguration,
         places: &[Option<center_config::Place>],
         idempotency_key: String,
-        within: Duration,
+        began: Instant,
     ) -> Result<Response<api::ConfigApplied>, Status> {
         let command = Command::ApplyConfiguration(Box::new(apply));
         if let Err(error) = command.check_size() {
@@ -260,6 +291,7 @@ impl Api {
                 "{error}; apply the files one after the other"
             )));
         }
+        let within = self.within().saturating_sub(began.elapsed());
         let outcome = self.send(command, idempotency_key, within).await??;
         match outcome {
             Ok(Reply::ConfigurationApplied { version, changes }) => {

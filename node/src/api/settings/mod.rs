@@ -18,6 +18,7 @@ use tandem_routing::{
 use tonic::{Request, Response, Status};
 
 use crate::{
+    access::notes::Refused,
     api::{
         Api,
         center::queues::{called, put},
@@ -34,7 +35,7 @@ impl Settings for Api {
         &self,
         request: Request<api::ShowSettingsRequest>,
     ) -> Result<Response<api::ShowSettingsReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let (kind, name) = thing(&asked.kind, &asked.name)?;
         self.tenant_for(&asked.kind, &asked.tenant).await?;
         let (as_of, values) = self
@@ -52,11 +53,11 @@ impl Settings for Api {
         &self,
         request: Request<api::ChangeSettingsRequest>,
     ) -> Result<Response<api::PutReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let command =
             self.change_command(self.tenant_for(&asked.kind, &asked.tenant).await?, &asked)?;
         self.check_lists(&asked.tenant, &command).await?;
-        Self::change(self, command, asked.idempotency_key, within).await.map(put)
+        Self::change(self, command, asked.idempotency_key).await.map(put)
     }
 }
 
@@ -108,9 +109,14 @@ impl Api {
     /// Sites, tenants and trunks are the cluster's: a request in the name of a customer does not reach them.
     async fn tenant_for(&self, kind: &str, asked: &str) -> Result<TenantId, Status> {
         let tenant = self.tenant(asked).await?;
-        if tenant != TenantId::DEFAULT
-            && [Kind::Tenant, Kind::Site, Kind::Trunk].map(Kind::word).contains(&kind)
-        {
+        let is_clusters = [Kind::Tenant, Kind::Site, Kind::Trunk].map(Kind::word).contains(&kind);
+        if is_clusters && self.caller.limit().is_some() {
+            let text = format!(
+                "a {kind} belongs to the cluster, and this credential is limited to one tenant"
+            );
+            return Err(self.deny(Refused::OtherTenant, text));
+        }
+        if is_clusters && tenant != TenantId::DEFAULT {
             return Err(Status::invalid_argument(format!(
                 "a {kind} belongs to no tenant: leave the tenant out"
             )));

@@ -67,10 +67,10 @@ message!(api::Queue {
     queue::WEIGHT => weight;
     queue::SITE_CHOICE => site_choice;
     queue::WIDEN_AFTER_MS => widen_after_ms;
-    queue::RING_MS => ring_ms;
+    queue::RING_MS => ring_ms, zero_is_default;
     queue::WRAP_UP_MS => wrap_up_ms;
     queue::WRAP_UP_MAX_MS => wrap_up_max_ms;
-    queue::LENGTH_MAX => length_max;
+    queue::LENGTH_MAX => length_max, zero_is_default;
     queue::WAIT_MAX_MS => wait_max_ms;
     queue::ANSWER_WITHIN_MS => answer_within_ms, zero_is_default;
     queue::AFTER_DECLINE => after_decline;

@@ -30,7 +30,7 @@ impl Phones for Api {
         &self,
         request: Request<api::ListPhonesRequest>,
     ) -> Result<Response<api::ListPhonesReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let page =
             Page::asked(asked.page_size, &asked.page_token, |id| id.parse().ok().map(PhoneId))?;
         let (as_of, found) = self.survey(&asked.tenant, asked.consistency, phones(page)).await?;
@@ -45,25 +45,25 @@ impl Phones for Api {
         &self,
         request: Request<api::RemovePhoneRequest>,
     ) -> Result<Response<api::PutReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let phone = name("name", &asked.name)?;
         let command =
             QueueCommand::RemovePhone { tenant: self.tenant(&asked.tenant).await?, phone };
-        self.change(command, asked.idempotency_key, within).await.map(put)
+        self.change(command, asked.idempotency_key).await.map(put)
     }
 
     async fn set_password(
         &self,
         request: Request<api::SetPasswordRequest>,
     ) -> Result<Response<api::SetPasswordReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let phone = name("name", &asked.name)?;
         check_password(&asked.password)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let user = self.core()?.store.read(|replica, _| phone_user(&replica.0, tenant, &phone))?;
         let (realm, sealed) = (self.realm.clone(), self.seal_credential(&user, &asked.password)?);
         let command = Command::Phone(PhoneCommand::PutCredential { tenant, phone, realm, sealed });
-        self.propose(command, asked.idempotency_key, within).await?;
+        self.propose(command, asked.idempotency_key).await?;
         Ok(Response::new(api::SetPasswordReply {}))
     }
 
@@ -71,12 +71,12 @@ impl Phones for Api {
         &self,
         request: Request<api::SeatRequest>,
     ) -> Result<Response<api::SeatReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let phone = name("phone", &asked.phone)?;
         let agent = (!asked.agent.is_empty()).then(|| name("agent", &asked.agent)).transpose()?;
         let tenant = self.tenant(&asked.tenant).await?;
         let command = Command::Phone(PhoneCommand::Seat { tenant, phone, agent });
-        self.propose(command, asked.idempotency_key, within).await?;
+        self.propose(command, asked.idempotency_key).await?;
         Ok(Response::new(api::SeatReply {}))
     }
 }

@@ -20,6 +20,11 @@ impl Api {
         sealed.map_err(|error| Status::internal(error.to_string()))
     }
 
+    pub(crate) fn open(&self, context: &[u8], sealed: &Sealed) -> Result<Vec<u8>, Status> {
+        seal::open(&self.key, context, sealed)
+            .map_err(|error| Status::failed_precondition(error.to_string()))
+    }
+
     /// Of a phone's password only digests are kept.
     pub(crate) fn seal_credential(&self, user: &Name, password: &str) -> Result<Sealed, Status> {
         let secret = credential_secret(user.as_str(), &self.realm, password);

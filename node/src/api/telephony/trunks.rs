@@ -2,6 +2,7 @@
 
 use futures_util::future::join_all;
 use tandem_cluster::{
+    audit::Thing,
     command::Command,
     ids::{NodeId, TenantId},
     machine::Machine,
@@ -32,7 +33,7 @@ impl Trunks for Api {
         &self,
         request: Request<api::ListTrunksRequest>,
     ) -> Result<Response<api::ListTrunksReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let all =
             |machine: &Machine| machine.queue().trunks().map(|row| show(machine, row)).collect();
         let (as_of, trunks) = self.read(asked.consistency, all).await?;
@@ -43,16 +44,16 @@ impl Trunks for Api {
         &self,
         request: Request<api::RemoveTrunkRequest>,
     ) -> Result<Response<api::PutReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let command = QueueCommand::RemoveTrunk { trunk: name("name", &asked.name)? };
-        self.change(command, asked.idempotency_key, within).await.map(put)
+        self.change(command, asked.idempotency_key).await.map(put)
     }
 
     async fn set_password(
         &self,
         request: Request<api::SetTrunkPasswordRequest>,
     ) -> Result<Response<api::SetPasswordReply>, Status> {
-        let (asked, within) = Self::admit_change(request)?;
+        let asked = request.into_inner();
         let trunk = name("name", &asked.name)?;
         check_password(&asked.password)?;
         let owner =
@@ -62,8 +63,7 @@ impl Trunks for Api {
         }
         // A challenge names the realm, so the password itself is needed, and not its digest.
         let sealed = self.seal(&password_context(&trunk), asked.password.as_bytes())?;
-        self.propose(Command::PutTrunkPassword { trunk, sealed }, asked.idempotency_key, within)
-            .await?;
+        self.propose(Command::PutTrunkPassword { trunk, sealed }, asked.idempotency_key).await?;
         Ok(Response::new(api::SetPasswordReply {}))
     }
 
@@ -71,7 +71,7 @@ impl Trunks for Api {
         &self,
         request: Request<api::TestTrunkRequest>,
     ) -> Result<Response<api::TestTrunkReply>, Status> {
-        let asked = Self::admit(request)?;
+        let asked = request.into_inner();
         let trunk = trunk_tests::read(&asked)?.trunk;
         if asked.node.is_empty() && !asked.number.is_empty() {
             return Err(Status::invalid_argument(
@@ -93,6 +93,13 @@ impl Trunks for Api {
             ));
         }
         let core = self.core()?;
+        if !asked.number.is_empty() {
+            self.note_done(Thing::named(
+                "trunk",
+                &asked.name,
+                [("test_call_from", asked.node.as_str().into())],
+            ));
+        }
         let findings = join_all(nodes.iter().map(|node| test_at(&core, node, &asked))).await;
         Ok(Response::new(api::TestTrunkReply { findings: findings.concat() }))
     }

@@ -16,7 +16,7 @@ pub(super) struct Timing {
 
 impl Timing {
     pub(super) fn begin(command: &Command) -> Self {
-        let event = match command {
+        let event = match command.plain() {
             Command::AdmitCall(_) | Command::AdmitTrunkCall(_) => "call",
             Command::LegAnswered(_) => "answer",
             Command::LegEnded(_) => "hang-up",

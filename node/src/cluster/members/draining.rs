@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use tandem_cluster::{
+    access::Origin,
     command::{Command, DutySpec},
     ids::NodeId,
     leg::Owner,
@@ -29,6 +30,7 @@ const RELAY_WITHIN: Duration = Duration::from_secs(1);
 /// NOT_FOUND when there is no such node, FAILED_PRECONDITION when it is not up or no other node takes calls.
 pub(crate) async fn set(
     core: &Arc<Core>,
+    origin: Origin,
     node: NodeId,
     duty: api::Duty,
     within: Duration,
@@ -42,7 +44,7 @@ pub(crate) async fn set(
     };
     let drains = core.store.read(|replica, _| judge(&replica.0, node, wanted))?;
     if drains != (wanted == DutySpec::Draining) {
-        let command = Command::SetDuty { node, duty: wanted };
+        let command = core.attribute(origin, Command::SetDuty { node, duty: wanted });
         settle(core.proposer.propose(command, None, within, Then::Forget).await)?;
     }
     let (legs, relay) = core.store.read(|replica, _| has(&replica.0, node));

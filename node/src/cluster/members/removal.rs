@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use openraft::{ChangeMembers, type_config::async_runtime::watch::WatchReceiver};
-use tandem_cluster::{command::Command, ids::NodeId, node::NodeState};
+use tandem_cluster::{access::Origin, command::Command, ids::NodeId, node::NodeState};
 use tandem_proto::cluster::v1 as wire;
 use tandem_routing::time::Millis;
 use tonic::{Code, Status};
@@ -25,6 +25,7 @@ const FINISH_AFTER: Millis = Millis(15_000);
 /// others say which step failed.
 pub(crate) async fn remove(
     core: &Arc<Core>,
+    origin: Origin,
     node: NodeId,
     within: Duration,
 ) -> Result<u64, Status> {
@@ -38,7 +39,7 @@ pub(crate) async fn remove(
     if voters.contains(&node) && !core.is_up(node) {
         roles::may_be_missed(core, node, &voters)?;
     }
-    let command = Command::RemoveNode { node };
+    let command = core.attribute(origin, Command::RemoveNode { node });
     settle(core.proposer.propose(command, None, within, Then::Forget).await)?;
     leave(core, node).await.map_err(|status| match status.code() {
         Code::FailedPrecondition | Code::Unknown => status,

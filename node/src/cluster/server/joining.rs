@@ -3,6 +3,7 @@
 use std::{error::Error, sync::Arc, time::Duration};
 
 use tandem_cluster::{
+    access::Origin,
     command::{AdmitNode, Command},
     ids::{ClusterId, DiskId, NodeId},
 };
@@ -56,6 +57,7 @@ impl Membership {
     /// A status that says which step failed; the call can be repeated.
     pub(crate) async fn admit(
         &self,
+        origin: Origin,
         address: &str,
         role: Role,
         leaves: Option<NodeId>,
@@ -65,9 +67,9 @@ impl Membership {
         if let Some(leaves) = leaves {
             // A removal is final, so first check that the newcomer can join.
             newcomer.may_join(&core, Some(leaves)).await?;
-            removal::remove(&core, leaves, STEP_WITHIN).await?;
+            removal::remove(&core, origin.clone(), leaves, STEP_WITHIN).await?;
         }
-        let admit = Command::AdmitNode(newcomer.admit.clone());
+        let admit = core.attribute(origin, Command::AdmitNode(newcomer.admit.clone()));
         settle(core.proposer.propose(admit, None, STEP_WITHIN, Then::Forget).await)?;
         let voters = newcomer.take_its_place(&core, role).await?;
         Ok((newcomer.admit, voters))

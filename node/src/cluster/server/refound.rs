@@ -3,12 +3,16 @@
 //! `raft-store` reads and writes the directory, `crates/cluster` changes the state, and `cli/stopped.rs` has the
 //! commands.
 
+use jiff::Timestamp;
 use tandem_cluster::{
-    ids::{ClusterId, DiskId},
+    access::{ACCESS_SINCE, Author, Origin, Proof},
+    audit::{Record, Thing, Verdict},
+    ids::{ClusterId, DiskId, TenantId},
     machine::Machine,
     refounding::Calls,
 };
-use tandem_raft_store::{self as store, Identity, LogId, StoppedStore};
+use tandem_raft_store::{self as store, Identity, IdentityStage, LogId, StoppedStore};
+use tandem_routing::{settings::Value, time::UtcMillis};
 
 use super::records::{admission, node_record};
 use crate::{cluster::replica::Replica, entropy::random_u128, node_config::Config};
@@ -35,16 +39,46 @@ pub fn refound(
         disk: store::DiskId(disk.0),
         created_by: format!("tandem {}", env!("CARGO_PKG_VERSION")),
     };
-    let (mut state, stopped) = stopped.take_machine();
+    let (mut state, mut stopped) = stopped.take_machine();
+    let gap = gap_record(&state.0, stopped.stage, cluster);
     if let Some(later) = later {
         state.0.learn_calls(later);
     }
     let state = state.0.refounded(cluster, &founder, calls).map_err(|rejection| {
         format!("node {} cannot found a cluster on this state: {rejection}", config.node.id)
     })?;
+    if state.header().machine_version >= ACCESS_SINCE {
+        stopped.add_to_history(gap.stored(state.group(), state.queue().counters().ordinal));
+    }
     let digest = state.digest().0.to_be_bytes();
     let begins = stopped
         .found(&config.node.data_dir, identity, record, digest, state.stored_rows())
         .map_err(|error| error.to_string())?;
     Ok((cluster, begins))
+}
+
+/// Says in the audit that the records after this state are missing, and with them the changes.
+fn gap_record(old: &Machine, stage: IdentityStage, cluster: ClusterId) -> Record {
+    let call = if stage == IdentityStage::Backup { "cluster restore" } else { "cluster recover" };
+    let end =
+        old.queue().utc().and_then(|utc| Timestamp::from_millisecond(utc.0.try_into().ok()?).ok());
+    let end = end.map_or("an unknown time".to_owned(), |end| end.to_string());
+    let said = [
+        ("former_cluster", Value::Text(old.header().cluster.to_string())),
+        ("records_missing_after", Value::Text(end)),
+    ];
+    let origin = Origin {
+        author: Author { tenant: TenantId::CLUSTER, proof: Proof::Nothing, name: String::new() },
+        call: call.to_owned(),
+        source: "the node's host".to_owned(),
+        utc: UtcMillis(Timestamp::now().as_millisecond().try_into().unwrap_or_default()),
+    };
+    let things = vec![Thing::named("cluster", cluster, said)];
+    Record {
+        time: old.now(),
+        origin,
+        tenant: (TenantId::CLUSTER, None),
+        verdict: Verdict::Done,
+        things,
+    }
 }

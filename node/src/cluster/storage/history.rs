@@ -7,6 +7,7 @@
 use std::{sync::Arc, time::Duration};
 
 use tandem_cluster::{
+    audit::Record,
     feed::{RowHead, read_feed_key},
     history::EndedContact,
     ids::{ContactId, DiskId, GroupId, NodeId},
@@ -61,7 +62,7 @@ pub(crate) async fn expect_gap(core: &Core) -> Result<(), StoreError> {
 }
 
 /// When the gap begins, if there is one.
-async fn gap(store: &StoreHandle<Replica>) -> Result<Option<ClusterTime>, StoreError> {
+pub(crate) async fn gap(store: &StoreHandle<Replica>) -> Result<Option<ClusterTime>, StoreError> {
     // The key is the only one that begins with its first bytes.
     let page = read(store, GAP[..2].to_vec(), 1).await?;
     let found = page.into_iter().find(|(key, _)| key == GAP);
@@ -106,7 +107,11 @@ pub(crate) async fn page(
         }
         for (key, value) in rows {
             reply.last = key.clone().into();
-            if key != GAP && happened(&key, &value).is_none_or(|at| at.0 >= asked.since_ms) {
+            let is_wanted = match Record::read_key(GROUP, &key) {
+                Some(_) => Record::time_of(&value).is_none_or(|at| at.0 >= asked.audit_since_ms),
+                None => happened(&key, &value).is_none_or(|at| at.0 >= asked.since_ms),
+            };
+            if key != GAP && is_wanted {
                 bytes += key.len() + value.len();
                 reply.rows.push(wire::HistoryRow { key: key.into(), value: value.into() });
             }
@@ -154,18 +159,18 @@ enum Filled {
 
 async fn fill(core: &Core, kept_for: Millis) -> Result<Filled, StoreError> {
     let installed = *core.installed.lock().await;
-    let Some(since) = gap(&core.store).await? else { return Ok(Filled::Whole) };
+    let Some(begins) = gap(&core.store).await? else { return Ok(Filled::Whole) };
     if core.record(core.member.node).is_none() {
         // Raft does not know the members yet.
         return Ok(Filled::NotYet);
     }
     let now = core.store.read(|replica, _| replica.0.now());
     // Do not fetch what retention would delete at once.
-    let since = since.max(ClusterTime(now.0.saturating_sub(kept_for.0)));
+    let since = begins.max(ClusterTime(now.0.saturating_sub(kept_for.0)));
     let others = core.others();
     let (mut answered, mut is_whole) = (0, false);
     for node in &others {
-        match pull(core, *node, since).await {
+        match pull(core, *node, since, begins).await {
             Ok(Had::Part) => answered += 1,
             Ok(Had::Everything) => {
                 is_whole = true;
@@ -190,7 +195,12 @@ async fn fill(core: &Core, kept_for: Millis) -> Result<Filled, StoreError> {
 }
 
 /// Fetches all missing rows that one node has.
-async fn pull(core: &Core, node: NodeId, since: ClusterTime) -> Result<Had, Status> {
+async fn pull(
+    core: &Core,
+    node: NodeId,
+    since: ClusterTime,
+    audit_since: ClusterTime,
+) -> Result<Had, Status> {
     let through = core.store.read(|_, applied| applied.map_or(0, |id| id.index));
     let mut after = bytes::Bytes::new();
     let mut had = Had::Everything;
@@ -200,7 +210,12 @@ async fn pull(core: &Core, node: NodeId, since: ClusterTime) -> Result<Had, Stat
     let channel = channel.map_err(|error| Status::unavailable(error.to_string()))?;
     let (mut client, disk) = (PeerClient::new(channel), DiskId(record.disk().0));
     loop {
-        let message = wire::HistoryRequest { after, since_ms: since.0, through };
+        let message = wire::HistoryRequest {
+            after,
+            since_ms: since.0,
+            audit_since_ms: audit_since.0,
+            through,
+        };
         let asking = client.history(core.signed(node, disk, message));
         let reply = tokio::time::timeout(PAGE_WITHIN, asking).await;
         let reply = reply.map_err(|_| Status::deadline_exceeded("no page in time"))??.into_inner();

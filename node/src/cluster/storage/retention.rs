@@ -1,4 +1,4 @@
-//! How long events and ended contacts are kept on this node.
+//! How long events, ended contacts and the audit are kept on this node.
 //!
 //! Not decided by the log: a consumer that asks for what is gone is told so (`tandem_cluster::feed`), and
 //! asks another node.
@@ -6,14 +6,16 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use tandem_cluster::{
+    audit::Record,
     feed::{FeedHead, RowHead, feed_key, read_feed_key},
     history::EndedContact,
     ids::{ContactId, GroupId, Ordinal},
+    limits::AUDIT_KEPT_MS,
     machine::history_key,
     visit::EndedVisit,
 };
 use tandem_raft_store::{Row, StoreError, StoreHandle};
-use tandem_routing::time::{ClusterTime, Millis};
+use tandem_routing::time::{ClusterTime, Millis, UtcMillis};
 
 use crate::cluster::replica::Replica;
 
@@ -85,6 +87,7 @@ pub(crate) async fn keep(store: StoreHandle<Replica>, kept_for: Duration, disk_b
         checks.tick().await;
         let done = async {
             drop_events(&store, kept_for).await?;
+            drop_audit(&store).await?;
             drop_ended(&store, &CONTACTS, kept_for, &mut contact).await?;
             drop_ended(&store, &VISITS, kept_for, &mut visit).await
         };
@@ -108,6 +111,31 @@ async fn drop_events(store: &StoreHandle<Replica>, kept_for: Millis) -> Result<(
     if let Some(cut) = found? {
         tracing::debug!(before = cut, "old events are dropped");
         store.history_remove(feed_key(GROUP, 0, 0), feed_key(GROUP, cut, 0)).await?;
+    }
+    Ok(())
+}
+
+/// Deletes records of the audit that are old by wall time and by the log's own time, so that a wrong clock deletes none.
+async fn drop_audit(store: &StoreHandle<Replica>) -> Result<(), StoreError> {
+    let (now, utc) = store.read(|replica, _| (replica.0.now(), replica.0.queue().utc()));
+    let Some(utc) = utc.filter(|_| now.0 >= AUDIT_KEPT_MS) else { return Ok(()) };
+    let [from, end] = [0, utc.0.saturating_sub(AUDIT_KEPT_MS)]
+        .map(|utc| Record::key(GROUP, UtcMillis(utc), Ordinal(0)));
+    for _ in 0..PAGES_PER_CHECK {
+        let (reader, from, end) = (store.clone(), from.clone(), end.clone());
+        let reading = tokio::task::spawn_blocking(move || {
+            reader.history_between(&from, &end, ENDED_PER_PAGE)
+        });
+        // The store reports its own panics.
+        let Ok(page) = reading.await else { break };
+        let page = page?;
+        let runs = runs_of_old(&page, |at| now.since(at).0 >= AUDIT_KEPT_MS, Record::time_of);
+        if runs.is_empty() {
+            break;
+        }
+        for (from, to) in runs {
+            store.history_remove(from.to_vec(), [to, &[0]].concat()).await?;
+        }
     }
     Ok(())
 }

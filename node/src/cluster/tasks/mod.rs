@@ -12,3 +12,4 @@ pub(super) mod raft_timers;
 pub(crate) mod registration;
 pub(super) mod round_trip_probe;
 mod wakeups;
+pub(crate) mod web_address;

@@ -258,7 +258,7 @@ impl Machine {
         let message = Some(self.take_recording(visit.contact)).filter(|audio| !audio.0.is_empty());
         let key = EndedVisit::key(self.group, visit.contact);
         let value = Some(EndedVisit { ended: self.now(), visit, message }.stored());
-        self.ended_visits.push(RowChange { key, value, was: Was::Present });
+        self.history_rows.push(RowChange { key, value, was: Was::Present });
     }
 
     /// A contact has ended. True when its caller stays on the line, to rate the call or to go on in their flow.

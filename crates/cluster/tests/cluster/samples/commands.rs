@@ -127,6 +127,9 @@ pub(crate) fn label(command: &Command) -> &'static str {
         // And these in `visits`.
         Command::LegVisits(_) => "leg_visits",
         Command::Announce { .. } => "announce",
+        // And these in `access`.
+        Command::Attributed(_) => "attributed",
+        Command::Access(_) => "access",
     }
 }
 

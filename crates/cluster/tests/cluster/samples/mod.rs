@@ -5,6 +5,7 @@
 //! is new, and never changes what is there.
 #![expect(clippy::disallowed_methods, reason = "the samples are files; only this test reads them")]
 
+mod access;
 mod commands;
 mod conversations;
 mod prompts;

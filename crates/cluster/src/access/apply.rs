@@ -1,0 +1,378 @@
+//! Carries out the changes of users, tokens, hosts and webhooks.
+
+use tandem_routing::{command::Command as QueueCommand, name::Name, table::Row, time::UtcMillis};
+
+use super::{
+    AccessCommand, AccessRejection, AllowedHost, Author, Delivery, DeliveryReport, Grant,
+    NewSecret, Proof, Provider, RoleRule, Token, TokenDigest, User, UserKey, WebAddress, Webhook,
+    WebhookSpec,
+    bounds::{host_of, hosts_of_flow},
+};
+use crate::{
+    command::{Outcome, Rejection, Reply},
+    feed::At,
+    ids::{NodeId, TenantId},
+    limits::{
+        HOSTS_MAX, OLD_SECRET_MS, SESSION_MS, SESSIONS_MAX, SESSIONS_PER_USER_MAX,
+        TOKENS_PER_TENANT_MAX, USERS_MAX, USERS_PER_TENANT_MAX, WEBHOOKS_MAX,
+        WEBHOOKS_PER_TENANT_MAX,
+    },
+    machine::Machine,
+    seal::Sealed,
+};
+
+/// Expired sessions that each new one removes.
+const SESSIONS_SWEPT: usize = 8;
+
+impl Machine {
+    /// `utc` is what time it is for people.
+    pub(crate) fn access_command(
+        &mut self,
+        proposer: NodeId,
+        command: &AccessCommand,
+        utc: UtcMillis,
+    ) -> Outcome {
+        match command {
+            AccessCommand::PutUser { name, grant, password } => {
+                self.put_user(name, grant, password.as_ref())?;
+            }
+            AccessCommand::RemoveUser(key) => {
+                self.end_sessions(&self.user(key)?.author(), None);
+                self.users.remove(key);
+            }
+            AccessCommand::SetPassword { user, password, keep } => {
+                self.end_sessions(&self.user(user)?.author(), *keep);
+                self.users.update(user, |row| row.password = Some(password.clone()));
+            }
+            AccessCommand::SetSecondFactor { user, factor } => {
+                self.user(user)?;
+                self.users.update(user, |row| row.second_factor.clone_from(factor));
+            }
+            AccessCommand::SignIn { user, password_nonce, code_step, session } => {
+                self.sign_in(user, password_nonce, *code_step, *session, utc)?;
+            }
+            AccessCommand::PutToken(token) => self.put_token(token.clone(), utc)?,
+            AccessCommand::RevokeToken { tenant, name } => {
+                let holder =
+                    Author { tenant: *tenant, proof: Proof::Token, name: name.to_string() };
+                if self.tokens_of(&holder).next().is_none() {
+                    return Err(AccessRejection::TokenMustExist(name.clone()).into());
+                }
+                self.end_sessions(&holder, None);
+            }
+            AccessCommand::SignOut(session) => self.remove_token(*session),
+            AccessCommand::EndSessions(key) => self.end_sessions_of_person(key)?,
+            AccessCommand::SetProvider(provider) => self.set_provider(provider.as_ref())?,
+            AccessCommand::PutHost(host) => self.put_host(host)?,
+            AccessCommand::RemoveHost { tenant, host } => self.remove_host(*tenant, host)?,
+            AccessCommand::PutWebhook(spec) => return self.put_webhook(spec, utc),
+            AccessCommand::RemoveWebhook { tenant, name } => {
+                let missing = || AccessRejection::WebhookMustExist(name.clone());
+                self.webhooks.remove(&(*tenant, name.clone())).ok_or_else(missing)?;
+            }
+            AccessCommand::ReportDeliveries(reports) => {
+                reports.iter().for_each(|report| self.report_delivery(report));
+            }
+            AccessCommand::SetWebAddress(Some(url)) => {
+                self.web_addresses.insert(WebAddress { node: proposer, url: url.clone() });
+            }
+            AccessCommand::SetWebAddress(None) => _ = self.web_addresses.remove(&proposer),
+            // Its record is all that it does.
+            AccessCommand::Note(_) => {}
+        }
+        Ok(Reply::Done)
+    }
+
+    fn user(&self, key: &UserKey) -> Result<&User, AccessRejection> {
+        self.users.get(key).ok_or_else(|| AccessRejection::UserMustExist(key.1.clone()))
+    }
+
+    fn check_owner(&self, tenant: TenantId) -> Result<(), AccessRejection> {
+        if tenant == TenantId::CLUSTER || self.has_tenant(tenant) {
+            return Ok(());
+        }
+        Err(AccessRejection::TenantMustExist)
+    }
+
+    fn put_user(
+        &mut self,
+        name: &str,
+        grant: &Grant,
+        password: Option<&Sealed>,
+    ) -> Result<(), Rejection> {
+        self.check_owner(grant.tenant)?;
+        let before = self.users.get(&(grant.tenant, name.to_owned())).cloned();
+        if before.is_none() {
+            room("users", self.users.len(), USERS_MAX)?;
+            if grant.tenant != TenantId::CLUSTER && self.users.len() >= USERS_PER_TENANT_MAX {
+                let first = (grant.tenant, String::new());
+                let own = self.users.iter_from(&first);
+                let own = own.take_while(|row| row.grant.tenant == grant.tenant).count();
+                room("users of this tenant", own, USERS_PER_TENANT_MAX)?;
+            }
+        }
+        let user = User {
+            name: name.to_owned(),
+            grant: grant.clone(),
+            password: password.cloned().or_else(|| before.as_ref()?.password.clone()),
+            second_factor: before.as_ref().and_then(|row| row.second_factor.clone()),
+        };
+        // A session holds the grant that it was opened with.
+        if before.as_ref() != Some(&user) {
+            self.end_sessions(&user.author(), None);
+            self.users.insert(user);
+        }
+        Ok(())
+    }
+
+    fn sign_in(
+        &mut self,
+        key: &UserKey,
+        password_nonce: &[u8; 24],
+        code_step: Option<u64>,
+        digest: TokenDigest,
+        utc: UtcMillis,
+    ) -> Result<(), Rejection> {
+        let is_checked = |user: &&User| {
+            user.password.as_ref().is_some_and(|sealed| sealed.nonce == *password_nonce)
+                && user.second_factor.is_some() == code_step.is_some()
+        };
+        let user = self.users.get(key).filter(is_checked);
+        let mut user = user.ok_or(AccessRejection::SignInMustBeCurrent)?.clone();
+        if let Some((factor, step)) = user.second_factor.as_mut().zip(code_step) {
+            if step <= factor.used_step {
+                return Err(AccessRejection::CodeMustBeNew.into());
+            }
+            factor.used_step = step;
+        }
+        let expires = UtcMillis(utc.0.saturating_add(SESSION_MS));
+        let session = Token { digest, holder: user.author(), grant: user.grant.clone(), expires };
+        self.put_token(session, utc)?;
+        self.users.insert(user);
+        Ok(())
+    }
+
+    fn put_token(&mut self, token: Token, utc: UtcMillis) -> Result<(), Rejection> {
+        self.check_owner(token.holder.tenant)?;
+        // The rules may have changed while the node asked the provider. An agent's name comes from a claim.
+        let gives = |rule: &RoleRule| {
+            Grant { agent: token.grant.agent.clone(), ..rule.grant.clone() } == token.grant
+        };
+        if token.holder.proof == Proof::SignOn
+            && !self.provider().is_some_and(|provider| provider.rules.iter().any(gives))
+        {
+            return Err(AccessRejection::ProviderMustExist.into());
+        }
+        if token.is_session() {
+            self.make_room_for_session(&token.holder, utc)?;
+        } else {
+            if self.tokens_of(&token.holder).next().is_some() {
+                return Err(AccessRejection::TokenMustBeNew(token.holder.name).into());
+            }
+            let own = self.tokens_by(token.holder.tenant, Proof::Token).count();
+            room("tokens of this tenant", own, TOKENS_PER_TENANT_MAX)?;
+        }
+        self.index.add_token(&token);
+        self.tokens.insert(token);
+        Ok(())
+    }
+
+    fn make_room_for_session(&mut self, holder: &Author, utc: UtcMillis) -> Result<(), Rejection> {
+        let by_age = self.index.sessions_by_end.iter().take(SESSIONS_SWEPT);
+        let mut going: Vec<_> =
+            by_age.take_while(|(end, _)| *end <= utc).map(|(_, digest)| *digest).collect();
+        if self.tokens_of(holder).count() >= SESSIONS_PER_USER_MAX {
+            let oldest = self.tokens_of(holder).min_by_key(|session| session.expires);
+            going.extend(oldest.map(|session| session.digest));
+        }
+        if going.is_empty() {
+            room("sessions", self.index.sessions_by_end.len(), SESSIONS_MAX)?;
+        }
+        going.into_iter().for_each(|digest| self.remove_token(digest));
+        Ok(())
+    }
+
+    fn remove_token(&mut self, digest: TokenDigest) {
+        if let Some(token) = self.tokens.remove(&digest) {
+            self.index.remove_token(token);
+        }
+    }
+
+    fn end_sessions(&mut self, holder: &Author, keep: Option<TokenDigest>) {
+        let going = self.tokens_of(holder).map(Row::key).filter(|digest| Some(*digest) != keep);
+        going.collect::<Vec<_>>().into_iter().for_each(|digest| self.remove_token(digest));
+    }
+
+    /// Removes every token and session that `goes` is true of.
+    pub(crate) fn remove_tokens(&mut self, goes: impl Fn(&Token) -> bool) {
+        let going: Vec<_> = self.tokens.iter().filter(|row| goes(row)).map(Row::key).collect();
+        going.into_iter().for_each(|digest| self.remove_token(digest));
+    }
+
+    fn end_sessions_of_person(&mut self, key: &UserKey) -> Result<(), Rejection> {
+        let (tenant, name) = key;
+        let signed_on = self.tokens_by(*tenant, Proof::SignOn).map(|session| &session.holder);
+        let mut holders: Vec<Author> =
+            signed_on.filter(|who| who.is_called(name)).cloned().collect();
+        holders.extend(self.users.get(&(*tenant, name.to_ascii_lowercase())).map(User::author));
+        if holders.is_empty() {
+            return Err(AccessRejection::UserMustExist(name.clone()).into());
+        }
+        holders.iter().for_each(|holder| self.end_sessions(holder, None));
+        Ok(())
+    }
+
+    fn set_provider(&mut self, provider: Option<&Provider>) -> Result<(), Rejection> {
+        for rule in provider.iter().flat_map(|provider| &provider.rules) {
+            self.check_owner(rule.grant.tenant)?;
+        }
+        // Sessions hold what the old rules gave. A new secret, or a rule behind the old ones, takes nothing back.
+        let keeps_sessions = self.provider().zip(provider).is_some_and(|(old, new)| {
+            (&old.issuer, &old.role_claim, &old.name_claim)
+                == (&new.issuer, &new.role_claim, &new.name_claim)
+                && new.rules.starts_with(&old.rules)
+        });
+        if !keeps_sessions {
+            self.remove_tokens(|token| token.holder.proof == Proof::SignOn);
+        }
+        let Some(mut provider) = provider.cloned() else {
+            self.provider.remove(&());
+            return Ok(());
+        };
+        // A secret must never go to another provider than the one that it was given for.
+        let is_same_client = |old: &&Provider| {
+            (&old.issuer, &old.client_id) == (&provider.issuer, &provider.client_id)
+        };
+        let old_secret =
+            self.provider().filter(is_same_client).and_then(|old| old.client_secret.clone());
+        provider.client_secret = provider.client_secret.or(old_secret);
+        self.provider.insert(provider);
+        Ok(())
+    }
+
+    fn put_host(&mut self, host: &AllowedHost) -> Result<(), Rejection> {
+        self.check_owner(host.tenant)?;
+        let before = self.allowed_hosts.get(&host.key());
+        if before.is_none() {
+            room("allowed hosts", self.allowed_hosts.len(), HOSTS_MAX)?;
+        }
+        let token = host.token.clone().or_else(|| before?.token.clone());
+        self.allowed_hosts.insert(AllowedHost { token, ..host.clone() });
+        Ok(())
+    }
+
+    /// Keeps a host allowed that has been applied, also after its flow or webhook has gone.
+    pub(crate) fn remember_host(&mut self, tenant: TenantId, host: String) {
+        let row = AllowedHost { tenant, host, token: None };
+        let is_new = tenant != TenantId::CLUSTER && !self.allowed_hosts.contains(&row.key());
+        if is_new && self.allowed_hosts.len() < HOSTS_MAX {
+            self.allowed_hosts.insert(row);
+        }
+    }
+
+    /// The flows and webhooks of a tenant that send requests, each with its host.
+    pub fn host_users(&self, tenant: TenantId) -> impl Iterator<Item = (String, String)> {
+        let flows = self.queue.flows_of(tenant).flat_map(|(name, flow)| {
+            hosts_of_flow(flow).map(move |host| (host, format!("flow {name}")))
+        });
+        let webhooks = self.webhooks.iter().filter(move |row| row.tenant == tenant);
+        flows.chain(
+            webhooks.filter_map(|row| Some((host_of(&row.url)?, format!("webhook {}", row.name)))),
+        )
+    }
+
+    fn remove_host(&mut self, tenant: TenantId, host: &str) -> Result<(), AccessRejection> {
+        if let Some((host, user)) = self.host_users(tenant).find(|(used, _)| used == host) {
+            return Err(AccessRejection::HostMustBeUnused { host, user });
+        }
+        let removed = self.allowed_hosts.remove(&(tenant, host.to_owned()));
+        removed.map(drop).ok_or_else(|| AccessRejection::HostMustExist(host.to_owned()))
+    }
+
+    fn put_webhook(&mut self, spec: &WebhookSpec, utc: UtcMillis) -> Outcome {
+        let WebhookSpec { tenant, name, url, kinds, rights, secret, from } = spec.clone();
+        self.check_owner(tenant)?;
+        let before = self.webhooks.get(&(tenant, name.clone())).cloned();
+        if before.is_none() {
+            room("webhooks", self.webhooks.len(), WEBHOOKS_MAX)?;
+            let own = self.webhooks.iter().filter(|row| row.tenant == tenant).count();
+            room("webhooks of this tenant", own, WEBHOOKS_PER_TENANT_MAX)?;
+        }
+        let (secret, old_secret, reply) = match (secret, &before) {
+            (NewSecret::IfNew(_), Some(old)) => {
+                (old.secret.clone(), old.old_secret.clone(), Reply::Done)
+            }
+            (NewSecret::IfNew(new) | NewSecret::Replace(new), _) => {
+                let until = UtcMillis(utc.0.saturating_add(OLD_SECRET_MS));
+                let old = before.as_ref().map(|old| (old.secret.clone(), until));
+                (new.clone(), old, Reply::Secret(new))
+            }
+        };
+        let now = At { index: self.feed_head().index + 1, position: 0 };
+        let (next, gaps) = before.map_or((now, 0), |old| (old.delivery.next, old.delivery.gaps));
+        let delivery = Delivery { next: from.unwrap_or(next), gaps, ..Delivery::default() };
+        let revision = self.queue.counters().ordinal.0;
+        if let Some(host) = host_of(&url) {
+            self.remember_host(tenant, host);
+        }
+        self.webhooks.insert(Webhook {
+            tenant,
+            name,
+            url,
+            kinds,
+            rights,
+            secret,
+            old_secret,
+            revision,
+            delivery,
+        });
+        Ok(reply)
+    }
+
+    fn report_delivery(
+        &mut self,
+        DeliveryReport { tenant, name, revision, delivery }: &DeliveryReport,
+    ) {
+        let key: (TenantId, Name) = (*tenant, name.clone());
+        // A former leader's report may come late.
+        let is_news =
+            |row: &Webhook| row.revision == *revision && row.delivery.next <= delivery.next;
+        if self.webhooks.get(&key).is_some_and(is_news) {
+            self.webhooks.update(&key, |row| row.delivery = delivery.clone());
+        }
+    }
+
+    /// A removed tenant's users, tokens, hosts, webhooks and rules of sign-on go with it.
+    pub(crate) fn forget_removed_tenants_access(&mut self, done: &QueueCommand) {
+        if !matches!(done, QueueCommand::RemoveTenant { .. }) {
+            return;
+        }
+        let is_gone = |tenant| self.check_owner(tenant).is_err();
+        fn gone<R: Row>(
+            rows: &tandem_routing::table::Table<R>,
+            is_gone: impl Fn(TenantId) -> bool,
+        ) -> Vec<R::Key> {
+            rows.iter().filter(|row| is_gone(row.tenant())).map(Row::key).collect()
+        }
+        let (users, tokens) = (gone(&self.users, is_gone), gone(&self.tokens, is_gone));
+        let (hosts, webhooks) = (gone(&self.allowed_hosts, is_gone), gone(&self.webhooks, is_gone));
+        let mut provider = self.provider().cloned();
+        if let Some(provider) = &mut provider {
+            provider.rules.retain(|rule| !is_gone(rule.grant.tenant));
+        }
+        users.iter().for_each(|key| _ = self.users.remove(key));
+        tokens.into_iter().for_each(|digest| self.remove_token(digest));
+        hosts.iter().for_each(|key| _ = self.allowed_hosts.remove(key));
+        webhooks.iter().for_each(|key| _ = self.webhooks.remove(key));
+        if let Some(provider) = provider {
+            self.provider.insert(provider);
+        }
+    }
+}
+
+fn room(what: &str, used: usize, limit: usize) -> Result<(), Rejection> {
+    if used < limit {
+        return Ok(());
+    }
+    Err(Rejection::LimitReached { what: what.into(), limit: limit as u64 })
+}

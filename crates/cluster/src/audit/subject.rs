@@ -1,0 +1,453 @@
+//! What each command is about, and how those things are at a moment.
+
+use std::collections::BTreeSet;
+
+use tandem_routing::{
+    command::{Answer, Command as QueueCommand, Readiness, Reply as QueueReply},
+    digest::row_hash,
+    entity::{LoginState, SiteState},
+    name::Name,
+    settings::{Kind, Value, Values},
+};
+
+use super::Thing;
+use crate::{
+    access::{AccessCommand, Author, Grant, NewSecret, Proof, Right, UserKey, bounds::host_of},
+    command::{AdmitNode, Command, Reply},
+    configuration::owner,
+    conversation::{AgentRequest, Target},
+    ids::{ContactId, NodeId, TenantId},
+    machine::Machine,
+    node::Duty,
+    phone::PhoneCommand,
+    prompt::PromptCommand,
+};
+
+/// Something that is compared before and after a command, or only named.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Subject {
+    Settings(Kind, TenantId, Name),
+    SiteState(Name),
+    /// An agent's login, with the state that was asked for.
+    Login(TenantId, Name, String),
+    Priority(ContactId),
+    Node(NodeId),
+    Announcement(TenantId),
+    /// With the secret that is set, if any.
+    User(UserKey, Option<&'static str>),
+    Token(Author),
+    Provider(Option<&'static str>),
+    Host(TenantId, String, Option<&'static str>),
+    Webhook(TenantId, Name, Vec<(&'static str, Value)>),
+    /// It gets its name from the reply.
+    New(Thing),
+    Named(Thing),
+}
+
+impl Subject {
+    /// The thing with what was asked of it, before it is compared.
+    pub(super) fn thing(&self, reply: &Reply) -> Thing {
+        let set = |secret: &Option<&'static str>| secret.map(|key| (key, Value::from("set")));
+        match self {
+            Self::Settings(kind, _, name) => Thing::named(kind.word(), name, []),
+            Self::SiteState(name) => Thing::named("site", name, []),
+            Self::Login(_, name, state) => Thing::named("agent", name, [("state", text(state))]),
+            Self::Priority(contact) => Thing::named("contact", contact, []),
+            Self::Node(node) => Thing::named("node", node.0, []),
+            Self::Announcement(_) => Thing::named("announcement", "", []),
+            Self::User((_, name), secret) => Thing::named("user", name, set(secret)),
+            Self::Token(holder) => Thing::named("token", &holder.name, []),
+            Self::Provider(secret) => Thing::named("sign-on", "", set(secret)),
+            Self::Host(_, host, secret) => Thing::named("host", host, set(secret)),
+            Self::Webhook(_, name, asked) => Thing::named("webhook", name, asked.clone()),
+            Self::New(thing) => {
+                let name = match reply {
+                    Reply::Queue(QueueReply::Enqueued { contact, .. }) => contact.to_string(),
+                    Reply::Queue(QueueReply::PlanBegun { plan }) => plan.0.to_string(),
+                    _ => String::new(),
+                };
+                Thing { name, ..thing.clone() }
+            }
+            Self::Named(thing) => thing.clone(),
+        }
+    }
+}
+
+fn text(value: impl ToString) -> Value {
+    Value::Text(value.to_string())
+}
+
+fn texts<T: ToString>(values: impl IntoIterator<Item = T>) -> Value {
+    Value::List(values.into_iter().map(text).collect())
+}
+
+fn named<'a>(
+    kind: &str,
+    name: impl ToString,
+    asked: impl IntoIterator<Item = (&'a str, Value)>,
+) -> Subject {
+    Subject::Named(Thing::named(kind, name, asked))
+}
+
+fn values<'a>(pairs: impl IntoIterator<Item = (&'a str, Value)>) -> Values {
+    let said = pairs.into_iter().filter(|(_, value)| !value.is_empty());
+    said.map(|(key, value)| (key.to_owned(), value)).collect()
+}
+
+fn readiness(to: &Readiness) -> String {
+    match to {
+        Readiness::Ready => "ready".to_owned(),
+        Readiness::NotReady(None) => "not-ready".to_owned(),
+        Readiness::NotReady(Some(reason)) => format!("not-ready ({reason})"),
+    }
+}
+
+fn rights(rights: &BTreeSet<Right>) -> Value {
+    texts(rights.iter().map(|right| right.word()))
+}
+
+/// The contact that a command acts on in the name of its tenant.
+fn contact_of(command: &Command) -> Option<ContactId> {
+    match command {
+        Command::Converse { contact, .. }
+        | Command::Queue(
+            QueueCommand::End { contact, .. }
+            | QueueCommand::SetPriority { contact, .. }
+            | QueueCommand::Place { contact, .. }
+            | QueueCommand::CallBack { contact, .. },
+        ) => Some(*contact),
+        _ => None,
+    }
+}
+
+impl Machine {
+    /// Whose things a command is about, and which.
+    pub(super) fn subjects(&self, command: &Command) -> (TenantId, Vec<Subject>) {
+        let secret = |kind, name: &Name, key| named(kind, name, [(key, text("set"))]);
+        let (tenant, subject) = match command {
+            Command::ApplyConfiguration(apply) => {
+                let mut seen = BTreeSet::new();
+                let mut subjects: Vec<_> =
+                    apply.changes.iter().map(|change| self.queue_subject(change).1).collect();
+                // Several commands may set one thing.
+                subjects.retain(|subject| match subject {
+                    Subject::Settings(kind, _, name) => seen.insert((*kind, name.clone())),
+                    _ => true,
+                });
+                // The default tenant's files also hold sites, tenants and trunks, which are not its own to see.
+                let is_own = apply.changes.iter().all(|change| owner(change) == apply.tenant);
+                return (if is_own { apply.tenant } else { TenantId::CLUSTER }, subjects);
+            }
+            Command::Queue(command) => self.queue_subject(command),
+            Command::Access(command) => self.access_subject(command),
+            Command::AdmitNode(AdmitNode { node, .. })
+            | Command::RemoveNode { node }
+            | Command::SetDuty { node, .. } => (TenantId::CLUSTER, Subject::Node(*node)),
+            Command::PutCredential { tenant, agent, .. } => {
+                (*tenant, secret("agent", agent, "password"))
+            }
+            Command::PutTrunkPassword { trunk, .. } => {
+                (TenantId::CLUSTER, secret("trunk", trunk, "password"))
+            }
+            Command::Phone(PhoneCommand::PutCredential { tenant, phone, .. }) => {
+                (*tenant, secret("phone", phone, "password"))
+            }
+            Command::Phone(PhoneCommand::PutPin { tenant, agent, .. }) => {
+                (*tenant, secret("agent", agent, "pin"))
+            }
+            Command::Phone(PhoneCommand::Seat { tenant, phone, agent }) => {
+                let agent = agent.as_ref().map_or("nobody", Name::as_str);
+                (*tenant, named("phone", phone, [("agent", text(agent))]))
+            }
+            Command::Prompt(PromptCommand::Put(prompt)) => {
+                let language =
+                    prompt.language.as_ref().map(|language| ("language", text(language)));
+                let asked = language.into_iter().chain([("content_id", text(prompt.sound))]);
+                (prompt.tenant, named("prompt", &prompt.name, asked))
+            }
+            Command::Prompt(PromptCommand::Remove { tenant, name, .. }) => {
+                (*tenant, named("prompt", name, []))
+            }
+            Command::Announce { tenant, .. } => (*tenant, Subject::Announcement(*tenant)),
+            Command::Converse { contact, ask } => {
+                let to = match ask {
+                    AgentRequest::Transfer(target) | AgentRequest::Consult(target) => {
+                        Some(match target {
+                            Target::Agent(agent) => ("to_agent", text(agent)),
+                            Target::Queue(queue) => ("to_queue", text(queue)),
+                            // The number may be a caller's.
+                            Target::Dialled { .. } => ("to", text("a dialled number")),
+                        })
+                    }
+                    _ => None,
+                };
+                (self.tenant_of_contact(*contact), named("contact", contact, to))
+            }
+            // Nodes propose the others by themselves.
+            _ => return (TenantId::CLUSTER, Vec::new()),
+        };
+        (tenant, vec![subject])
+    }
+
+    /// True when a command names a contact that is not there, so that its own refusal says so.
+    pub(super) fn is_about_nothing(&self, command: &Command) -> bool {
+        contact_of(command).is_some_and(|id| self.tenant_of_contact(id) == TenantId::CLUSTER)
+    }
+
+    fn tenant_of_contact(&self, id: ContactId) -> TenantId {
+        let queued = self.queue.contacts().get(&id).map(|row| row.tenant);
+        let visiting = || self.visits.get(&id).map(|row| row.tenant);
+        let calling = || self.legs_of(id).next().map(|leg| leg.tenant);
+        queued.or_else(visiting).or_else(calling).unwrap_or(TenantId::CLUSTER)
+    }
+
+    #[deny(clippy::wildcard_enum_match_arm)]
+    fn queue_subject(&self, command: &QueueCommand) -> (TenantId, Subject) {
+        use QueueCommand as Asked;
+        let settings = |kind, name: &Name| {
+            (owner(command), Subject::Settings(kind, owner(command), name.clone()))
+        };
+        let login = |tenant: &TenantId, agent: &Name, state: String| {
+            (*tenant, Subject::Login(*tenant, agent.clone(), state))
+        };
+        let of_contact = |id: &ContactId, asked: Option<(&str, Value)>| {
+            (self.tenant_of_contact(*id), named("contact", id, asked))
+        };
+        match command {
+            Asked::PutSite { name: site, .. }
+            | Asked::SetSiteWeight { site, .. }
+            | Asked::SetSiteCap { site, .. } => settings(Kind::Site, site),
+            Asked::SetSiteState { site, .. } => {
+                (TenantId::CLUSTER, Subject::SiteState(site.clone()))
+            }
+            Asked::PutQueue { queue, .. } | Asked::ConfigureQueue { queue, .. } => {
+                settings(Kind::Queue, &queue.name)
+            }
+            Asked::RemoveQueue { queue, .. } => settings(Kind::Queue, queue),
+            Asked::RetireQueue { tenant, queue, to } => {
+                let to = match to {
+                    tandem_routing::rules::Target::Queue(to) => text(to),
+                    tandem_routing::rules::Target::Away => text("nowhere"),
+                };
+                (*tenant, named("queue", queue, [("retires_to", to)]))
+            }
+            Asked::PutNumber { number, .. } | Asked::ConfigureNumber { number, .. } => {
+                settings(Kind::Number, &number.number)
+            }
+            Asked::RemoveNumber { number, .. } => settings(Kind::Number, number),
+            Asked::PutAgent { agent, .. } | Asked::ConfigureAgent { agent, .. } => {
+                settings(Kind::Agent, &agent.name)
+            }
+            Asked::RemoveAgent { agent, .. } => settings(Kind::Agent, agent),
+            Asked::PutCalendar { calendar, .. } => settings(Kind::Calendar, &calendar.name),
+            Asked::RemoveCalendar { calendar, .. } => settings(Kind::Calendar, calendar),
+            Asked::PutTenant { name, .. } | Asked::RemoveTenant { name } => {
+                settings(Kind::Tenant, name)
+            }
+            Asked::ChangeSettings { spec, .. } => settings(spec.kind, &spec.name),
+            Asked::RemoveTrunk { trunk } => settings(Kind::Trunk, trunk),
+            Asked::RemovePhone { phone, .. } => settings(Kind::Phone, phone),
+            Asked::RemoveFlow { flow, .. } => settings(Kind::Flow, flow),
+            Asked::RemoveSkill { tenant, skill, .. } => (*tenant, named("skill", skill, [])),
+            Asked::ChangeList { tenant, change } => {
+                let count = |callers: usize| Value::Whole(callers as u64);
+                let asked =
+                    [("added", count(change.add.len())), ("removed", count(change.remove.len()))];
+                (*tenant, named("list", &change.list, asked))
+            }
+            Asked::LogIn { tenant, agent, as_state: to }
+            | Asked::SetReadiness { tenant, agent, to }
+            | Asked::Release { tenant, agent, to } => login(tenant, agent, readiness(to)),
+            Asked::LogOut { tenant, agent } => login(tenant, agent, "logged-out".to_owned()),
+            Asked::ExtendWrapUp { tenant, agent, by } => {
+                (*tenant, named("agent", agent, [("more_wrap_up_ms", Value::Whole(by.0))]))
+            }
+            Asked::Enqueue(enqueue) | Asked::EnqueueWritten { enqueue, .. } => {
+                let number = self.queue.numbers().get(&enqueue.called);
+                let thing = Thing::named("contact", "", [("to", text(&enqueue.called))]);
+                (number.map_or(TenantId::CLUSTER, |row| row.tenant), Subject::New(thing))
+            }
+            Asked::AnswerWritten { tenant, agent, contact, answer } => {
+                let key = match answer {
+                    Answer::Accept => "accepted_by",
+                    Answer::Decline => "declined_by",
+                    Answer::GiveBack => "given_back_by",
+                };
+                (*tenant, named("contact", contact, [(key, text(agent))]))
+            }
+            Asked::Accept { contact, .. }
+            | Asked::Decline { contact, .. }
+            | Asked::End { contact, .. }
+            | Asked::CallBack { contact, .. } => of_contact(contact, None),
+            Asked::SetPriority { contact, .. } => {
+                (self.tenant_of_contact(*contact), Subject::Priority(*contact))
+            }
+            Asked::Place { contact, before } => {
+                of_contact(contact, Some(("before", before.map_or(text("everybody"), text))))
+            }
+            // A plan moves the weights of sites, which belong to the cluster.
+            Asked::ApplyPlan { plan, .. } => {
+                let weights = plan.weights.iter();
+                let weights = weights.map(|(site, to)| (site.as_str(), Value::Whole((*to).into())));
+                let agents = plan.agents.iter().map(|(agent, change)| {
+                    let queues = [("join", texts(&change.join)), ("leave", texts(&change.leave))];
+                    (agent.as_str(), Value::Table(values(queues)))
+                });
+                let asked = [("weights", Value::table(weights)), ("agents", Value::table(agents))];
+                let asked = asked.into_iter().filter(|(_, value)| !value.is_empty());
+                (TenantId::CLUSTER, Subject::New(Thing::named("plan", "", asked)))
+            }
+            Asked::UndoPlan { plan, .. } => (TenantId::CLUSTER, named("plan", plan.0, [])),
+            Asked::ExpireDue
+            | Asked::ContinueWork
+            | Asked::AnchorWall { .. }
+            | Asked::SetWall { .. } => (TenantId::CLUSTER, named("cluster", "", [])),
+        }
+    }
+
+    fn access_subject(&self, command: &AccessCommand) -> (TenantId, Subject) {
+        use AccessCommand as Asked;
+        let user = |key: &UserKey, secret| (key.0, Subject::User(key.clone(), secret));
+        match command {
+            Asked::PutUser { name, grant, password } => {
+                user(&(grant.tenant, name.clone()), password.as_ref().map(|_| "password"))
+            }
+            Asked::RemoveUser(key) | Asked::SetSecondFactor { user: key, factor: None } => {
+                user(key, None)
+            }
+            Asked::SetSecondFactor { user: key, .. } => user(key, Some("second_factor_key")),
+            Asked::SetPassword { user: key, .. } => user(key, Some("password")),
+            Asked::SignIn { user: key, .. } | Asked::EndSessions(key) => {
+                (key.0, named("user", &key.1, []))
+            }
+            Asked::PutToken(token) if token.is_session() => {
+                let grant = self.grant_values(&token.grant);
+                let grant = grant.iter().map(|(key, value)| (key.as_str(), value.clone()));
+                (token.holder.tenant, named("user", &token.holder.name, grant))
+            }
+            Asked::PutToken(token) => (token.holder.tenant, Subject::Token(token.holder.clone())),
+            Asked::RevokeToken { tenant, name } => {
+                let holder =
+                    Author { tenant: *tenant, proof: Proof::Token, name: name.to_string() };
+                (*tenant, Subject::Token(holder))
+            }
+            Asked::SignOut(session) => match self.tokens.get(session) {
+                Some(token) => (token.holder.tenant, named("user", &token.holder.name, [])),
+                None => (TenantId::CLUSTER, named("user", "", [])),
+            },
+            Asked::SetProvider(provider) => {
+                let secret = provider.as_ref().and_then(|provider| provider.client_secret.as_ref());
+                (TenantId::CLUSTER, Subject::Provider(secret.map(|_| "client_secret")))
+            }
+            Asked::PutHost(row) => {
+                let secret = row.token.as_ref().map(|_| "token");
+                (row.tenant, Subject::Host(row.tenant, row.host.clone(), secret))
+            }
+            Asked::RemoveHost { tenant, host } => {
+                (*tenant, Subject::Host(*tenant, host.clone(), None))
+            }
+            Asked::PutWebhook(spec) => {
+                let secret =
+                    matches!(spec.secret, NewSecret::Replace(_)).then(|| ("secret", text("set")));
+                let from =
+                    spec.from.map(|at| ("from", text(format!("{}:{}", at.index, at.position))));
+                let asked = secret.into_iter().chain(from).collect();
+                (spec.tenant, Subject::Webhook(spec.tenant, spec.name.clone(), asked))
+            }
+            Asked::RemoveWebhook { tenant, name } => {
+                (*tenant, Subject::Webhook(*tenant, name.clone(), Vec::new()))
+            }
+            Asked::Note(note) => (note.tenant, named("cluster", "", [])),
+            Asked::ReportDeliveries(_) | Asked::SetWebAddress(_) => {
+                (TenantId::CLUSTER, named("cluster", "", []))
+            }
+        }
+    }
+
+    /// How a subject is now; `None` if it does not exist, or is only named.
+    pub(super) fn values_of(&self, subject: &Subject) -> Option<Values> {
+        Some(match subject {
+            Subject::Settings(kind, tenant, name) => {
+                let mut values = self.queue.settings_of(*kind, *tenant, name).ok()?;
+                values.remove(kind.named_by());
+                values
+            }
+            Subject::SiteState(name) => {
+                let state = match self.queue.site_named(name)?.state {
+                    SiteState::Open => "open",
+                    SiteState::Draining => "draining",
+                    SiteState::Closed => "closed",
+                };
+                values([("state", text(state))])
+            }
+            Subject::Login(tenant, name, _) => {
+                let is_out = self.queue.agent_named(*tenant, name)?.login == LoginState::LoggedOut;
+                values([("login", text(if is_out { "logged-out" } else { "logged-in" }))])
+            }
+            Subject::Priority(contact) => {
+                let priority = self.queue.contacts().get(contact)?.priority;
+                values([("priority", Value::Whole(priority.into()))])
+            }
+            Subject::Node(node) => {
+                let duty = if self.duty(*node)? == Duty::Serving { "serving" } else { "draining" };
+                values([("name", text(&self.nodes.get(node)?.name)), ("duty", text(duty))])
+            }
+            Subject::Announcement(tenant) => {
+                values([("prompt", text(&self.announcement(*tenant)?.prompt))])
+            }
+            Subject::User(key, _) => {
+                let user = self.users.get(key)?;
+                let mut all = self.grant_values(&user.grant);
+                all.extend(values([("second_factor", Value::Flag(user.second_factor.is_some()))]));
+                all
+            }
+            Subject::Token(holder) => {
+                let token = self.tokens_of(holder).next()?;
+                let mut all = self.grant_values(&token.grant);
+                all.insert("expires_utc_ms".to_owned(), Value::Whole(token.expires.0));
+                all
+            }
+            Subject::Provider(_) => {
+                let provider = self.provider()?;
+                let rules = provider.rules.iter().map(|rule| {
+                    let mut all = self.grant_values(&rule.grant);
+                    all.insert("value".to_owned(), text(&rule.value));
+                    Value::Table(all)
+                });
+                values([
+                    ("issuer", text(&provider.issuer)),
+                    ("client_id", text(&provider.client_id)),
+                    ("scopes", texts(&provider.scopes)),
+                    ("name_claim", text(&provider.name_claim)),
+                    ("role_claim", text(&provider.role_claim)),
+                    ("rules", Value::List(rules.collect())),
+                ])
+            }
+            Subject::Host(tenant, host, _) => {
+                self.allowed_hosts.get(&(*tenant, host.clone())).map(|_| Values::new())?
+            }
+            Subject::Webhook(tenant, name, _) => {
+                let row = self.webhooks.get(&(*tenant, name.clone()))?;
+                // Many receivers take a secret in the path or the query, so only a change of them shows.
+                let digest = row_hash(&[], row.url.as_bytes()) >> 112;
+                values([
+                    ("host", text(host_of(&row.url)?)),
+                    ("url_digest", text(format!("{digest:04x}"))),
+                    ("kinds", texts(&row.kinds)),
+                    ("rights", rights(&row.rights)),
+                ])
+            }
+            Subject::New(_) | Subject::Named(_) => return None,
+        })
+    }
+
+    fn grant_values(&self, grant: &Grant) -> Values {
+        let name = |name: Option<Name>| name.map_or(text(""), text);
+        values([
+            ("role", text(grant.role.word())),
+            ("tenant", name(self.tenant_name(grant.tenant))),
+            ("agent", name(grant.agent.clone())),
+            ("rights", rights(&grant.rights)),
+        ])
+    }
+}

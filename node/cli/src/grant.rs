@@ -1,0 +1,37 @@
+//! The options and columns that say what a user or a token may do.
+
+use clap::{Args, builder::PossibleValuesParser};
+use tandem_cluster::access::{Right, Role};
+use tandem_proto::api::v1::Grant;
+
+use super::output::or_dash;
+
+#[derive(Debug, Args)]
+pub(super) struct Options {
+    /// What they may do; see "Users and roles" in the manual. With --tenant, the role is limited to that tenant.
+    #[arg(long, value_parser = PossibleValuesParser::new(Role::ALL.map(Role::word)))]
+    role: String,
+    /// Agent for whom the role `agent` acts [default: the agent of the same name].
+    #[arg(long, value_name = "NAME")]
+    agent: Option<String>,
+    /// Personal data that they may get; may be repeated. No role includes it.
+    #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(Right::ALL.map(Right::word)))]
+    right: Vec<String>,
+}
+
+impl Options {
+    pub(super) fn grant(self) -> Option<Grant> {
+        Some(Grant { role: self.role, agent: self.agent.unwrap_or_default(), rights: self.right })
+    }
+}
+
+/// The cells for role, tenant and rights.
+pub(super) fn cells(tenant: &str, grant: Option<&Grant>) -> [String; 3] {
+    let Grant { role, agent, rights } = grant.cloned().unwrap_or_default();
+    let tenant = match (tenant, role == Role::Agent.word()) {
+        ("", true) => "(default)",
+        ("", false) => "(all)",
+        (tenant, _) => tenant,
+    };
+    [format!("{role} {agent}").trim_end().to_owned(), tenant.to_owned(), or_dash(&rights.join(","))]
+}

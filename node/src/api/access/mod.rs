@@ -1,0 +1,103 @@
+//! The services of users, tokens, sessions, hosts and the audit. This file reads and writes what they share: grants.
+
+mod audit;
+mod hosts;
+mod sessions;
+mod sign_on;
+mod tokens;
+mod users;
+
+pub(crate) use sign_on::{CALLBACK_PATH, is_own_state};
+use tandem_cluster::{
+    access::{Grant, Right, Role},
+    ids::TenantId,
+    machine::Machine,
+};
+use tandem_proto::api::v1 as api;
+use tandem_routing::command::Rejection;
+use tonic::Status;
+
+use crate::api::{Api, name, tenancy::refused};
+
+/// The name of the tenant to which something is limited; empty for none.
+pub(super) fn tenant_text(machine: &Machine, tenant: TenantId) -> String {
+    machine.tenant_name(tenant).map(|name| name.to_string()).unwrap_or_default()
+}
+
+fn show_grant(grant: &Grant) -> Option<api::Grant> {
+    Some(api::Grant {
+        role: grant.role.word().to_owned(),
+        agent: grant.agent.as_ref().map(ToString::to_string).unwrap_or_default(),
+        rights: grant.rights.iter().map(|right| right.word().to_owned()).collect(),
+    })
+}
+
+fn one_of<T: Copy>(
+    field: &str,
+    text: &str,
+    all: &[T],
+    word: fn(T) -> &'static str,
+) -> Result<T, Status> {
+    all.iter().copied().find(|known| word(*known) == text).ok_or_else(|| {
+        let words: Vec<_> = all.iter().copied().map(word).collect();
+        Status::invalid_argument(format!(
+            "{field} must be one of {}, not {text:?}",
+            words.join(", ")
+        ))
+    })
+}
+
+impl Api {
+    /// What a request grants. Nobody can give a right that they lack.
+    async fn read_grant(&self, tenant: &str, asked: Option<&api::Grant>) -> Result<Grant, Status> {
+        let asked =
+            asked.ok_or_else(|| Status::invalid_argument("grant is missing: it names the role"))?;
+        let role = one_of("role", &asked.role, &Role::ALL, Role::word)?;
+        let rights =
+            asked.rights.iter().map(|right| one_of("a right", right, &Right::ALL, Right::word));
+        let rights = rights.collect::<Result<_, _>>()?;
+        let agent = (!asked.agent.is_empty()).then(|| name("agent", &asked.agent)).transpose()?;
+        let grant = Grant { role, tenant: self.tenant_or_cluster(tenant).await?, agent, rights };
+        if grant.agent.is_some() && role != Role::Agent {
+            return Err(Status::invalid_argument(
+                "only the role agent acts for one agent; leave the agent out",
+            ));
+        }
+        if role == Role::Engineer && grant.tenant != TenantId::CLUSTER {
+            return Err(Status::invalid_argument(
+                "an engineer looks after nodes and sites, which belong to no tenant; leave the tenant out, or choose another role",
+            ));
+        }
+        self.require_rights_of(&grant)?;
+        Ok(grant)
+    }
+
+    /// The grant of a user or a token. With the role agent, it is for the agent of the same name unless it names one.
+    async fn grant_for(
+        &self,
+        holder: &str,
+        tenant: &str,
+        asked: Option<&api::Grant>,
+    ) -> Result<Grant, Status> {
+        let mut grant = self.read_grant(tenant, asked).await?;
+        if grant.role == Role::Agent {
+            let own = grant.agent.take().or_else(|| holder.parse().ok());
+            let agent = own.ok_or_else(|| {
+                Status::invalid_argument("name the agent for whom this role acts (--agent)")
+            })?;
+            let tenant = self.tenant(tenant).await?;
+            let owner = |machine: &Machine| {
+                machine.queue().agent_named(tenant, &agent).map(|row| row.tenant)
+            };
+            if self.owner_of(owner).await?.is_none() {
+                return Err(refused(Rejection::AgentMustExist(agent)));
+            }
+            grant.agent = Some(agent);
+        }
+        Ok(grant)
+    }
+
+    fn require_rights_of(&self, grant: &Grant) -> Result<(), Status> {
+        grant.rights.iter().try_for_each(|right| self.require(*right))
+    }
+}

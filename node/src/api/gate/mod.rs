@@ -1,0 +1,260 @@
+//! The one way to the API's services, for gRPC and JSON alike.
+//!
+//! [`Gate::admit`] finds the caller and checks their role before any of the request is read. [`Api::answer`] then
+//! binds the request to the caller's tenant and agent, and hands it to its service.
+
+pub(crate) mod bind;
+pub(crate) mod grpc;
+pub(crate) mod services;
+
+use std::{
+    net::IpAddr,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use hyper::{HeaderMap, header};
+use tandem_callcontrol::settings::Settings;
+use tandem_cluster::{
+    access::{Proof, TokenDigest},
+    ids::TenantId,
+    seal::ClusterKey,
+};
+use tandem_common::identity::{PeerIdentity, Role as CertificateRole};
+use tandem_proto::api::v1::access::Scope;
+use tandem_sip::numbering::NumberPlan;
+use tonic::Status;
+
+use super::{Api, events::Streams, webhooks};
+use crate::{
+    access::{
+        Caller, is_token,
+        notes::{Refusals, Refused},
+        passwords::{Attempts, Passwords},
+        provider::Relying,
+        rates::Rate,
+        revocation::Streaming,
+        rules::{RULES, Rule},
+    },
+    background::Foreground,
+    cluster::{consensus::ReadError, server::Membership},
+    outbound,
+};
+
+/// Calls a second of one token or session, at one node. Five seconds' worth may come at once.
+/// At the limit: RESOURCE_EXHAUSTED.
+const CALLS_PER_S: u32 = 200;
+/// Calls a second of all tokens and sessions of one tenant, at one node. Five seconds' worth may come at once.
+/// At the limit: RESOURCE_EXHAUSTED.
+const TENANT_CALLS_PER_S: u32 = 2_000;
+/// Strangers can make this node ask the leader only so often.
+const CATCH_UP_PAUSE: Duration = Duration::from_millis(25);
+
+/// What all calls of a node share.
+#[derive(Debug)]
+pub(crate) struct Gate {
+    pub(crate) membership: Arc<Membership>,
+    pub(crate) foreground: Foreground,
+    pub(super) key: ClusterKey,
+    pub(super) realm: String,
+    pub(super) numbers: NumberPlan,
+    pub(super) outbound: outbound::Client,
+    pub(super) streams: Streams,
+    pub(super) passwords: Passwords,
+    pub(super) attempts: Attempts,
+    pub(super) relying: Relying,
+    pub(super) refusals: Refusals,
+    streaming: Streaming,
+    by_token: Rate<[u8; 32]>,
+    by_tenant: Rate<TenantId>,
+    /// When this node last began to catch up with the leader, and how that went.
+    caught_up: tokio::sync::Mutex<(Instant, Result<(), ReadError>)>,
+}
+
+/// What is known of a call before its body.
+#[derive(Debug)]
+pub(crate) struct Arrival {
+    pub(crate) rule: &'static Rule,
+    pub(crate) headers: HeaderMap,
+    pub(crate) certificate: Option<PeerIdentity>,
+    pub(crate) source: IpAddr,
+    pub(crate) patience: Option<Duration>,
+}
+
+/// The call that a path names.
+pub(crate) fn rule_of(path: &str) -> Result<&'static Rule, Status> {
+    RULES.get(path).ok_or_else(|| Status::unimplemented("the API has no such call"))
+}
+
+impl Gate {
+    /// Opens the gate, and starts what works behind it once this node is a member.
+    pub(crate) fn start(
+        membership: Arc<Membership>,
+        settings: &Settings,
+        outbound: outbound::Client,
+    ) -> Arc<Self> {
+        fn rate<K: Eq + std::hash::Hash>(per_s: u32) -> Rate<K> {
+            Rate::new(5 * per_s, Duration::from_secs(1) / per_s)
+        }
+        let gate = Arc::new(Self {
+            membership,
+            foreground: Foreground::current(),
+            key: settings.cluster_key.clone(),
+            realm: settings.realm.clone(),
+            numbers: settings.numbers.clone(),
+            relying: Relying::new(outbound.clone()),
+            outbound,
+            streams: Streams::default(),
+            passwords: Passwords::default(),
+            attempts: Attempts::default(),
+            refusals: Refusals::default(),
+            streaming: Streaming::default(),
+            by_token: rate(CALLS_PER_S),
+            by_tenant: rate(TENANT_CALLS_PER_S),
+            caught_up: (Instant::now(), Ok(())).into(),
+        });
+        let own = Arc::clone(&gate);
+        gate.membership.run_vital("the tasks of the API", async move {
+            let core = own.membership.until_member().await;
+            let core = || Arc::clone(&core);
+            tokio::join!(
+                own.refusals.keep(core()),
+                own.streaming.keep(core()),
+                webhooks::keep(&own, core())
+            );
+        });
+        gate
+    }
+
+    /// Finds out who calls, and whether they may.
+    pub(crate) async fn admit(self: Arc<Self>, arrival: Arrival) -> Result<Api, Status> {
+        let Arrival { rule, headers, certificate, source, patience } = arrival;
+        let source = source.to_canonical();
+        let mut api = Api { gate: self, rule, caller: Caller::nobody(), source, patience };
+        if rule.is_open() {
+            return Ok(api);
+        }
+        // A token counts before a certificate, so that an operator can try what the token may do.
+        api.caller = match (headers.get(header::AUTHORIZATION), certificate) {
+            (Some(shown), _) => {
+                api.holder_of(api.token_in(shown.to_str().unwrap_or_default())?).await?
+            }
+            (None, Some(certificate)) => {
+                // A node's certificate lies on its host, where no operator's key need be.
+                let role = CertificateRole::Operator;
+                certificate.require_role(role).map_err(|why| api.deny(Refused::NoRole, why))?;
+                Caller::operator(certificate.name(role).unwrap_or("operator"))
+            }
+            (None, None) => {
+                let text =
+                    "this call needs a token: send the header \"Authorization: Bearer TOKEN\"";
+                return Err(api.deny(Refused::NoCredential, text));
+            }
+        };
+        api.check_rate()?;
+        api.check_rule()?;
+        Ok(api)
+    }
+
+    /// Waits until this node has everything that was decided before. Those who wait together share one question.
+    pub(super) async fn catch_up(&self) -> Result<(), Status> {
+        let core = self.membership.core().ok_or_else(crate::cluster::server::no_member)?;
+        let asked = Instant::now();
+        let mut last = self.caught_up.lock().await;
+        if last.0 < asked {
+            tokio::time::sleep_until((last.0 + CATCH_UP_PAUSE).into()).await;
+            let began = Instant::now();
+            *last = (began, core.linearize().await);
+        }
+        last.1.clone().map_err(|_| {
+            Status::unavailable("this node hears no majority, so it cannot check this credential; try again, or ask another node")
+        })
+    }
+}
+
+impl Api {
+    fn token_in(&self, authorization: &str) -> Result<TokenDigest, Status> {
+        // The scheme's letter case does not count (RFC 9110 section 11.1).
+        let bearer = authorization
+            .split_once(' ')
+            .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
+        let Some(token) = bearer.map(|(_, token)| token.trim()).filter(|token| is_token(token))
+        else {
+            let text = "this is no token of Tandem: send \"Authorization: Bearer tandem_…\" with all that `tandem token create` printed";
+            return Err(self.deny(Refused::UnknownToken, text));
+        };
+        Ok(TokenDigest::of(token))
+    }
+
+    async fn holder_of(&self, digest: TokenDigest) -> Result<Caller, Status> {
+        let core = self.core()?;
+        let find =
+            || core.store.read(|replica, _| replica.0.tokens().get(&digest).map(Caller::holder_of));
+        let caller = match find() {
+            Some(caller) => Some(caller),
+            // It may have been made a moment ago, at another node.
+            None => self.catch_up().await.map(|()| find())?,
+        };
+        let text = match caller {
+            Some(caller) if caller.token.is_some_and(|(_, expires)| core.utc() < expires) => return Ok(caller),
+            Some(caller) if caller.author.proof == Proof::Token => {
+                format!("{} has expired; an administrator can revoke it and create it again", caller.author)
+            }
+            Some(_) => "this session has expired; sign in again".to_owned(),
+            None => "this token or session has ended, or is another cluster's; sign in again, ask for a new token, or drop the session with `tandem logout`".to_owned(),
+        };
+        Err(self.deny(Refused::UnknownToken, text))
+    }
+
+    fn check_rate(&self) -> Result<(), Status> {
+        let Some((token, _)) = self.caller.token else { return Ok(()) };
+        let now = Instant::now();
+        if self.by_token.take(token.0, now).is_err() {
+            let text = format!(
+                "this token makes more than {CALLS_PER_S} calls a second at this node; slow down"
+            );
+            return Err(self.deny(Refused::TooOften, text));
+        }
+        if self
+            .caller
+            .author
+            .limit()
+            .is_some_and(|tenant| self.by_tenant.take(tenant, now).is_err())
+        {
+            let text = format!(
+                "this tenant makes more than {TENANT_CALLS_PER_S} calls a second at this node; slow down"
+            );
+            return Err(self.deny(Refused::TooOften, text));
+        }
+        Ok(())
+    }
+
+    fn check_rule(&self) -> Result<(), Status> {
+        let (Rule { name, access, .. }, who) = (self.rule, &self.caller.author);
+        if !self.caller.role().is_some_and(|role| self.rule.admits(role)) {
+            let (has, needs) =
+                (self.caller.role().map_or("none", |role| role.word()), self.rule.roles_in_words());
+            return Err(self.deny(
+                Refused::NoRole,
+                format!("{name} needs the role {needs}, and {who} has the role {has}"),
+            ));
+        }
+        if access.scope() == Scope::Cluster && self.caller.limit().is_some() {
+            let text =
+                format!("{name} is about the whole cluster, and {who} is limited to one tenant");
+            return Err(self.deny(Refused::OtherTenant, text));
+        }
+        self.rule.right().map_or(Ok(()), |right| self.require(right))
+    }
+
+    pub(super) fn require(&self, right: tandem_cluster::access::Right) -> Result<(), Status> {
+        if self.caller.has(right) {
+            return Ok(());
+        }
+        let (who, right) = (&self.caller.author, right.word());
+        let text = format!(
+            "{who} lacks the right {right}; an administrator who has it can give it, and so can the operator's certificate"
+        );
+        Err(self.deny(Refused::NoRight, text))
+    }
+}

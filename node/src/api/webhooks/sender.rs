@@ -1,0 +1,233 @@
+//! The leader sends each webhook its events, one request after the other.
+//!
+//! It tells the log once a second how far it has come. The next leader goes on from there, so a receiver may get the
+//! last events again, but never misses one. Each webhook has a task of its own: one that hangs holds up no other.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use parking_lot::Mutex;
+use tandem_cluster::{
+    access::{AccessCommand, Delivery, DeliveryReport, Webhook},
+    feed::{At, Begin},
+    ids::TenantId,
+};
+use tandem_routing::{name::Name, table::Row};
+
+use super::{
+    message::{Endpoint, Message, NotTaken},
+    numbers_of,
+};
+use crate::{
+    api::{
+        events::{
+            chunk::Unread,
+            follower::Follower,
+            wanted::{Sight, Wanted},
+        },
+        gate::Gate,
+    },
+    background::{self, Stopping},
+    cluster::{
+        consensus::{Core, Then},
+        storage::history,
+    },
+    ticks,
+};
+
+const CHECK_EVERY: Duration = Duration::from_millis(200);
+const REPORT_EVERY: Duration = Duration::from_secs(1);
+/// Webhooks in one command.
+const REPORTS_AT_ONCE: usize = 100;
+/// Characters of a failure that the log keeps.
+const FAILURE_CHARACTERS_MAX: usize = 300;
+/// Events in one request to a webhook. That stays below the 100 kB that many servers take.
+/// At the limit: the others follow in the next request.
+const EVENTS_MAX: usize = 100;
+/// The pause after a failure doubles from the first to the last.
+const PAUSE_MIN: Duration = Duration::from_secs(1);
+const PAUSE_MAX: Duration = Duration::from_secs(30);
+
+/// The task of one revision of a webhook.
+struct Running {
+    revision: u64,
+    delivery: Arc<Mutex<Delivery>>,
+    _task: Stopping,
+}
+
+type All = Mutex<BTreeMap<(TenantId, Name), Running>>;
+
+/// Sends for as long as this node leads.
+pub(crate) async fn keep(gate: &Arc<Gate>, core: Arc<Core>) {
+    let running = All::default();
+    let follow = async {
+        let mut checks = ticks::every(CHECK_EVERY);
+        loop {
+            checks.tick().await;
+            start_and_stop(gate, &core, &running);
+        }
+    };
+    let tell = async {
+        let mut checks = ticks::every(REPORT_EVERY);
+        loop {
+            checks.tick().await;
+            for reports in news(&core, &running).chunks(REPORTS_AT_ONCE) {
+                let command = AccessCommand::ReportDeliveries(reports.to_vec()).into();
+                // The next round repeats what does not arrive.
+                let outcome =
+                    core.proposer.propose(command, None, REPORT_EVERY, Then::Forget).await;
+                tracing::trace!(?outcome, "the log was told how far webhooks have been sent");
+            }
+        }
+    };
+    tokio::join!(follow, tell);
+}
+
+fn start_and_stop(gate: &Arc<Gate>, core: &Arc<Core>, running: &All) {
+    let mut running = running.lock();
+    if !(core.raft.is_leader() && core.lease.is_held()) {
+        return running.clear();
+    }
+    let (cluster, new): (_, Vec<Webhook>) = core.store.read(|replica, _| {
+        let rows = replica.0.webhooks();
+        running.retain(|key, task| rows.get(key).is_some_and(|row| row.revision == task.revision));
+        let new =
+            rows.iter().filter(|row| !row.delivery.is_stopped && !running.contains_key(&row.key()));
+        (core.member.cluster.to_string(), new.cloned().collect())
+    });
+    for row in new {
+        let (key, revision) = (row.key(), row.revision);
+        let delivery = Arc::new(Mutex::new(row.delivery.clone()));
+        let sender = Sender {
+            endpoint: Endpoint::new(gate, &row),
+            gate: Arc::clone(gate),
+            core: Arc::clone(core),
+            delivery: Arc::clone(&delivery),
+            id: format!("msg_{cluster}_{revision}"),
+            row,
+        };
+        let task = background::runtime().spawn(sender.run());
+        running.insert(key, Running { revision, delivery, _task: Stopping(task.abort_handle()) });
+    }
+}
+
+/// What the log does not know yet. Passing entries without events is no news, or each report would cause the next.
+fn news(core: &Core, running: &All) -> Vec<DeliveryReport> {
+    let reports = |((tenant, name), task): (&(TenantId, Name), &Running)| DeliveryReport {
+        tenant: *tenant,
+        name: name.clone(),
+        revision: task.revision,
+        delivery: task.delivery.lock().clone(),
+    };
+    let mut reports: Vec<_> = running.lock().iter().map(reports).collect();
+    core.store.read(|replica, _| {
+        reports.retain(|DeliveryReport { tenant, name, delivery, .. }| {
+            replica.0.webhooks().get(&(*tenant, name.clone())).is_some_and(
+                |Webhook { delivery: known, .. }| {
+                    let has_passed_events = known.next < delivery.next
+                        && known.next.index <= replica.0.feed_head().index;
+                    let has_changed = *known != Delivery { next: known.next, ..delivery.clone() };
+                    has_passed_events || has_changed && known.next <= delivery.next
+                },
+            )
+        });
+    });
+    reports
+}
+
+struct Sender {
+    gate: Arc<Gate>,
+    core: Arc<Core>,
+    row: Webhook,
+    endpoint: Endpoint,
+    delivery: Arc<Mutex<Delivery>>,
+    /// How the ids of its messages begin. A replay has other ids, or the receiver would drop it as a repeat.
+    id: String,
+}
+
+impl Sender {
+    async fn run(mut self) {
+        loop {
+            let unread = match self.follow().await {
+                Ok(()) => return,
+                Err(unread) => unread,
+            };
+            let store = self.core.store.clone();
+            // This node may still be fetching what a snapshot has skipped.
+            let is_whole = self
+                .gate
+                .foreground
+                .run(async move { matches!(history::gap(&store).await, Ok(None)) });
+            match unread {
+                Unread::Lost(torn) if is_whole.await.unwrap_or(false) => {
+                    let (webhook, from, to) =
+                        (self.row.name.as_str(), torn.wanted.index, torn.begins.index);
+                    tracing::error!(
+                        webhook,
+                        from,
+                        to,
+                        "events were deleted before the webhook had them: it goes on behind them"
+                    );
+                    let mut delivery = self.delivery.lock();
+                    (delivery.next, delivery.gaps) =
+                        (torn.begins.max(delivery.next), delivery.gaps.saturating_add(1));
+                }
+                _ => self.fail(&format!("the leader cannot read its events yet: {unread}")),
+            }
+            tokio::time::sleep(PAUSE_MIN).await;
+        }
+    }
+
+    /// Ends when the receiver wants no more.
+    async fn follow(&mut self) -> Result<(), Unread> {
+        let Webhook { tenant, kinds, .. } = &self.row;
+        let sight =
+            if *tenant == TenantId::CLUSTER { Sight::Everything } else { Sight::Limited(*tenant) };
+        let wanted = Wanted::of_kinds(sight, kinds.clone(), numbers_of(&self.row));
+        let next = self.delivery.lock().next;
+        let begin = if next == At::default() { Begin::Oldest } else { Begin::At(next) };
+        let mut follower = Follower::new(&self.gate, Arc::clone(&self.core), begin, wanted);
+        loop {
+            let batch = follower.next().await?;
+            for events in batch.events.chunks(EVENTS_MAX) {
+                let (Some(first), Some(last)) = (events.first(), events.last()) else { continue };
+                let id = format!("{}_{}_{}", self.id, first.number, last.number);
+                if !self.deliver(&Message::new(id, "tandem.events", events)).await {
+                    return Ok(());
+                }
+                self.reach(At { index: last.index, position: last.position + 1 });
+            }
+            self.reach(At { index: batch.next_index, position: batch.next_position });
+        }
+    }
+
+    /// Tries until the receiver has the message; false if it wants no more.
+    async fn deliver(&mut self, message: &Message) -> bool {
+        let mut pause = PAUSE_MIN;
+        loop {
+            let Err(why) = self.endpoint.send(message).await else { return true };
+            self.fail(&why.to_string());
+            if let NotTaken::Gone = why {
+                self.delivery.lock().is_stopped = true;
+                return false;
+            }
+            tokio::time::sleep(pause).await;
+            pause = PAUSE_MAX.min(pause * 2);
+        }
+    }
+
+    fn reach(&self, next: At) {
+        let mut delivery = self.delivery.lock();
+        (delivery.next, delivery.failure) = (next, None);
+    }
+
+    fn fail(&self, why: &str) {
+        let why: String = why.chars().take(FAILURE_CHARACTERS_MAX).collect();
+        if self.delivery.lock().failure.replace(why.clone()).is_none() {
+            tracing::warn!(
+                webhook = self.row.name.as_str(),
+                why,
+                "a webhook does not get its events"
+            );
+        }
+    }
+}

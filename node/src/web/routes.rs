@@ -1,0 +1,150 @@
+//! What `[web] listen` answers at each path, and the headers that keep browsers safe.
+
+use std::{convert::Infallible, net::IpAddr, sync::Arc};
+
+use bytes::Bytes;
+use http_body_util::{BodyExt, Full, combinators::UnsyncBoxBody};
+use hyper::{
+    Method, Request, Response, StatusCode,
+    body::Incoming,
+    header::{self, HeaderName, HeaderValue},
+};
+use tonic::Code;
+
+use super::{json, openapi};
+use crate::{
+    access::rules::RULES,
+    api::{
+        access::{CALLBACK_PATH, is_own_state},
+        gate::Gate,
+    },
+};
+
+pub(super) type Answer = Response<UnsyncBoxBody<Bytes, Infallible>>;
+
+const TEXT: &str = "text/plain; charset=utf-8";
+
+/// Every answer is data for its one reader: not to be cached, sniffed, framed, or run as a page.
+const ALWAYS: [(HeaderName, &str); 5] = [
+    (header::CACHE_CONTROL, "no-store"),
+    (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+    (header::CONTENT_SECURITY_POLICY, "default-src 'none'; frame-ancestors 'none'"),
+    (header::REFERRER_POLICY, "no-referrer"),
+    (header::VARY, "origin"),
+];
+const PREFLIGHT: [(HeaderName, &str); 3] = [
+    (header::ACCESS_CONTROL_ALLOW_METHODS, "POST"),
+    (
+        header::ACCESS_CONTROL_ALLOW_HEADERS,
+        "authorization, content-type, last-event-id, connect-protocol-version, connect-timeout-ms",
+    ),
+    (header::ACCESS_CONTROL_MAX_AGE, "7200"),
+];
+
+pub(super) struct Site {
+    gate: Arc<Gate>,
+    calls: json::Calls,
+}
+
+impl Site {
+    pub(super) fn new(gate: Arc<Gate>) -> Self {
+        Self { calls: json::Calls::new(Arc::clone(&gate)), gate }
+    }
+
+    pub(super) async fn answer(&self, source: IpAddr, request: Request<Incoming>) -> Answer {
+        let origin = self.own_origin(request.headers().get(header::ORIGIN)).await;
+        let (method, path) = (request.method(), request.uri().path());
+        let is_read = [Method::GET, Method::HEAD].contains(method);
+        let mut answer = match (RULES.get(path), path) {
+            (Some(rule), _) if method == Method::POST => {
+                self.calls.answer(rule, source, request).await
+            }
+            (Some(_), _) if method == Method::OPTIONS => {
+                with(whole(StatusCode::NO_CONTENT, TEXT, ""), PREFLIGHT)
+            }
+            (Some(_), _) => {
+                let refusal = json::error(
+                    StatusCode::METHOD_NOT_ALLOWED,
+                    Code::Unimplemented,
+                    "every call of the API is a POST",
+                );
+                with(refusal, [(header::ALLOW, "POST, OPTIONS")])
+            }
+            (None, "/openapi.json") if is_read => {
+                whole(StatusCode::OK, json::JSON, openapi::DOCUMENT.clone())
+            }
+            (None, CALLBACK_PATH) if is_read => {
+                self.callback(request.uri().query().unwrap_or_default())
+            }
+            (None, _) => {
+                let text = "there is nothing here: calls are at /tandem.api.v1.Service/Method, and /openapi.json lists them";
+                json::error(StatusCode::NOT_FOUND, Code::Unimplemented, text)
+            }
+        };
+        answer
+            .headers_mut()
+            .extend(origin.map(|origin| (header::ACCESS_CONTROL_ALLOW_ORIGIN, origin)));
+        with(answer, ALWAYS)
+    }
+
+    /// The origin of a page, if a node of this cluster has served it.
+    async fn own_origin(&self, origin: Option<&HeaderValue>) -> Option<HeaderValue> {
+        let (origin, core) = (origin?.clone(), self.gate.membership.core()?);
+        let known = async move {
+            core.store
+                .read(|replica, _| replica.0.web_addresses().any(|row| row.url == origin))
+                .then_some(origin)
+        };
+        self.gate.foreground.run(known).await.ok()?
+    }
+
+    /// Shows the provider's code to the person, who takes it to the program that has begun the sign-on.
+    fn callback(&self, query: &str) -> Answer {
+        let value = |name| {
+            url::form_urlencoded::parse(query.as_bytes())
+                .find(|(key, _)| key == name)
+                .map(|(_, value)| value)
+        };
+        let is_own = value("state").is_some_and(|state| is_own_state(&self.gate, &state));
+        // Anybody can make a link to this page, so it repeats no sentence of theirs.
+        let word =
+            |name| value(name).filter(|word| word.bytes().all(|byte| byte.is_ascii_graphic()));
+        let (status, text) = match (is_own, word("code"), word("error")) {
+            (true, Some(code), None) => (
+                StatusCode::OK,
+                format!(
+                    "Paste this code where `tandem login --sso` asks for it. Give it to nobody else: it signs in as you.\n\n{code}\n"
+                ),
+            ),
+            (true, _, error) => (
+                StatusCode::FORBIDDEN,
+                format!(
+                    "The identity provider has refused the sign-on ({}). Ask an administrator.\n",
+                    error.as_deref().unwrap_or("no reason")
+                ),
+            ),
+            (false, ..) => (
+                StatusCode::BAD_REQUEST,
+                "This sign-on was not begun at this cluster. Begin it with `tandem login --sso`.\n"
+                    .to_owned(),
+            ),
+        };
+        whole(status, TEXT, text)
+    }
+}
+
+pub(super) fn whole(status: StatusCode, kind: &'static str, body: impl Into<Bytes>) -> Answer {
+    let mut answer = Response::new(Full::new(body.into()).boxed_unsync());
+    *answer.status_mut() = status;
+    with(answer, [(header::CONTENT_TYPE, kind)])
+}
+
+pub(super) fn with<const N: usize>(
+    mut answer: Answer,
+    headers: [(HeaderName, &'static str); N],
+) -> Answer {
+    answer
+        .headers_mut()
+        .extend(headers.map(|(name, value)| (name, HeaderValue::from_static(value))));
+    answer
+}
