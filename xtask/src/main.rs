@@ -3,6 +3,7 @@
 //! Uses the standard library only, so that it is built in seconds on a fresh machine.
 
 mod clone;
+mod outside;
 mod package;
 mod planted;
 mod released;
@@ -39,7 +40,7 @@ cargo xtask COMMAND
   bench store ...         what the replicated log costs, beside etcd; --only PART, --out FOLDER
   bench million ...       what 1,000,000 queued callers cost a node's store; --callers N, --out FOLDER
   bench raise ...         what a raise of the machine version costs beside them; the same options
-  bench telemetry ...     what metrics and traces cost, on and off; --only PART, --out FOLDER
+  bench telemetry ...     what metrics, traces and API users cost calls; --only PART, --out FOLDER
   bench edge ...          what a packet and a call cost, beside rtpengine and Kamailio; --only PART,
                           --out FOLDER, --percent N of the calls
   released [N]            builds the released programs that live tests run beside today's, once per machine;

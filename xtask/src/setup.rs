@@ -8,7 +8,7 @@ use std::{
 };
 
 use crate::{
-    Consent, rocksdb,
+    Consent, outside, rocksdb,
     run::{self, Failure},
 };
 
@@ -145,6 +145,26 @@ const PACKAGES: &[Package] = &[
         wanted: &[For::Tests],
     },
     Package {
+        name: "curl",
+        present: || program("curl"),
+        why: "calls the API as the manual shows it, and plays a browser in the tests",
+        wanted: &[For::Tests],
+    },
+    Package {
+        name: "python3-venv",
+        present: || {
+            run::output(Command::new("/usr/bin/python3").args(["-c", "import ensurepip"])).is_ok()
+        },
+        why: "runs the manual's Python programs, and tools from PyPI that test the API",
+        wanted: &[For::Tests],
+    },
+    Package {
+        name: "npm",
+        present: || program("npm") && program("node"),
+        why: "installs and runs an identity provider for the tests",
+        wanted: &[For::Tests],
+    },
+    Package {
         name: "valgrind",
         present: || program("vgdb"),
         why: "counts the instructions of a node",
@@ -169,6 +189,7 @@ pub(crate) fn run(consent: Consent, wanted: For) -> Result<(), Failure> {
     install(consent, wanted)?;
     if wanted == For::Tests {
         install_nextest(consent)?;
+        outside::install()?;
     }
     rocksdb::build()
 }
