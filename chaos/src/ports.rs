@@ -9,7 +9,7 @@ use anyhow::{Result, bail};
 
 use crate::cluster::{
     API_PORT, CLUSTER_PORT, CONTROL_PORT, LINK_PORT, METRICS_PORT, Plan, RELAY_METRICS_PORT,
-    SIP_PORT,
+    SIP_PORT, WEB_PORT,
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -19,11 +19,12 @@ enum Protocol {
 }
 
 /// Every port that a node or a relay will open.
-const PORTS: [(Protocol, u16); 8] = [
+const PORTS: [(Protocol, u16); 9] = [
     (Protocol::Udp, SIP_PORT),
     (Protocol::Tcp, SIP_PORT),
     (Protocol::Tcp, CLUSTER_PORT),
     (Protocol::Tcp, API_PORT),
+    (Protocol::Tcp, WEB_PORT),
     (Protocol::Tcp, CONTROL_PORT),
     (Protocol::Udp, LINK_PORT),
     (Protocol::Tcp, METRICS_PORT),

@@ -17,7 +17,7 @@ use crate::rpc::{
 /// Role name of nodes in certificates.
 const NODE: &str = "node.tandem.internal";
 /// More than any step of the cluster takes by itself; whoever can ask another node waits less.
-const WITHIN: Duration = Duration::from_secs(30);
+pub(super) const WITHIN: Duration = Duration::from_secs(30);
 
 /// A client; connects when first used.
 #[derive(Debug, Clone)]
@@ -29,17 +29,21 @@ pub struct Api {
 const LOCAL: i32 = api::Consistency::Local as i32;
 const LINEARIZABLE: i32 = api::Consistency::Linearizable as i32;
 
+pub(super) fn choose_crypto() {
+    if rustls::crypto::CryptoProvider::get_default().is_none() {
+        // Another thread may be first, with the same provider.
+        #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
+        drop(rustls::crypto::ring::default_provider().install_default());
+    }
+}
+
 impl Api {
     /// A client for the node at `address`, with the operator's certificate of `certs`.
     ///
     /// # Errors
     /// When the certificates cannot be read.
     pub fn new(address: SocketAddr, certs: &Path) -> Result<Self> {
-        if rustls::crypto::CryptoProvider::get_default().is_none() {
-            // Another thread may be first, with the same provider.
-            #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
-            drop(rustls::crypto::ring::default_provider().install_default());
-        }
+        choose_crypto();
         let read = |file: &str| fs::read(certs.join(file)).with_context(|| file.to_owned());
         let tls = ClientTlsConfig::new()
             .domain_name(NODE)

@@ -7,6 +7,7 @@ mod process;
 mod settings;
 mod stopping;
 mod telemetry;
+mod web;
 
 use std::{
     fs,
@@ -25,11 +26,14 @@ pub use ground::{Dress, Ground, Loopback};
 pub use process::Process;
 pub use settings::{Timing, Trunk};
 pub use telemetry::{METRICS_PORT, RELAY_METRICS_PORT};
+pub use web::Web;
 
 /// Port of a node for the other nodes; every site has its own address, so ports are the same.
 pub const CLUSTER_PORT: u16 = 7100;
 /// Port of a node for operators.
 pub const API_PORT: u16 = 7200;
+/// Port of a node for JSON over HTTPS.
+pub const WEB_PORT: u16 = 7443;
 /// Port of a relay for nodes.
 pub const CONTROL_PORT: u16 = 7300;
 /// Port of a relay for other relays.
@@ -72,6 +76,8 @@ pub struct Plan {
     pub timing: Timing,
     /// Where callers come from.
     pub trunks: Vec<Trunk>,
+    /// Whether the nodes open [`WEB_PORT`]. Released programs do not know it.
+    pub has_web: bool,
     /// The filter of the nodes' logs.
     pub log: String,
     /// Where the programs run.
@@ -123,10 +129,17 @@ impl Plan {
                 network: format!("{a}.{b}.9.0/24"),
                 calls_max: 10_000,
             }],
+            has_web: false,
             ground,
             // Raft's own words are many while a peer is away.
             log: "info,openraft=error".to_owned(),
         }
+    }
+
+    /// The same, and the nodes serve JSON.
+    #[must_use]
+    pub fn with_web(self) -> Self {
+        Self { has_web: true, ..self }
     }
 
     /// The same, and a softphone on this machine may call in without an account: it speaks from
@@ -180,6 +193,9 @@ impl LocalCluster {
         command.args(["cluster", "certs", "--dir"]).arg(&certs);
         for site in &plan.sites {
             command.args(["--node", &node_name(site)]);
+            if plan.has_web {
+                command.args(["--web", &site.address.to_string()]);
+            }
         }
         let made = command.output().context("tandem cluster certs cannot be started")?;
         ensure!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));

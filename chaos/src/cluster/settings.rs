@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::{API_PORT, CLUSTER_PORT, CONTROL_PORT, LINK_PORT, Plan, SIP_PORT, Site};
+use super::{API_PORT, CLUSTER_PORT, CONTROL_PORT, LINK_PORT, Plan, SIP_PORT, Site, WEB_PORT};
 
 /// Heartbeats, elections and leases, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -95,6 +95,12 @@ pub(super) fn node(plan: &Plan, id: u64, site: &Site, certs: &Path) -> String {
             )
         })
         .collect();
+    let (web_cert, web_key) = (file("web.pem".into()), file("web.key".into()));
+    let web = if plan.has_web {
+        format!("[web]\nlisten = \"{address}:{WEB_PORT}\"\ncert = {web_cert}\nkey = {web_key}\n\n")
+    } else {
+        String::new()
+    };
     format!(
         r#"[node]
 id = {id}
@@ -114,7 +120,7 @@ lease_margin_ms = {lease_margin_ms}
 [api]
 listen = "{address}:{API_PORT}"
 
-[sip]
+{web}[sip]
 udp = ["{address}:{SIP_PORT}"]
 tcp = ["{address}:{SIP_PORT}"]
 register_min_s = 10
@@ -168,7 +174,7 @@ mod tests {
     #[test]
     fn settings_of_the_demo_are_in_step() {
         let root = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../deploy/demo");
-        let plan = Plan::three_sites("run".as_ref(), "bin".as_ref(), 0).with_softphone();
+        let plan = Plan::three_sites("run".as_ref(), "bin".as_ref(), 0).with_softphone().with_web();
         for (index, site) in plan.sites.iter().enumerate() {
             let file = root.join(&site.name).join("node.toml");
             let wanted =

@@ -166,7 +166,7 @@ fn plan(options: &Options, folder: &RunFolder) -> Result<Plan> {
             programs.display()
         );
     }
-    Ok(Plan::three_sites(&folder.run(), &programs, options.block).with_softphone())
+    Ok(Plan::three_sites(&folder.run(), &programs, options.block).with_softphone().with_web())
 }
 
 fn beside() -> Result<PathBuf> {
@@ -300,6 +300,7 @@ fn invitation(cluster: &LocalCluster, run: &Path) -> String {
         let (node, relay) = (cluster.metrics(site), cluster.relay_metrics(site));
         format!("  http://{node}/metrics   http://{relay}/metrics\n")
     };
+    let web = cluster.web_url(0);
     let metrics: String = (0..sip.len()).map(page).collect();
     format!(
         "\nThe cluster stays up; Ctrl-C ends it.\n\n\
@@ -309,6 +310,9 @@ fn invitation(cluster: &LocalCluster, run: &Path) -> String {
          Look, in another terminal:\n  \
          export TANDEM_NODE={}\n  export TANDEM_CERTS={certs}\n  \
          export PATH={programs}:$PATH\n  tandem cluster status\n  tandem queue list\n\n\
+         The API as JSON, with a token of `tandem token create try --role viewer`:\n  \
+         curl --cacert {certs}/ca.pem -H \"Authorization: Bearer $TOKEN\" --json '{{}}' \\\n    \
+         {web}/tandem.api.v1.Queues/List\n\n\
          Metrics of each site's node and relay (rules and dashboards: deploy/prometheus, deploy/grafana):\n\
          {metrics}\n\
          Be an agent: register a phone as user {GUEST}, password {}, server {first}; then\n  \

@@ -219,7 +219,7 @@ fn with_certificates(file: &Path, made: &Path) -> String {
         assert!(text.contains(&quoted(path)));
         text = text.replace(&quoted(path), &quoted(&made.join(from)));
     }
-    text
+    text.replace("\"../certs/web.", &format!("\"{}/web.", made.display()))
 }
 
 // Goal: node and relay accept every settings file in deploy/ with the certificates that `tandem cluster
@@ -230,7 +230,8 @@ fn settings_are_accepted() {
     let made = folder.path().join("made");
     let name = |file: &PathBuf| tandem_node::node_config::load(file).unwrap().node.name;
     let names: BTreeSet<String> = settings_files().iter().map(name).collect();
-    let mut arguments = vec!["tandem", "cluster", "certs", "--output", "json", "--dir"];
+    let mut arguments =
+        vec!["tandem", "cluster", "certs", "--output", "json", "--web", "127.0.1.1", "--dir"];
     arguments.push(made.to_str().unwrap());
     arguments.extend(names.iter().flat_map(|name| ["--node", name]));
     assert_eq!(cli::run(cli::Arguments::parse_from(arguments)), 0);
