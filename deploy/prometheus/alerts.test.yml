@@ -270,6 +270,23 @@ tests:
               runbook: docs/alerts/TandemCallsSilent.md
       - { eval_time: 28m, alertname: TandemCallsSilent, exp_alerts: [] }
 
+  - name: a receiver is away for a quarter of an hour, as two nodes say; another one restarts within four minutes
+    interval: 1m
+    input_series:
+      - { series: 'tandem_webhook_lag_seconds{tenant="acme", webhook="crm", instance="a"}', values: 0+60x15 1x4 }
+      - { series: 'tandem_webhook_lag_seconds{tenant="acme", webhook="crm", instance="b"}', values: 0+60x15 1x4 }
+      - { series: 'tandem_webhook_lag_seconds{webhook="reports", instance="a"}', values: 1x9 60+60x3 1x6 }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: TandemWebhookLagging, exp_alerts: [] }
+      - eval_time: 13m
+        alertname: TandemWebhookLagging
+        exp_alerts:
+          - exp_labels: { severity: warning, tenant: acme, webhook: crm }
+            exp_annotations:
+              summary: Webhook crm is more than 30 s behind the events.
+              runbook: docs/alerts/TandemWebhookLagging.md
+      - { eval_time: 17m, alertname: TandemWebhookLagging, exp_alerts: [] }
+
   - name: voicemail nears its limit; a tenant that may have none has no outage
     interval: 1m
     input_series:
@@ -499,7 +516,23 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: tandem-relay, instance: "192.0.2.10:9471", site: lon }
             exp_annotations:
-              summary: The certificate of tandem-relay at 192.0.2.10:9471 ends within 14 days.
+              summary: A certificate of tandem-relay at 192.0.2.10:9471 ends within 14 days.
+              runbook: docs/alerts/TandemCertificateEndsSoon.md
+      - { eval_time: 41m, alertname: TandemCertificateEndsSoon, exp_alerts: [] }
+
+  - name: the web port's certificate ends while the node's own lasts, and is renewed
+    interval: 1m
+    input_series:
+      - { series: 'tandem_certificate_expiry_timestamp_seconds{job="tandem-node", instance="192.0.2.10:9470", site="lon"}', values: 31536000x44 }
+      - { series: 'tandem_web_certificate_expiry_timestamp_seconds{job="tandem-node", instance="192.0.2.10:9470", site="lon"}', values: 1210800x39 31536000x4 }
+    alert_rule_test:
+      - { eval_time: 19m, alertname: TandemCertificateEndsSoon, exp_alerts: [] }
+      - eval_time: 37m
+        alertname: TandemCertificateEndsSoon
+        exp_alerts:
+          - exp_labels: { severity: warning, job: tandem-node, instance: "192.0.2.10:9470", site: lon }
+            exp_annotations:
+              summary: A certificate of tandem-node at 192.0.2.10:9470 ends within 14 days.
               runbook: docs/alerts/TandemCertificateEndsSoon.md
       - { eval_time: 41m, alertname: TandemCertificateEndsSoon, exp_alerts: [] }
 

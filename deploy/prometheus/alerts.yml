@@ -137,6 +137,16 @@ groups:
           summary: Most ask steps of call flows get no answer from their program.
           runbook: docs/alerts/TandemAsksFailing.md
 
+      # The leader records its progress once a second, so a healthy webhook lags by a second or two.
+      - alert: TandemWebhookLagging
+        expr: max by (tenant, webhook) (tandem_webhook_lag_seconds) > 30
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Webhook {{ $labels.webhook }} is more than 30 s behind the events.
+          runbook: docs/alerts/TandemWebhookLagging.md
+
       - alert: TandemVoicemailFilling
         expr: max by (tenant) (tandem_voicemail_seconds > 0.8 * tandem_voicemail_max_seconds)
         for: 5m
@@ -261,13 +271,16 @@ groups:
           summary: Node {{ $labels.node }} has made no backup for two of its intervals.
           runbook: docs/alerts/TandemBackupOverdue.md
 
+      # The second is the certificate of [web] listen.
       - alert: TandemCertificateEndsSoon
-        expr: max by (job, instance, site) (tandem_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        expr: |
+          max by (job, instance, site) (tandem_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+          or max by (job, instance, site) (tandem_web_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: The certificate of {{ $labels.job }} at {{ $labels.instance }} ends within 14 days.
+          summary: A certificate of {{ $labels.job }} at {{ $labels.instance }} ends within 14 days.
           runbook: docs/alerts/TandemCertificateEndsSoon.md
 
   - name: tandem-media

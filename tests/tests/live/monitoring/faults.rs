@@ -53,9 +53,11 @@ async fn nodes_are_lost() {
     caller.hang_up().await.unwrap();
     let nobody = SocketAddr::new(rig.lab.cluster.sip(0).ip(), 5_999);
     rig.tandem(&format!("trunk put gone --host {nobody} --check-every 5 --user center --register"));
+    rig.tandem(&format!("webhook put gone --url https://{nobody}/ --from oldest"));
     rig.prometheus.until_fired("TandemTrunkDown", r#"trunk="gone""#).await;
     dashboards::until_all_have_data(&rig.prometheus).await;
     rig.tandem("trunk remove gone");
+    rig.tandem("webhook remove gone");
     rig.prometheus.until_quiet().await;
 
     for site in [0, 1] {
@@ -129,6 +131,7 @@ async fn troubles_come_and_go() {
     let mut rig = Rig::start().await;
     // These take up to a minute to show; the others are made meanwhile.
     for words in [
+        "webhook put gone --url http://127.0.0.1:5999/",
         "queue put lunch",
         "queue number 8002 --queue lunch",
         "agent put dan --site lon --queue lunch",
@@ -152,6 +155,8 @@ async fn troubles_come_and_go() {
     rig.prometheus.until_fired("TandemCallersLost", "").await;
     rig.prometheus.until_fired("TandemCallsSilent", r#"site="lon""#).await;
     rig.prometheus.until_fired("TandemLongWaits", r#"queue="lunch""#).await;
+    rig.prometheus.until_fired("TandemWebhookLagging", r#"webhook="gone""#).await;
+    rig.tandem("webhook remove gone");
     patient.hang_up().await.unwrap();
     rig.prometheus.until_quiet().await;
 

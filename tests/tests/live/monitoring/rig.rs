@@ -67,7 +67,7 @@ impl Rig {
                 let settings = Settings { bytes: DISK_BYTES, dir, commit_interval_s };
                 disks.push(Disk::start(settings).unwrap());
             }
-            Plan { timing: Timing::BETWEEN_CITIES, ..plan }
+            Plan { timing: Timing::BETWEEN_CITIES, ..plan.with_web() }
         });
         lab.put("sip", "register_rate_max = 10");
         lab.cluster.put_settings(BACKS_UP, "node", "backup_dir = \"backups\"").unwrap();
