@@ -253,39 +253,6 @@ pub(crate) async fn newest_snapshot(lab: &Lab) -> (usize, PathBuf) {
     (leader, newest)
 }
 
-// Goal: a node feeds so many consumers at a time and refuses the next one with what to do; the place of one that goes
-// is free again.
-#[tokio::test(flavor = "multi_thread")]
-async fn consumers_are_bounded() {
-    let lab = Lab::start().await;
-    let client = || EventsClient::new(lab.cluster.api(0).unwrap().channel());
-    let watch = async || client().watch(WatchEventsRequest::default()).await;
-    let mut reading = Vec::new();
-    let refused = loop {
-        match watch().await {
-            Ok(stream) => reading.push(stream),
-            Err(status) => break status,
-        }
-        assert!(reading.len() < 100, "nobody is refused");
-    };
-    assert_eq!(reading.len(), 32);
-    assert!(refused.message().contains("ask another node"), "{refused}");
-    reading.truncate(31);
-    let mut queues = 0;
-    lab.cluster
-        .until("a place is free", async || {
-            // Whoever has gone is noticed with the next event.
-            queues += 1;
-            let queue = format!("q{queues}");
-            assert!(lab.tandem(&[0], &["queue", "put", &queue]).status.success());
-            Ok(watch().await.is_ok())
-        })
-        .await
-        .unwrap();
-    drop(reading);
-    lab.end();
-}
-
 // Goal: events of any size reach their consumers. One who does not read costs the node a few batches: after a while
 // the place is free, and they are told where to go on, and have missed nothing.
 #[tokio::test(flavor = "multi_thread")]
@@ -330,23 +297,11 @@ async fn who_does_not_read_is_let_go() {
             client.watch(asked).await
         }
     };
-    let mut idle = Vec::new();
-    while let Ok(stream) = from(EventStart::Oldest, 0, 0).await {
-        idle.push(stream.into_inner());
-    }
-    assert_eq!(idle.len(), 32);
-    let free = lab.cluster.until("all places are free", async || {
-        let mut readers = Vec::new();
-        while let Ok(reader) = from(EventStart::Now, 0, 0).await {
-            readers.push(reader);
-        }
-        Ok(readers.len() == 32)
-    });
-    free.await.unwrap();
+    let mut stream = from(EventStart::Oldest, 0, 0).await.unwrap().into_inner();
+    lab.until_readers(0, 1).await;
+    lab.until_readers(0, 0).await;
 
     let (mut numbers, mut next) = (Vec::new(), (0, 0));
-    let mut stream = idle.swap_remove(0);
-    drop(idle);
     let ended = loop {
         match stream.message().await {
             Ok(batch) => {

@@ -1,6 +1,7 @@
 //! Real clusters on this machine: processes that are killed, phones and callers that judge.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
+mod access;
 mod callbacks;
 mod calls;
 mod channels;

@@ -29,7 +29,7 @@ fn folder(lab: &Lab, index: usize) -> PathBuf {
 }
 
 /// The first node founds a new cluster on a directory, and runs.
-async fn found_anew(lab: &mut Lab, how: &str, from: &Path) -> Value {
+pub(crate) async fn found_anew(lab: &mut Lab, how: &str, from: &Path) -> Value {
     let config = folder(lab, 0).join("node.toml");
     let (from, config) = (from.to_str().unwrap(), config.to_str().unwrap());
     let words = ["cluster", how, "--from", from, "--config", config];

@@ -60,6 +60,13 @@ pub(crate) fn programs() -> PathBuf {
     folder
 }
 
+/// All files below a folder. They can be searched: stores and backups are not compressed, but for configuration files.
+pub(crate) fn files(dir: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
+    let within = |path: PathBuf| if path.is_dir() { files(&path) } else { vec![path] };
+    paths.flat_map(within).filter(|path| path.is_file()).collect()
+}
+
 /// Status and body of a plain HTTP GET; an error while nobody listens there.
 pub(crate) fn get(address: SocketAddr, path: &str) -> anyhow::Result<(u16, String)> {
     let patience = Duration::from_millis(PATIENCE_MS);
@@ -177,6 +184,17 @@ impl Lab {
             Ok(status.is_ok_and(|status| status.nodes.iter().any(|node| is_gone(&node.life))))
         };
         self.cluster.until("the node counts as lost", lost).await.unwrap();
+    }
+
+    /// Waits until a node serves so many streams of events.
+    pub(crate) async fn until_readers(&self, node: usize, readers: usize) {
+        let says = async || {
+            let page = get(self.cluster.metrics(node), "/metrics")?.1;
+            Ok(page.lines().any(|line| {
+                line.starts_with("tandem_event_readers") && line.ends_with(&format!(" {readers}"))
+            }))
+        };
+        self.cluster.until(&format!("{readers} read the events"), says).await.unwrap();
     }
 
     /// Makes the node of this site the leader.

@@ -101,7 +101,7 @@ impl Desk {
         Some(row["state"].as_str().unwrap().to_owned())
     }
 
-    async fn close(self) {
+    pub(crate) async fn close(self) {
         self.world.stop(5_000).await.unwrap();
         self.lab.end();
     }

@@ -17,6 +17,7 @@ use crate::support::Lab;
 pub(super) struct Request {
     /// `Idempotency-Key`.
     pub(super) key: String,
+    pub(super) authorization: Option<String>,
     pub(super) body: Value,
 }
 
@@ -111,9 +112,9 @@ fn serve(
     }
     let header = |wanted: &str| {
         let mut headers = head.lines().filter_map(|line| line.split_once(':'));
-        headers.find(|(name, _)| name.eq_ignore_ascii_case(wanted)).expect(wanted).1.trim()
+        Some(headers.find(|(name, _)| name.eq_ignore_ascii_case(wanted))?.1.trim().to_owned())
     };
-    let mut body = vec![0; header("Content-Length").parse().unwrap()];
+    let mut body = vec![0; header("Content-Length").unwrap().parse().unwrap()];
     stream.read_exact(&mut body)?;
     let body: Value = serde_json::from_slice(&body)?;
     let mut attributes = json!({ "name": "Ada" });
@@ -123,7 +124,11 @@ fn serve(
 
     let mut book = book.lock().unwrap();
     let caller = body["caller"].clone();
-    book.requests.push(Request { key: header("Idempotency-Key").to_owned(), body });
+    book.requests.push(Request {
+        key: header("Idempotency-Key").unwrap(),
+        authorization: header("Authorization"),
+        body,
+    });
     let is_slow = head.starts_with("POST /slow ");
     drop(released.wait_while(book, |book| is_slow && !book.released.contains(&caller)).unwrap());
 

@@ -1,10 +1,6 @@
 //! Secret digits reach the program, and nothing else.
 
-use std::{
-    collections::BTreeMap,
-    fs,
-    path::{Path, PathBuf},
-};
+use std::{collections::BTreeMap, fs};
 
 use tandem_chaos::cluster::{Dress, Timing};
 
@@ -14,7 +10,7 @@ use super::{
 };
 use crate::{
     conversations::until,
-    support::{Lab, get},
+    support::{Lab, files, get},
     telemetry::Collector,
 };
 
@@ -161,13 +157,6 @@ fn ask_about(stage: &Stage, contact: &str, when: &str, told: &mut BTreeMap<Strin
     for at in nodes.chain((0..3).map(|site| cluster.relay_metrics(site))) {
         note(&format!("metrics {at}"), get(at, "/metrics").unwrap().1);
     }
-}
-
-/// Stores and backups are not compressed. Of the rows only configuration files are.
-fn files(dir: &Path) -> Vec<PathBuf> {
-    let paths = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
-    let within = |path: PathBuf| if path.is_dir() { files(&path) } else { vec![path] };
-    paths.flat_map(within).filter(|path| path.is_file()).collect()
 }
 
 /// Which of these digits are in the bytes, and how.

@@ -1,0 +1,140 @@
+//! Sign-on with a real identity provider, npm's `oidc-provider`. curl plays the browser.
+
+use std::{
+    fs,
+    io::{BufRead, BufReader, Write},
+};
+
+use serde_json::json;
+
+use super::{
+    at_desk, call, operator,
+    outside::{Running, command, installed},
+    prepare, said,
+};
+use crate::support::{Lab, programs};
+
+const HOSTS: [&str; 3] = ["lon.center.test", "fra.center.test", "mil.center.test"];
+/// It has signs that HTTP Basic must escape (RFC 6749 section 2.3.1).
+const SECRET: &str = "a secret: 100% +/=";
+
+async fn provider(lab: &Lab, issuer: &str) -> Running {
+    let redirects = HOSTS.map(|host| format!("https://{host}:7443/sign-on/callback")).join(" ");
+    let mut node = command(lab, "node");
+    node.current_dir(installed("node")).args([
+        "--input-type=module",
+        "--eval",
+        include_str!("provider.mjs"),
+    ]);
+    node.envs([("ISSUER", issuer), ("REDIRECTS", &redirects), ("SECRET", SECRET)]);
+    Running::start(lab, "provider", &mut node).ready(lab).await
+}
+
+/// Follows an address as a person's browser does: the page at which it ends, and in the last line that page's address.
+fn browse(lab: &Lab, url: &str, person: &str) -> Vec<String> {
+    let mut curl = command(lab, "curl");
+    curl.args([
+        "-sSL",
+        "--cookie",
+        "",
+        "--cacert",
+        "certs/ca.pem",
+        "--write-out",
+        "%{url_effective}",
+        url,
+    ]);
+    for (node, host) in HOSTS.iter().enumerate() {
+        curl.args(["--resolve", &format!("{host}:7443:{}", lab.cluster.sip(node).ip())]);
+    }
+    said(&curl.args(["--header", &format!("X-Person: {person}")]).output().unwrap())
+        .lines()
+        .map(str::to_owned)
+        .collect()
+}
+
+/// `tandem login --sso` at a node: what it says in the end.
+fn sign_on(lab: &Lab, node: usize, person: &str) -> String {
+    let mut login = at_desk(lab, node, "login --sso").spawn().unwrap();
+    let mut notes = BufReader::new(login.stderr.take().unwrap()).lines().map(Result::unwrap);
+    let url = notes.find(|line| line.starts_with("http")).unwrap();
+    let page = browse(lab, &url, person);
+    assert!(
+        page.len() == 4 && page[3].starts_with(&format!("https://{}:7443/", HOSTS[node])),
+        "{page:?}"
+    );
+    writeln!(login.stdin.take().unwrap(), "{}", page[2]).unwrap();
+    notes.collect::<String>() + &said(&login.wait_with_output().unwrap())
+}
+
+// Goal: people sign on at three nodes with different host names, and get the role of their group, or none. It goes on after
+// the provider has changed its keys. The certificate with those names is taken without a restart.
+#[tokio::test(flavor = "multi_thread")]
+async fn people_sign_on_at_any_node() {
+    let mut lab = prepare();
+    for (node, host) in HOSTS.iter().enumerate() {
+        lab.cluster.put_settings(node, "web", &format!("url = \"https://{host}:7443\"")).unwrap();
+    }
+    lab.cluster.found().await.unwrap();
+    let mut renew = command(&lab, programs().join("tandem"));
+    renew.args([
+        "cluster",
+        "certs",
+        "--dir",
+        "certs",
+        "--node",
+        "lon-1",
+        "--web",
+        &lab.cluster.sip(0).ip().to_string(),
+    ]);
+    assert!(
+        renew
+            .args(HOSTS.iter().flat_map(|host| ["--web", host]))
+            .output()
+            .unwrap()
+            .status
+            .success()
+    );
+    let is_renewed =
+        async || Ok((0..3).all(|node| lab.log(node).contains("has a new certificate")));
+    lab.cluster.until("the nodes have the new certificate", is_renewed).await.unwrap();
+
+    let (issuer, secret) =
+        (format!("http://{}:8080", lab.cluster.sip(0).ip()), lab.cluster.plan().dir.join("secret"));
+    let first = provider(&lab, &issuer).await;
+    fs::write(&secret, SECRET).unwrap();
+    let set = format!(
+        "sign-on set --issuer {issuer} --client-id tandem --client-secret-file {}",
+        secret.display()
+    );
+    let set =
+        operator(&lab, &format!("{set} --scope profile --rule admin=staff --rule viewer=guests"));
+    assert_eq!(set["redirect_urls"].as_array().unwrap().len(), 3);
+    let at_every_node = || {
+        for node in 0..3 {
+            let text = sign_on(&lab, node, "ada:staff");
+            assert!(text.contains("sign-on ada") && text.contains("admin"), "{text}");
+        }
+    };
+    at_every_node();
+    drop(first);
+    let _with_another_key = provider(&lab, &issuer).await;
+    at_every_node();
+    assert!(sign_on(&lab, 1, "bob:guests").contains("viewer"));
+    assert!(sign_on(&lab, 1, "eve:others").contains("no rule gives a role"));
+
+    // A code is of use only with the ticket of the sign-on that it belongs to, and only once.
+    let begin = async || call(&lab, 0, "Sessions/BeginSignOn", "", json!({})).await.1;
+    let (own, other) = (begin().await, begin().await);
+    for (ticket, expected) in [(&other["ticket"], vec![401]), (&own["ticket"], vec![200, 401])] {
+        let code = browse(&lab, own["url"].as_str().unwrap(), "ada:staff").remove(2);
+        for status in expected {
+            assert_eq!(
+                call(&lab, 0, "Sessions/FinishSignOn", "", json!({"ticket": ticket, "code": code}))
+                    .await
+                    .0,
+                status
+            );
+        }
+    }
+    lab.end();
+}
