@@ -34,6 +34,10 @@ pub const TELEMETRY: Parts = &[
         "latency",
         "the time to a caller's place in the line, beside a hasty scraper and a collector that hangs",
     ),
+    (
+        "access",
+        "the same time beside 500 event readers, 100 wrong passwords a second and a webhook that hangs",
+    ),
 ];
 
 /// What packets and calls cost.

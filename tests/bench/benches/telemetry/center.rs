@@ -19,7 +19,7 @@ pub(crate) const NUMBER: &str = "8000";
 pub(crate) const PATIENCE_MS: u64 = 60_000;
 
 pub(crate) fn prepare(dir: &Path, programs: &Path, timing: Timing) -> Result<LocalCluster> {
-    LocalCluster::prepare(Plan { timing, ..Plan::three_sites(dir, programs, 92) })
+    LocalCluster::prepare(Plan { timing, ..Plan::three_sites(dir, programs, 92).with_web() })
 }
 
 /// Gives keys of `[telemetry]` these values at every site.

@@ -16,7 +16,10 @@ use tandem_bench::report::{Bound, Report, count, number};
 use tandem_chaos::cluster::Timing;
 use tandem_phone::{CallPlan, HangUp};
 
-use crate::center::{self, Center, NUMBER, PATIENCE_MS, scrape};
+use crate::{
+    center::{self, Center, NUMBER, PATIENCE_MS, scrape},
+    crowd::Crowd,
+};
 
 const PAIRS: usize = 5;
 const CALLS: usize = 1_200;
@@ -26,27 +29,35 @@ const QUEUES: usize = 100;
 const AGENTS: u16 = 30;
 const TIMES_MAX: f64 = 1.3;
 
+/// What goes on beside the calls.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Company {
+pub(crate) enum Company {
     Nobody,
     /// A scraper at the leader, 100 times a second, and a collector that takes connections and never answers.
-    Pests,
+    Monitors,
+    /// See [`Crowd`].
+    Crowd,
 }
 
-pub(crate) async fn run(report: &mut Report, programs: &Path) -> Result<()> {
-    report.heading("From INVITE to 200, beside a hasty scraper and a collector that hangs");
+pub(crate) async fn run(report: &mut Report, programs: &Path, company: Company) -> Result<()> {
+    report.heading(match company {
+        Company::Crowd => {
+            "From INVITE to 200, beside event readers, wrong passwords and a webhook that hangs"
+        }
+        _ => "From INVITE to 200, beside a hasty scraper and a collector that hangs",
+    });
     let (mut rows, mut alone, mut beside) = (Vec::new(), Vec::new(), Vec::new());
     for _ in 0..PAIRS {
         let (quiet, _) = measure(programs, Company::Nobody).await?;
-        let (pestered, scrapes) = measure(programs, Company::Pests).await?;
+        let (pestered, served) = measure(programs, company).await?;
         let mut row = [quiet[0], quiet[1], pestered[0], pestered[1]].map(number).to_vec();
-        row.push(count(scrapes));
+        row.push(served);
         rows.push(row);
         alone.push(quiet[1]);
         beside.push(pestered[1]);
     }
     report.table(
-        &["alone: median ms", "p99 ms", "beside them: median ms", "p99 ms", "scrapes"],
+        &["alone: median ms", "p99 ms", "beside them: median ms", "p99 ms", "they got"],
         &rows,
     );
     let times = percentile(&mut beside, 50)? / percentile(&mut alone, 50)?;
@@ -59,16 +70,20 @@ fn percentile(values: &mut [f64], percent: usize) -> Result<f64> {
     values.get(values.len() * percent / 100).copied().context("no values")
 }
 
-/// The median and the 99th percentile in milliseconds, and how many scrapes were answered.
-async fn measure(programs: &Path, company: Company) -> Result<([f64; 2], usize)> {
+/// The median and the 99th percentile in milliseconds, and what the company got meanwhile.
+async fn measure(programs: &Path, company: Company) -> Result<([f64; 2], String)> {
     let dir = tempfile::tempdir()?;
     let mut cluster = center::prepare(dir.path(), programs, Timing::BETWEEN_CITIES)?;
     let collector = TcpListener::bind((cluster.sip(0).ip(), 0))?;
-    if company == Company::Pests {
+    if company == Company::Monitors {
         center::set(&cluster, &format!("otlp_endpoint = \"http://{}\"", collector.local_addr()?))?;
     }
     let center = Center::open(&mut cluster, QUEUES, AGENTS).await?;
-    let over = Arc::new(AtomicBool::new(company == Company::Nobody));
+    let crowd = match company {
+        Company::Crowd => Some(Crowd::gather(&cluster, collector.local_addr()?).await?),
+        _ => None,
+    };
+    let over = Arc::new(AtomicBool::new(company != Company::Monitors));
     let scraper = std::thread::spawn({
         let (leader, over) = (cluster.metrics(cluster.leader().await?), Arc::clone(&over));
         move || scrape_until(leader, &over)
@@ -88,11 +103,15 @@ async fn measure(programs: &Path, company: Company) -> Result<([f64; 2], usize)>
     let times: Result<Vec<f64>> = try_join_all(calls).await?.into_iter().collect();
     over.store(true, Relaxed);
     let scrapes = scraper.join().map_err(|_| anyhow!("the scraper panicked"))??;
+    let served = match crowd {
+        Some(crowd) => crowd.leave().await?,
+        None => format!("{} scrapes", count(scrapes)),
+    };
     for site in 0..3 {
         cluster.kill_site(site)?;
     }
     let mut times = times?;
-    Ok(([percentile(&mut times, 50)?, percentile(&mut times, 99)?], scrapes))
+    Ok(([percentile(&mut times, 50)?, percentile(&mut times, 99)?], served))
 }
 
 fn scrape_until(node: SocketAddr, over: &AtomicBool) -> Result<usize> {

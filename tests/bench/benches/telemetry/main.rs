@@ -1,15 +1,17 @@
-//! What metrics and traces cost, each beside the same cluster without them. `cargo xtask bench telemetry` runs it;
+//! What metrics, traces and the users of the API cost calls, each beside the same cluster without them. `cargo xtask bench telemetry` runs it;
 //! `docs/performance.md` says what came out.
 //!
 //! This program only makes calls and asks: what is measured are the programs in the folder that `TANDEM_PROGRAMS` names.
 
 mod center;
+mod crowd;
 mod instructions;
 mod latency;
 
 use std::{path::PathBuf, process::ExitCode};
 
 use anyhow::{Context, Result};
+use latency::Company;
 use tandem_bench::{
     arguments::{Arguments, TELEMETRY},
     report::{Report, machine},
@@ -49,8 +51,10 @@ fn measure(arguments: &Arguments) -> Result<()> {
     if arguments.wants("instructions") {
         runtime.block_on(instructions::run(&mut report, &programs)).context("instructions")?;
     }
-    if arguments.wants("latency") {
-        runtime.block_on(latency::run(&mut report, &programs)).context("latency")?;
+    for (part, company) in [("latency", Company::Monitors), ("access", Company::Crowd)] {
+        if arguments.wants(part) {
+            runtime.block_on(latency::run(&mut report, &programs, company)).context(part)?;
+        }
     }
     Ok(report.end(arguments.out.as_deref(), "telemetry.md")?)
 }
