@@ -1,6 +1,14 @@
-//! Generates the gRPC services that a node speaks; the messages come compiled in `tandem-proto`.
+//! Generates the gRPC services that a node speaks, and packs the console. The messages come compiled in `tandem-proto`.
 
-use std::{env, error::Error, path::PathBuf};
+use std::{
+    env,
+    error::Error,
+    fs,
+    io::{self, Write},
+    path::{Path, PathBuf},
+};
+
+use flate2::{Compression, write::GzEncoder};
 
 fn main() -> Result<(), Box<dyn Error>> {
     let proto = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?).join("../crates/proto/proto");
@@ -18,5 +26,36 @@ fn main() -> Result<(), Box<dyn Error>> {
         .extern_path(".tandem.cluster.v1", "::tandem_proto::cluster::v1")
         .extern_path(".tandem.relay.v1", "::tandem_proto::relay::v1")
         .compile_fds(descriptors)?;
+    pack_console(
+        &PathBuf::from(env::var("CARGO_MANIFEST_DIR")?).join("../console/web"),
+        &PathBuf::from(env::var("OUT_DIR")?),
+    )
+}
+
+/// Writes each file as gzip, and a list of them for `src/web/console.rs`.
+fn pack_console(root: &Path, out: &Path) -> Result<(), Box<dyn Error>> {
+    println!("cargo:rerun-if-changed={}", root.display());
+    let mut files = Vec::new();
+    find(root, &mut files)?;
+    files.retain(|file| {
+        file.extension().is_some_and(|ending| ending != "ts" && ending != "mts" && ending != "md")
+    });
+    files.sort();
+    let mut list = String::from("&[\n");
+    for (at, file) in files.iter().enumerate() {
+        let mut packer = GzEncoder::new(Vec::new(), Compression::best());
+        packer.write_all(&fs::read(file)?)?;
+        fs::write(out.join(format!("console-{at}.gz")), packer.finish()?)?;
+        let path = format!("/{}", file.strip_prefix(root)?.display());
+        list += &format!("({path:?}, include_bytes!(\"console-{at}.gz\")),\n");
+    }
+    Ok(fs::write(out.join("console.rs"), list + "]")?)
+}
+
+fn find(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let path = entry?.path();
+        if path.is_dir() { find(&path, files)? } else { files.push(path) }
+    }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Threads that give way to calls: they serve JSON and streams of events, send webhooks, and hash passwords.
+//! Threads that give way to calls: they serve JSON and streams of events, send webhooks, forecast, and hash passwords.
 //!
 //! The system lets such a thread wait while decisions need the processor. So it must never hold the lock of the state,
 //! or applying would wait with it. What reads the state goes through [`Foreground`].

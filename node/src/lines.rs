@@ -46,7 +46,12 @@ pub fn read(file: &Path) -> io::Result<String> {
     if read as u64 > BYTES_MAX {
         return Err(io::Error::other("it is larger than 64 MiB"));
     }
-    let text = tandem_common::text::decode(&bytes)?;
+    decode(&bytes)
+}
+
+/// The text of such a file.
+pub(crate) fn decode(bytes: &[u8]) -> io::Result<String> {
+    let text = tandem_common::text::decode(bytes)?;
     check_shape(&text).map_err(io::Error::other)?;
     Ok(text)
 }

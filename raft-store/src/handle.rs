@@ -1,5 +1,6 @@
 //! What the node holds of an open store beside openraft.
 
+use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -27,6 +28,13 @@ use crate::snapshot::build::{BuildParts, SnapshotState};
 use crate::snapshot::shelf::Shelf;
 use crate::snapshot::{SnapshotFile, SnapshotReceiver};
 use crate::types::LogId;
+
+/// In which order of their keys rows are read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Order {
+    Rising,
+    Falling,
+}
 
 pub(crate) struct HandleParts<M> {
     pub(crate) db: Arc<Db>,
@@ -172,6 +180,57 @@ impl<M: Machine> StoreHandle<M> {
     ) -> Result<Vec<Row>, StoreError> {
         let end = self.parts.keys.history(before);
         self.read_history(Some(after), end, rows_max, HISTORY_PAGE_BYTES)
+    }
+
+    /// Lends out the history rows with keys in `from..to`, until `each` has enough. It is for long readings: they copy
+    /// nothing, and leave the cache as it is. Blocks on the disk.
+    ///
+    /// # Errors
+    /// As for [`Self::history_page`].
+    pub fn history_scan(
+        &self,
+        (from, to): (&[u8], &[u8]),
+        order: Order,
+        mut each: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+    ) -> Result<(), StoreError> {
+        self.parts.halt.check()?;
+        if from >= to {
+            return Ok(());
+        }
+        let keys = self.parts.keys;
+        self.parts.db.with(|db| {
+            let mut options = range_options(keys.history(from), keys.history(to));
+            options.fill_cache(false);
+            let mut rows = db.raw_iterator_cf_opt(family(db, HISTORY), options);
+            match order {
+                Order::Rising => rows.seek_to_first(),
+                Order::Falling => rows.seek_to_last(),
+            }
+            while let Some((key, value)) = rows.item() {
+                if each(keys.history_key(key).unwrap_or_default(), value).is_break() {
+                    break;
+                }
+                match order {
+                    Order::Rising => rows.next(),
+                    Order::Falling => rows.prev(),
+                }
+            }
+            rows.status().map_err(|error| self.parts.halt.stop(read_fatal("history", &error)))
+        })
+    }
+
+    /// Rewrites the table files that hold the history rows from one key to another, so that they no longer hold what
+    /// those rows were before. Blocks on the disk.
+    ///
+    /// # Errors
+    /// [`StoreError`] if the store stopped.
+    pub fn history_compact(&self, first: &[u8], last: &[u8]) -> Result<(), StoreError> {
+        self.parts.halt.check()?;
+        let [first, last] = [first, last].map(|key| Some(self.parts.keys.history(key)));
+        self.parts.db.with(|db| {
+            db.compact_range_cf(family(db, HISTORY), first, last);
+            Ok(())
+        })
     }
 
     fn read_history(

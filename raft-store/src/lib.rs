@@ -60,7 +60,7 @@ pub use error::{
     Damage, DamagedPart, Fatal, FatalCause, FatalHandler, OpenError, SnapshotError, StoreError,
 };
 pub use format::identity::{Identity, IdentityStage};
-pub use handle::StoreHandle;
+pub use handle::{Order, StoreHandle};
 pub use identity::{DirectoryState, Expected, reserve, survey};
 pub use log_store::{LogReader, LogStore};
 pub use machine::{

@@ -20,7 +20,7 @@ const HELP: &str = "\
 cargo xtask COMMAND
 
   demo [--yes] [--stay]   build, then run a three-site cluster that answers real calls and survives
-                          losses; --stay keeps it up afterwards
+                          losses; --stay keeps it busy afterwards, with the console
   test                    format, lints, the product's tests and live clusters; goes on after a failure
   long                    planted bugs, the test tools, the manual's procedures, long random searches,
                           upgrades to an imagined release, and three more chaos scenarios; CI runs
@@ -41,6 +41,7 @@ cargo xtask COMMAND
   bench million ...       what 1,000,000 queued callers cost a node's store; --callers N, --out FOLDER
   bench raise ...         what a raise of the machine version costs beside them; the same options
   bench telemetry ...     what metrics, traces and API users cost calls; --only PART, --out FOLDER
+  bench console ...       what open consoles cost, and 400 days of figures; --only PART, --out FOLDER
   bench edge ...          what a packet and a call cost, beside rtpengine and Kamailio; --only PART,
                           --out FOLDER, --percent N of the calls
   released [N]            builds the released programs that live tests run beside today's, once per machine;
@@ -62,7 +63,7 @@ Options
 
 Environment
   CARGO_TARGET_DIR        where builds go; ~/.cache/tandem/target when it is not set
-  TANDEM_PROGRAMS         bench telemetry and bench edge measure the programs in this folder (an absolute path)
+  TANDEM_PROGRAMS         bench telemetry, console and edge measure the programs in this folder (an absolute path)
   TANDEM_SEED             replays random tests with this seed; without it, the commit gives the seed
 ";
 
@@ -115,6 +116,10 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
             setup::run(consent, setup::For::Counting)?;
             bench_programs(consent, "telemetry", rest.get(1..).unwrap_or(&[]))
         }
+        Some(&"bench") if rest.first() == Some(&"console") => {
+            setup::run(consent, setup::For::Tests)?;
+            bench_programs(consent, "console", rest.get(1..).unwrap_or(&[]))
+        }
         Some(&"bench") if rest.first() == Some(&"edge") => {
             setup::run(consent, setup::For::Edge)?;
             bench_programs(consent, "edge", rest.get(1..).unwrap_or(&[]))
@@ -135,7 +140,7 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
         }
         Some(&"fix") if rest.is_empty() => fix(consent),
         Some(&"verify") if rest.is_empty() => {
-            test::run(&test::TEST, consent, &["--only", "format,lint,unit,examples,timed"])
+            test::run(&test::TEST, consent, &["--only", "format,lint,console,unit,examples,timed"])
         }
         None | Some(&"help" | &"--help" | &"-h") => {
             print!("{HELP}");
@@ -236,9 +241,10 @@ fn measure(cargo: &[&str], rest: &[&str], environment: &[(&str, &str)]) -> Resul
 }
 
 fn fix(consent: Consent) -> Result<(), Failure> {
-    setup::run(consent, setup::For::Programs)?;
+    setup::run(consent, setup::For::Tests)?;
     run::cargo(&["clippy", "--workspace", "--all-targets", "--fix", "--allow-dirty"])?;
-    run::cargo(&["fmt", "--all"])
+    run::cargo(&["fmt", "--all"])?;
+    outside::in_console("biome", &["check", "--write"])
 }
 
 /// The workspace's folder: that of the cargo that runs this. The one that this was built in may be another,

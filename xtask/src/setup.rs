@@ -161,7 +161,13 @@ const PACKAGES: &[Package] = &[
     Package {
         name: "npm",
         present: || program("npm") && program("node"),
-        why: "installs and runs an identity provider for the tests",
+        why: "installs and runs the console's checkers, and an identity provider for the tests",
+        wanted: &[For::Tests],
+    },
+    Package {
+        name: "chromium",
+        present: || program("chromium"),
+        why: "is the browser in the tests of the console",
         wanted: &[For::Tests],
     },
     Package {

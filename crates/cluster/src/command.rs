@@ -22,6 +22,7 @@ use crate::{
     binding::PhoneTarget,
     configuration::ApplyConfiguration,
     conversation::{AgentRequest, PhoneAsks, Refusal, ReturnReport, SecondCall},
+    history::HistoryCommand,
     ids::{
         AgentId, BootId, ClusterId, ContactId, DiskId, Epoch, LegEpoch, LegId, NodeId, OfferNumber,
         PhoneId, TenantId,
@@ -32,6 +33,7 @@ use crate::{
     passed::Passes,
     phone::PhoneCommand,
     prompt::{PromptCommand, PromptRejection},
+    schedule::ScheduleCommand,
     seal::Sealed,
     trunk::{AdmitTrunkCall, Dials, Health, Registration},
     visit::VisitReport,
@@ -153,6 +155,10 @@ pub enum Command {
     Attributed(Box<Attributed>),
     /// Users, tokens, hosts and webhooks.
     Access(Box<AccessCommand>),
+    /// Outcomes and erasures.
+    History(Box<HistoryCommand>),
+    /// Rebalance plans that go by a calendar.
+    Schedule(Box<ScheduleCommand>),
 }
 
 impl Command {
@@ -169,6 +175,18 @@ impl Command {
 impl From<AccessCommand> for Command {
     fn from(command: AccessCommand) -> Self {
         Self::Access(Box::new(command))
+    }
+}
+
+impl From<HistoryCommand> for Command {
+    fn from(command: HistoryCommand) -> Self {
+        Self::History(Box::new(command))
+    }
+}
+
+impl From<ScheduleCommand> for Command {
+    fn from(command: ScheduleCommand) -> Self {
+        Self::Schedule(Box::new(command))
     }
 }
 
@@ -588,6 +606,8 @@ pub enum Rejection {
     PromptMustExist { prompt: String, user: String },
     #[error(transparent)]
     Access(#[from] AccessRejection),
+    #[error("there is no schedule {0}; `tandem rebalance status` shows the schedules")]
+    ScheduleMustExist(Name),
 }
 
 fn explain_malformed(stored: &str) -> String {

@@ -236,3 +236,18 @@ pub const AUDIT_THINGS_COMPARED_MAX: usize = 1_000;
 /// Old and new values in one record of the audit.
 /// At the limit: further things are only named.
 pub const AUDIT_FIELDS_BYTES_MAX: usize = 512 * 1024;
+
+/// Queues in a contact's record, and conversations in it.
+/// At the limit: further queues are left out, and further conversations count as one with the last agent.
+pub const RECORD_ENTRIES_MAX: usize = 32;
+/// Characters of an agent's note on a contact.
+/// At the limit: refused.
+pub const NOTE_CHARACTERS_MAX: usize = 2_000;
+/// Erasures of one tenant that some node has not carried out yet.
+/// At the limit: refused.
+pub const ERASURES_MAX: usize = 1_000;
+/// Schedules of rebalance plans.
+/// At the limit: refused.
+pub const SCHEDULES_MAX: usize = 100;
+/// Settings of the cluster's clock that are remembered, to date the contacts from before them.
+pub const FORMER_CLOCKS_MAX: usize = 256;

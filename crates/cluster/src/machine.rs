@@ -29,7 +29,8 @@ use crate::{
     conversation::Conversation,
     conversion::Conversion,
     feed::{Draft, FEED_SINCE, FeedHead},
-    history::EndedContact,
+    figures::{NumberInterval, OpenQuarter},
+    history::{EndedContact, clock::FormerClock, erasure::Erasure, record::Passage},
     ids::{Epoch, GroupId, LegId, NodeId, PhoneId},
     index::Index,
     leg::Leg,
@@ -39,6 +40,7 @@ use crate::{
     passed::Passed,
     phone::{Pin, Seat},
     prompt::{Part, Prompt, Sound},
+    schedule::Schedule,
     trunk::{TrunkLeg, TrunkPassword, TrunkReport},
     visit::{Announcement, RecordedPart, Visit, VisitInterval},
 };
@@ -150,6 +152,12 @@ tables! {
             pub(crate) webhooks: Webhook,
             pub(crate) web_addresses: WebAddress,
             pub(crate) version_authors: VersionAuthors,
+            pub(crate) open_quarter: OpenQuarter,
+            pub(crate) number_intervals: NumberInterval,
+            pub(crate) passages: Passage,
+            pub(crate) erasures: Erasure,
+            pub(crate) schedules: Schedule,
+            pub(crate) former_clocks: FormerClock,
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,
@@ -161,7 +169,7 @@ tables! {
         pub(crate) takeover_left: usize,
         pub(crate) effects: Vec<Effect>,
         pub(crate) history: Vec<EndedContact>,
-        /// The running entry's other rows of the history: ended visits, and records of the audit.
+        /// The running entry's other rows of the history: ended visits, outcomes, figures, and records of the audit.
         pub(crate) history_rows: Vec<RowChange>,
         /// Records of the feed that the running entry has made.
         pub(crate) feed: Draft,
@@ -335,6 +343,9 @@ impl Machine {
         let began_under = self.header().machine_version;
         self.queue.go_by(began_under);
         self.queue.begin_entry(batch.time);
+        self.close_quarters();
+        self.write_backlog();
+        let clock_said = self.queue.utc();
         self.takeover_left = TAKEOVER_WORK_MAX;
         let mut applied = Applied::default();
         for envelope in &batch.envelopes {
@@ -349,6 +360,11 @@ impl Machine {
             let header = self.header.get(&()).cloned().unwrap_or_default();
             tamper(index, &header, &mut self.queue);
             self.queue.commit();
+        }
+        // The entry that raises the version goes by the old rules.
+        if began_under == self.header().machine_version {
+            self.keep_former_clock(clock_said);
+            self.close_quarters();
         }
         let changed = self.changed_legs();
         applied.effects = std::mem::take(&mut self.effects);
@@ -407,6 +423,7 @@ impl Machine {
             self.take_over(events);
             self.compose(composed, events);
             self.follow_visits(events);
+            self.keep_records(events.get(event_count..).unwrap_or_default());
             if self.header().machine_version >= FEED_SINCE {
                 self.note(envelope, events.get(event_count..).unwrap_or_default(), outcome.is_ok());
             }
@@ -603,6 +620,8 @@ impl Machine {
             Command::Access(command) => {
                 self.access_command(node, command, self.queue.utc().unwrap_or_default())
             }
+            Command::History(command) => self.history_command(node, command),
+            Command::Schedule(command) => self.schedule_command(command, events),
         }
         .map(|reply| match reply {
             Reply::Queue(tandem_routing::command::Reply::Done) => Reply::Done,

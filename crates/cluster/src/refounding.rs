@@ -75,8 +75,11 @@ impl Machine {
         }
         // This state does not know who has signed out or was removed since.
         self.remove_tokens(Token::is_session);
+        self.repeat_erasures();
         // The log's time stood still meanwhile, for days perhaps.
+        let clock_said = self.queue.utc();
         self.queue.forget_wall();
+        self.keep_former_clock(clock_said);
         self.seal_refounded();
         Ok(self)
     }
@@ -112,6 +115,7 @@ impl Machine {
         }
         self.compose(0, &mut events);
         self.follow_visits(&mut events);
+        self.keep_records(&events);
         self.queue.commit();
     }
 

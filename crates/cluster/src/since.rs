@@ -5,17 +5,23 @@
 
 #![deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
 
-use tandem_routing::{MESSAGES_SINCE, command::DeclineCause, settings::FLOWS_SINCE};
+use tandem_routing::{
+    MESSAGES_SINCE,
+    command::DeclineCause,
+    settings::{FLOWS_SINCE, HISTORY_SINCE},
+};
 
 use crate::{
     access::{ACCESS_SINCE, AccessCommand},
     command::{Command, DutySpec, Evidence, LegEnd, Rejection},
     conversation::{AgentRequest, CONVERSATIONS_SINCE, RequestId, ReturnNews, Target},
+    history::HistoryCommand,
     node::DUTY_SINCE,
     passed::{LOOPS_SINCE, PassedHeader, PassedName},
     phone::{Code, PHONES_SINCE, PhoneCommand},
     prompt::{Languages, PROMPTS_SINCE, PromptCommand},
     reach::REACH_SINCE,
+    schedule::ScheduleCommand,
     trunk::{Health, Registration, TRUNKS_SINCE},
     visit::VisitEvent,
 };
@@ -144,6 +150,17 @@ impl Command {
                 | AccessCommand::ReportDeliveries(_)
                 | AccessCommand::SetWebAddress(_)
                 | AccessCommand::Note(_) => ACCESS_SINCE,
+            },
+            Self::History(command) => match **command {
+                HistoryCommand::SetOutcome { .. }
+                | HistoryCommand::EraseCaller { .. }
+                | HistoryCommand::ReportErased(_) => HISTORY_SINCE,
+            },
+            Self::Schedule(command) => match **command {
+                ScheduleCommand::Put { .. }
+                | ScheduleCommand::Remove(_)
+                | ScheduleCommand::Turn { .. }
+                | ScheduleCommand::SetObstacle { .. } => HISTORY_SINCE,
             },
         }
     }

@@ -15,14 +15,14 @@ use tandem_flow::{
 use tandem_routing::{
     entity::contact_bytes,
     name::{CallerNumber, Name},
-    row_map::Ordered,
-    table::{Row, TableTag, row_key},
+    table::{TableTag, row_key},
     time::{ClusterTime, Millis},
 };
 
 use crate::{
     ids::{ContactId, GroupId, LegId, QueueId, TenantId},
     machine::Machine,
+    rows::rows,
 };
 
 /// The prompt that an announcement by phone becomes.
@@ -215,40 +215,19 @@ pub struct Counts {
     pub keys: BTreeMap<char, u32>,
 }
 
-macro_rules! rows {
-    ($($row:ident: $key:ty = |$this:ident| $of:expr, |$id:pat_param, $to:ident| $write:expr;)+) => {$(
-        impl Row for $row {
-            type Key = $key;
-            type RowMap<V: Clone + Debug> = Ordered<$key, V>;
-            const TABLE: TableTag = TableTag::$row;
-            const VERSION: u8 = 1;
-
-            fn key(&self) -> $key {
-                let $this = self;
-                $of
-            }
-            fn tenant(&self) -> TenantId {
-                self.tenant
-            }
-            fn write_key($id: &$key, $to: &mut Vec<u8>) {
-                $write;
-            }
-        }
-    )+};
-}
-
 rows! {
-    Visit: ContactId = |row| row.contact, |id, to| to.extend(contact_bytes(*id));
-    RecordedPart: (ContactId, u32) = |row| (row.contact, row.part),
-        |(id, part), to| to.extend(contact_bytes(*id).into_iter().chain(part.to_be_bytes()));
-    Announcement: TenantId = |row| row.tenant, |_, to| to.extend_from_slice(&[]);
-    VisitInterval: (ClusterTime, TenantId, Subject) = |row| (row.start, row.tenant, row.subject.clone()),
-        |(start, _, subject), to| {
+    Visit by ContactId: |row| (row.tenant, row.contact), |id| contact_bytes(*id);
+    RecordedPart by (ContactId, u32): |row| (row.tenant, (row.contact, row.part)),
+        |(id, part)| contact_bytes(*id).into_iter().chain(part.to_be_bytes());
+    Announcement by TenantId: |row| (row.tenant, row.tenant), |_| [0_u8; 0];
+    VisitInterval by (ClusterTime, TenantId, Subject):
+        |row| (row.tenant, (row.start, row.tenant, row.subject.clone())),
+        |(start, _, subject)| {
             let (kind, one, other) = match subject {
                 Subject::Step { flow, step } => (0, flow.as_str(), step.as_str()),
                 Subject::Rating { queue, agent } => (1, queue.as_str(), agent.as_str()),
             };
-            to.extend([&start.0.to_be_bytes()[..], &[kind], one.as_bytes(), &[0], other.as_bytes()].concat())
+            [&start.0.to_be_bytes()[..], &[kind], one.as_bytes(), &[0], other.as_bytes()].concat()
         };
 }
 
@@ -278,7 +257,9 @@ impl EndedVisit {
         row_key(group, TableTag::Visit, TenantId::CLUSTER, &contact_bytes(contact))
     }
 
-    pub(crate) fn stored(&self) -> Vec<u8> {
+    /// The value of its row.
+    #[must_use]
+    pub fn stored(&self) -> Vec<u8> {
         let mut value = vec![Self::FORMAT];
         tandem_routing::encode::append(self, &mut value);
         value

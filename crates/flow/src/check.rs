@@ -133,6 +133,13 @@ impl Flow {
         Some((step.action.word(), text))
     }
 
+    /// Each way out of a step: the key or answer that takes it, or else its setting, and the step to which it leads.
+    pub fn ways_from<'a>(&'a self, step: &'a Step) -> impl Iterator<Item = (String, &'a str)> {
+        self.ways(step)
+            .into_iter()
+            .map(|way| (way.entry.unwrap_or_else(|| way.key.to_owned()), way.to))
+    }
+
     fn ways<'a>(&'a self, step: &'a Step) -> Vec<Exit<'a>> {
         let way = |key, to, taken| Exit { key, entry: None, to, taken };
         let next = |taken| self.after(step).map(|to| way("next", to, taken));

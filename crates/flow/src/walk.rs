@@ -196,6 +196,12 @@ impl Flow {
 }
 
 impl Walk {
+    /// Drops what the caller has typed, and what programs have said of them.
+    pub fn forget_caller(&mut self) {
+        self.typed = Personal::default();
+        self.known.attributes.clear();
+    }
+
     /// Puts the caller before the first step of a flow. What is known of them stays. [`Input::GoOn`] starts them.
     pub fn begin(&mut self, name: &str, flow: &Flow) {
         self.flow = name.to_owned();

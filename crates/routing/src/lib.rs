@@ -15,6 +15,7 @@ pub mod encode;
 pub mod entity;
 pub mod explain;
 pub mod flows;
+pub mod forecast;
 pub mod ids;
 pub mod invariants;
 pub mod limits;

@@ -119,6 +119,8 @@ pub const RESERVE_LEVELS_MAX: usize = 5;
 pub const FAILED_OFFERS_KEPT: usize = 8;
 /// Length of an interval of the statistics: a quarter of an hour.
 pub const INTERVAL_MS: u64 = 900_000;
+/// By how much an interval may seem to begin before its quarter of an hour: clocks are corrected all the time.
+pub const INTERVAL_OFF_MS: u64 = 60_000;
 /// Age of statistics.
 /// At the limit: older intervals are dropped.
 pub const INTERVALS_KEPT_MS: u64 = 172_800_000;

@@ -249,7 +249,7 @@ impl State {
     }
 
     /// What was counted of a queue in the last hour.
-    pub(crate) fn counted_lately(&self, queue: QueueId) -> QueueInterval {
+    pub fn counted_lately(&self, queue: QueueId) -> QueueInterval {
         let mut sum = QueueInterval::default();
         let mut from = ClusterTime(self.interval().0.saturating_sub(EXPECTED_FROM_MS));
         // Intervals begin together, but not always a quarter of an hour after the last: clocks are corrected.

@@ -14,7 +14,7 @@ use super::{
     connect::{ApiChannel, Session, block_on},
     conversation, flow,
     output::{self, duration, or_dash},
-    voicemail,
+    records, voicemail,
 };
 use tandem_node::rpc::contacts_client::ContactsClient;
 
@@ -109,6 +109,8 @@ enum Command {
     },
     #[command(flatten)]
     Conversation(conversation::Command),
+    #[command(flatten)]
+    Records(records::Command),
     /// Add a chat, an e-mail or a task. It waits in the queue that its address leads to.
     #[command(
         after_help = "Examples:\n  tandem queue number support-chat --queue support\n  tandem contact add --to support-chat --channel chat --from web-4711"
@@ -173,7 +175,7 @@ enum By {
 }
 
 /// The word for a value, as it is written.
-fn word(value: impl ValueEnum) -> String {
+pub(super) fn word(value: impl ValueEnum) -> String {
     value.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
 }
 
@@ -259,6 +261,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 output::print(form, &reply, |_| "done".to_owned())
             }
             Command::Conversation(command) => conversation::run(&session, form, &command).await,
+            Command::Records(command) => records::run(&session, form, command).await,
             Command::Add { to, channel, from, site } => {
                 let request = AddContactRequest {
                     to,

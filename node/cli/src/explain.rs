@@ -36,6 +36,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             id: arguments.id,
             agent: arguments.agent,
             limit: arguments.limit,
+            with_note: true,
             tenant: session.tenant(),
         };
         let reply = session.look(&request, ContactsClient::explain).await?;
@@ -50,6 +51,10 @@ fn text(reply: &Explanation) -> String {
     lines.extend(has_queued.then(|| asks(&contact)));
     let facts = contact.visit.iter().flat_map(flow::facts).filter(|(_, it)| !it.is_empty());
     lines.extend(facts.map(|(fact, value)| format!("{fact}: {value}")));
+    let said = [("outcome", &reply.outcome), ("note", &reply.note)]
+        .into_iter()
+        .filter(|(_, text)| !text.is_empty());
+    lines.extend(said.map(|(what, text)| format!("{what}: {}", output::printable(text))));
     if let Some(decision) = &reply.decision {
         lines.extend(chosen(decision));
     }

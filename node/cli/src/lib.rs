@@ -39,6 +39,7 @@ mod prompt;
 mod queue;
 mod queue_log;
 mod rebalance;
+mod records;
 mod retire;
 mod settings;
 mod sign_on;
@@ -140,10 +141,10 @@ enum Command {
     Rebalance(rebalance::Arguments),
     /// Manage the configuration as files: preview, apply, export or roll back.
     Config(config::Arguments),
-    /// Show statistics of queues, sites and agents in 15-minute intervals: service level, waits and
-    /// handling times.
+    /// Show statistics of queues, sites, agents, numbers and tenants: service level, waits and handling times, by
+    /// quarters of an hour or by longer periods.
     #[command(
-        after_help = "Examples:\n  tandem stats\n  tandem stats --queue sales --last 96 --output json\n  tandem stats --agent amy --last 32\n  tandem stats --agents\n  tandem stats flows --from today\n  tandem stats ratings --queue sales"
+        after_help = "Examples:\n  tandem stats\n  tandem stats --queue sales --last 96 --output json\n  tandem stats --agent amy --last 32\n  tandem stats --agents\n  tandem stats --from 2026-11-01 --to 2026-11-30 --by day --csv\n  tandem stats --tenants --by month\n  tandem stats flows --from today\n  tandem stats ratings --queue sales"
     )]
     Stats(stats::Arguments),
     /// Print the center's events as text, as JSON or as Asterisk's queue_log.

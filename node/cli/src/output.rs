@@ -118,7 +118,10 @@ pub(super) fn sheet(rows: Vec<Vec<String>>) -> Result<(), CliError> {
     write_csv(if is_ascii { "" } else { "\u{feff}" }, rows.into_iter())
 }
 
-fn write_csv(mark: &str, rows: impl Iterator<Item = Vec<String>>) -> Result<(), CliError> {
+pub(super) fn write_csv(
+    mark: &str,
+    rows: impl Iterator<Item = Vec<String>>,
+) -> Result<(), CliError> {
     let mut writer = csv::Writer::from_writer(std::io::stdout());
     let write = || {
         std::io::stdout().write_all(mark.as_bytes())?;

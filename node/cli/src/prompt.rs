@@ -248,6 +248,7 @@ async fn put(
             language: language.to_owned(),
             audio: audio.0.into(),
             idempotency_key: format!("{}/{}", session.key(), stored.len()),
+            polish: false,
         };
         let reply = session.change(&request, PromptsClient::put);
         let reply = reply.await;

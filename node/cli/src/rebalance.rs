@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
 use tandem_proto::api::v1::{
-    MembershipChange, Plan, PlanPreview, PlanReply, PlanRequest, PlanStatusReply,
+    self as api, MembershipChange, Plan, PlanPreview, PlanReply, PlanRequest, PlanStatusReply,
     PlanStatusRequest, UndoPlanRequest,
 };
 
@@ -46,7 +46,34 @@ enum Command {
         #[command(flatten)]
         meant: Meant,
     },
-    /// List plans and their progress.
+    /// Forecast the waits of the next 15 minutes at each site, with a plan and without it. Changes nothing.
+    #[command(
+        after_help = "Examples:\n  tandem rebalance forecast\n  tandem rebalance forecast --weight lon=20 --agent amy=+sales"
+    )]
+    Forecast(Change),
+    /// Look for a plan that would shorten the waits, and print the command that applies it. Changes nothing.
+    #[command(after_help = "Example:\n  tandem rebalance propose")]
+    Propose,
+    /// Apply a plan whenever a calendar opens, and undo it when the calendar closes. This replaces a schedule of the same name.
+    #[command(
+        after_help = "Example:\n  tandem calendar put london-nights --zone Europe/London --hours 'mon-sun 22:00-06:00'\n  tandem rebalance schedule nights --calendar london-nights --weight lon=0 --steps 4 --every 60"
+    )]
+    Schedule {
+        /// Name of the schedule.
+        name: String,
+        /// Calendar during whose opening hours the plan is applied.
+        #[arg(long)]
+        calendar: String,
+        #[command(flatten)]
+        change: Change,
+    },
+    /// Remove a schedule. A plan that it has applied stays until you undo it.
+    #[command(after_help = "Example:\n  tandem rebalance unschedule nights")]
+    Unschedule {
+        /// Name of the schedule, from `tandem rebalance status`.
+        name: String,
+    },
+    /// List plans with their progress, and schedules.
     #[command(after_help = "Example:\n  tandem rebalance status")]
     Status {
         #[command(flatten)]
@@ -117,9 +144,66 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 }
                 if !meant.yes {
                     output::confirm()?;
+                    request.confirmation = shown.confirmation;
                 }
                 let reply = session.change(&request, RebalanceClient::apply).await?;
                 output::print(form, &reply, |reply| begun(reply, "is under way"))
+            }
+            Command::Forecast(change) => {
+                let request = change.into_wire(String::new(), session.tenant());
+                output::print(
+                    form,
+                    &session.look(&request, RebalanceClient::forecast).await?,
+                    forecast,
+                )
+            }
+            Command::Propose => {
+                let reply = session
+                    .look(
+                        &api::ProposePlanRequest { tenant: session.tenant() },
+                        RebalanceClient::propose,
+                    )
+                    .await?;
+                let Some(plan) = &reply.plan else {
+                    return output::print(form, &reply, |_| {
+                        "none of the plans that were tried would shorten the waits by a tenth"
+                            .to_owned()
+                    });
+                };
+                let request = PlanRequest { tenant: session.tenant(), ..plan.clone() };
+                output::say(&forecast(&session.look(&request, RebalanceClient::forecast).await?));
+                let tenant = Some(session.named_tenant())
+                    .filter(|name| !name.is_empty())
+                    .map(|name| format!(" --tenant {name}"));
+                output::print(form, &reply, |_| {
+                    format!(
+                        "tandem rebalance apply {}{}",
+                        options(plan),
+                        tenant.unwrap_or_default()
+                    )
+                })
+            }
+            Command::Schedule { name, calendar, change } => {
+                let plan = Some(change.into_wire(String::new(), String::new()));
+                let request = api::PutScheduleRequest {
+                    name,
+                    calendar,
+                    plan,
+                    idempotency_key: session.key(),
+                    tenant: session.tenant(),
+                };
+                let reply = session.change(&request, RebalanceClient::put_schedule).await?;
+                output::print(form, &reply, |_| {
+                    "scheduled; tandem rebalance status shows its next turn".to_owned()
+                })
+            }
+            Command::Unschedule { name } => {
+                let request = api::RemoveScheduleRequest { name, idempotency_key: session.key() };
+                output::print(
+                    form,
+                    &session.change(&request, RebalanceClient::remove_schedule).await?,
+                    |_| "done".to_owned(),
+                )
             }
             Command::Status { reading } => {
                 let request = PlanStatusRequest {
@@ -173,7 +257,7 @@ impl Change {
             every_ms: self.every.saturating_mul(1_000),
             idempotency_key,
             tenant,
-            strand: false,
+            ..<_>::default()
         }
     }
 }
@@ -251,7 +335,70 @@ fn status(reply: &PlanStatusReply) -> String {
             changes(plan),
         ]
     });
-    output::table(["plan", "state", "steps", "next in", "began ago", "changes"], rows)
+    let plans = output::table(["plan", "state", "steps", "next in", "began ago", "changes"], rows);
+    if reply.schedules.is_empty() {
+        return plans;
+    }
+    let rows = reply.schedules.iter().map(|row| {
+        let next = super::stats::local(row.next_turn_utc_ms)
+            .map(|at| at.strftime("%Y-%m-%d %H:%M").to_string());
+        let plan = row.plan.as_ref().map(options).unwrap_or_default();
+        [
+            row.name.clone(),
+            row.calendar.clone(),
+            row.state.clone(),
+            next.unwrap_or_else(|| "-".to_owned()),
+            plan,
+            row.obstacle.clone(),
+        ]
+    });
+    format!(
+        "{plans}\n\n{}",
+        output::table_without_empty_end(
+            ["schedule", "calendar", "state", "next turn", "plan", "waits because"],
+            rows
+        )
+    )
+}
+
+/// A plan as it is typed.
+fn options(plan: &PlanRequest) -> String {
+    let weights = plan.weights.iter().map(|(site, weight)| format!("--weight {site}={weight}"));
+    let agents = plan.agents.iter().flat_map(|change| {
+        let queues = change
+            .join
+            .iter()
+            .map(|queue| ('+', queue))
+            .chain(change.leave.iter().map(|queue| ('-', queue)));
+        queues.map(|(sign, queue)| format!("--agent {}={sign}{queue}", change.agent))
+    });
+    let steps = (plan.steps > 1)
+        .then(|| format!("--steps {} --every {}", plan.steps, plan.every_ms / 1_000));
+    weights.chain(agents).chain(steps).collect::<Vec<_>>().join(" ")
+}
+
+fn forecast(reply: &api::PlanForecast) -> String {
+    let rows = reply.sites.iter().chain(&reply.total).map(|site| {
+        let both = |show: fn(api::Prospect) -> String| {
+            [site.before, site.after]
+                .map(|prospect| show(prospect.unwrap_or_default()))
+                .join(" -> ")
+        };
+        [
+            if site.site.is_empty() { "(all)".to_owned() } else { site.site.clone() },
+            both(|prospect| format!("{:.0}", prospect.contacts)),
+            both(|prospect| prospect.mean_wait_ms.map_or_else(|| "-".to_owned(), duration)),
+            both(|prospect| format!("{:.0}", prospect.abandoned)),
+            both(|prospect| format!("{:.0}", prospect.answered)),
+        ]
+    });
+    format!(
+        "the next {}, if contacts come as the {} of the last {} did:\n\n{}",
+        duration(reply.horizon_ms),
+        reply.arrivals,
+        duration(reply.arrived_within_ms),
+        output::table(["site", "callers", "mean wait", "hang up", "its agents answer"], rows)
+    )
 }
 
 fn changes(plan: &Plan) -> String {

@@ -1,9 +1,10 @@
 //! `tandem stats`.
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use jiff::{Timestamp, ZonedDateTime, civil};
 use tandem_proto::api::v1::{
-    AgentInterval, IntervalsReply, IntervalsRequest, QueueInterval, SiteInterval, SumsRequest,
+    AgentInterval, IntervalsReply, IntervalsRequest, QueueInterval, ReportRequest, SiteInterval,
+    SumsRequest,
 };
 use tandem_routing::limits::{INTERVAL_MS, INTERVALS_KEPT_MS};
 
@@ -26,7 +27,7 @@ const PAGE_INTERVALS: u32 = 8;
 pub(super) struct Arguments {
     /// Show totals of flows or ratings for the whole period, instead of 15-minute intervals of
     /// queues, sites and agents.
-    #[arg(value_enum, conflicts_with_all = ["agents", "sites"])]
+    #[arg(value_enum, conflicts_with_all = ["agents", "sites", "by", "numbers", "number", "tenants", "together"])]
     subject: Option<Subject>,
     /// Show only this flow, in `tandem stats flows`.
     #[arg(long, requires = "subject", conflicts_with_all = ["queue", "agent"])]
@@ -43,9 +44,24 @@ pub(super) struct Arguments {
     /// Show only sites, with what their agents did.
     #[arg(long, conflicts_with_all = ["queue", "agent", "agents"])]
     sites: bool,
-    /// Number of 15-minute intervals to show, including the current one. Intervals are kept for two
-    /// days.
-    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=192))]
+    /// Show called numbers instead of queues. A contact counts there once, when it ends.
+    #[arg(long, conflicts_with_all = ["queue", "agent", "agents", "sites"])]
+    numbers: bool,
+    /// Show only this called number.
+    #[arg(long, conflicts_with_all = ["queue", "agent", "agents", "sites"])]
+    number: Option<String>,
+    /// Show one row for each tenant instead of its queues: of all tenants, or of --tenant.
+    #[arg(long, conflicts_with_all = ["queue", "agent", "agents", "sites", "numbers", "number"])]
+    tenants: bool,
+    /// Add the figures up by these periods, in this computer's time zone or that of TZ. Without --from, hours begin
+    /// today, days a week ago, and longer periods with the oldest figures.
+    #[arg(long, value_enum, value_name = "PERIOD")]
+    by: Option<By>,
+    /// Add the rows of each period up to one.
+    #[arg(long)]
+    together: bool,
+    /// Number of 15-minute intervals to show, including the current one. --from goes back further.
+    #[arg(long, default_value_t = 4, conflicts_with = "by", value_parser = clap::value_parser!(u32).range(1..=192))]
     last: u32,
     /// Start of the period in this computer's time zone: 09:00 (today), 2026-12-24, '2026-12-24
     /// 09:00', today or yesterday.
@@ -63,6 +79,21 @@ pub(super) struct Arguments {
     #[command(flatten)]
     connection: Connection,
 }
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum By {
+    Quarter,
+    Hour,
+    Day,
+    /// From Monday.
+    Week,
+    Month,
+    /// The whole time as one period.
+    All,
+}
+
+/// Rows of a report that one command holds in memory.
+const ROWS_MAX: usize = 2_000_000;
 
 /// The beginning of what people name, and its end.
 fn moment(text: &str) -> Result<(Timestamp, Timestamp), String> {
@@ -109,9 +140,6 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     let form = arguments.connection.output;
     let session = Session::new(&arguments.connection)?;
     let of_agents = arguments.agents || !arguments.agent.is_empty();
-    let utc_ms = |at: Option<Timestamp>| {
-        at.map_or(0, |at| u64::try_from(at.as_millisecond()).unwrap_or_default())
-    };
     if arguments.from.zip(arguments.to).is_some_and(|(from, to)| from >= to) {
         return Err(CliError::Refused(
             "--to is not after --from: there is nothing between".to_owned(),
@@ -123,11 +151,14 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         );
     }
     let kept_from_ms = utc_ms(Some(Timestamp::now())).saturating_sub(INTERVALS_KEPT_MS);
-    if arguments.from.or(arguments.to).is_some_and(|at| utc_ms(Some(at)) < kept_from_ms)
+    let is_long_ago =
+        arguments.from.or(arguments.to).is_some_and(|at| utc_ms(Some(at)) < kept_from_ms);
+    if is_long_ago
+        && arguments.subject.is_some()
         && let Some(kept_from) = local(kept_from_ms.next_multiple_of(INTERVAL_MS))
     {
         output::say(&format!(
-            "note: figures are kept for two days, so those from before {} are gone",
+            "note: figures of flows and ratings are kept for two days, so those from before {} are gone",
             kept_from.strftime("%Y-%m-%d %H:%M")
         ));
     }
@@ -145,15 +176,58 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         let form = (!arguments.csv).then_some(form);
         return block_on(flow_stats::run(&session, subject, &request, form));
     }
+    let called = match (arguments.tenants, arguments.numbers || arguments.number.is_some()) {
+        (true, _) => "tenant",
+        (_, true) => "number",
+        _ => "queue",
+    };
+    let print = |reply: &IntervalsReply| {
+        let mut queue_columns = QUEUE_COLUMNS;
+        queue_columns[1] = called;
+        match (arguments.csv, of_agents, arguments.sites) {
+            (false, true, _) => output::print(form, reply, |reply| agents(reply, arguments.by)),
+            (false, ..) => output::print(form, reply, |reply| text(reply, called, arguments.by)),
+            (_, true, _) => output::csv(AGENT_COLUMNS, reply.agents.iter().map(agent_cells)),
+            (_, _, true) => output::csv(SITE_COLUMNS, reply.sites.iter().map(site_cells)),
+            _ => output::csv(queue_columns, reply.queues.iter().map(queue_cells)),
+        }
+    };
+    let subject = match (of_agents, arguments.sites) {
+        (true, _) => "agent",
+        (_, true) => "site",
+        _ => called,
+    };
+    if called != "queue" || arguments.by.is_some() || arguments.together {
+        return print(&block_on(report(&session, &arguments, subject))?);
+    }
+    if is_long_ago {
+        match block_on(report(&session, &arguments, subject)) {
+            Ok(mut reply) => {
+                // A credential that is limited to a tenant gets no sites, as for recent quarters.
+                if subject == "queue" && arguments.queue.is_empty() && !arguments.csv {
+                    reply.sites = match block_on(report(&session, &arguments, "site")) {
+                        Err(CliError::Security(_)) => Vec::new(),
+                        sites => sites?.sites,
+                    };
+                }
+                return print(&reply);
+            }
+            // A cluster that is being upgraded has no reports yet.
+            Err(CliError::Refused(why)) if !why.starts_with(TOO_LONG) => {
+                output::say(&format!("note: only the last two days can be shown: {why}"));
+            }
+            Err(error) => return Err(error),
+        }
+    }
     block_on(async {
         let mut request = IntervalsRequest {
             page_size: if arguments.agents { 1 } else { PAGE_INTERVALS },
             page_token: String::new(),
             consistency: arguments.reading.consistency.into(),
-            queue: arguments.queue,
+            queue: arguments.queue.clone(),
             last: arguments.last,
             tenant: session.tenant(),
-            agent: arguments.agent,
+            agent: arguments.agent.clone(),
             agents: arguments.agents,
             from_utc_ms: utc_ms(arguments.from),
             to_utc_ms: utc_ms(arguments.to),
@@ -173,31 +247,127 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         if arguments.sites {
             reply.queues.clear();
         }
-        if arguments.csv {
-            return match (of_agents, arguments.sites) {
-                (true, _) => output::csv(AGENT_COLUMNS, reply.agents.iter().map(agent_cells)),
-                (_, true) => output::csv(SITE_COLUMNS, reply.sites.iter().map(site_cells)),
-                _ => output::csv(QUEUE_COLUMNS, reply.queues.iter().map(queue_cells)),
-            };
-        }
-        output::print(form, &reply, if of_agents { agents } else { text })
+        print(&reply)
     })
+}
+
+pub(super) fn utc_ms(at: Option<Timestamp>) -> u64 {
+    at.map_or(0, |at| u64::try_from(at.as_millisecond()).unwrap_or_default())
+}
+
+const TOO_LONG: &str = "the report has more than";
+
+/// Reads all pages of a report.
+async fn report(
+    session: &Session,
+    arguments: &Arguments,
+    subject: &str,
+) -> Result<IntervalsReply, CliError> {
+    let (now, by) = (ZonedDateTime::now(), arguments.by.unwrap_or(By::Quarter));
+    let time_zone =
+        jiff::tz::TimeZone::try_system().ok().and_then(|zone| zone.iana_name().map(str::to_owned));
+    let time_zone = time_zone.or_else(|| {
+        // Quarters are the same in every zone.
+        (by == By::Quarter || std::env::var_os("TZ").is_none() && now.offset().is_zero())
+            .then(|| "UTC".to_owned())
+    });
+    let time_zone = time_zone.ok_or_else(|| {
+        CliError::Local(
+            "the name of this computer's time zone is not known; set it, as TZ=Europe/Berlin"
+                .to_owned(),
+        )
+    })?;
+    let today_ms = utc_ms(from("today").ok());
+    let usual_ms = match by {
+        _ if arguments.to.is_some() => 0,
+        By::Quarter => {
+            (utc_ms(Some(now.timestamp())) / INTERVAL_MS + 1).saturating_sub(arguments.last.into())
+                * INTERVAL_MS
+        }
+        By::Hour => today_ms,
+        By::Day => utc_ms(
+            now.date()
+                .checked_sub(jiff::Span::new().days(7))
+                .ok()
+                .and_then(|day| from(&day.to_string()).ok()),
+        ),
+        By::Week | By::Month | By::All => 0,
+    };
+    let name = arguments
+        .number
+        .clone()
+        .unwrap_or_else(|| format!("{}{}", arguments.queue, arguments.agent));
+    let mut request = ReportRequest {
+        consistency: arguments.reading.consistency.into(),
+        tenant: if arguments.tenants { session.named_tenant() } else { session.tenant() },
+        subject: subject.to_owned(),
+        name,
+        from_utc_ms: arguments.from.map_or(usual_ms, |from| utc_ms(Some(from))),
+        to_utc_ms: utc_ms(arguments.to),
+        by: super::contact::word(by),
+        time_zone,
+        together: arguments.together,
+        page_token: String::new(),
+    };
+    let mut all = session.look(&request, StatisticsClient::report).await?;
+    while !all.next_page_token.is_empty() {
+        if all.queues.len() + all.agents.len() > ROWS_MAX {
+            return Err(CliError::Refused(format!(
+                "{TOO_LONG} {ROWS_MAX} rows; ask for less time, or for longer periods"
+            )));
+        }
+        request.page_token = all.next_page_token;
+        let page = session.look(&request, StatisticsClient::report).await?;
+        all.queues.extend(page.queues);
+        all.sites.extend(page.sites);
+        all.agents.extend(page.agents);
+        (all.next_page_token, all.incomplete) =
+            (page.next_page_token, all.incomplete || page.incomplete);
+    }
+    if all.incomplete {
+        output::say(
+            "warning: this node is still fetching figures that it has missed; ask another node for all of them",
+        );
+    }
+    if !request.name.is_empty() && all.queues.is_empty() && all.agents.is_empty() {
+        output::say(&format!(
+            "note: nothing was counted for {subject} {} in this time; is it spelled so?",
+            request.name
+        ));
+    }
+    if arguments.together {
+        let names = all
+            .queues
+            .iter_mut()
+            .map(|row| &mut row.queue)
+            .chain(all.sites.iter_mut().map(|row| &mut row.site));
+        names
+            .chain(all.agents.iter_mut().map(|row| &mut row.agent))
+            .for_each(|name| "(all)".clone_into(name));
+    }
+    Ok(all)
 }
 
 /// When intervals began, as people read it.
 struct Began {
     now_ms: u64,
     today: civil::Date,
+    by: Option<By>,
 }
 
 impl Began {
-    fn of(reply: &IntervalsReply) -> Self {
+    fn of(reply: &IntervalsReply, by: Option<By>) -> Self {
         let now_ms = reply.as_of.map_or(0, |as_of| as_of.cluster_time_ms);
-        Self { now_ms, today: ZonedDateTime::now().date() }
+        Self { now_ms, today: ZonedDateTime::now().date(), by }
     }
 
     fn tell(&self, utc_ms: u64, start_ms: u64) -> String {
         match local(utc_ms) {
+            Some(at) if matches!(self.by, Some(By::Day | By::Week)) => {
+                at.strftime("%Y-%m-%d").to_string()
+            }
+            Some(at) if self.by == Some(By::Month) => at.strftime("%Y-%m").to_string(),
+            None if self.by == Some(By::All) => "-".to_owned(),
             Some(at) if at.date() == self.today => at.strftime("%H:%M").to_string(),
             Some(at) => at.strftime("%Y-%m-%d %H:%M").to_string(),
             None => format!("{} ago", duration(self.now_ms.saturating_sub(start_ms))),
@@ -205,13 +375,13 @@ impl Began {
     }
 }
 
-fn local(utc_ms: u64) -> Option<ZonedDateTime> {
+pub(super) fn local(utc_ms: u64) -> Option<ZonedDateTime> {
     let at = Timestamp::from_millisecond(i64::try_from(utc_ms).ok()?).ok()?;
     (utc_ms > 0).then(|| at.to_zoned_datetime(jiff::tz::TimeZone::system()))
 }
 
-fn text(reply: &IntervalsReply) -> String {
-    let began = Began::of(reply);
+fn text(reply: &IntervalsReply, called: &str, by: Option<By>) -> String {
+    let began = Began::of(reply, by);
     let queues = reply.queues.iter().map(|row| {
         [
             began.tell(row.start_utc_ms, row.start_ms),
@@ -235,7 +405,7 @@ fn text(reply: &IntervalsReply) -> String {
     });
     let head = [
         "began",
-        "queue",
+        called,
         "offered",
         "overflow",
         "given back",
@@ -289,8 +459,8 @@ fn or_removed(name: &str) -> String {
     if name.is_empty() { "(removed)".to_owned() } else { name.to_owned() }
 }
 
-fn agents(reply: &IntervalsReply) -> String {
-    let began = Began::of(reply);
+fn agents(reply: &IntervalsReply, by: Option<By>) -> String {
+    let began = Began::of(reply, by);
     let rows = reply.agents.iter().map(|row| {
         [
             began.tell(row.start_utc_ms, row.start_ms),
@@ -453,7 +623,7 @@ fn cell_of_time(utc_ms: u64) -> String {
 }
 
 /// Whole seconds: a spreadsheet takes a decimal point for what it is only in some countries.
-fn seconds(ms: Option<u64>) -> String {
+pub(super) fn seconds(ms: Option<u64>) -> String {
     ms.map(|ms| ((ms + 500) / 1_000).to_string()).unwrap_or_default()
 }
 

@@ -157,6 +157,7 @@ fn code_of(rejection: &Rejection) -> Code {
         },
         Rejection::Conversation(Refusal::UnknownTarget)
         | Rejection::PromptMustExist { .. }
+        | Rejection::ScheduleMustExist(_)
         | Rejection::NodeMustBeMember(_)
         | Rejection::Prompt(
             PromptRejection::PromptMustExist(_) | PromptRejection::TenantMustExist,

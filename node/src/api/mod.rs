@@ -9,11 +9,14 @@ mod center;
 mod change;
 pub mod cluster;
 mod contacts;
+mod desk;
 mod events;
 mod flows;
 pub(crate) mod gate;
+mod live;
 pub(crate) mod paging;
 pub(crate) mod read;
+mod report;
 pub mod settings;
 mod statistics;
 mod telephony;
@@ -29,7 +32,9 @@ use std::{net::IpAddr, ops::Deref, sync::Arc, time::Duration};
 
 use tandem_cluster::{access::Origin, machine::Machine};
 use tandem_proto::api::v1::{AsOf, Consistency};
+use tandem_raft_store::StoreError;
 use tandem_routing::name::Name;
+use tokio::sync::Semaphore;
 use tonic::Status;
 
 use self::gate::Gate;
@@ -42,6 +47,7 @@ use crate::{
     cluster::{
         consensus::{Core, ReadError},
         server::no_member,
+        storage::{Store, history, read_aside},
     },
 };
 
@@ -50,6 +56,12 @@ use crate::{
 const CHANGE_WITHIN: Duration = Duration::from_secs(5);
 /// The part of a caller's patience after which it gets its answer.
 const ANSWER_IN_PERCENT: u32 = 70;
+
+/// Reports and searches that one node works on at once.
+/// At the limit: further ones wait.
+const HISTORY_READINGS_MAX: usize = 4;
+/// How long one page of a report or a search is worked on.
+const HISTORY_PAGE_WITHIN: Duration = Duration::from_secs(1);
 
 /// One call that the gate has admitted. All services are methods of it, and only the gate makes one.
 #[derive(Debug, Clone)]
@@ -125,6 +137,28 @@ impl Api {
     }
 }
 
+impl Api {
+    /// Reads much of the history, in its turn. The flag says that this node is still fetching a part of it.
+    async fn read_history<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Store) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<(T, bool), Status> {
+        static AT_ONCE: Semaphore = Semaphore::const_new(HISTORY_READINGS_MAX);
+        let (store, turn) = (&self.core()?.store, AT_ONCE.acquire().await);
+        let read = async {
+            store.settle_history().await?;
+            let is_incomplete = history::gap(store).await?.is_some();
+            // The work goes on when its caller gives up, so the turn ends with the work.
+            Ok((read_aside(store, move |store| (work(store), turn).0).await?, is_incomplete))
+        };
+        read.await.map_err(|error: StoreError| {
+            Status::unavailable(format!(
+                "this node cannot read its history: {error}; ask another node"
+            ))
+        })
+    }
+}
+
 /// What a reading at this entry and time is based on.
 fn as_of(core: &Core, index: u64, cluster_time_ms: u64) -> AsOf {
     AsOf {
@@ -142,6 +176,11 @@ fn name(field: &str, text: &str) -> Result<Name, Status> {
     text.parse().map_err(|error: tandem_routing::name::NameError| {
         Status::invalid_argument(format!("{field}: {error}"))
     })
+}
+
+/// A name that a request may leave empty.
+fn name_if_any(field: &str, text: &str) -> Result<Option<Name>, Status> {
+    (!text.is_empty()).then(|| name(field, text)).transpose()
 }
 
 /// A value of a smaller type in a request.

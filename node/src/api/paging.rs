@@ -37,8 +37,9 @@ impl Look {
 }
 
 /// Where a reading of a table has come to.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) enum Cursor<K> {
+    #[default]
     Begin,
     At(K),
     End,

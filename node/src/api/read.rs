@@ -71,6 +71,11 @@ impl Counts {
 }
 
 impl<'a> View<'a> {
+    /// Empty for an agent without one.
+    pub(super) fn display_name(&self, agent: &Agent) -> &'a str {
+        self.machine.queue().display_name(agent).unwrap_or_default()
+    }
+
     /// For what belongs to the cluster.
     pub(super) fn of_cluster(machine: &'a Machine, now: ClusterTime) -> Self {
         Self { machine, now, tenant: TenantId::DEFAULT }
@@ -108,16 +113,7 @@ impl View<'_> {
     }
 
     pub(super) fn agent(&self, agent: &Agent) -> api::Agent {
-        let (work, reason) = match &agent.work {
-            WorkState::NotReady(reason) => ("not-ready", reason_name(reason)),
-            WorkState::Ready => ("ready", String::new()),
-            WorkState::Offered(_) => ("offered", String::new()),
-            WorkState::Busy(_) => ("busy", String::new()),
-            WorkState::WrapUp(_) => ("wrap-up", String::new()),
-            WorkState::Paused { why, .. } => ("paused", reason_name(why)),
-            WorkState::Asked => ("asked", String::new()),
-            WorkState::Serving => ("serving", String::new()),
-        };
+        let (work, reason) = work_words(&agent.work);
         let contact = self.contact_of(agent);
         let own = |skill: &SkillId| {
             let row = self.machine.queue().skills().get(skill);
@@ -365,11 +361,22 @@ impl View<'_> {
 
 /// For how long a contact has waited, and talked, by then. A conversation that was cut off counts as one.
 fn times(contact: &Contact, by: ClusterTime) -> (Millis, Millis) {
-    let since = match contact.state {
-        ContactState::Connected { since, .. } => since,
-        _ => by,
-    };
-    (contact.waited(since), Millis(contact.talked.0 + by.since(since).0))
+    let (waited, talking) = contact.wait_and_talk(by);
+    (waited, Millis(contact.talked.0 + talking.unwrap_or_default().0))
+}
+
+/// A work state, and its reason.
+pub(super) fn work_words(work: &WorkState) -> (&'static str, String) {
+    match work {
+        WorkState::NotReady(reason) => ("not-ready", reason_name(reason)),
+        WorkState::Ready => ("ready", String::new()),
+        WorkState::Offered(_) => ("offered", String::new()),
+        WorkState::Busy(_) => ("busy", String::new()),
+        WorkState::WrapUp(_) => ("wrap-up", String::new()),
+        WorkState::Paused { why, .. } => ("paused", reason_name(why)),
+        WorkState::Asked => ("asked", String::new()),
+        WorkState::Serving => ("serving", String::new()),
+    }
 }
 
 pub(super) fn reason_name(reason: &NotReadyReason) -> String {

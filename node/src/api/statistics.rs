@@ -10,7 +10,7 @@ use tandem_routing::{
     command::Rejection,
     entity::{Agent, AgentInterval, QueueInterval, SiteInterval},
     ids::{AgentId, QueueId, SiteId, TenantId},
-    limits::{INTERVAL_MS, INTERVALS_KEPT_MS},
+    limits::{INTERVAL_MS, INTERVAL_OFF_MS, INTERVALS_KEPT_MS},
     name::Name,
     time::{ClusterTime, Millis},
 };
@@ -19,7 +19,7 @@ use tonic::{Request, Response, Status};
 use super::{
     Api,
     flows::statistics,
-    name,
+    name_if_any,
     paging::{Cursor, Look, Page},
     read::View,
     tenancy::refused,
@@ -28,9 +28,6 @@ use crate::rpc::statistics_server::Statistics;
 
 /// Intervals in one answer, when nothing else is asked for: an hour.
 const LAST: u32 = 4;
-
-/// By how much an interval may seem to begin before its quarter: clocks are corrected all the time.
-const OFF_MS: u64 = 60_000;
 
 /// Which intervals are asked for.
 #[derive(Debug, Clone, Copy)]
@@ -59,10 +56,8 @@ impl Statistics for Api {
         request: Request<api::IntervalsRequest>,
     ) -> Result<Response<api::IntervalsReply>, Status> {
         let asked = request.into_inner();
-        let only = |field: &str, text: &str| {
-            if text.is_empty() { Ok(None) } else { name(field, text).map(Some) }
-        };
-        let (queue, agent) = (only("queue", &asked.queue)?, only("agent", &asked.agent)?);
+        let (queue, agent) =
+            (name_if_any("queue", &asked.queue)?, name_if_any("agent", &asked.agent)?);
         let span = Span::asked(asked.from_utc_ms, asked.to_utc_ms, asked.last);
         let page = Page::asked(asked.page_size, &asked.page_token, |at| at.parse().ok())?;
         let (as_of, mut found) = if asked.agents || agent.is_some() {
@@ -75,6 +70,13 @@ impl Statistics for Api {
         }
         let interval_ms = INTERVAL_MS;
         Ok(Response::new(api::IntervalsReply { as_of: Some(as_of), interval_ms, ..found }))
+    }
+
+    async fn report(
+        &self,
+        request: Request<api::ReportRequest>,
+    ) -> Result<Response<api::IntervalsReply>, Status> {
+        self.add_up(request.into_inner()).await.map(Response::new)
     }
 
     async fn steps(
@@ -99,14 +101,9 @@ impl Statistics for Api {
 }
 
 impl View<'_> {
-    /// The quarter of an hour in which an interval began; 0 while nobody has said what time it is. The cluster's time stands
-    /// still while all nodes are down, so that intervals of before seem to have begun later: they keep their quarter.
+    /// The quarter of an hour in which an interval began; 0 while nobody has said what time it is.
     pub(super) fn began_utc(&self, start: ClusterTime) -> u64 {
-        let Some(wall) = self.machine.queue().counters().wall else { return 0 };
-        let utc = (wall.utc.0 + start.0).saturating_sub(wall.at.0);
-        // The cluster was founded in the middle of the first one.
-        let early_ms = if start.0 == 0 { 0 } else { OFF_MS };
-        (utc + early_ms) / INTERVAL_MS * INTERVAL_MS
+        self.machine.queue().quarter_of(start).unwrap_or_default().0
     }
 
     /// By what intervals are ordered and paged: the time for people, and the cluster's while nobody has said it.
@@ -122,7 +119,7 @@ impl View<'_> {
         let wall = self.machine.queue().counters().wall;
         let at =
             wall.map_or(place, |wall| place.saturating_add(wall.at.0).saturating_sub(wall.utc.0));
-        ClusterTime(at) - Millis(OFF_MS)
+        ClusterTime(at) - Millis(INTERVAL_OFF_MS)
     }
 
     /// The first moment at which an interval that is asked for may have begun.
@@ -142,7 +139,7 @@ impl View<'_> {
                 return Ok(self.first_at(from_ms));
             }
         };
-        Ok(first - Millis(OFF_MS))
+        Ok(first - Millis(INTERVAL_OFF_MS))
     }
 }
 
@@ -335,6 +332,12 @@ fn of_agent(
         start_utc_ms: view.began_utc(*start),
         agent: view.agent_name(id),
         site: agent.map(|agent| view.site_name(agent.site)).unwrap_or_default(),
+        ..agent_sums(row)
+    }
+}
+
+pub(super) fn agent_sums(row: &AgentInterval) -> api::AgentInterval {
+    api::AgentInterval {
         offers: row.offers.into(),
         answered: row.answered.into(),
         missed: row.missed.into(),
@@ -344,6 +347,7 @@ fn of_agent(
         available_ms: row.available.0,
         not_ready_ms: row.not_ready.0,
         occupancy_ppm: row.occupancy_ppm(),
+        ..<_>::default()
     }
 }
 
@@ -356,6 +360,12 @@ fn of_queue(
         start_ms: start.0,
         start_utc_ms: view.began_utc(*start),
         queue: view.queue_name(id),
+        ..queue_sums(row)
+    }
+}
+
+pub(super) fn queue_sums(row: &QueueInterval) -> api::QueueInterval {
+    api::QueueInterval {
         offered: row.offered.into(),
         answered: row.answered.into(),
         answered_in_time: row.answered_in_time.into(),
@@ -387,6 +397,7 @@ fn of_queue(
         callbacks: row.callbacks.into(),
         called_back: row.called_back.into(),
         hold_ms: row.hold.0,
+        ..<_>::default()
     }
 }
 
@@ -399,6 +410,12 @@ fn of_site(
         start_ms: start.0,
         start_utc_ms: view.began_utc(*start),
         site: view.site_name(id),
+        ..site_sums(row)
+    }
+}
+
+pub(super) fn site_sums(row: &SiteInterval) -> api::SiteInterval {
+    api::SiteInterval {
         answered: row.answered.into(),
         from_elsewhere: row.from_elsewhere.into(),
         talk_ms: row.talk.0,
@@ -407,5 +424,6 @@ fn of_site(
         available_ms: row.available.0,
         not_ready_ms: row.not_ready.0,
         occupancy_ppm: row.occupancy_ppm(),
+        ..<_>::default()
     }
 }

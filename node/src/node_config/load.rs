@@ -17,7 +17,17 @@ use super::{Config, InvalidSetting};
 pub const TABLES: &[(&str, &[&str])] = &[
     (
         "node",
-        &["id", "name", "site", "region", "data_dir", "backup_dir", "history_days", "start_relay"],
+        &[
+            "id",
+            "name",
+            "site",
+            "region",
+            "data_dir",
+            "backup_dir",
+            "history_days",
+            "figures_days",
+            "start_relay",
+        ],
     ),
     (
         "cluster",
@@ -190,6 +200,7 @@ region = "eu-west"
 data_dir = "data"
 backup_dir = "backups"
 history_days = 30
+figures_days = 400
 start_relay = "node"
 
 [cluster]
@@ -318,10 +329,10 @@ key = "web.key"
     #[test]
     fn unknown_keys_are_named() {
         for (from, to, parts) in [
-            ("lease_ms =", "leese_ms =", ["line 17", "[cluster]", "nearest is \"lease_ms\""]),
-            ("[api]", "[apy]", ["line 23", "apy", "nearest is \"api\""]),
-            ("calls_max", "call_max", ["line 40", "[sip.trunk]", "nearest is \"calls_max\""]),
-            ("workers =", "wokers =", ["line 61", "[relay]", "nearest is \"workers\""]),
+            ("lease_ms =", "leese_ms =", ["line 18", "[cluster]", "nearest is \"lease_ms\""]),
+            ("[api]", "[apy]", ["line 24", "apy", "nearest is \"api\""]),
+            ("calls_max", "call_max", ["line 41", "[sip.trunk]", "nearest is \"calls_max\""]),
+            ("workers =", "wokers =", ["line 62", "[relay]", "nearest is \"workers\""]),
         ] {
             let message = error(&FULL.replacen(from, to, 1));
             for part in parts {

@@ -72,6 +72,9 @@ pub struct NodeConfig {
     /// For how many days events and ended contacts are kept here, with callers' numbers, 1-3650.
     #[serde(default = "defaults::history_days")]
     pub history_days: u64,
+    /// For how many days figures are kept here, 2-3650. They hold nothing about callers.
+    #[serde(default = "defaults::figures_days")]
+    pub figures_days: u64,
     /// Whether this node starts the relay of `[relay]` if none answers; a supervisor may do that
     /// instead.
     #[serde(default)]
@@ -310,6 +313,7 @@ impl NodeConfig {
     fn check(&self) -> Result<(), InvalidSetting> {
         range("node", "id", self.id, 1, 1_000)?;
         range("node", "history_days", self.history_days, 1, 3_650)?;
+        range("node", "figures_days", self.figures_days, 2, 3_650)?;
         self.checked_name()?;
         self.checked_site()?;
         self.checked_region().map(|_| ())
@@ -370,6 +374,9 @@ fn range(
 mod defaults {
     pub(super) fn history_days() -> u64 {
         30
+    }
+    pub(super) fn figures_days() -> u64 {
+        400
     }
     pub(super) fn heartbeat_ms() -> u64 {
         100

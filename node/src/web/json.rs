@@ -1,6 +1,6 @@
 //! Calls as JSON, translated by the descriptors: no call has code of its own here.
 //!
-//! Calls with one answer follow the Connect protocol. The stream of events is sent as server-sent events.
+//! Calls with one answer follow the Connect protocol. Streams are sent as server-sent events.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -46,7 +46,7 @@ const FORM: SerializeOptions = SerializeOptions::new()
 const LARGE_BYTES: usize = 256 * 1024;
 const LARGE_AT_ONCE: usize = 2;
 /// Batches of events whose JSON is kept for other consumers who get the same.
-const BATCHES_KEPT: usize = 8;
+const BATCHES_KEPT: usize = 16;
 /// Characters of the parser's complaint that are repeated.
 const COMPLAINT_CHARACTERS_MAX: usize = 300;
 
@@ -137,7 +137,7 @@ impl Calls {
             .and_then(|ms| ms.parse::<u32>().ok())
             .map(|ms| Duration::from_millis(ms.into()));
         let resumes =
-            text("last-event-id").filter(|id| rule.method.is_server_streaming() && !id.is_empty());
+            text("last-event-id").filter(|id| rule.name == "Events.Watch" && !id.is_empty());
         let foreground = &self.gate.foreground;
         let arrival = Arrival { rule, headers, certificate: None, source, patience };
         let api = foreground.run(Arc::clone(&self.gate).admit(arrival)).await??;
@@ -288,6 +288,8 @@ fn resumed(request: &[u8], id: &str) -> Result<Vec<u8>, Status> {
 
 /// A batch as one server-sent event, whose id is the place behind it.
 fn to_event(rule: &Rule, batch: Bytes, translated: &Translated) -> Result<Bytes, Status> {
+    // Each desk gets messages of its own, which would only push the shared ones out.
+    let is_shared = rule.name != "Desk.Watch";
     if let Some((_, text)) = translated.lock().iter().find(|(known, _)| *known == batch) {
         return Ok(text.clone());
     }
@@ -300,9 +302,11 @@ fn to_event(rule: &Rule, batch: Bytes, translated: &Translated) -> Result<Bytes,
         .map(|(index, position)| format!("id: {index}:{position}\n"))
         .unwrap_or_default();
     let text = Bytes::from([id.as_bytes(), b"data: ", &to_json(&message)?, b"\n\n"].concat());
-    let mut translated = translated.lock();
-    translated.truncate(BATCHES_KEPT - 1);
-    translated.push_front((batch, text.clone()));
+    if is_shared {
+        let mut translated = translated.lock();
+        translated.truncate(BATCHES_KEPT - 1);
+        translated.push_front((batch, text.clone()));
+    }
     Ok(text)
 }
 

@@ -1,9 +1,12 @@
 //! The port `[web] listen`: HTTPS with HTTP/1.1 and HTTP/2, on the threads that give way to calls.
 
 mod certificate;
+mod console;
 mod json;
 mod openapi;
 mod routes;
+#[cfg(test)]
+mod types;
 
 use std::{
     convert::Infallible,

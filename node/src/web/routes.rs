@@ -11,11 +11,11 @@ use hyper::{
 };
 use tonic::Code;
 
-use super::{json, openapi};
+use super::{console, json, openapi};
 use crate::{
     access::rules::RULES,
     api::{
-        access::{CALLBACK_PATH, is_own_state},
+        access::{Beginner, CALLBACK_PATH, beginner_of},
         gate::Gate,
     },
 };
@@ -24,7 +24,7 @@ pub(super) type Answer = Response<UnsyncBoxBody<Bytes, Infallible>>;
 
 const TEXT: &str = "text/plain; charset=utf-8";
 
-/// Every answer is data for its one reader: not to be cached, sniffed, framed, or run as a page.
+/// Unless it says otherwise, an answer is data for its one reader: not to be cached, sniffed, framed, or run as a page.
 const ALWAYS: [(HeaderName, &str); 5] = [
     (header::CACHE_CONTROL, "no-store"),
     (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
@@ -76,6 +76,10 @@ impl Site {
             (None, CALLBACK_PATH) if is_read => {
                 self.callback(request.uri().query().unwrap_or_default())
             }
+            (None, path) if is_read && let Some(file) = console::file(path) => {
+                let origins = if file.is_page() { self.origins().await } else { Vec::new() };
+                file.answer(request.headers(), &origins)
+            }
             (None, _) => {
                 let text = "there is nothing here: calls are at /tandem.api.v1.Service/Method, and /openapi.json lists them";
                 json::error(StatusCode::NOT_FOUND, Code::Unimplemented, text)
@@ -84,32 +88,52 @@ impl Site {
         answer
             .headers_mut()
             .extend(origin.map(|origin| (header::ACCESS_CONTROL_ALLOW_ORIGIN, origin)));
-        with(answer, ALWAYS)
+        for (name, value) in ALWAYS {
+            answer.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
+        }
+        answer
+    }
+
+    /// Where the nodes of this cluster serve the console.
+    async fn origins(&self) -> Vec<String> {
+        let Some(core) = self.gate.membership.core() else { return Vec::new() };
+        let all = async move {
+            core.store
+                .read(|replica, _| replica.0.web_addresses().map(|row| row.url.clone()).collect())
+        };
+        // A node that is stopping knows none.
+        self.gate.foreground.run(all).await.unwrap_or_default()
     }
 
     /// The origin of a page, if a node of this cluster has served it.
     async fn own_origin(&self, origin: Option<&HeaderValue>) -> Option<HeaderValue> {
-        let (origin, core) = (origin?.clone(), self.gate.membership.core()?);
-        let known = async move {
-            core.store
-                .read(|replica, _| replica.0.web_addresses().any(|row| row.url == origin))
-                .then_some(origin)
-        };
-        self.gate.foreground.run(known).await.ok()?
+        let origin = origin?;
+        self.origins().await.iter().any(|url| url == origin).then(|| origin.clone())
     }
 
-    /// Shows the provider's code to the person, who takes it to the program that has begun the sign-on.
+    /// Hands the provider's code to the console, or shows it to the person, who takes it to the program that waits for it.
     fn callback(&self, query: &str) -> Answer {
         let value = |name| {
             url::form_urlencoded::parse(query.as_bytes())
                 .find(|(key, _)| key == name)
                 .map(|(_, value)| value)
         };
-        let is_own = value("state").is_some_and(|state| is_own_state(&self.gate, &state));
+        let beginner = value("state").and_then(|state| beginner_of(&self.gate, &state));
         // Anybody can make a link to this page, so it repeats no sentence of theirs.
         let word =
             |name| value(name).filter(|word| word.bytes().all(|byte| byte.is_ascii_graphic()));
-        let (status, text) = match (is_own, word("code"), word("error")) {
+        if beginner == Some(Beginner::Console) {
+            let said = ["code", "error"].into_iter().filter_map(|name| Some((name, word(name)?)));
+            let query =
+                url::form_urlencoded::Serializer::new(String::new()).extend_pairs(said).finish();
+            let mut answer = whole(StatusCode::SEE_OTHER, TEXT, "");
+            answer.headers_mut().extend(
+                HeaderValue::try_from(format!("/#/signed-on?{query}"))
+                    .map(|to| (header::LOCATION, to)),
+            );
+            return answer;
+        }
+        let (status, text) = match (beginner.is_some(), word("code"), word("error")) {
             (true, Some(code), None) => (
                 StatusCode::OK,
                 format!(

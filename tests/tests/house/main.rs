@@ -36,7 +36,10 @@ fn files(ending: &str) -> Vec<PathBuf> {
         for entry in fs::read_dir(folder).unwrap() {
             let path = entry.unwrap().path();
             let name = path.file_name().unwrap().to_string_lossy().into_owned();
-            if path.is_dir() && name != "target" && (!name.starts_with('.') || name == ".github") {
+            if path.is_dir()
+                && !["target", "node_modules"].contains(&&*name)
+                && (!name.starts_with('.') || name == ".github")
+            {
                 folders.push(path);
             } else if path.extension().is_some_and(|extension| extension == ending) {
                 found.push(path);

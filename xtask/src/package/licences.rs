@@ -14,6 +14,7 @@ use crate::{
 
 /// How files with such notices begin, in capitals.
 const NOTICES: [&str; 5] = ["LICENSE", "LICENCE", "COPYING", "COPYRIGHT", "NOTICE"];
+const CONSOLE: [(&str, &str); 2] = [("htm", "Apache-2.0"), ("preact", "MIT")];
 
 /// The libraries that are compiled into these crates, each with its licence, and then every notice once.
 pub(super) fn of(crates: &[&str]) -> Result<String, Failure> {
@@ -37,6 +38,13 @@ pub(super) fn of(crates: &[&str]) -> Result<String, Failure> {
             let notice = String::from_utf8_lossy(&notice).trim_end().to_owned();
             notices.entry(notice).or_default().push(format!("{library}/{file}"));
         }
+    }
+    // A node also serves the console's libraries.
+    for (library, licence) in CONSOLE.iter().filter(|_| crates.contains(&"tandem-cli")) {
+        text.push_str(&format!("{library}: {licence}\n"));
+        let path = root().join(format!("console/web/vendor/LICENSE-{library}"));
+        let notice = fs::read_to_string(&path).map_err(at(&path))?.trim_end().to_owned();
+        notices.entry(notice).or_default().push(format!("{library}/LICENSE"));
     }
     for (notice, files) in notices {
         text.push_str(&format!("\n\n==== {}\n\n{notice}\n", files.join("\n==== ")));

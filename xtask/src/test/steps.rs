@@ -2,7 +2,7 @@
 
 use super::{Job, nextest};
 use crate::{
-    PROGRAMS, planted, released,
+    PROGRAMS, outside, planted, released,
     run::{self, Failure},
 };
 
@@ -88,6 +88,15 @@ const TEST_STAGES: &[Stage] = &[
             run: |_| {
                 let all = ["clippy", "--workspace", "--all-targets", "--keep-going", "--quiet"];
                 run::cargo(&[&all[..], &["--", "--deny", "warnings"]].concat())
+            },
+        },
+        Step {
+            name: "console",
+            what: "the types, format and lints of the console",
+            lane: Lane::Waiting,
+            run: |_| {
+                outside::in_console("tsc", &[])
+                    .and(outside::in_console("biome", &["ci", "--error-on-warnings"]))
             },
         },
     ]),

@@ -92,6 +92,8 @@ pub enum Proof {
     Token,
     Password,
     SignOn,
+    /// The cluster acts for a schedule of rebalance plans.
+    Schedule,
 }
 
 /// Who makes a call, as their credential says.
@@ -165,6 +167,7 @@ impl fmt::Display for Author {
             Proof::Token => "token",
             Proof::Password => "user",
             Proof::SignOn => "sign-on",
+            Proof::Schedule => "schedule",
         };
         write!(f, "{kind} {}", self.name)
     }

@@ -1,20 +1,16 @@
 //! The rows of users, tokens, hosts and webhooks.
 
-use std::{collections::BTreeSet, fmt::Debug};
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use tandem_routing::{
-    name::Name,
-    row_map::Ordered,
-    table::{Row, Table, TableTag},
-    time::UtcMillis,
-};
+use tandem_routing::{name::Name, table::Table, time::UtcMillis};
 
 use super::{Author, Grant, Proof, Right, TokenDigest, UserKey};
 use crate::{
     feed::At,
     ids::{NodeId, TenantId},
     machine::Machine,
+    rows::rows,
     seal::Sealed,
 };
 
@@ -139,29 +135,6 @@ pub struct VersionAuthors {
     pub first: u64,
     /// The latest comes last.
     pub authors: Vec<Author>,
-}
-
-macro_rules! rows {
-    ($($row:ident by $key:ty: |$it:ident| ($tenant:expr, $of:expr), |$id:pat_param| $bytes:expr;)+) => {$(
-        impl Row for $row {
-            type Key = $key;
-            type RowMap<V: Clone + Debug> = Ordered<$key, V>;
-            const TABLE: TableTag = TableTag::$row;
-            const VERSION: u8 = 1;
-
-            fn key(&self) -> $key {
-                let $it = self;
-                $of
-            }
-            fn tenant(&self) -> TenantId {
-                let $it = self;
-                $tenant
-            }
-            fn write_key($id: &$key, to: &mut Vec<u8>) {
-                to.extend($bytes);
-            }
-        }
-    )+};
 }
 
 rows! {

@@ -447,7 +447,12 @@ impl Machine {
         }
         let ended = self.queue.now();
         if !self.history.iter().any(|row| row.contact.id == contact.id) {
-            self.history.push(EndedContact { contact: contact.clone(), reason, ended });
+            self.history.push(EndedContact {
+                contact: contact.clone(),
+                reason,
+                ended,
+                record: None,
+            });
         }
     }
 

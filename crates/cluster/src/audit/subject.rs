@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use tandem_routing::{
-    command::{Answer, Command as QueueCommand, Readiness, Reply as QueueReply},
+    command::{Answer, Command as QueueCommand, PlanSpec, Readiness, Reply as QueueReply},
     digest::row_hash,
     entity::{LoginState, SiteState},
     name::Name,
@@ -16,11 +16,13 @@ use crate::{
     command::{AdmitNode, Command, Reply},
     configuration::owner,
     conversation::{AgentRequest, Target},
+    history::HistoryCommand,
     ids::{ContactId, NodeId, TenantId},
     machine::Machine,
     node::Duty,
     phone::PhoneCommand,
     prompt::PromptCommand,
+    schedule::{Phase, ScheduleCommand},
 };
 
 /// Something that is compared before and after a command, or only named.
@@ -106,6 +108,17 @@ fn rights(rights: &BTreeSet<Right>) -> Value {
     texts(rights.iter().map(|right| right.word()))
 }
 
+fn asked_by(plan: &PlanSpec) -> impl Iterator<Item = (&'static str, Value)> {
+    let weights = plan.weights.iter();
+    let weights = weights.map(|(site, to)| (site.as_str(), Value::Whole((*to).into())));
+    let agents = plan.agents.iter().map(|(agent, change)| {
+        let queues = [("join", texts(&change.join)), ("leave", texts(&change.leave))];
+        (agent.as_str(), Value::Table(values(queues)))
+    });
+    let asked = [("weights", Value::table(weights)), ("agents", Value::table(agents))];
+    asked.into_iter().filter(|(_, value)| !value.is_empty())
+}
+
 /// The contact that a command acts on in the name of its tenant.
 fn contact_of(command: &Command) -> Option<ContactId> {
     match command {
@@ -183,6 +196,38 @@ impl Machine {
                 };
                 (self.tenant_of_contact(*contact), named("contact", contact, to))
             }
+            Command::History(command) => match &**command {
+                HistoryCommand::SetOutcome { outcome, .. } => {
+                    let code = outcome.code.as_ref().map(|code| ("outcome", text(code)));
+                    let note = (!outcome.note.is_empty()).then(|| ("note", text("set")));
+                    (
+                        outcome.tenant,
+                        named("contact", outcome.contact, code.into_iter().chain(note)),
+                    )
+                }
+                // The audit outlives the caller's data, so it names the erasure and not the caller.
+                HistoryCommand::EraseCaller { tenant, .. } => {
+                    (*tenant, named("erasure", self.queue.counters().ordinal.0, []))
+                }
+                HistoryCommand::ReportErased(_) => return (TenantId::CLUSTER, Vec::new()),
+            },
+            Command::Schedule(command) => (
+                TenantId::CLUSTER,
+                match &**command {
+                    ScheduleCommand::Put { name, calendar, plan, .. } => named(
+                        "schedule",
+                        name,
+                        asked_by(plan).chain([("calendar", text(calendar))]),
+                    ),
+                    ScheduleCommand::Turn { name, from } => {
+                        let turn = if *from == Phase::Waiting { "applied" } else { "undone" };
+                        named("schedule", name, [("plan", text(turn))])
+                    }
+                    ScheduleCommand::Remove(name) | ScheduleCommand::SetObstacle { name, .. } => {
+                        named("schedule", name, [])
+                    }
+                },
+            ),
             // Nodes propose the others by themselves.
             _ => return (TenantId::CLUSTER, Vec::new()),
         };
@@ -287,15 +332,7 @@ impl Machine {
             }
             // A plan moves the weights of sites, which belong to the cluster.
             Asked::ApplyPlan { plan, .. } => {
-                let weights = plan.weights.iter();
-                let weights = weights.map(|(site, to)| (site.as_str(), Value::Whole((*to).into())));
-                let agents = plan.agents.iter().map(|(agent, change)| {
-                    let queues = [("join", texts(&change.join)), ("leave", texts(&change.leave))];
-                    (agent.as_str(), Value::Table(values(queues)))
-                });
-                let asked = [("weights", Value::table(weights)), ("agents", Value::table(agents))];
-                let asked = asked.into_iter().filter(|(_, value)| !value.is_empty());
-                (TenantId::CLUSTER, Subject::New(Thing::named("plan", "", asked)))
+                (TenantId::CLUSTER, Subject::New(Thing::named("plan", "", asked_by(plan))))
             }
             Asked::UndoPlan { plan, .. } => (TenantId::CLUSTER, named("plan", plan.0, [])),
             Asked::ExpireDue

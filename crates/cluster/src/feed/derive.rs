@@ -641,7 +641,7 @@ impl<'a> Noting<'a> {
 }
 
 /// A row as it is, or as it was last if the running command has removed it.
-pub(super) fn latest<'a, R: Row>(table: &'a Table<R>, key: &R::Key) -> Option<&'a R> {
+pub(crate) fn latest<'a, R: Row>(table: &'a Table<R>, key: &R::Key) -> Option<&'a R> {
     let gone = || table.changed().filter(|(id, _)| *id == key).filter_map(|(_, row)| row).last();
     table.get(key).or_else(gone)
 }

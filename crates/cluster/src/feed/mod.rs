@@ -26,6 +26,7 @@ use tandem_routing::{
     time::{ClusterTime, Millis, UtcMillis},
 };
 
+pub(crate) use self::derive::latest;
 pub use self::{
     conversations::{ConsultationStep, Consulted},
     reader::{At, Begin, Page, Reader, Torn},
@@ -400,6 +401,15 @@ impl FeedRow {
             rest = more;
         }
         rest.is_empty().then_some(Self { index, position, head, records })
+    }
+
+    /// The value of its row.
+    #[must_use]
+    pub fn stored(&self) -> Vec<u8> {
+        let mut value = vec![FORMAT];
+        tandem_routing::encode::append(&self.head, &mut value);
+        self.records.iter().for_each(|record| tandem_routing::encode::append(record, &mut value));
+        value
     }
 }
 

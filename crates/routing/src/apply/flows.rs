@@ -9,7 +9,8 @@ use super::{CallerLeg, contacts::Origin};
 use crate::{
     command::{Enqueue, Event, Rejection, Reply, check},
     entity::{Agent, Channel, Number, Queue, SiteState},
-    ids::{AgentId, ContactId, TenantId},
+    forecast::Arrived,
+    ids::{AgentId, ContactId, GroupId, TenantId},
     limits::FLOWS_MAX,
     name::{CallerNumber, Name},
     requirement::{BoundRequirement, NamedRequirement},
@@ -104,6 +105,27 @@ impl State {
         let reply = self.put_in_line(*id, call, (&number, ingress), Origin::Later(*comes), events);
         self.run_work(events);
         reply.inspect_err(|why| self.count_refused_by(number.queue, why))
+    }
+
+    /// Queues a contact like one that has come before, for a forecast.
+    pub(crate) fn arrive_like(
+        &mut self,
+        like: &Arrived,
+        events: &mut Vec<Event>,
+    ) -> Result<Reply, Rejection> {
+        let Arrived { tenant, queue, priority, ingress, channel, .. } = *like;
+        let (called, requirement) = (like.called.clone(), like.requirement.clone());
+        let site = self.sites.get(&ingress).filter(|_| self.queues.contains(&queue));
+        let site = site.ok_or_else(|| Rejection::NumberMustExist(called.clone()))?.name.clone();
+        let (number, lists) = (called.clone(), [].into());
+        let number = Number { tenant, number, queue, requirement, priority, prefers: None, lists };
+        let call =
+            Enqueue { called, caller: CallerNumber::default(), ingress: site, waited: Millis(0) };
+        let id = ContactId { group: GroupId::default(), ordinal: self.counters.ordinal };
+        let reply =
+            self.put_in_line(id, &call, (&number, ingress), Origin::Direct(channel), events);
+        self.run_work(events);
+        reply
     }
 
     /// The called number as if it led to the arrival's queue. It may have been removed during the call.

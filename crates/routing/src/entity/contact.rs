@@ -243,6 +243,15 @@ impl Contact {
         now.since(self.arrival + self.talked)
     }
 
+    /// How long the contact has waited by then, and how long its present conversation has lasted.
+    #[must_use]
+    pub fn wait_and_talk(&self, by: ClusterTime) -> (Millis, Option<Millis>) {
+        match self.state {
+            ContactState::Connected { since, .. } => (self.waited(since), Some(by.since(since))),
+            _ => (self.waited(by), None),
+        }
+    }
+
     /// True when this agent did not take an offer of it, as far as that is remembered.
     #[must_use]
     pub fn was_declined_by(&self, agent: AgentId) -> bool {

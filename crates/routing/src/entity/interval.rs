@@ -179,7 +179,7 @@ impl AgentInterval {
 }
 
 impl QueueInterval {
-    pub(crate) fn count_answer(&mut self, waited: Millis, rang: Millis, target: Millis) {
+    pub fn count_answer(&mut self, waited: Millis, rang: Millis, target: Millis) {
         self.answered += 1;
         self.ringing += rang;
         self.answered_in_time += u32::from(waited <= target);
@@ -187,7 +187,7 @@ impl QueueInterval {
         self.wait_max = self.wait_max.max(waited);
     }
 
-    pub(crate) fn count_end_of_wait(&mut self, reason: EndReason, waited: Millis, target: Millis) {
+    pub fn count_end_of_wait(&mut self, reason: EndReason, waited: Millis, target: Millis) {
         match reason {
             EndReason::Abandoned | EndReason::CallerGone => {
                 self.abandoned += 1;

@@ -36,11 +36,11 @@ use crate::{
     time::{ClusterTime, Millis},
 };
 
-pub(crate) use agent::idle_since;
 pub use agent::{
     AfterContact, Agent, DeviceState, LoginState, LogoutAfter, NotReadyReason, Tally, Tier,
     WorkState,
 };
+pub(crate) use agent::{idle_since, mix};
 pub use calendar::{Calendar, OpenHours, WallAnchor};
 pub use callback::{Callback, Unreached};
 pub use channel::{Capacity, Channel, Channels, InterruptibleBy, Most, NoChannel, Written};

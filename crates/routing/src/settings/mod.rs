@@ -62,6 +62,8 @@ pub const EXTRAS_SINCE: u16 = 5;
 pub const TELEPHONY_SINCE: u16 = 6;
 /// The machine version that brought call flows, and what waiting callers hear.
 pub const FLOWS_SINCE: u16 = 6;
+/// The machine version that brought figures on disk, contact records, outcomes, erasures and schedules.
+pub const HISTORY_SINCE: u16 = 10;
 
 /// What has settings. Appended to, never reordered: the position is the encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

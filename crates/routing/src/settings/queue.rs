@@ -1,7 +1,7 @@
 //! The settings of a queue.
 
 use super::{
-    FLOWS_SINCE, Kind, Options, Order, Setting,
+    FLOWS_SINCE, HISTORY_SINCE, Kind, Options, Order, Setting,
     Shape::{Flag, List, Map, Millis, Name, OneOf, Record, Requirement, Text, Whole, Written},
     Syntax,
     definition::words,
@@ -145,6 +145,13 @@ settings! { QUEUE:
         .option_as("exit-key", "KEY=FLOW").since(FLOWS_SINCE);
     /// Asks callers to rate the call after the agent has hung up.
     RATING = Setting::new("rating", Flag).option("rating").since(FLOWS_SINCE);
+    /// The codes from which agents choose the outcome of a contact, as `sold`. Without any, every code is taken.
+    OUTCOMES = Setting::new("outcomes", List(&Name(None), Order::Unique, 100))
+        .option("outcome").since(HISTORY_SINCE);
+    /// The address of the customer's record, which the desk shows as a link. `{caller}`, `{called}`, `{contact}` and
+    /// the names of a flow's attributes, as `{account}`, stand for their values.
+    RECORD_URL = Setting::new("record_url", Written(Syntax::Url))
+        .option("record-url").since(HISTORY_SINCE);
 }
 
 settings! { AFTER_DECLINE_FIELDS:

@@ -68,6 +68,22 @@ impl State {
     }
 
     #[must_use]
+    pub fn display_name(&self, row: &Agent) -> Option<&str> {
+        self.extra(Kind::Agent, row.tenant, &row.name, &agent::DISPLAY_NAME)?.as_text()
+    }
+
+    /// The codes from which agents choose an outcome in this queue.
+    pub fn outcomes(&self, row: &Queue) -> impl Iterator<Item = &str> {
+        let codes = self.of_queue(row, &queue::OUTCOMES).and_then(Value::as_list);
+        codes.into_iter().flatten().filter_map(Value::as_text)
+    }
+
+    #[must_use]
+    pub fn record_url(&self, row: &Queue) -> Option<&str> {
+        self.of_queue(row, &queue::RECORD_URL)?.as_text()
+    }
+
+    #[must_use]
     pub fn answering(&self, row: &Number) -> Answering {
         let word = self.extra(Kind::Number, row.tenant, &row.number, &number::ANSWER);
         match word.and_then(Value::as_text) {

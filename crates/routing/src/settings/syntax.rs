@@ -24,7 +24,7 @@ pub enum Syntax {
     /// The name of a prompt that must exist.
     Prompt,
     Language,
-    /// The HTTPS address of a program that a flow asks.
+    /// An HTTPS address.
     Url,
 }
 

@@ -11,10 +11,12 @@ use crate::{
         interval_of,
     },
     ids::{AgentId, QueueId, SiteId, TenantId},
-    limits::{AGENT_INTERVALS_MAX, INTERVAL_MS, INTERVALS_KEPT_MS, QUEUE_INTERVALS_MAX},
+    limits::{
+        AGENT_INTERVALS_MAX, INTERVAL_MS, INTERVAL_OFF_MS, INTERVALS_KEPT_MS, QUEUE_INTERVALS_MAX,
+    },
     name::Name,
     table::{Row, Table},
-    time::{ClusterTime, Millis},
+    time::{ClusterTime, Millis, UtcMillis},
 };
 
 /// Machine version since which quarters follow the clock.
@@ -73,6 +75,17 @@ impl State {
         let into = (at.0.saturating_add(wall.utc.0)).saturating_sub(wall.at.0) % INTERVAL_MS;
         // Clocks are corrected all the time, and a quarter shall have one beginning: in whole seconds.
         ClusterTime(at.0.saturating_sub(into) / 1_000 * 1_000)
+    }
+
+    /// The quarter of an hour in which an interval began; `None` while nobody has said what time it is. The cluster's time
+    /// stands still while all nodes are down, so intervals from before seem to have begun later.
+    #[must_use]
+    pub fn quarter_of(&self, start: ClusterTime) -> Option<UtcMillis> {
+        let wall = self.counters.wall?;
+        let utc = (wall.utc.0 + start.0).saturating_sub(wall.at.0);
+        // The cluster was founded in the middle of the first one.
+        let early_ms = if start.0 == 0 { 0 } else { INTERVAL_OFF_MS };
+        Some(UtcMillis((utc + early_ms) / INTERVAL_MS * INTERVAL_MS))
     }
 
     /// What an agent does now and is not counted yet, by the intervals in which it passed.

@@ -222,6 +222,12 @@ impl State {
         self.queues.get(id)
     }
 
+    /// The calendar of this name.
+    #[must_use]
+    pub fn calendar_named(&self, tenant: TenantId, name: &Name) -> Option<&Calendar> {
+        self.calendars.get(self.index.calendar_by_name.get(&(tenant, name.clone()))?)
+    }
+
     /// The agent of this name.
     #[must_use]
     pub fn agent_named(&self, tenant: TenantId, name: &Name) -> Option<&Agent> {
@@ -512,6 +518,15 @@ impl State {
     pub(crate) fn remove_last_agent(&mut self, key: &(QueueId, CallerNumber)) {
         if let Some(row) = self.last_agents.remove(key) {
             self.index.deadlines.remove(&Index::last_agent_deadline(row));
+        }
+    }
+
+    /// Forgets the place that is kept for a caller, and whom they talked with, in all queues of a tenant.
+    pub fn forget_caller(&mut self, tenant: TenantId, caller: &CallerNumber) {
+        let queues = self.queues.iter().filter(|row| row.tenant == tenant);
+        for key in queues.map(|row| (row.id, caller.clone())).collect::<Vec<_>>() {
+            self.remove_reservation(&key);
+            self.remove_last_agent(&key);
         }
     }
 

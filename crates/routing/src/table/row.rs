@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 10 } else { 9 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 11 } else { 10 };
 
 /// An entity of the replicated state that is kept as one row.
 ///
@@ -134,6 +134,16 @@ pub enum TableTag {
     VersionAuthors = 69,
     /// Rows of the history, never of the state.
     Audit = 70,
+    OpenQuarter = 71,
+    NumberInterval = 72,
+    Passage = 73,
+    Erasure = 74,
+    Schedule = 75,
+    /// Rows of the history, never of the state.
+    Outcome = 76,
+    /// Rows of the history, never of the state.
+    Figures = 77,
+    FormerClock = 78,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

@@ -1,5 +1,6 @@
-//! `tandem top`: asks the cluster again and again, and keeps the terminal. What it shows is in `view`.
+//! `tandem top`: follows the cluster, and keeps the terminal. What it shows is in `view`.
 
+mod live;
 mod view;
 
 use std::{
@@ -102,7 +103,13 @@ async fn look_with(session: &Session, consistency: i32) -> Result<Center, CliErr
     }
     let request = IntervalsRequest { consistency, tenant, last: 1, ..IntervalsRequest::default() };
     let quarter = session.look_around(&request, StatisticsClient::intervals).await?;
-    Ok(Center::new(super::cluster::with_states(status), sites.sites, queues, quarter.queues))
+    Ok(Center::new(
+        super::cluster::with_states(status),
+        sites.sites,
+        queues,
+        quarter.queues,
+        "running quarter of an hour",
+    ))
 }
 
 /// The terminal as `top` needs it, until this is dropped.
@@ -151,9 +158,16 @@ async fn watch(session: &Session, mut center: Center, every: Duration) -> io::Re
     std::thread::Builder::new().spawn(move || {
         while event::read().is_ok_and(|event| typed.blocking_send(event).is_ok()) {}
     })?;
+    let (live, following) = live::follow(session);
+    let mut following = std::pin::pin!(following);
     let next = async || {
         tokio::time::sleep(every).await;
-        look(session).await
+        // Nodes of an older release have no stream, and one that has broken off is looked for again meanwhile.
+        let Some(seen) = live.borrow().clone() else { return look(session).await };
+        let request = StatusRequest { consistency: Consistency::Local.into() };
+        Ok(seen.into_center(super::cluster::with_states(
+            session.look_around(&request, ClusterClient::status).await?,
+        )))
     };
     let mut looking = Box::pin(next());
     let (mut first_queue, mut seen, mut trouble) = (0_usize, Instant::now(), None);
@@ -167,6 +181,7 @@ async fn watch(session: &Session, mut center: Center, every: Duration) -> io::Re
         screen.draw(&lines)?;
         tokio::select! {
             _ = terminate.recv() => return Ok(()),
+            () = &mut following => return Ok(()),
             looked = &mut looking => {
                 match looked {
                     Ok(now) => (center, seen, trouble) = (now, Instant::now(), None),

@@ -16,6 +16,9 @@ pub(super) struct Center {
     queues: Vec<QueueStatus>,
     /// The running quarter of an hour, by queue.
     quarter: BTreeMap<String, QueueInterval>,
+    /// The time that those figures are of. A stream has them for the last hour.
+    #[serde(skip)]
+    period: &'static str,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,12 +44,13 @@ impl Center {
         sites: Vec<Site>,
         mut queues: Vec<QueueStatus>,
         quarter: Vec<QueueInterval>,
+        period: &'static str,
     ) -> Self {
         queues.sort_by_cached_key(|queue| {
             (Reverse((queue.longest_wait_ms, queue.connected > 0)), name(queue).to_owned())
         });
         let quarter = quarter.into_iter().map(|row| (row.queue.clone(), row)).collect();
-        Self { status, sites, queues, quarter }
+        Self { status, sites, queues, quarter, period }
     }
 
     pub(super) fn queue_count(&self) -> usize {
@@ -112,9 +116,7 @@ impl Center {
             queues().map(|queue| queue.waiting > 0 && queue.agents_logged_in == 0).collect(),
         );
         lines.push(plain(String::new()));
-        lines.push(plain(
-            "IN, HUNG UP and the service LEVEL are of the running quarter of an hour.".to_owned(),
-        ));
+        lines.push(plain(format!("IN, HUNG UP and the service LEVEL are of the {}.", self.period)));
         lines
     }
 

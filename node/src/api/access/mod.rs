@@ -7,7 +7,7 @@ mod sign_on;
 mod tokens;
 mod users;
 
-pub(crate) use sign_on::{CALLBACK_PATH, is_own_state};
+pub(crate) use sign_on::{Beginner, CALLBACK_PATH, beginner_of};
 use tandem_cluster::{
     access::{Grant, Right, Role},
     ids::TenantId,

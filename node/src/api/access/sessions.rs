@@ -11,6 +11,7 @@ use tonic::{Request, Response, Status};
 
 use super::{show_grant, tenant_text, users::user_name};
 use crate::{
+    access::rules::RULES,
     access::{
         Caller, new_token,
         notes::{Refusal, Refused},
@@ -79,11 +80,16 @@ impl Sessions for Api {
         self.open_session(caller, command, token).await
     }
 
+    async fn list_ways(&self, _: Request<api::ListWaysRequest>) -> Answer<api::ListWaysReply> {
+        let sign_on = self.core()?.store.read(|replica, _| replica.0.provider().is_some());
+        Ok(Response::new(api::ListWaysReply { sign_on }))
+    }
+
     async fn begin_sign_on(
         &self,
         request: Request<api::BeginSignOnRequest>,
     ) -> Answer<api::BeginSignOnReply> {
-        self.begin_signing_on(&request.get_ref().web_url).await.map(Response::new)
+        self.begin_signing_on(request.get_ref()).await.map(Response::new)
     }
 
     async fn finish_sign_on(
@@ -220,6 +226,11 @@ impl Api {
             grant: grant.as_ref().and_then(show_grant),
             expires_utc_ms: token.map_or(0, |(_, expires)| expires.0),
             web_urls: replica.0.web_addresses().map(|row| row.url.clone()).collect(),
+            calls: RULES
+                .values()
+                .filter(|rule| self.may_call(rule))
+                .map(|rule| rule.name.clone())
+                .collect(),
         }))
     }
 }

@@ -145,9 +145,17 @@ fn unwrap(gate: &Gate, purpose: &str, text: &str) -> Option<Vec<u8>> {
         .ok()
 }
 
-/// Whether a browser comes back from a sign-on that this cluster has begun. PKCE ties its code to one ticket.
-pub(crate) fn is_own_state(gate: &Gate, state: &str) -> bool {
-    unwrap(gate, "state", state).is_some()
+/// Who has begun a sign-on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Beginner {
+    Program,
+    Console,
+}
+
+/// `None` unless the browser comes back from a sign-on that this cluster has begun. PKCE ties its code to one ticket.
+pub(crate) fn beginner_of(gate: &Gate, state: &str) -> Option<Beginner> {
+    unwrap(gate, "state", state)
+        .map(|mark| if mark.is_empty() { Beginner::Program } else { Beginner::Console })
 }
 
 impl Api {
@@ -169,7 +177,7 @@ impl Api {
 
     pub(super) async fn begin_signing_on(
         &self,
-        web_url: &str,
+        api::BeginSignOnRequest { web_url, for_console }: &api::BeginSignOnRequest,
     ) -> Result<api::BeginSignOnReply, Status> {
         let mut attempt = self.begin_attempt(None)?;
         let (provider, core) = (self.provider().await?, self.core()?);
@@ -199,7 +207,11 @@ impl Api {
         };
         // While the provider does not answer, each beginning makes this node ask it again.
         let url = attempt
-            .counting(self.relying.begin(&provider, &ticket, wrap(self, "state", &[])?))
+            .counting(self.relying.begin(
+                &provider,
+                &ticket,
+                wrap(self, "state", if *for_console { b"console" } else { b"" })?,
+            ))
             .await;
         let url = url.inspect_err(|_| attempt.fail())?;
         let ticket =

@@ -12,7 +12,7 @@ use tandem_proto::api::v1::{
 };
 use tandem_routing::{
     command::{Command as QueueCommand, Readiness, Rejection as QueueRejection, Reply},
-    entity::{Agent, Channel, NoChannel},
+    entity::{Agent, Channel, LoginState, NoChannel},
     ids::{AgentId, TenantId},
     name::Name,
     settings::AgentEntry,
@@ -24,9 +24,9 @@ use crate::{
     api::{
         Api,
         center::queues::put,
-        name,
+        name, name_if_any,
         paging::{Found, Gathering, Look, Page, Seen},
-        read::View,
+        read::{View, work_words},
         settings::{self, wire::Wire},
         telephony::secrets::{check_password, check_pin},
         tenancy::{phone_user, refused},
@@ -44,11 +44,17 @@ impl Agents for Api {
         request: Request<ListAgentsRequest>,
     ) -> Result<Response<ListAgentsReply>, Status> {
         let asked = request.into_inner();
-        let only = if asked.name.is_empty() { None } else { Some(name("name", &asked.name)?) };
+        let filter = Filter {
+            only: name_if_any("name", &asked.name)?,
+            search: Search::new(&asked.search),
+            queue: name_if_any("queue", &asked.queue)?,
+            site: name_if_any("site", &asked.site)?,
+            state: asked.state,
+        };
         let page =
             Page::asked(asked.page_size, &asked.page_token, |id| id.parse().ok().map(AgentId))?;
         let (as_of, found) =
-            self.survey(&asked.tenant, asked.consistency, agents(only, page)).await?;
+            self.survey(&asked.tenant, asked.consistency, agents(filter, page)).await?;
         Ok(Response::new(ListAgentsReply {
             as_of: Some(as_of),
             agents: found.rows,
@@ -81,6 +87,13 @@ impl Agents for Api {
             self.put_password(tenant, &user, &who, &asked.password, key).await?;
         }
         Ok(put(reply))
+    }
+
+    async fn read_sheet(
+        &self,
+        request: Request<api::ReadSheetRequest>,
+    ) -> Result<Response<api::Sheet>, Status> {
+        self.documents_of_sheet(request.into_inner()).await.map(Response::new)
     }
 
     async fn remove(
@@ -246,21 +259,70 @@ impl Api {
     }
 }
 
+/// A part of a name that somebody has typed. Letter case does not count.
+#[derive(Debug, Default)]
+pub(crate) struct Search(String);
+
+impl Search {
+    pub(crate) fn new(text: &str) -> Self {
+        Self(text.trim().to_lowercase())
+    }
+
+    pub(crate) fn finds(&self, name: &str) -> bool {
+        self.0.is_empty() || name.to_lowercase().contains(&self.0)
+    }
+
+    pub(crate) fn finds_agent(&self, view: View<'_>, row: &Agent) -> bool {
+        self.finds(row.name.as_str())
+            || self.finds(view.display_name(row))
+            || view.machine.queue().number_of_agent(row).is_some_and(|number| self.finds(number))
+    }
+}
+
+/// Which agents a list has.
+#[derive(Debug, Default)]
+pub(crate) struct Filter {
+    pub(crate) only: Option<Name>,
+    pub(crate) search: Search,
+    pub(crate) queue: Option<Name>,
+    pub(crate) site: Option<Name>,
+    pub(crate) state: String,
+}
+
 /// A page of a tenant's agents, or one of them.
 pub(crate) fn agents(
-    only: Option<Name>,
+    filter: Filter,
     page: Page<AgentId>,
 ) -> impl FnMut(View<'_>, &Look) -> Seen<api::Agent, AgentId> {
     let mut found = Gathering::new(page);
     move |view, look| {
         let state = view.machine.queue();
-        if let Some(name) = &only {
+        if let Some(name) = &filter.only {
             let agent = state.agent_named(view.tenant, name);
             let agent =
                 agent.ok_or_else(|| refused(QueueRejection::AgentMustExist(name.clone())))?;
             return Ok(Some(Found { rows: vec![view.agent(agent)], next: None }));
         }
-        let show = |row: &Agent| (row.tenant == view.tenant).then(|| view.agent(row));
+        let queue = filter
+            .queue
+            .as_ref()
+            .map(|name| state.queue_named(view.tenant, name).map(|row| row.id));
+        let site = filter.site.as_ref().map(|name| state.site_named(name).map(|row| row.id));
+        let is_in_state = |row: &Agent| match (filter.state.as_str(), row.login) {
+            ("", _) | ("logged-out", LoginState::LoggedOut) => true,
+            (_, LoginState::LoggedOut) => false,
+            (state, LoginState::LoggedIn(_)) => {
+                state == "logged-in" || state == work_words(&row.work).0
+            }
+        };
+        let show = |row: &Agent| {
+            let is_wanted = row.tenant == view.tenant
+                && queue.is_none_or(|queue| queue.is_some_and(|queue| row.queues.contains(&queue)))
+                && site.is_none_or(|site| site == Some(row.site))
+                && is_in_state(row)
+                && filter.search.finds_agent(view, row);
+            is_wanted.then(|| view.agent(row))
+        };
         Ok(found.go_on(look, state.agents(), show))
     }
 }
@@ -271,7 +333,7 @@ pub(crate) fn channel(text: &str) -> Result<Channel, Status> {
 }
 
 fn reason(text: &str) -> Result<Option<Name>, Status> {
-    if text.is_empty() { Ok(None) } else { name("reason", text).map(Some) }
+    name_if_any("reason", text)
 }
 
 fn state(reply: Reply) -> Response<AgentStateReply> {

@@ -3,9 +3,13 @@
 pub(crate) mod agents;
 pub(crate) mod calendars;
 pub(crate) mod callers;
+pub(crate) mod census;
+mod forecast;
 pub(crate) mod queues;
 pub(crate) mod rebalance;
 pub(crate) mod retire;
+mod schedules;
+mod sheet;
 pub(crate) mod sites;
 pub(crate) mod skills;
 pub(crate) mod tenants;

@@ -1,7 +1,5 @@
 //! `Queues`: queues, and the numbers that lead to them.
 
-use std::collections::BTreeMap;
-
 use tandem_proto::api::v1::{
     self as api, Consistency, ListNumbersReply, ListNumbersRequest, ListQueuesReply,
     ListQueuesRequest, Number, PutNumberRequest, PutQueueRequest, PutReply, QueueStatus,
@@ -9,10 +7,9 @@ use tandem_proto::api::v1::{
 };
 use tandem_routing::{
     command::{Command, NumberRules, Rejection, Reply},
-    entity::{LoginState, Queue, Site},
+    entity::Queue,
     ids::{QueueId, TenantId},
     name::Name,
-    reach::Newcomers,
     settings::{Entry, Kind, NumberEntry, QueueEntry},
 };
 use tandem_sip::numbering::NumberPlan;
@@ -21,10 +18,10 @@ use tonic::{Request, Response, Status};
 use crate::{
     api::{
         Api,
-        center::retire,
+        center::{census::Census, retire},
         name,
-        paging::{Cursor, Gathering, Look, Page, Seen},
-        read::{Counts, View},
+        paging::{Gathering, Look, Page, Seen},
+        read::View,
         settings::{
             self,
             wire::{self, Wire},
@@ -222,46 +219,26 @@ pub(crate) fn statuses(
     page: Page<QueueId>,
 ) -> impl FnMut(View<'_>, &Look) -> Seen<QueueStatus, QueueId> {
     let (mut gathering, mut queues) = (Gathering::new(page), None);
-    let (mut numbers, mut contacts, mut agents) = (Cursor::Begin, Cursor::Begin, Cursor::Begin);
-    let mut newcomers = Newcomers::default();
-    let mut counts: BTreeMap<QueueId, Counts> = BTreeMap::new();
-    let mut staff: BTreeMap<QueueId, Staff> = BTreeMap::new();
+    let mut census = Census::default();
     move |view, look| {
         let state = view.machine.queue();
         if queues.is_none() {
             let show = |row: &Queue| (row.tenant == view.tenant).then(|| status(view, row));
             queues = gathering.go_on(look, state.queues(), show);
         }
-        let seen = queues.is_some()
-            && numbers.each(look, state.numbers(), |row| newcomers.come_by(state, row))
-            && contacts.each(look, state.contacts(), |row| {
-                counts.entry(row.queue).or_default().add(row, view.now);
-            })
-            && agents.each(look, state.agents(), |agent| {
-                let logged_in = agent.login != LoginState::LoggedOut;
-                let is_ready = state.is_available(agent);
-                let is_asked = state.sites().get(&agent.site).is_some_and(Site::may_get_contacts);
-                for queue in agent.queues.iter().filter(|_| logged_in) {
-                    let of_queue = staff.entry(*queue).or_default();
-                    let helps = newcomers.may_come_to(state, agent, *queue);
-                    of_queue.logged_in += 1;
-                    of_queue.able += u64::from(helps && is_asked);
-                    of_queue.ready += u64::from(is_ready && helps);
-                }
-            });
+        let seen = queues.is_some() && census.go_on(view, look);
         let Some(mut found) = queues.take_if(|_| seen) else { return Ok(None) };
         for status in &mut found.rows {
             let name = status.queue.as_ref().and_then(|queue| queue.name.parse::<Name>().ok());
             let Some(row) = name.and_then(|name| state.queue_named(view.tenant, &name)) else {
                 continue;
             };
-            let counts = counts.get(&row.id).copied().unwrap_or_default();
+            let (counts, staff) = census.of(row.id);
             status.waiting = counts.waiting();
             status.offered = counts.offered;
             status.connected = counts.connected;
             status.longest_wait_ms = counts.longest_wait_ms;
             status.callbacks = counts.callbacks;
-            let staff = staff.get(&row.id).copied().unwrap_or_default();
             (status.agents_logged_in, status.agents_ready) = (staff.logged_in, staff.ready);
             if staff.able == 0 {
                 status.expected_wait_ms = None;
@@ -269,16 +246,6 @@ pub(crate) fn statuses(
         }
         Ok(Some(found))
     }
-}
-
-/// Who works for a queue.
-#[derive(Debug, Clone, Copy, Default)]
-struct Staff {
-    logged_in: u64,
-    /// Of them, who may take some of those who come.
-    able: u64,
-    /// Of them, who may take one now.
-    ready: u64,
 }
 
 /// What a queue's own row says of it.

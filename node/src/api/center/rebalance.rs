@@ -1,7 +1,9 @@
 //! `Rebalance`: plans that move load between sites, previewed, applied in steps, undone.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, fmt};
 
+use sha2::{Digest, Sha256};
+use tandem_cluster::schedule::ScheduleCommand;
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
     command::{Command, MembershipSpec, PlanSpec, Rejection, Reply},
@@ -15,7 +17,10 @@ use tandem_routing::{
 use tonic::{Request, Response, Status};
 
 use crate::{
-    api::{Api, name, narrow, read::View, settings::documents::aside, tenancy::refused},
+    api::{
+        Api, center::schedules, name, narrow, read::View, settings::documents::aside,
+        tenancy::refused,
+    },
     center_config::warnings::foreign_queues,
     rpc::rebalance_server::Rebalance,
 };
@@ -24,6 +29,8 @@ use crate::{
 const EVERY_MS: u64 = 10_000;
 /// Called numbers that a refusal names of one queue.
 const NUMBERS_TOLD: usize = 5;
+/// A preview holds while the contacts that would move differ from it by at most so many, and a quarter.
+const MOVED_SLACK: u32 = 10;
 
 #[tonic::async_trait]
 impl Rebalance for Api {
@@ -37,11 +44,53 @@ impl Rebalance for Api {
         let consistency = api::Consistency::Linearizable.into();
         let copy = |view: View<'_>| Ok((view.tenant, view.machine.queue().rows()));
         let (as_of, (tenant, rows)) = self.look(&asked.tenant, consistency, copy).await?;
-        let preview = aside(move || rows.into_state().preview(GroupId(0), tenant, &plan)).await?;
+        let preview = aside(move || {
+            let state = rows.into_state();
+            state
+                .preview(GroupId(0), tenant, &plan)
+                .map(|preview| (Confirmation::of(&state, &plan, &preview), preview))
+        });
         // As a change would be refused.
-        let preview = preview.map_err(refused)?;
+        let (confirmation, preview) = preview.await?.map_err(refused)?;
         let (_, shown) = self.look(&asked.tenant, 0, |view| Ok(show(view, &preview))).await?;
-        Ok(Response::new(api::PlanPreview { as_of: Some(as_of), ..shown }))
+        Ok(Response::new(api::PlanPreview {
+            as_of: Some(as_of),
+            confirmation: confirmation.to_string(),
+            ..shown
+        }))
+    }
+
+    async fn forecast(
+        &self,
+        request: Request<api::PlanRequest>,
+    ) -> Result<Response<api::PlanForecast>, Status> {
+        self.look_ahead(request.get_ref()).await.map(Response::new)
+    }
+
+    async fn propose(
+        &self,
+        request: Request<api::ProposePlanRequest>,
+    ) -> Result<Response<api::PlanProposal>, Status> {
+        self.proposal(&request.get_ref().tenant).await.map(Response::new)
+    }
+
+    async fn put_schedule(
+        &self,
+        request: Request<api::PutScheduleRequest>,
+    ) -> Result<Response<api::ScheduleChangedReply>, Status> {
+        self.schedule(request.into_inner())
+            .await
+            .map(|()| Response::new(api::ScheduleChangedReply {}))
+    }
+
+    async fn remove_schedule(
+        &self,
+        request: Request<api::RemoveScheduleRequest>,
+    ) -> Result<Response<api::ScheduleChangedReply>, Status> {
+        let asked = request.into_inner();
+        let command = ScheduleCommand::Remove(name("name", &asked.name)?);
+        Self::propose(self, command.into(), asked.idempotency_key).await?;
+        Ok(Response::new(api::ScheduleChangedReply {}))
     }
 
     async fn apply(
@@ -51,6 +100,9 @@ impl Rebalance for Api {
         let asked = request.into_inner();
         let plan = Box::new(plan(&asked)?);
         let tenant = self.tenant(&asked.tenant).await?;
+        if !asked.confirmation.is_empty() {
+            self.must_still_hold(&asked, (*plan).clone()).await?;
+        }
         if !asked.strand {
             let plan = plan.clone();
             let preview = move |state: &State| state.preview(GroupId(0), tenant, &plan);
@@ -65,9 +117,10 @@ impl Rebalance for Api {
         request: Request<api::PlanStatusRequest>,
     ) -> Result<Response<api::PlanStatusReply>, Status> {
         let asked = request.into_inner();
-        let (as_of, plans) =
-            self.look(&asked.tenant, asked.consistency, |view| Ok(plans(view))).await?;
-        Ok(Response::new(api::PlanStatusReply { as_of: Some(as_of), plans }))
+        let utc = self.core()?.utc();
+        let look = |view: View<'_>| Ok((plans(view), schedules::all(view, utc)));
+        let (as_of, (plans, schedules)) = self.look(&asked.tenant, asked.consistency, look).await?;
+        Ok(Response::new(api::PlanStatusReply { as_of: Some(as_of), plans, schedules }))
     }
 
     async fn undo(
@@ -86,7 +139,70 @@ impl Rebalance for Api {
     }
 }
 
+/// Names a preview: what it went by, and how many contacts it said would move.
+#[derive(Debug, PartialEq, Eq)]
+struct Confirmation {
+    basis: String,
+    moved: u32,
+}
+
+impl Confirmation {
+    fn of(state: &State, plan: &PlanSpec, preview: &Preview) -> Self {
+        let sites: Vec<_> =
+            state.sites().iter().map(|row| (&row.name, row.weight, row.state)).collect();
+        let stranded: Vec<_> = preview.stranded.keys().collect();
+        let mut basis = Vec::new();
+        tandem_routing::encode::append(&(plan, sites, stranded, preview.agents), &mut basis);
+        Self {
+            basis: Sha256::digest(&basis)
+                .iter()
+                .take(8)
+                .map(|byte| format!("{byte:02x}"))
+                .collect(),
+            moved: preview.moved,
+        }
+    }
+
+    /// Callers come and go all the time, so their number need only be near.
+    fn holds(&self, confirmed: &str) -> bool {
+        let moved = confirmed
+            .strip_prefix(&self.basis)
+            .and_then(|rest| rest.strip_prefix('-')?.parse::<u32>().ok());
+        moved.is_some_and(|moved| moved.abs_diff(self.moved) <= MOVED_SLACK + moved / 4)
+    }
+}
+
+impl fmt::Display for Confirmation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{}", self.basis, self.moved)
+    }
+}
+
 impl Api {
+    async fn must_still_hold(
+        &self,
+        asked: &api::PlanRequest,
+        plan: PlanSpec,
+    ) -> Result<(), Status> {
+        let copy = |view: View<'_>| Ok((view.tenant, view.machine.queue().rows()));
+        let (_, (tenant, rows)) =
+            self.look(&asked.tenant, api::Consistency::Linearizable.into(), copy).await?;
+        let now = aside(move || {
+            let state = rows.into_state();
+            state
+                .preview(GroupId(0), tenant, &plan)
+                .map(|preview| Confirmation::of(&state, &plan, &preview))
+        });
+        // What the log refuses, or knows as done already, it tells itself.
+        match now.await? {
+            Ok(now) if !now.holds(&asked.confirmation) => Err(Status::failed_precondition(
+                "the preview no longer holds, because sites, agents or the waiting callers have changed; nothing was changed; \
+                 look at the new preview, and confirm that",
+            )),
+            _ => Ok(()),
+        }
+    }
+
     /// Refuses what would leave callers with nobody, as well as this node knows it. An agent may log out in the
     /// next moment: this is about what a plan does, not a promise of the log.
     async fn must_strand_nobody(
@@ -148,7 +264,7 @@ pub(crate) fn stranded_queues(
     .collect()
 }
 
-fn plan(asked: &api::PlanRequest) -> Result<PlanSpec, Status> {
+pub(super) fn plan(asked: &api::PlanRequest) -> Result<PlanSpec, Status> {
     let mut agents: BTreeMap<_, MembershipSpec> = BTreeMap::new();
     for change in &asked.agents {
         let of_agent = agents.entry(name("agent", &change.agent)?).or_default();
@@ -168,6 +284,28 @@ fn plan(asked: &api::PlanRequest) -> Result<PlanSpec, Status> {
         steps: if asked.steps == 0 { 1 } else { narrow("steps", asked.steps)? },
         every: Millis(if asked.every_ms == 0 { EVERY_MS } else { asked.every_ms }),
     })
+}
+
+/// The same the other way round.
+pub(super) fn request_of(plan: &PlanSpec) -> api::PlanRequest {
+    let names =
+        |queues: &std::collections::BTreeSet<Name>| queues.iter().map(Name::to_string).collect();
+    let change = |(agent, change): (&Name, &MembershipSpec)| api::MembershipChange {
+        agent: agent.to_string(),
+        join: names(&change.join),
+        leave: names(&change.leave),
+    };
+    api::PlanRequest {
+        weights: plan
+            .weights
+            .iter()
+            .map(|(site, weight)| (site.to_string(), (*weight).into()))
+            .collect(),
+        agents: plan.agents.iter().map(change).collect(),
+        steps: plan.steps.into(),
+        every_ms: plan.every.0,
+        ..<_>::default()
+    }
 }
 
 fn begun(reply: Reply) -> Result<Response<api::PlanReply>, Status> {
@@ -197,8 +335,18 @@ pub(crate) fn show(view: View<'_>, preview: &Preview) -> api::PlanPreview {
             expected_wait_before_ms: change.before.expected_wait.map(|wait| wait.0),
             expected_wait_after_ms: change.after.expected_wait.map(|wait| wait.0),
         });
+    let mut sites: BTreeMap<SiteId, api::PlacePreview> = BTreeMap::new();
+    for ((_, id), change) in &preview.places {
+        let site = sites
+            .entry(*id)
+            .or_insert_with(|| api::PlacePreview { site: view.site_name(*id), ..<_>::default() });
+        site.waiting_before += change.before.waiting;
+        site.waiting_after += change.after.waiting;
+    }
     api::PlanPreview {
         as_of: None,
+        confirmation: String::new(),
+        sites: sites.into_values().collect(),
         moved: preview.moved,
         stranded: total(preview),
         agents: preview.agents,

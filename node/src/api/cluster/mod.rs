@@ -41,7 +41,7 @@ use crate::{
             roles::{self, Role},
         },
         status::{
-            followers,
+            followers, links,
             takes_calls::{self, Answer, Takes},
         },
         transport::{from_leader, micros},
@@ -169,6 +169,13 @@ impl Cluster for Api {
         }))
     }
 
+    async fn links(
+        &self,
+        _: Request<api::LinksRequest>,
+    ) -> Result<Response<api::LinksReply>, Status> {
+        Ok(Response::new(links::everywhere(&*self.core()?, self.membership.config()).await))
+    }
+
     async fn transfer_leader(
         &self,
         request: Request<TransferLeaderRequest>,
@@ -270,7 +277,7 @@ fn backup_name(asked: &str) -> Result<String, Status> {
     }
 }
 
-fn nodes(machine: &Machine) -> Vec<Node> {
+pub(super) fn nodes(machine: &Machine) -> Vec<Node> {
     let view = View::of_cluster(machine, machine.now());
     let node = |row: &tandem_cluster::node::Node| Node {
         id: row.id.0,
@@ -385,7 +392,7 @@ fn add_takes_calls(mut answers: BTreeMap<NodeId, Answer>, reply: &mut StatusRepl
 }
 
 /// What Raft knows and the state does not: roles and term.
-fn add_raft(core: &Core, reply: &mut StatusReply) {
+pub(super) fn add_raft(core: &Core, reply: &mut StatusReply) {
     let metrics = core.raft.metrics();
     let metrics = metrics.borrow_watched();
     reply.term = metrics.current_term;

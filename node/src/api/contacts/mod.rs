@@ -1,7 +1,9 @@
 //! `Contacts`: who waits and who talks, in the order of their queue, and what became of the others.
 
 pub(crate) mod conversations;
+mod erasure;
 pub(crate) mod explain;
+pub(crate) mod records;
 pub(crate) mod story;
 pub(crate) mod visits;
 
@@ -17,8 +19,8 @@ use tandem_cluster::{
     visit::VisitState,
 };
 use tandem_proto::api::v1::{
-    AddContactReply, AddContactRequest, AnswerContactReply, AnswerContactRequest, AsOf,
-    CallBackReply, CallBackRequest, Callback, Contact, ContactPlacedReply, EndContactReply,
+    self as api, AddContactReply, AddContactRequest, AnswerContactReply, AnswerContactRequest,
+    AsOf, CallBackReply, CallBackRequest, Callback, Contact, ContactPlacedReply, EndContactReply,
     EndContactRequest, ExplainRequest, Explanation, ListContactsReply, ListContactsRequest,
     PlaceContactRequest, SetPriorityRequest, ShowContactRequest, TraceReply, TraceRequest,
     Voicemail,
@@ -44,7 +46,11 @@ use crate::{
         read::View,
         tenancy::{hide_foreign_legs, hide_unknown_agents, no_contact, refused},
     },
-    cluster::{consensus::Core, status::traces},
+    cluster::{
+        consensus::Core,
+        status::traces,
+        storage::{read_aside, row_at},
+    },
     rpc::contacts_server::Contacts,
 };
 
@@ -52,11 +58,11 @@ use crate::{
 const LIMIT: usize = 1_000;
 
 /// Stands for personal data that the caller has no right to.
-const HIDDEN: &str = "…";
+pub(crate) const HIDDEN: &str = "…";
 
 impl Api {
     /// Takes out what the caller may not see: legs name nodes and relays, and attributes are personal data.
-    fn hide_from_caller(&self, contact: &mut Contact) {
+    pub(super) fn hide_from_caller(&self, contact: &mut Contact) {
         if self.caller.limit().is_some() {
             contact.legs.clear();
         }
@@ -117,6 +123,36 @@ impl Contacts for Api {
             more: found.next.is_some(),
             next_page_token: found.next.map(write_standing).unwrap_or_default(),
         }))
+    }
+
+    async fn search(
+        &self,
+        request: Request<api::SearchContactsRequest>,
+    ) -> Result<Response<api::SearchContactsReply>, Status> {
+        self.find_records(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn set_outcome(
+        &self,
+        request: Request<api::SetOutcomeRequest>,
+    ) -> Result<Response<api::SetOutcomeReply>, Status> {
+        self.give_outcome(request.into_inner())
+            .await
+            .map(|()| Response::new(api::SetOutcomeReply {}))
+    }
+
+    async fn erase(
+        &self,
+        request: Request<api::EraseCallerRequest>,
+    ) -> Result<Response<api::EraseCallerReply>, Status> {
+        self.erase_caller(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn list_erasures(
+        &self,
+        request: Request<api::ListErasuresRequest>,
+    ) -> Result<Response<api::ListErasuresReply>, Status> {
+        self.erasures(request.into_inner()).await.map(Response::new)
     }
 
     async fn show(
@@ -189,6 +225,18 @@ impl Contacts for Api {
             typed.for_each(|mark| mark.text = format!("types {HIDDEN}"));
         }
         let core = self.core()?;
+        if let Some(outcome) = records::outcome_of(&core, id).await? {
+            explanation.outcome =
+                outcome.code.as_ref().map(ToString::to_string).unwrap_or_default();
+            explanation.note = if outcome.note.is_empty() {
+                String::new()
+            } else if asked.with_note && self.caller.has(Right::CallerNumbers) {
+                self.note_reading(outcome.tenant, Thing::named("note", id, [])).await?;
+                outcome.note
+            } else {
+                HIDDEN.to_owned()
+            };
+        }
         let mut story = story::of(&core, id, time).await?;
         if let Some(own) = self.caller.limit() {
             core.store
@@ -526,19 +574,13 @@ pub(crate) async fn history_row(
     key_of: fn(GroupId, ContactId) -> Vec<u8>,
     id: ContactId,
 ) -> Result<Option<Vec<u8>>, Status> {
-    let broken =
-        |error: tandem_raft_store::StoreError| Status::unavailable(format!("the history: {error}"));
-    core.store.settle_history().await.map_err(broken)?;
     let key = key_of(id.group, id);
-    // Keys are in the order of ordinals: the row is the first behind its predecessor.
-    let Some(before) = id.ordinal.0.checked_sub(1) else { return Ok(None) };
-    let before = key_of(id.group, ContactId { ordinal: Ordinal(before), ..id });
-    let (store, behind) = (core.store.clone(), [&key[..], &[0]].concat());
-    let page = tokio::task::spawn_blocking(move || store.history_between(&before, &behind, 1))
-        .await
-        .map_err(|error| Status::internal(error.to_string()))?
-        .map_err(broken)?;
-    Ok(page.into_iter().find(|(found, _)| *found == key).map(|(_, value)| value))
+    let read = async {
+        core.store.settle_history().await?;
+        read_aside(&core.store, move |store| row_at(store, &key, |value| Some(value.to_vec())))
+            .await
+    };
+    read.await.map_err(|error| Status::unavailable(format!("the history: {error}")))
 }
 
 /// Reads `contact_<group>_<ordinal>`.

@@ -41,12 +41,12 @@ use crate::{
     rpc::events_server::Events,
 };
 
-/// Event consumers at one node.
+/// Streams at one node: consumers of events, consoles and desks.
 /// At the limit: RESOURCE_EXHAUSTED.
-const CONSUMERS_MAX: usize = 2_000;
-/// Event consumers at one node whose credentials are limited to one tenant.
+const CONSUMERS_MAX: usize = 10_000;
+/// Streams at one node whose credentials are limited to one tenant.
 /// At the limit: RESOURCE_EXHAUSTED.
-const CONSUMERS_PER_TENANT_MAX: usize = 1_000;
+const CONSUMERS_PER_TENANT_MAX: usize = 5_000;
 /// Batches that wait for one consumer.
 const BATCHES_WAITING_MAX: usize = 2;
 /// How long a consumer may take to make room for the next batch.
@@ -63,16 +63,16 @@ pub(crate) struct Streams {
 }
 
 /// A consumer's place among those of a node.
-struct Place(Arc<Mutex<BTreeMap<TenantId, usize>>>, TenantId);
+pub(super) struct Place(Arc<Mutex<BTreeMap<TenantId, usize>>>, TenantId);
 
 impl Streams {
-    fn place(&self, limit: Option<TenantId>) -> Result<Place, Status> {
+    pub(super) fn place(&self, limit: Option<TenantId>) -> Result<Place, Status> {
         let (mut consumers, tenant) = (self.consumers.lock(), limit.unwrap_or(TenantId::CLUSTER));
         let all: usize = consumers.values().sum();
         let own = consumers.entry(tenant).or_default();
         if all >= CONSUMERS_MAX || limit.is_some() && *own >= CONSUMERS_PER_TENANT_MAX {
             return Err(Status::resource_exhausted(format!(
-                "this node serves {CONSUMERS_MAX} consumers of events at most, and {CONSUMERS_PER_TENANT_MAX} of one \
+                "this node serves {CONSUMERS_MAX} consumers of events, consoles and desks at most, and {CONSUMERS_PER_TENANT_MAX} of one \
                  tenant: ask another node, or end one of them"
             )));
         }

@@ -178,6 +178,11 @@ pub(crate) fn flows(
                     .and_then(|all| all.get(at))
                     .cloned()
                     .unwrap_or_default(),
+                ways: only
+                    .iter()
+                    .flat_map(|_| flow.ways_from(step))
+                    .map(|(when, to)| api::FlowWay { when, to: to.to_owned() })
+                    .collect(),
             };
             let steps = flow.steps.iter().enumerate().map(step).collect();
             let head = heads.remove(&name).unwrap_or_default();

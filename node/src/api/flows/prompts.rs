@@ -17,7 +17,10 @@ use tandem_routing::name::Name;
 use tonic::{Request, Response, Status};
 
 use crate::{
-    api::{ANSWER_IN_PERCENT, Api, CHANGE_WITHIN, change::refusal, name, read::View},
+    api::{
+        ANSWER_IN_PERCENT, Api, CHANGE_WITHIN, change::refusal, name, read::View,
+        settings::documents::aside,
+    },
     cluster::consensus::{ProposeError, Then},
     rpc::prompts_server::Prompts,
 };
@@ -57,7 +60,13 @@ impl Prompts for Api {
             Instant::now() + self.patience.map_or(UPLOAD_WITHIN, |it| it * ANSWER_IN_PERCENT / 100);
         let asked = request.into_inner();
         let (name, language) = (name("name", &asked.name)?, language(&asked.language)?);
-        let audio = Audio(asked.audio.into());
+        let mut audio = Audio(asked.audio.into());
+        if asked.polish && (1..=PROMPT_BYTES_MAX).contains(&audio.0.len()) {
+            let polished = aside(move || tandem_rtp::polish::polish_recording(&audio.0)).await?;
+            audio = Audio(
+                polished.ok_or_else(|| Status::invalid_argument("the audio holds only silence"))?,
+            );
+        }
         let bytes = audio.0.len() as u64;
         if audio.0.is_empty() || audio.0.len() > PROMPT_BYTES_MAX {
             return Err(refusal(&PromptRejection::LengthMustFit { bytes }.into()));

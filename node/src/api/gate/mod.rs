@@ -25,7 +25,7 @@ use tandem_proto::api::v1::access::Scope;
 use tandem_sip::numbering::NumberPlan;
 use tonic::Status;
 
-use super::{Api, events::Streams, webhooks};
+use super::{Api, events::Streams, live::Live, webhooks};
 use crate::{
     access::{
         Caller, is_token,
@@ -60,6 +60,7 @@ pub(crate) struct Gate {
     pub(super) numbers: NumberPlan,
     pub(super) outbound: outbound::Client,
     pub(super) streams: Streams,
+    pub(super) live: Live,
     pub(super) passwords: Passwords,
     pub(super) attempts: Attempts,
     pub(super) relying: Relying,
@@ -105,6 +106,7 @@ impl Gate {
             relying: Relying::new(outbound.clone()),
             outbound,
             streams: Streams::default(),
+            live: Live::default(),
             passwords: Passwords::default(),
             attempts: Attempts::default(),
             refusals: Refusals::default(),
@@ -120,6 +122,7 @@ impl Gate {
             tokio::join!(
                 own.refusals.keep(core()),
                 own.streaming.keep(core()),
+                own.live.keep(core()),
                 webhooks::keep(&own, core())
             );
         });
@@ -227,6 +230,13 @@ impl Api {
             return Err(self.deny(Refused::TooOften, text));
         }
         Ok(())
+    }
+
+    /// Whether [`Self::check_rule`] would let the caller make a call.
+    pub(super) fn may_call(&self, rule: &Rule) -> bool {
+        self.caller.role().is_some_and(|role| rule.admits(role))
+            && (rule.access.scope() != Scope::Cluster || self.caller.limit().is_none())
+            && rule.right().is_none_or(|right| self.caller.has(right))
     }
 
     fn check_rule(&self) -> Result<(), Status> {

@@ -33,11 +33,12 @@ pub(crate) const BODY_WITHIN: Duration = Duration::from_secs(60);
 /// The largest request of a call, as protobuf.
 pub(crate) fn request_bytes_max(rule: &Rule) -> usize {
     match rule.name.as_str() {
-        "Config.Plan" | "Config.Apply" | "Flows.Test" => DOCUMENTS_MESSAGE_BYTES_MAX,
-        "Prompts.Put" => PROMPT_MESSAGE_BYTES_MAX,
-        "Callers.Change" | "Callers.Check" | "Rebalance.Preview" | "Rebalance.Apply" => {
-            LIST_MESSAGE_BYTES_MAX
+        "Config.Plan" | "Config.Apply" | "Flows.Test" | "Agents.ReadSheet" => {
+            DOCUMENTS_MESSAGE_BYTES_MAX
         }
+        "Prompts.Put" => PROMPT_MESSAGE_BYTES_MAX,
+        "Callers.Change" | "Callers.Check" | "Rebalance.Preview" | "Rebalance.Apply"
+        | "Rebalance.Forecast" => LIST_MESSAGE_BYTES_MAX,
         _ if rule.is_open() => SIGN_IN_BYTES_MAX,
         _ => CHANGE_MESSAGE_BYTES_MAX,
     }
@@ -104,10 +105,12 @@ impl Api {
             audit_server::AuditServer,
             calendars_server::CalendarsServer,
             callers_server::CallersServer,
+            center_server::CenterServer,
             cluster_server::ClusterServer,
             config_server::ConfigServer,
             contacts_server::ContactsServer,
             conversations_server::ConversationsServer,
+            desk_server::DeskServer,
             events_server::EventsServer,
             flows_server::FlowsServer,
             hosts_server::HostsServer,

@@ -1,5 +1,6 @@
 //! `Settings`: single settings of anything that is configured.
 
+mod definitions;
 pub(crate) mod documents;
 pub mod wire;
 
@@ -31,6 +32,13 @@ use crate::{
 
 #[tonic::async_trait]
 impl Settings for Api {
+    async fn describe(
+        &self,
+        _: Request<api::DescribeSettingsRequest>,
+    ) -> Result<Response<api::SettingDefinitions>, Status> {
+        Ok(Response::new(definitions::all()))
+    }
+
     async fn show(
         &self,
         request: Request<api::ShowSettingsRequest>,
@@ -45,6 +53,7 @@ impl Settings for Api {
             .await?;
         Ok(Response::new(api::ShowSettingsReply {
             as_of: Some(as_of),
+            json: definitions::json(&Value::Table(values.clone())).to_string(),
             settings: shown(kind, values),
         }))
     }

@@ -83,7 +83,7 @@ fn no_reading_holds_decisions_up() {
     let retire = api::RetireQueueRequest { name: "n00".to_owned(), ..<_>::default() };
     lets_go(view, 4, || queues::statuses(Page::whole()));
     lets_go(view, 1, || queues::numbers(Page::whole()));
-    lets_go(view, 1, || agents::agents(None, Page::whole()));
+    lets_go(view, 1, || agents::agents(<_>::default(), Page::whole()));
     lets_go(view, 1, || contacts::contacts(<_>::default(), 100, None));
     lets_go(view, 2, sites::sites);
     lets_go(view, 2, cluster::totals);

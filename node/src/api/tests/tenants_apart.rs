@@ -145,7 +145,10 @@ fn everything(view: View<'_>, owner: &str) -> Vec<(&'static str, String)> {
     vec![
         json("queues", text(&queues_reply)),
         json("numbers", serde_json::to_string(&whole(view, queues::numbers(Page::whole())))),
-        json("agents", serde_json::to_string(&whole(view, agents::agents(None, Page::whole())))),
+        json(
+            "agents",
+            serde_json::to_string(&whole(view, agents::agents(<_>::default(), Page::whole()))),
+        ),
         json(
             "contacts",
             serde_json::to_string(&whole(view, contacts::contacts(<_>::default(), 100, None))),
@@ -234,8 +237,22 @@ fn anothers_things_are_not_there() {
     for (what, other, none) in [
         (
             "agent",
-            at_once(view, agents::agents(Some(name("bolt-amy")), Page::whole())).err(),
-            at_once(view, agents::agents(Some(nowhere.clone()), Page::whole())).err(),
+            at_once(
+                view,
+                agents::agents(
+                    agents::Filter { only: Some(name("bolt-amy")), ..<_>::default() },
+                    Page::whole(),
+                ),
+            )
+            .err(),
+            at_once(
+                view,
+                agents::agents(
+                    agents::Filter { only: Some(nowhere.clone()), ..<_>::default() },
+                    Page::whole(),
+                ),
+            )
+            .err(),
         ),
         (
             "queue",
@@ -359,7 +376,13 @@ fn agents_abroad_have_no_name() {
     assert_eq!(at_once(view, retire::preview(&retire)).expect("a preview").agents_abroad, 1);
 
     // Their own tenant has said whom they serve.
-    let own = whole(log.view("acme"), agents::agents(Some(name("acme-amy")), Page::whole()));
+    let own = whole(
+        log.view("acme"),
+        agents::agents(
+            agents::Filter { only: Some(name("acme-amy")), ..<_>::default() },
+            Page::whole(),
+        ),
+    );
     assert_eq!(own[0].queues, ["acme-sales"]);
     assert_eq!(own[0].abroad["bolt"].queues, ["bolt-sales"]);
     assert_eq!(own[0].abroad["bolt"].skills["bolt-expert"], 4);

@@ -100,6 +100,7 @@ fn value(shape: &Shape) -> BoxedStrategy<settings::Value> {
         Shape::Written(Syntax::Host) => {
             word(&["192.0.2.1", "[2001:db8::1]:5070", "sip.example.net"])
         }
+        Shape::Written(Syntax::Url) => word(&["https://crm.example.net/?phone={caller}"]),
         Shape::Written(Syntax::Network) => word(&["192.0.2.0/24", "2001:db8::1"]),
         Shape::List(of, ..) => proptest::collection::btree_set(value(of), 1..3)
             .prop_map(|items| settings::Value::List(items.into_iter().collect()))

@@ -33,7 +33,9 @@ use crate::{
         members::leadership::tell_leaders,
         replica::{Clock, Observed, Observer, Raft, Replica, WallClocks},
         storage::{history, retention, scrub, snapshots},
-        tasks::{health_check, leader, raft_exit, raft_timers, registration, round_trip_probe},
+        tasks::{
+            health_check, leader, raft_exit, raft_timers, registration, round_trip_probe, schedules,
+        },
         transport::{
             Claim, Member, Network, Peers, RoundTrips, SnapshotTransfers, set_back, wrong_disk,
         },
@@ -373,7 +375,8 @@ impl Membership {
         let disk_bytes = health_check::room(&data_dir).map_or(u64::MAX, |room| room.total);
         tokio::spawn(health_check::run(core(), data_dir));
         self.run_vital("the task that reports digests", registration::report_digests(core()));
-        tokio::spawn(retention::keep(core().store.clone(), kept_for, disk_bytes));
+        tokio::spawn(retention::keep(core(), Arc::clone(&self.config), disk_bytes));
+        tokio::spawn(schedules::run(core()));
         tokio::spawn(scrub::keep(core().store.clone()));
         tokio::spawn(history::keep_whole(core(), kept_for));
         let (raft, exit) = (core().raft.clone(), self.exit.clone());

@@ -8,7 +8,7 @@ use tandem_cluster::{
     ids::{Epoch, NodeId},
 };
 use tandem_common::identity::Role;
-use tandem_proto::api::v1::{TestTrunkReply, TestTrunkRequest};
+use tandem_proto::api::v1::{LinksReply, LinksRequest, TestTrunkReply, TestTrunkRequest};
 use tandem_proto::cluster::v1 as wire;
 use tandem_raft_store::format::records::decode_node;
 use tandem_routing::time::{ClusterTime, UtcMillis};
@@ -20,7 +20,7 @@ use crate::{
         consensus::{Core, GROUP_MAX, NotCommitted},
         liveness::Health,
         members::{leadership, removal, roles},
-        status::{followers, takes_calls, traces},
+        status::{followers, links, takes_calls, traces},
         storage::history,
         tasks::registration,
         transport::{Claim, codec, not_leader},
@@ -212,6 +212,10 @@ impl Peer for PeerService {
             takes_calls::own(&core, self.membership.config()).await;
         let takes = takes == takes_calls::Takes::Yes;
         Ok(Response::new(wire::TakesCallsReply { takes, why: why.into_owned() }))
+    }
+
+    async fn links(&self, request: Request<LinksRequest>) -> Result<Response<LinksReply>, Status> {
+        Ok(Response::new(links::here(&*self.core(&request)?, self.membership.config()).await))
     }
 
     async fn trace(

@@ -9,8 +9,9 @@ use std::{sync::Arc, time::Duration};
 use tandem_cluster::{
     audit::Record,
     feed::{RowHead, read_feed_key},
-    history::EndedContact,
-    ids::{ContactId, DiskId, GroupId, NodeId},
+    figures::block::{self, Place},
+    history::{EndedContact, outcome::Outcome},
+    ids::{ContactId, DiskId, NodeId},
     visit::EndedVisit,
 };
 use tandem_proto::cluster::v1 as wire;
@@ -18,6 +19,7 @@ use tandem_raft_store::{Row, StoreError, StoreHandle};
 use tandem_routing::time::{ClusterTime, Millis};
 use tonic::Status;
 
+use super::GROUP;
 use crate::{
     cluster::{consensus::Core, replica::Replica, transport::Purpose},
     rpc::peer_client::PeerClient,
@@ -40,8 +42,6 @@ const ROWS_READ: usize = 500;
 const READS_PER_PAGE: usize = 20;
 /// Bytes of a page; its last row may go beyond. An answer of 4 MiB would be refused.
 const PAGE_BYTES: usize = 1024 * 1024;
-/// The log's only group.
-const GROUP: GroupId = GroupId(0);
 
 /// Whether a node's own history is complete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -109,6 +109,9 @@ pub(crate) async fn page(
             reply.last = key.clone().into();
             let is_wanted = match Record::read_key(GROUP, &key) {
                 Some(_) => Record::time_of(&value).is_none_or(|at| at.0 >= asked.audit_since_ms),
+                None if Place::begins_of(GROUP, &key).is_some() => {
+                    block::closed_at(&value).is_none_or(|at| at.0 >= asked.audit_since_ms)
+                }
                 None => happened(&key, &value).is_none_or(|at| at.0 >= asked.since_ms),
             };
             if key != GAP && is_wanted {
@@ -127,6 +130,9 @@ pub(crate) async fn page(
 fn happened(key: &[u8], value: &[u8]) -> Option<ClusterTime> {
     match read_feed_key(GROUP, key) {
         Some(_) => RowHead::read(value).map(|head| head.time),
+        None if *key >= *Outcome::key(GROUP, ContactId::default()) => {
+            Outcome::read(value).map(|(given, _)| given)
+        }
         None if *key >= *EndedVisit::key(GROUP, ContactId::default()) => EndedVisit::time_of(value),
         None => EndedContact::read(value).map(|contact| contact.ended),
     }

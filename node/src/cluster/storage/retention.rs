@@ -1,14 +1,14 @@
-//! How long events, ended contacts and the audit are kept on this node.
+//! How long events, ended contacts, figures and the audit are kept on this node.
 //!
 //! Not decided by the log: a consumer that asks for what is gone is told so (`tandem_cluster::feed`), and
 //! asks another node.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use tandem_cluster::{
     audit::Record,
     feed::{FeedHead, RowHead, feed_key, read_feed_key},
-    history::EndedContact,
+    history::{EndedContact, outcome::Outcome},
     ids::{ContactId, GroupId, Ordinal},
     limits::AUDIT_KEPT_MS,
     machine::history_key,
@@ -17,7 +17,12 @@ use tandem_cluster::{
 use tandem_raft_store::{Row, StoreError, StoreHandle};
 use tandem_routing::time::{ClusterTime, Millis, UtcMillis};
 
-use crate::cluster::replica::Replica;
+use super::{GROUP, erasing, figures};
+use crate::{
+    cluster::{consensus::Core, replica::Replica},
+    node_config::Config,
+    ticks,
+};
 
 /// Events kept at one node.
 /// At the limit: the oldest are dropped.
@@ -32,8 +37,8 @@ const ENDED_PER_PAGE: usize = 1_000;
 const PAGES_PER_CHECK: usize = 20;
 /// How often a node checks for expired history.
 const CHECK_EVERY: Duration = Duration::from_secs(30);
-/// The log's only group.
-const GROUP: GroupId = GroupId(0);
+/// How often it checks for erasures, and for a day to add up.
+const LOOK_EVERY: Duration = Duration::from_secs(2);
 
 /// Rows of the history that are keyed by a contact's id.
 struct Ended {
@@ -45,6 +50,8 @@ const CONTACTS: Ended =
     Ended { key: history_key, time_of: |value| EndedContact::read(value).map(|row| row.ended) };
 /// They hold typed digits and voicemails.
 const VISITS: Ended = Ended { key: EndedVisit::key, time_of: EndedVisit::time_of };
+const OUTCOMES: Ended =
+    Ended { key: Outcome::key, time_of: |value| Outcome::read(value).map(|(given, _)| given) };
 
 /// A reading of all rows of one kind, which goes on over many checks.
 #[derive(Debug, Default)]
@@ -77,21 +84,26 @@ impl Sweep {
     }
 }
 
-/// Drops what is too old, for as long as the store works.
-pub(crate) async fn keep(store: StoreHandle<Replica>, kept_for: Duration, disk_bytes: u64) {
-    let kept_for = Millis(u64::try_from(kept_for.as_millis()).unwrap_or(u64::MAX));
-    let mut checks = tokio::time::interval(CHECK_EVERY);
-    let [mut contact, mut visit] = [u64::MAX, disk_bytes / 100 * VOICEMAIL_DISK_PERCENT_MAX]
-        .map(|bytes_max| Sweep { bytes_max, ..Sweep::default() });
+/// Drops what is too old and what is to be erased, for as long as the store works.
+pub(crate) async fn keep(core: Arc<Core>, config: Arc<Config>, disk_bytes: u64) {
+    let kept_for = Millis(config.node.history_days * figures::DAY_MS);
+    let (store, mut figures) = (&core.store, figures::Keeper::new(config.node.figures_days));
+    let (mut checks, mut looks) = (tokio::time::interval(CHECK_EVERY), ticks::every(LOOK_EVERY));
+    let [mut contact, mut outcome, mut visit] =
+        [u64::MAX, u64::MAX, disk_bytes / 100 * VOICEMAIL_DISK_PERCENT_MAX]
+            .map(|bytes_max| Sweep { bytes_max, ..Sweep::default() });
     loop {
-        checks.tick().await;
-        let done = async {
-            drop_events(&store, kept_for).await?;
-            drop_audit(&store).await?;
-            drop_ended(&store, &CONTACTS, kept_for, &mut contact).await?;
-            drop_ended(&store, &VISITS, kept_for, &mut visit).await
+        let done = tokio::select! {
+            _ = looks.tick() => erasing::run(&core).await.and(figures.run(store).await),
+            _ = checks.tick() => async {
+                drop_events(store, kept_for).await?;
+                drop_audit(store).await?;
+                drop_ended(store, &CONTACTS, kept_for, &mut contact).await?;
+                drop_ended(store, &OUTCOMES, kept_for, &mut outcome).await?;
+                drop_ended(store, &VISITS, kept_for, &mut visit).await
+            }.await,
         };
-        if let Err(error) = done.await {
+        if let Err(error) = done {
             tracing::debug!(%error, "old history cannot be deleted now");
             if store.fatal().is_some() {
                 return;

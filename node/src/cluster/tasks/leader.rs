@@ -154,7 +154,8 @@ async fn propose_due(core: &Arc<Core>) {
     while begun.elapsed() < PAUSE_MIN {
         let now = core.clock.now();
         let (due, work) = core.store.read(|replica, _| {
-            (replica.0.next_deadline().is_some_and(|at| at <= now), replica.0.has_work())
+            let is_due = replica.0.next_deadline().is_some_and(|at| at <= now);
+            (is_due || replica.0.has_figures_due(now), replica.0.has_work())
         });
         if !due && !work {
             return;

@@ -11,5 +11,6 @@ pub(super) mod raft_exit;
 pub(super) mod raft_timers;
 pub(crate) mod registration;
 pub(super) mod round_trip_probe;
+pub(super) mod schedules;
 mod wakeups;
 pub(crate) mod web_address;

@@ -29,10 +29,9 @@ use tandem_routing::{
     ids::{AgentId, ContactId, QueueId, SiteId},
     invariants,
     state::State,
+    table::{RowChange, TableTag},
     time::ClusterTime,
 };
-
-use crate::world::visits::is_visit;
 
 /// The whole state is checked behind every so many entries: it costs more than all judges together.
 const WHOLE_EVERY: u64 = 4;
@@ -133,7 +132,8 @@ impl Judge {
     pub fn after_entry(&mut self, machine: &Machine, applied: &Applied, index: u64) -> Vec<String> {
         let after = Picture::of(machine.queue());
         let before = std::mem::take(&mut self.before);
-        let history = applied.history.iter().filter(|row| !is_visit(row)).count();
+        let is_contact = |row: &&RowChange| row.key.get(2) == Some(&(TableTag::Contact as u8));
+        let history = applied.history.iter().filter(is_contact).count();
         let events = applied.events.clone();
         let entry = Entry { before, after, events, history };
         let mut found = Vec::new();

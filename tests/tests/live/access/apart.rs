@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use http_body_util::BodyExt;
 use prost_reflect::Kind;
 use serde_json::{Value, json};
 
@@ -42,16 +43,37 @@ fn furnish(lab: &Lab, tenant: &str) -> Vec<String> {
     }
     // Nothing listens there.
     let hook = of(&format!("webhook put @ --url http://{}:9/@", lab.cluster.sip(0).ip()));
+    let ended = of("contact add --to @ --channel task --from @")["id"].as_str().unwrap().to_owned();
+    of(&format!("contact end {ended}"));
+    of(&format!("contact outcome {ended} @ --note @"));
     let token = token(lab, &format!("{tenant} --role admin --tenant {tenant} {RIGHTS}"));
     vec![token, hook["secret"].as_str().unwrap().to_owned(), SECRET.to_owned()]
 }
 
 /// The answers to every call that reads, without a filter, and the whole history of events.
-async fn all_readable(lab: &Lab, token: &str) -> Vec<(String, String)> {
+async fn all_readable(lab: &Lab, token: &str, agent: &str) -> Vec<(String, String)> {
     let (web, mut answers) = (lab.cluster.web(1, None).unwrap(), Vec::new());
     for (name, method) in calls() {
+        if method.is_server_streaming() && name != "Events/Watch" {
+            // These never end, and their first message has everything.
+            let request = if name == "Desk/Watch" {
+                json!({"agent": agent})
+            } else {
+                json!({"all_queues": true})
+            };
+            let first = web.open(&name, token, &request).await.unwrap().into_body().frame().await;
+            answers.push((
+                String::from_utf8_lossy(&first.unwrap().unwrap().into_data().unwrap()).into_owned(),
+                name,
+            ));
+            continue;
+        }
         let request = if method.is_server_streaming() {
             json!({"start": "EVENT_START_OLDEST", "end": "EVENT_END_NOW", "caller_numbers": "CALLER_NUMBERS_SHOWN"})
+        } else if name == "Statistics/Report" {
+            json!({"subject": "tenant"})
+        } else if name == "Desk/Directory" {
+            json!({})
         } else if method.input().get_field_by_name("consistency").is_some() {
             json!({"consistency": "CONSISTENCY_LINEARIZABLE"})
         } else if name.contains("Preview") || name.contains("WhoAmI") || name.contains("Plan") {
@@ -83,7 +105,7 @@ async fn tenants_are_apart() {
             .collect()
     };
     let (by_owner, by_other) =
-        (all_readable(lab, &theirs[0]).await, all_readable(lab, &own[0]).await);
+        (all_readable(lab, &theirs[0], PLANTED).await, all_readable(lab, &own[0], "acme").await);
     assert!(
         shows(&by_owner, PLANTED).len() > 12 && !shows(&by_owner, CALLER).is_empty(),
         "the search finds nothing"
@@ -138,7 +160,7 @@ async fn tenants_are_apart() {
     assert_eq!(state(), before);
 
     let everything = token(lab, &format!("root --role admin {RIGHTS}"));
-    let mut places = all_readable(lab, &everything).await;
+    let mut places = all_readable(lab, &everything, PLANTED).await;
     places.push((get(lab.cluster.metrics(0), "/metrics").unwrap().1, "metrics".to_owned()));
     operator(lab, "cluster backup monday");
     for file in lab.cluster.places().iter().flat_map(|place| files(&place.dir)) {

@@ -165,6 +165,9 @@ async fn every_call_keeps_its_role() {
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
     assert!(tried > 3_000, "{tried}");
-    assert_eq!(open, ["Sessions/SignIn", "Sessions/BeginSignOn", "Sessions/FinishSignOn"]);
+    assert_eq!(
+        open,
+        ["Sessions/SignIn", "Sessions/ListWays", "Sessions/BeginSignOn", "Sessions/FinishSignOn"]
+    );
     lab.end();
 }

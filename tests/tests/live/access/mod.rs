@@ -23,26 +23,26 @@ use crate::{
 };
 
 /// A cluster that serves JSON; nothing runs yet.
-fn prepare() -> Lab {
+pub(crate) fn prepare() -> Lab {
     Lab::prepare_at(Block::take(), |dir, block| {
         Plan::three_sites(dir, &programs(), block).with_web()
     })
 }
 
 /// The same, founded and up.
-async fn start() -> Lab {
+pub(crate) async fn start() -> Lab {
     let mut lab = prepare();
     lab.cluster.found().await.unwrap();
     lab
 }
 
 /// What the operator's command answers, at any node that runs. Spaces part its words.
-fn operator(lab: &Lab, words: &str) -> Value {
+pub(crate) fn operator(lab: &Lab, words: &str) -> Value {
     json(lab, &lab.cluster.running().collect::<Vec<_>>(), &words.split(' ').collect::<Vec<_>>())
 }
 
 /// A new token: `token(lab, "crm --role viewer")`.
-fn token(lab: &Lab, words: &str) -> String {
+pub(crate) fn token(lab: &Lab, words: &str) -> String {
     let words: Vec<&str> = ["token", "create"].into_iter().chain(words.split(' ')).collect();
     let made = lab.tandem(&[0], &words);
     assert!(made.status.success(), "{words:?}: {made:?}");
@@ -50,7 +50,13 @@ fn token(lab: &Lab, words: &str) -> String {
 }
 
 /// The HTTP status and the JSON of a call's answer.
-async fn call(lab: &Lab, node: usize, name: &str, token: &str, request: Value) -> (u16, Value) {
+pub(crate) async fn call(
+    lab: &Lab,
+    node: usize,
+    name: &str,
+    token: &str,
+    request: Value,
+) -> (u16, Value) {
     let (status, text) =
         lab.cluster.web(node, None).unwrap().post(name, token, &request).await.unwrap();
     (status, serde_json::from_str(&text).unwrap())
@@ -86,6 +92,6 @@ fn typing(mut command: Command, typed: &str) -> Output {
 }
 
 /// All that a program has written.
-fn said(output: &Output) -> String {
+pub(crate) fn said(output: &Output) -> String {
     String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned()
 }

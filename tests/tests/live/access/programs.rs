@@ -200,7 +200,7 @@ async fn try_the_description() {
     // The stream has no end, and the others would take the cluster apart.
     schemathesis.args([
         "--exclude-path-regex",
-        "Events/Watch|Cluster/(Remove|SetRole|Drain)",
+        "/Watch|Cluster/(Remove|SetRole|Drain)",
         "--request-timeout",
         "60",
     ]);

@@ -52,6 +52,20 @@ fn browse(lab: &Lab, url: &str, person: &str) -> Vec<String> {
         .collect()
 }
 
+/// Signs on as the console does, and says as whom.
+async fn sign_on_as_console(lab: &Lab, node: usize, person: &str) -> serde_json::Value {
+    let (_, begun) =
+        call(lab, node, "Sessions/BeginSignOn", "", json!({"for_console": true})).await;
+    let page = browse(lab, begun["url"].as_str().unwrap(), person);
+    let code = page
+        .last()
+        .unwrap()
+        .strip_prefix(&format!("https://{}:7443/#/signed-on?code=", HOSTS[node]));
+    let request =
+        json!({"ticket": begun["ticket"], "code": code.unwrap_or_else(|| panic!("{page:?}"))});
+    call(lab, node, "Sessions/FinishSignOn", "", request).await.1["identity"]["name"].clone()
+}
+
 /// `tandem login --sso` at a node: what it says in the end.
 fn sign_on(lab: &Lab, node: usize, person: &str) -> String {
     let mut login = at_desk(lab, node, "login --sso").spawn().unwrap();
@@ -119,6 +133,7 @@ async fn people_sign_on_at_any_node() {
     drop(first);
     let _with_another_key = provider(&lab, &issuer).await;
     at_every_node();
+    assert!(sign_on_as_console(&lab, 0, "ada:staff").await.to_string().contains("sign-on ada"));
     assert!(sign_on(&lab, 1, "bob:guests").contains("viewer"));
     assert!(sign_on(&lab, 1, "eve:others").contains("no rule gives a role"));
 

@@ -159,7 +159,7 @@ async fn a_released_cluster_is_upgraded() {
     let refusal =
         Command::new(released()).args(["cluster", "inspect"]).arg(after).output().unwrap();
     let said = String::from_utf8_lossy(&refusal.stderr);
-    assert!(!refusal.status.success() && said.contains("start the newer Tandem"), "{refusal:?}");
+    assert!(!refusal.status.success() && said.contains("newer Tandem"), "{refusal:?}");
     assert_eq!(center.end_clean().await.lost, 0);
 }
 

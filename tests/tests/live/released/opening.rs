@@ -54,6 +54,31 @@ fn has_the_history(lab: &Lab, node: usize, release: &Release) {
     }
 }
 
+/// Reports and the search show what the released program has counted and ended, also at the node that has joined.
+async fn has_figures_and_records(lab: &Lab, counted: &Value) {
+    let offered = |stats: &Value| -> Vec<_> {
+        stats["queues"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|row| (row["queue"].clone(), row["offered"].clone()))
+            .collect()
+    };
+    for node in 0..2 {
+        let is_shown = async || {
+            let report = lab.tandem(&[node], &["stats", "--by", "all", "--output", "json"]);
+            Ok(serde_json::from_slice(&report.stdout)
+                .is_ok_and(|report| offered(&report) == offered(counted)))
+        };
+        lab.cluster.until("the old figures are in reports", is_shown).await.unwrap();
+        let found = json(lab, &[node], &["contact", "search", "--queue", "sales"]);
+        assert!(
+            found["records"].as_array().unwrap().iter().any(|row| row["billable_s"] != 0),
+            "{found}"
+        );
+    }
+}
+
 /// The samples were written long ago, and the cluster's clock has stood still since then.
 fn has_the_right_time(lab: &Lab) {
     let events = printed(lab, 0, reading::EVENTS);
@@ -144,6 +169,7 @@ async fn node_goes_on(release: Release) {
     assert_eq!(listed["contacts"].as_array().unwrap().len(), content::CLAIMS);
 
     a_node_joins(&mut lab, &release).await;
+    has_figures_and_records(&lab, &written["readings"]["stats --last 192"]).await;
     people_are_served(&lab).await;
     json(&lab, &[0], &["queue", "put", "new", "--requirement", "german"]);
     has_the_right_time(&lab);

@@ -130,6 +130,9 @@ pub(crate) fn label(command: &Command) -> &'static str {
         // And these in `access`.
         Command::Attributed(_) => "attributed",
         Command::Access(_) => "access",
+        // And these in `history`.
+        Command::History(_) => "history",
+        Command::Schedule(_) => "schedule",
     }
 }
 

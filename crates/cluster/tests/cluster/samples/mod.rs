@@ -8,6 +8,7 @@
 mod access;
 mod commands;
 mod conversations;
+mod history;
 mod prompts;
 mod records;
 mod trunks;

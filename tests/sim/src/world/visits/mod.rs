@@ -72,8 +72,7 @@ struct Line {
 }
 
 /// True for a row of the history that is a visit's.
-#[must_use]
-pub fn is_visit(row: &RowChange) -> bool {
+fn is_visit(row: &RowChange) -> bool {
     row.key.get(2) == Some(&(TableTag::Visit as u8))
 }
 

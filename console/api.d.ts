@@ -1,0 +1,454 @@
+// Generated from api.proto by `UPDATE=1 cargo test -p tandem-node types`.
+export interface Access { roles: ("WHO_UNSPECIFIED" | "ADMIN" | "ENGINEER" | "SUPERVISOR" | "AGENT" | "VIEWER" | "ANYBODY")[]; scope: ("SCOPE_UNSPECIFIED" | "CLUSTER" | "TENANT" | "SELF"); right: ("NO_RIGHT" | "CALLER_NUMBERS" | "RECORDINGS"); agent_field: string; contact_field: string; }
+export interface AsOf { node: number; index: number; cluster_time_ms: number; leader: number; silent_ms: number; last_index: number; }
+export interface InitRequest { }
+export interface InitReply { cluster: string; node: number; }
+export interface JoinRequest { address: string; role: ("ROLE_VOTER" | "ROLE_LEARNER"); replaces: number; dry_run: boolean; }
+export interface JoinReply { node: number; name: string; voters: number; site: string; region: string; }
+export interface SetRoleRequest { node: number; role: ("ROLE_VOTER" | "ROLE_LEARNER"); }
+export interface SetRoleReply { node: number; voters: number; }
+export interface StatusRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); }
+export interface StatusReply { cluster: string; as_of?: AsOf; term: number; last_log_index: number; digest: string; nodes: Node[]; totals?: QueueTotals; version: string; machine_version: number; quorum?: Quorum; elections?: Elections; clock_offset_ms: number; }
+export interface Elections { min_ms: number; max_ms: number; farthest_us: number; }
+export interface Quorum { voters: number; majority: number; up: number; spare: number; regions_needed: string[]; cut_off: boolean; changing: boolean; }
+export interface Node { id: number; name: string; site: string; region: string; life: string; epoch: number; role: string; matched: number; cluster_address: string; api_address: string; sip: string[]; relay: string; legs: number; fitness?: Fitness; round_trip_us: number; supports: number; copy?: Copy; takes_calls: string; takes_calls_why: string; state: string; }
+export interface Copy { sent_bytes: number; total_bytes: number; }
+export interface Fitness { sync_us: number; late_us: number; free_bytes: number; total_bytes: number; }
+export interface QueueTotals { waiting: number; unconfirmed: number; offered: number; connected: number; agents_ready: number; agents_logged_in: number; longest_wait_ms: number; }
+export interface LinksRequest { }
+export interface LinksReply { nodes: NodeLink[]; relays: RelayLink[]; }
+export interface NodeLink { from: string; to: string; round_trip_us?: number; }
+export interface RelayLink { from: string; to: string; up: boolean; round_trip_us: number; sent: number; lost: number; calls: number; through: string; mos?: number; }
+export interface RemoveNodeRequest { node: number; }
+export interface RemoveNodeReply { node: number; voters: number; }
+export interface DrainRequest { node: number; duty: ("DUTY_UNSPECIFIED" | "DUTY_SERVING" | "DUTY_DRAINING"); }
+export interface DrainReply { node: number; duty: ("DUTY_UNSPECIFIED" | "DUTY_SERVING" | "DUTY_DRAINING"); legs: number; sessions?: number; }
+export interface TransferLeaderRequest { to: number; }
+export interface TransferLeaderReply { leader: number; }
+export interface BackupRequest { name: string; }
+export interface BackupReply { node: number; directory: string; index: number; rows: number; behind: boolean; }
+export interface WatchCenterRequest { tenant: string; all_queues: boolean; }
+export interface CenterUpdate { as_of?: AsOf; utc_ms: number; node: string; cut_off: boolean; is_snapshot: boolean; totals?: Load; queues: Load[]; gone_queues: string[]; trend: TrendPoint[]; cluster?: ClusterSummary; }
+export interface Load { queue: string; state: string; trouble: string; waiting: number; waiting_since_ms?: number; talking: number; callbacks: number; agents_ready: number; agents_logged_in: number; answer_within_ms: number; offered: number; answered: number; abandoned: number; service_level_ppm?: number; speed_of_answer_ms?: number; queues: number; queues_late: number; queues_unstaffed: number; ringing: number; }
+export interface TrendPoint { utc_ms: number; waiting: number; longest_wait_ms: number; agents_ready: number; abandoned: number; service_level_ppm?: number; }
+export interface ClusterSummary { sites: Site[]; nodes: Node[]; quorum?: Quorum; }
+export interface WatchDeskRequest { agent: string; tenant: string; }
+export interface DeskState { as_of?: AsOf; node: string; cut_off: boolean; agent?: Agent; wrap_up_left_ms?: number; contacts: DeskContact[]; queues: DeskQueue[]; }
+export interface DeskContact { contact?: Contact; record_url: string; outcomes: string[]; typed: string[]; outcome: string; has_note: boolean; }
+export interface DeskQueue { name: string; waiting: number; outcomes: string[]; }
+export interface DirectoryRequest { agent: string; tenant: string; search: string; }
+export interface DirectoryReply { agents: Colleague[]; queues: DeskQueue[]; }
+export interface Colleague { name: string; display_name: string; site: string; free: boolean; }
+export interface ListSitesRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); }
+export interface ListSitesReply { as_of?: AsOf; sites: Site[]; }
+export interface Site { name: string; region: string; state: string; weight: number; agents_logged_in: number; agents_ready: number; talking: number; ringing: number; waiting: number; callers: number; nodes: string[]; contacts_max?: number; }
+export interface SetSiteCapRequest { site: string; contacts_max?: number; idempotency_key: string; }
+export interface SetSiteStateRequest { site: string; state: string; idempotency_key: string; }
+export interface SetSiteWeightRequest { site: string; weight: number; idempotency_key: string; }
+export interface SiteChangedReply { moved: number; more_follow: boolean; }
+export interface ListQueuesRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; page_size: number; page_token: string; }
+export interface ListQueuesReply { as_of?: AsOf; queues: QueueStatus[]; next_page_token: string; }
+export interface QueueStatus { queue?: Queue; waiting: number; offered: number; connected: number; agents_ready: number; agents_logged_in: number; longest_wait_ms: number; expected_wait_ms?: number; state: string; retires_to: string; callbacks: number; }
+export interface Queue { name: string; requirement: string; weight: number; site_choice: string; widen_after_ms: number; ring_ms: number; wrap_up_ms: number; length_max: number; wait_max_ms: number; strategy: string; steps: Step[]; reserve_after_ms: number[]; urgency?: Urgency; after_decline?: AfterDecline; wrap_up_max_ms: number; last_agent?: LastAgent; answer_within_ms: number; overflow: Overflow[]; hours?: Hours; balance?: Balance; also: Also[]; callback?: CallbackRule; settings: Record<string, string>; }
+export interface CallbackRule { key: string; tries: number; pause_ms: number; ring_ms: number; within_ms: number; }
+export interface Balance { by: string; hysteresis_percent: number; moves_per_minute_max: number; }
+export interface Hours { calendar: string; leave_at_close: boolean; }
+export interface Also { queue: string; after_ms: number; }
+export interface Overflow { length?: number; expected_wait_ms?: number; unstaffed?: boolean; waited_ms?: number; to: string; closed?: boolean; }
+export interface Step { after_ms: number; requirement: string; drop_own: boolean; }
+export interface Urgency { after_ms: number; advance_ms: number; }
+export interface AfterDecline { not_answered_ms: number; refused_ms: number; busy_ms: number; unreachable_ms: number; }
+export interface LastAgent { patience_ms: number; remembered_ms: number; }
+export interface PreviewChangeRequest { set_site_state?: SetSiteStateRequest; set_site_weight?: SetSiteWeightRequest; log_out?: LogOutRequest; remove_agent?: RemoveAgentRequest; put_queue?: PutQueueRequest; put_calendar?: PutCalendarRequest; put_agent?: PutAgentRequest; put_number?: PutNumberRequest; set_site_cap?: SetSiteCapRequest; change_settings?: ChangeSettingsRequest; tenant: string; }
+export interface ChangePreview { as_of?: AsOf; stranded_queues: StrandedQueue[]; warnings: string[]; changes: ConfigFieldChange[]; }
+export interface ShowSettingsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); kind: string; name: string; tenant: string; }
+export interface ShowSettingsReply { as_of?: AsOf; settings: Record<string, string>; json: string; }
+export interface DescribeSettingsRequest { }
+export interface SettingDefinitions { kinds: SettingDefinition[]; }
+export interface SettingDefinition { key: string; help: string; shape: string; required: boolean; preset: string; min: number; max: number; words: string[]; kind: string; inner: SettingDefinition[]; }
+export interface ChangeSettingsRequest { kind: string; name: string; changes: SettingChange[]; idempotency_key: string; tenant: string; create: boolean; }
+export interface SettingChange { key: string; set?: string; reset?: boolean; add?: string; remove?: string; }
+export interface PutQueueRequest { queue?: Queue; idempotency_key: string; tenant: string; }
+export interface PutReply { new_skills: string[]; }
+export interface RemoveQueueRequest { name: string; idempotency_key: string; tenant: string; }
+export interface RetireQueueRequest { name: string; to: string; idempotency_key: string; tenant: string; }
+export interface RetirePreview { as_of?: AsOf; waiting: number; connected: number; numbers: string[]; overflows: string[]; agents: number; agents_abroad: number; }
+export interface RetireQueueReply { }
+export interface ListNumbersRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; page_size: number; page_token: string; }
+export interface ListNumbersReply { as_of?: AsOf; numbers: Number[]; next_page_token: string; }
+export interface Number { number: string; queue: string; requirement: string; priority: number; prefers_agent: string; prefers_patience_ms: number; lists: ListRule[]; settings: Record<string, string>; }
+export interface ListRule { list: string; refuse?: boolean; only?: boolean; priority?: number; }
+export interface PutNumberRequest { number?: Number; idempotency_key: string; tenant: string; }
+export interface RemoveNumberRequest { number: string; idempotency_key: string; tenant: string; }
+export interface ListAgentsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); name: string; tenant: string; page_size: number; page_token: string; search: string; queue: string; site: string; state: string; }
+export interface ReadSheetRequest { file: string; ignored_columns: string[]; tenant: string; }
+export interface Sheet { problems: ConfigProblem[]; parts: SheetPart[]; unchanged: number; base_version: number; }
+export interface SheetPart { document: string; lines: Record<string, number>; }
+export interface ListAgentsReply { as_of?: AsOf; agents: Agent[]; next_page_token: string; }
+export interface Agent { name: string; site: string; skills: Record<string, number>; queues: string[]; login: string; work: string; reason: string; device: string; contact: string; in_state_ms: number; idle_ms: number; phones: string[]; tiers: Record<string, Tier>; tally?: Tally; reserve: Record<string, number>; attributes: Record<string, string>; abroad: Record<string, ServiceAbroad>; capacity: Record<string, number>; beside: Record<string, Channels>; at_hand: AtHand[]; then: string; then_reason: string; on_hold_ms?: number; interruptible_by: Record<string, Channels>; settings: Record<string, string>; }
+export interface Channels { channels: string[]; }
+export interface AtHand { contact: string; channel: string; offered: boolean; }
+export interface ServiceAbroad { queues: string[]; skills: Record<string, number>; }
+export interface Tier { level: number; position: number; }
+export interface Tally { contacts: number; talk_ms: number; wrap_up_ms: number; available_ms: number; occupancy_ppm: number; }
+export interface PutAgentRequest { name: string; site: string; skills: Record<string, number>; queues: string[]; password: string; idempotency_key: string; tiers: Record<string, Tier>; reserve: Record<string, number>; attributes: Record<string, string>; abroad: Record<string, ServiceAbroad>; tenant: string; capacity: Record<string, number>; beside: Record<string, Channels>; interruptible_by: Record<string, Channels>; settings: Record<string, string>; }
+export interface SetPasswordRequest { name: string; password: string; idempotency_key: string; tenant: string; }
+export interface SetPasswordReply { }
+export interface SetPinRequest { name: string; pin: string; idempotency_key: string; tenant: string; }
+export interface RemoveAgentRequest { name: string; idempotency_key: string; tenant: string; }
+export interface LogInRequest { name: string; ready: boolean; reason: string; idempotency_key: string; tenant: string; }
+export interface LogOutRequest { name: string; idempotency_key: string; tenant: string; }
+export interface SetReadyRequest { name: string; idempotency_key: string; tenant: string; }
+export interface SetNotReadyRequest { name: string; reason: string; idempotency_key: string; tenant: string; }
+export interface ExtendWrapUpRequest { name: string; by_ms: number; idempotency_key: string; tenant: string; }
+export interface ReleaseRequest { name: string; ready: boolean; reason: string; idempotency_key: string; tenant: string; }
+export interface AgentStateReply { after_contact: boolean; }
+export interface ListTrunksRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); }
+export interface ListTrunksReply { as_of?: AsOf; trunks: Trunk[]; }
+export interface Trunk { name: string; settings: Record<string, string>; calls: number; has_password: boolean; registration: string; registration_status: number; registrar: string; reached_by: string[]; unreached_by: string[]; }
+export interface TestTrunkRequest { name: string; node: string; number: string; shown_number: string; }
+export interface TestTrunkReply { findings: TrunkFinding[]; }
+export interface TrunkFinding { node: string; check: string; verdict: string; text: string; }
+export interface SetTrunkPasswordRequest { name: string; password: string; idempotency_key: string; }
+export interface RemoveTrunkRequest { name: string; idempotency_key: string; }
+export interface ListPhonesRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; page_size: number; page_token: string; }
+export interface ListPhonesReply { as_of?: AsOf; phones: Phone[]; next_page_token: string; }
+export interface Phone { name: string; user: string; site: string; settings: Record<string, string>; agent: string; sources: string[]; has_password: boolean; }
+export interface SeatRequest { phone: string; agent: string; idempotency_key: string; tenant: string; }
+export interface SeatReply { }
+export interface RemovePhoneRequest { name: string; idempotency_key: string; tenant: string; }
+export interface ListContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); queue: string; limit: number; tenant: string; page_token: string; held_too_long: boolean; voicemail: boolean; voicemail_for: string; }
+export interface ListContactsReply { as_of?: AsOf; contacts: Contact[]; more: boolean; next_page_token: string; }
+export interface SearchContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; all_tenants: boolean; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; outcome: string; caller: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); page_size: number; page_token: string; }
+export interface SearchContactsReply { as_of?: AsOf; records: ContactRecord[]; next_page_token: string; incomplete: boolean; }
+export interface ContactRecord { id: string; tenant: string; began_utc_ms: number; ended_utc_ms: number; channel: string; caller: string; called: string; site: string; queues: string[]; agents: string[]; waited_ms: number; talked_ms: number; billable_s: number; end_reason: string; outcome: string; has_note: boolean; note: string; }
+export interface SetOutcomeRequest { id: string; code?: string; note?: string; agent: string; idempotency_key: string; tenant: string; }
+export interface SetOutcomeReply { }
+export interface EraseCallerRequest { caller: string; idempotency_key: string; tenant: string; }
+export interface EraseCallerReply { lists: string[]; tenant: string; had_records?: boolean; }
+export interface ListErasuresRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
+export interface ListErasuresReply { as_of?: AsOf; erasures: Erasure[]; }
+export interface Erasure { id: number; ago_ms: number; nodes_behind: string[]; }
+export interface Contact { id: string; queue: string; state: string; agent: string; caller: string; called: string; priority: number; requirement: string; waited_ms: number; talked_ms: number; ingress_site: string; serving_site: string; offers: number; end_reason: string; legs: Leg[]; step: number; reserve_levels: number; urgent: boolean; waits_for: string; placed: boolean; visited: string[]; also: string[]; channel: string; callback?: Callback; on_hold_ms?: number; held_too_long: boolean; conversation?: Conversation; visit?: Visit; }
+export interface Visit { flow: string; step: string; language: string; attributes: Record<string, string>; rating: number; voicemail_ms?: number; continued_as: string; }
+export interface TrailMark { at_ms: number; kind: string; text: string; }
+export interface Voicemail { contact: string; length_ms: number; audio: string; caller: string; }
+export interface Conversation { state: string; agent: string; outside: boolean; queue: string; party_state: string; }
+export interface ThirdPartyRequest { id: string; agent?: string; queue?: string; number?: string; idempotency_key: string; tenant: string; }
+export interface ConversationRequest { id: string; idempotency_key: string; tenant: string; }
+export interface ConversationReply { }
+export interface Callback { to: string; asked_ago_ms: number; tries: number; next_in_ms: number; }
+export interface Leg { id: string; role: string; owner: number; epoch: number; phase: string; control: string; relay: string; codec: string; }
+export interface ShowContactRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); id: string; tenant: string; }
+export interface ExplainRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); id: string; agent: string; limit: number; tenant: string; with_note: boolean; }
+export interface Explanation { as_of?: AsOf; contact?: Contact; ahead: number; decision?: Decision; failed_offers: FailedOffer[]; agents: AgentReason[]; more_agents: boolean; story: Event[]; story_is_cut: boolean; trail: TrailMark[]; outcome: string; note: string; }
+export interface TraceRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); id: string; tenant: string; }
+export interface TraceReply { as_of?: AsOf; contact?: Contact; steps: TraceStep[]; events: Event[]; media: LegMedia[]; missing: string[]; }
+export interface TraceStep { utc_us: number; node: string; leg: string; agent: string; kind: string; direction: string; text: string; cseq: string; has_body: boolean; peer: string; transport: string; }
+export interface LegMedia { leg: string; agent: string; relay: string; goes_on: boolean; duration_ms: number; received: number; lost: number; sent: number; jitter_us: number; round_trip_us: number; largest_gap_ms: number; mos?: number; }
+export interface Decision { offer: number; ago_ms: number; agent: string; site: string; occasion: string; choice: string; strategy: string; rank: number; idle_ms: number; next_agent: string; next_rank: number; next_idle_ms: number; step: number; reserve_levels: number; queue_len: number; queue: string; }
+export interface FailedOffer { offer: number; agent: string; ago_ms: number; how: string; }
+export interface AgentReason { name: string; site: string; why: string; detail: string; }
+export interface EndContactRequest { id: string; idempotency_key: string; tenant: string; by: string; }
+export interface EndContactReply { }
+export interface AddContactRequest { to: string; channel: string; from: string; site: string; idempotency_key: string; tenant: string; }
+export interface AddContactReply { id: string; queue_len: number; }
+export interface AnswerContactRequest { id: string; agent: string; idempotency_key: string; tenant: string; }
+export interface AnswerContactReply { }
+export interface SetPriorityRequest { id: string; priority: number; idempotency_key: string; tenant: string; }
+export interface PlaceContactRequest { id: string; before: string; idempotency_key: string; tenant: string; }
+export interface ContactPlacedReply { }
+export interface CallBackRequest { id: string; to: string; idempotency_key: string; tenant: string; }
+export interface CallBackReply { }
+export interface IntervalsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); queue: string; last: number; tenant: string; agent: string; agents: boolean; from_utc_ms: number; to_utc_ms: number; page_size: number; page_token: string; }
+export interface IntervalsReply { as_of?: AsOf; interval_ms: number; queues: QueueInterval[]; sites: SiteInterval[]; agents: AgentInterval[]; next_page_token: string; incomplete: boolean; }
+export interface ReportRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; subject: string; name: string; from_utc_ms: number; to_utc_ms: number; by: string; time_zone: string; together: boolean; page_token: string; }
+export interface QueueInterval { start_ms: number; queue: string; offered: number; answered: number; answered_in_time: number; abandoned: number; abandoned_in_time: number; abandoned_short: number; ended_waiting: number; turned_away: number; wait_answered_ms: number; wait_abandoned_ms: number; wait_max_ms: number; handled: number; talk_ms: number; wrap_up_ms: number; offers: number; offers_failed: number; requeued: number; service_level_ppm?: number; service_level_2_ppm?: number; speed_of_answer_ms?: number; handle_time_ms?: number; overflowed_in: number; overflowed_out: number; refused_full: number; refused_closed: number; refused_away: number; ringing_ms: number; ring_time_ms?: number; callbacks: number; called_back: number; hold_ms: number; start_utc_ms: number; }
+export interface SiteInterval { start_ms: number; site: string; answered: number; from_elsewhere: number; talk_ms: number; wrap_up_ms: number; ringing_ms: number; available_ms: number; not_ready_ms: number; occupancy_ppm?: number; start_utc_ms: number; }
+export interface AgentInterval { start_ms: number; agent: string; site: string; offers: number; answered: number; missed: number; talk_ms: number; wrap_up_ms: number; ringing_ms: number; available_ms: number; not_ready_ms: number; occupancy_ppm?: number; start_utc_ms: number; }
+export interface PlanRequest { weights: Record<string, number>; agents: MembershipChange[]; steps: number; every_ms: number; idempotency_key: string; tenant: string; strand: boolean; confirmation: string; }
+export interface PlanForecast { horizon_ms: number; arrivals: number; arrived_within_ms: number; sites: SiteForecast[]; total?: SiteForecast; }
+export interface SiteForecast { site: string; before?: Prospect; after?: Prospect; }
+export interface Prospect { mean_wait_ms?: number; contacts: number; abandoned: number; answered: number; }
+export interface ProposePlanRequest { tenant: string; }
+export interface PlanProposal { plan?: PlanRequest; }
+export interface PutScheduleRequest { name: string; calendar: string; plan?: PlanRequest; idempotency_key: string; tenant: string; }
+export interface RemoveScheduleRequest { name: string; idempotency_key: string; }
+export interface ScheduleChangedReply { }
+export interface Schedule { name: string; calendar: string; plan?: PlanRequest; state: string; next_turn_utc_ms: number; obstacle: string; }
+export interface MembershipChange { agent: string; join: string[]; leave: string[]; }
+export interface PlanPreview { as_of?: AsOf; moved: number; stranded: number; agents: number; places: PlacePreview[]; stranded_queues: StrandedQueue[]; confirmation: string; sites: PlacePreview[]; }
+export interface StrandedQueue { queue: string; waiting: number; numbers: string[]; }
+export interface PlacePreview { queue: string; site: string; waiting_before: number; waiting_after: number; agents_before: number; agents_after: number; expected_wait_before_ms?: number; expected_wait_after_ms?: number; }
+export interface PlanReply { plan: number; left_sites: string[]; left_agents: string[]; }
+export interface PlanStatusRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
+export interface PlanStatusReply { as_of?: AsOf; plans: Plan[]; schedules: Schedule[]; }
+export interface Plan { id: number; state: string; taken: number; steps: number; every_ms: number; began_ago_ms: number; next_in_ms?: number; weights: WeightChange[]; agents: MembershipChange[]; }
+export interface WeightChange { site: string; from: number; to: number; now: number; }
+export interface UndoPlanRequest { plan: number; idempotency_key: string; tenant: string; strand: boolean; }
+export interface ListCalendarsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
+export interface ListCalendarsReply { as_of?: AsOf; calendars: Calendar[]; }
+export interface ShowCalendarRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); name: string; tenant: string; }
+export interface Calendar { name: string; source: string; zone: string; open: boolean; next_opening: string; next_closing: string; known_until: string; spans: number; queues: string[]; }
+export interface PutCalendarRequest { name: string; source: string; idempotency_key: string; tenant: string; }
+export interface PutCalendarReply { zone: string; spans: number; known_until: string; notes: string[]; }
+export interface RemoveCalendarRequest { name: string; idempotency_key: string; tenant: string; }
+export interface RemoveCalendarReply { }
+export interface Prompt { name: string; language: string; length_ms: number; content_id: string; first_set: boolean; text: string; placeholder: boolean; replaced: boolean; }
+export interface ListPromptsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
+export interface ListPromptsReply { as_of?: AsOf; prompts: Prompt[]; }
+export interface GetPromptRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; name: string; language: string; }
+export interface GetPromptReply { prompt?: Prompt; audio: string; }
+export interface PutPromptRequest { tenant: string; name: string; language: string; audio: string; idempotency_key: string; polish: boolean; }
+export interface RemovePromptRequest { tenant: string; name: string; language?: string; idempotency_key: string; }
+export interface RemovePromptReply { }
+export interface ListCallerListsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
+export interface ListCallerListsReply { as_of?: AsOf; lists: CallerList[]; }
+export interface CallerList { name: string; callers: number; prefixes: number; numbers: string[]; outdated: number; }
+export interface ShowCallersRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); list: string; after: string; limit: number; tenant: string; }
+export interface ShowCallersReply { as_of?: AsOf; callers: string[]; more: boolean; }
+export interface ChangeCallersRequest { list: string; add: string[]; remove: string[]; idempotency_key: string; tenant: string; }
+export interface ChangeCallersReply { as_shown: number[]; }
+export interface CheckCallersReply { problem: string; problem_at: number; new: number; room: number; }
+export interface ListSkillsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); name: string; tenant: string; }
+export interface ListSkillsReply { as_of?: AsOf; skills: SkillStatus[]; }
+export interface SkillStatus { name: string; agents: number; queues: string[]; numbers: string[]; waiting: number; }
+export interface RemoveSkillRequest { name: string; replace: string; drop: boolean; idempotency_key: string; tenant: string; }
+export interface RemoveSkillReply { }
+export interface ListTenantsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); }
+export interface ListTenantsReply { as_of?: AsOf; tenants: Tenant[]; }
+export interface Tenant { name: string; quotas?: Quotas; queues: number; numbers: number; agents: number; contacts: number; }
+export interface Quotas { queues?: number; numbers?: number; agents?: number; contacts?: number; }
+export interface PutTenantRequest { name: string; quotas?: Quotas; idempotency_key: string; }
+export interface PutTenantReply { }
+export interface RemoveTenantRequest { name: string; idempotency_key: string; }
+export interface RemoveTenantReply { }
+export interface ConfigDocument { name: string; text: string; }
+export interface ConfigPlanRequest { documents: ConfigDocument[]; prune: boolean; version?: number; tenant: string; }
+export interface ConfigPlan { as_of?: AsOf; base_version: number; problems: ConfigProblem[]; changes: ConfigChange[]; impact?: ConfigImpact; warnings: ConfigProblem[]; new_skills: string[]; summary: string; flows: ConfigFlowImpact[]; }
+export interface ConfigProblem { file: string; line: number; column: number; message: string; }
+export interface ConfigChange { kind: string; name: string; action: string; fields: ConfigFieldChange[]; file: string; line: number; }
+export interface ConfigFieldChange { key: string; before?: string; after?: string; }
+export interface ConfigImpact { offered: number; stranded: number; moved: number; overflowed: number; ended: number; queues: ConfigQueueImpact[]; more_follows: boolean; }
+export interface ConfigQueueImpact { queue: string; waiting_before: number; waiting_after: number; agents_before: number; agents_after: number; expected_wait_before_ms?: number; expected_wait_after_ms?: number; stranded: number; over_length: number; }
+export interface ConfigApplyRequest { documents: ConfigDocument[]; prune: boolean; base_version?: number; author: string; comment: string; idempotency_key: string; tenant: string; }
+export interface ConfigRollbackRequest { version: number; keep_new: boolean; base_version?: number; author: string; comment: string; idempotency_key: string; tenant: string; }
+export interface ConfigApplied { version: number; changes: number; }
+export interface ConfigHistoryRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); version?: number; tenant: string; }
+export interface ConfigHistory { as_of?: AsOf; version: number; versions: ConfigVersion[]; }
+export interface ConfigVersion { version: number; first: number; ago_ms: number; made: string; author: string; comment: string; summary: string; restores: number; kept: boolean; document: string; changes: ConfigChange[]; against: number; credentials: string[]; }
+export interface ConfigExportRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); version?: number; tenant: string; }
+export interface ConfigExport { as_of?: AsOf; version: number; document: string; }
+export interface WatchEventsRequest { start: ("EVENT_START_NOW" | "EVENT_START_OLDEST" | "EVENT_START_AT"); index: number; position: number; end: ("EVENT_END_NEVER" | "EVENT_END_NOW"); tenant: string; kinds: string[]; queue: string; agent: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); }
+export interface EventBatch { as_of?: AsOf; events: Event[]; next_index: number; next_position: number; caught_up: boolean; }
+export interface Event { index: number; position: number; number: number; cluster_time_ms: number; utc_ms: number; tenant: string; kind: string; contact: string; queue: string; to_queue: string; agent: string; site: string; to_site: string; offer: number; caller: string; called: string; reason: string; waited_ms: number; in_queue_ms: number; ring_ms: number; talk_ms: number; place: number; came_as: number; priority: number; from: string; to: string; lasted_ms: number; queues: string[]; left_queues: string[]; thing: string; name: string; plan: number; came_as_to: number; channel: string; tries: number; to_agent: string; flow: string; step: string; rating: number; }
+export interface Flow { name: string; numbers: string[]; exit_queues: string[]; steps: FlowStep[]; }
+export interface FlowStep { name: string; does: string; callers: number; settings: string; ways: FlowWay[]; }
+export interface FlowWay { when: string; to: string; }
+export interface ListFlowsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; name: string; }
+export interface ListFlowsReply { as_of?: AsOf; flows: Flow[]; }
+export interface RemoveFlowRequest { name: string; idempotency_key: string; tenant: string; }
+export interface ConfigFlowImpact { flow: string; step: string; fate: string; callers: number; contacts: string[]; }
+export interface TestFlowRequest { tenant: string; number: string; keys: string; caller: string; at_utc_ms?: number; open?: boolean; answers: string[]; documents: ConfigDocument[]; }
+export interface FlowTest { as_of?: AsOf; trail: TrailMark[]; end: string; to: string; language: string; skill: string; priority: number; attributes: Record<string, string>; keys_left: string; }
+export interface ShowAnnouncementRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
+export interface Announcement { as_of?: AsOf; prompt: string; on_for_ms: number; }
+export interface AnnounceRequest { tenant: string; prompt: string; idempotency_key: string; }
+export interface AnnounceReply { }
+export interface SumsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; last: number; from_utc_ms: number; to_utc_ms: number; flow: string; queue: string; agent: string; }
+export interface StepSums { flow: string; step: string; entered: number; hung_up: number; no_input: number; wrong_input: number; otherwise: number; keys: Record<string, number>; }
+export interface StepSumsReply { as_of?: AsOf; steps: StepSums[]; }
+export interface RatingSums { name: string; asked: number; given: number; mean?: number; ratings: number[]; }
+export interface RatingSumsReply { as_of?: AsOf; queues: RatingSums[]; agents: RatingSums[]; }
+export interface Grant { role: string; agent: string; rights: string[]; }
+export interface Identity { name: string; tenant: string; grant?: Grant; expires_utc_ms: number; web_urls: string[]; calls: string[]; }
+export interface ListWaysRequest { }
+export interface ListWaysReply { sign_on: boolean; }
+export interface WhoAmIRequest { }
+export interface SignInRequest { name: string; password: string; code: string; tenant: string; }
+export interface SignInReply { token: string; identity?: Identity; needs_code: boolean; }
+export interface BeginSignOnRequest { web_url: string; for_console: boolean; }
+export interface BeginSignOnReply { url: string; ticket: string; }
+export interface FinishSignOnRequest { ticket: string; code: string; }
+export interface SignOutRequest { }
+export interface SignOutReply { }
+export interface ChangePasswordRequest { password: string; new_password: string; }
+export interface SetSecondFactorRequest { password: string; key: string; code: string; }
+export interface UserChangedReply { has_password: boolean; }
+export interface ListUsersRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; page_size: number; page_token: string; }
+export interface ListUsersReply { as_of?: AsOf; users: User[]; next_page_token: string; }
+export interface User { name: string; tenant: string; grant?: Grant; has_password: boolean; has_second_factor: boolean; sessions: number; }
+export interface PutUserRequest { name: string; tenant: string; grant?: Grant; password: string; idempotency_key: string; }
+export interface UserRequest { name: string; tenant: string; idempotency_key: string; }
+export interface ListTokensRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
+export interface ListTokensReply { as_of?: AsOf; tokens: Token[]; }
+export interface Token { name: string; tenant: string; grant?: Grant; expires_utc_ms: number; expired: boolean; }
+export interface CreateTokenRequest { name: string; tenant: string; grant?: Grant; lasts_ms: number; }
+export interface CreateTokenReply { token: string; expires_utc_ms: number; }
+export interface RevokeTokenRequest { name: string; tenant: string; idempotency_key: string; }
+export interface RevokeTokenReply { }
+export interface Provider { issuer: string; client_id: string; scopes: string[]; name_claim: string; role_claim: string; rules: RoleRule[]; }
+export interface RoleRule { value: string; tenant: string; grant?: Grant; }
+export interface ShowSignOnRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); }
+export interface ShowSignOnReply { as_of?: AsOf; provider?: Provider; has_client_secret: boolean; redirect_urls: string[]; }
+export interface SetSignOnRequest { provider?: Provider; client_secret: string; idempotency_key: string; }
+export interface RemoveSignOnRequest { idempotency_key: string; }
+export interface SignOnChangedReply { redirect_urls: string[]; }
+export interface ListHostsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
+export interface ListHostsReply { as_of?: AsOf; hosts: Host[]; }
+export interface Host { host: string; has_token: boolean; used_by: string[]; }
+export interface PutHostRequest { host: string; token: string; tenant: string; idempotency_key: string; }
+export interface RemoveHostRequest { host: string; tenant: string; idempotency_key: string; }
+export interface HostChangedReply { }
+export interface ListWebhooksRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
+export interface ListWebhooksReply { as_of?: AsOf; webhooks: Webhook[]; }
+export interface Webhook { name: string; tenant: string; url: string; kinds: string[]; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); state: string; failure: string; lag_ms: number; next_index: number; next_position: number; gaps: number; }
+export interface PutWebhookRequest { name: string; tenant: string; url: string; kinds: string[]; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); new_secret: boolean; start?: ("EVENT_START_NOW" | "EVENT_START_OLDEST" | "EVENT_START_AT"); index: number; position: number; idempotency_key: string; }
+export interface PutWebhookReply { secret: string; }
+export interface WebhookRequest { name: string; tenant: string; idempotency_key: string; }
+export interface TestWebhookReply { failure: string; took_ms: number; }
+export interface RemoveWebhookReply { }
+export interface ListAuditRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; from_utc_ms: number; to_utc_ms: number; author: string; object: string; page_size: number; page_token: string; }
+export interface ListAuditReply { as_of?: AsOf; records: AuditRecord[]; next_page_token: string; incomplete: boolean; }
+export interface AuditRecord { id: string; utc_ms: number; author: string; author_tenant: string; source: string; call: string; tenant: string; outcome: string; reason: string; count: number; objects: AuditObject[]; }
+export interface AuditObject { kind: string; name: string; action: string; fields: ConfigFieldChange[]; }
+export interface Calls {
+  "Agents.ExtendWrapUp": [ExtendWrapUpRequest, AgentStateReply];
+  "Agents.List": [ListAgentsRequest, ListAgentsReply];
+  "Agents.LogIn": [LogInRequest, AgentStateReply];
+  "Agents.LogOut": [LogOutRequest, AgentStateReply];
+  "Agents.Put": [PutAgentRequest, PutReply];
+  "Agents.ReadSheet": [ReadSheetRequest, Sheet];
+  "Agents.Release": [ReleaseRequest, AgentStateReply];
+  "Agents.Remove": [RemoveAgentRequest, PutReply];
+  "Agents.SetNotReady": [SetNotReadyRequest, AgentStateReply];
+  "Agents.SetPassword": [SetPasswordRequest, SetPasswordReply];
+  "Agents.SetPin": [SetPinRequest, SetPasswordReply];
+  "Agents.SetReady": [SetReadyRequest, AgentStateReply];
+  "Audit.List": [ListAuditRequest, ListAuditReply];
+  "Calendars.List": [ListCalendarsRequest, ListCalendarsReply];
+  "Calendars.Put": [PutCalendarRequest, PutCalendarReply];
+  "Calendars.Remove": [RemoveCalendarRequest, RemoveCalendarReply];
+  "Calendars.Show": [ShowCalendarRequest, Calendar];
+  "Callers.Change": [ChangeCallersRequest, ChangeCallersReply];
+  "Callers.Check": [ChangeCallersRequest, CheckCallersReply];
+  "Callers.List": [ListCallerListsRequest, ListCallerListsReply];
+  "Callers.Show": [ShowCallersRequest, ShowCallersReply];
+  "Center.Watch": [WatchCenterRequest, CenterUpdate];
+  "Cluster.Backup": [BackupRequest, BackupReply];
+  "Cluster.Drain": [DrainRequest, DrainReply];
+  "Cluster.Init": [InitRequest, InitReply];
+  "Cluster.Join": [JoinRequest, JoinReply];
+  "Cluster.Links": [LinksRequest, LinksReply];
+  "Cluster.Remove": [RemoveNodeRequest, RemoveNodeReply];
+  "Cluster.SetRole": [SetRoleRequest, SetRoleReply];
+  "Cluster.Status": [StatusRequest, StatusReply];
+  "Cluster.TransferLeader": [TransferLeaderRequest, TransferLeaderReply];
+  "Config.Apply": [ConfigApplyRequest, ConfigApplied];
+  "Config.Export": [ConfigExportRequest, ConfigExport];
+  "Config.History": [ConfigHistoryRequest, ConfigHistory];
+  "Config.Plan": [ConfigPlanRequest, ConfigPlan];
+  "Config.Rollback": [ConfigRollbackRequest, ConfigApplied];
+  "Contacts.Accept": [AnswerContactRequest, AnswerContactReply];
+  "Contacts.Add": [AddContactRequest, AddContactReply];
+  "Contacts.CallBack": [CallBackRequest, CallBackReply];
+  "Contacts.Decline": [AnswerContactRequest, AnswerContactReply];
+  "Contacts.End": [EndContactRequest, EndContactReply];
+  "Contacts.Erase": [EraseCallerRequest, EraseCallerReply];
+  "Contacts.Explain": [ExplainRequest, Explanation];
+  "Contacts.GetVoicemail": [ShowContactRequest, Voicemail];
+  "Contacts.GiveBack": [AnswerContactRequest, AnswerContactReply];
+  "Contacts.List": [ListContactsRequest, ListContactsReply];
+  "Contacts.ListErasures": [ListErasuresRequest, ListErasuresReply];
+  "Contacts.Place": [PlaceContactRequest, ContactPlacedReply];
+  "Contacts.Search": [SearchContactsRequest, SearchContactsReply];
+  "Contacts.SetOutcome": [SetOutcomeRequest, SetOutcomeReply];
+  "Contacts.SetPriority": [SetPriorityRequest, ContactPlacedReply];
+  "Contacts.Show": [ShowContactRequest, Contact];
+  "Contacts.Trace": [TraceRequest, TraceReply];
+  "Conversations.Consult": [ThirdPartyRequest, ConversationReply];
+  "Conversations.Hold": [ConversationRequest, ConversationReply];
+  "Conversations.Join": [ConversationRequest, ConversationReply];
+  "Conversations.Resume": [ConversationRequest, ConversationReply];
+  "Conversations.Transfer": [ThirdPartyRequest, ConversationReply];
+  "Desk.Directory": [DirectoryRequest, DirectoryReply];
+  "Desk.Watch": [WatchDeskRequest, DeskState];
+  "Events.Watch": [WatchEventsRequest, EventBatch];
+  "Flows.Announce": [AnnounceRequest, AnnounceReply];
+  "Flows.List": [ListFlowsRequest, ListFlowsReply];
+  "Flows.Remove": [RemoveFlowRequest, PutReply];
+  "Flows.ShowAnnouncement": [ShowAnnouncementRequest, Announcement];
+  "Flows.Test": [TestFlowRequest, FlowTest];
+  "Hosts.List": [ListHostsRequest, ListHostsReply];
+  "Hosts.Put": [PutHostRequest, HostChangedReply];
+  "Hosts.Remove": [RemoveHostRequest, HostChangedReply];
+  "Phones.List": [ListPhonesRequest, ListPhonesReply];
+  "Phones.Remove": [RemovePhoneRequest, PutReply];
+  "Phones.Seat": [SeatRequest, SeatReply];
+  "Phones.SetPassword": [SetPasswordRequest, SetPasswordReply];
+  "Prompts.Get": [GetPromptRequest, GetPromptReply];
+  "Prompts.List": [ListPromptsRequest, ListPromptsReply];
+  "Prompts.Put": [PutPromptRequest, Prompt];
+  "Prompts.Remove": [RemovePromptRequest, RemovePromptReply];
+  "Queues.List": [ListQueuesRequest, ListQueuesReply];
+  "Queues.ListNumbers": [ListNumbersRequest, ListNumbersReply];
+  "Queues.PreviewChange": [PreviewChangeRequest, ChangePreview];
+  "Queues.PreviewRetire": [RetireQueueRequest, RetirePreview];
+  "Queues.Put": [PutQueueRequest, PutReply];
+  "Queues.PutNumber": [PutNumberRequest, PutReply];
+  "Queues.Remove": [RemoveQueueRequest, PutReply];
+  "Queues.RemoveNumber": [RemoveNumberRequest, PutReply];
+  "Queues.Retire": [RetireQueueRequest, RetireQueueReply];
+  "Rebalance.Apply": [PlanRequest, PlanReply];
+  "Rebalance.Forecast": [PlanRequest, PlanForecast];
+  "Rebalance.Preview": [PlanRequest, PlanPreview];
+  "Rebalance.Propose": [ProposePlanRequest, PlanProposal];
+  "Rebalance.PutSchedule": [PutScheduleRequest, ScheduleChangedReply];
+  "Rebalance.RemoveSchedule": [RemoveScheduleRequest, ScheduleChangedReply];
+  "Rebalance.Status": [PlanStatusRequest, PlanStatusReply];
+  "Rebalance.Undo": [UndoPlanRequest, PlanReply];
+  "Sessions.BeginSignOn": [BeginSignOnRequest, BeginSignOnReply];
+  "Sessions.ChangePassword": [ChangePasswordRequest, UserChangedReply];
+  "Sessions.FinishSignOn": [FinishSignOnRequest, SignInReply];
+  "Sessions.ListWays": [ListWaysRequest, ListWaysReply];
+  "Sessions.SetSecondFactor": [SetSecondFactorRequest, UserChangedReply];
+  "Sessions.SignIn": [SignInRequest, SignInReply];
+  "Sessions.SignOut": [SignOutRequest, SignOutReply];
+  "Sessions.WhoAmI": [WhoAmIRequest, Identity];
+  "Settings.Change": [ChangeSettingsRequest, PutReply];
+  "Settings.Describe": [DescribeSettingsRequest, SettingDefinitions];
+  "Settings.Show": [ShowSettingsRequest, ShowSettingsReply];
+  "SignOn.Remove": [RemoveSignOnRequest, SignOnChangedReply];
+  "SignOn.Set": [SetSignOnRequest, SignOnChangedReply];
+  "SignOn.Show": [ShowSignOnRequest, ShowSignOnReply];
+  "Sites.List": [ListSitesRequest, ListSitesReply];
+  "Sites.SetCap": [SetSiteCapRequest, SiteChangedReply];
+  "Sites.SetState": [SetSiteStateRequest, SiteChangedReply];
+  "Sites.SetWeight": [SetSiteWeightRequest, SiteChangedReply];
+  "Skills.List": [ListSkillsRequest, ListSkillsReply];
+  "Skills.Remove": [RemoveSkillRequest, RemoveSkillReply];
+  "Statistics.Intervals": [IntervalsRequest, IntervalsReply];
+  "Statistics.Ratings": [SumsRequest, RatingSumsReply];
+  "Statistics.Report": [ReportRequest, IntervalsReply];
+  "Statistics.Steps": [SumsRequest, StepSumsReply];
+  "Tenants.List": [ListTenantsRequest, ListTenantsReply];
+  "Tenants.Put": [PutTenantRequest, PutTenantReply];
+  "Tenants.Remove": [RemoveTenantRequest, RemoveTenantReply];
+  "Tokens.Create": [CreateTokenRequest, CreateTokenReply];
+  "Tokens.List": [ListTokensRequest, ListTokensReply];
+  "Tokens.Revoke": [RevokeTokenRequest, RevokeTokenReply];
+  "Trunks.List": [ListTrunksRequest, ListTrunksReply];
+  "Trunks.Remove": [RemoveTrunkRequest, PutReply];
+  "Trunks.SetPassword": [SetTrunkPasswordRequest, SetPasswordReply];
+  "Trunks.Test": [TestTrunkRequest, TestTrunkReply];
+  "Users.EndSessions": [UserRequest, UserChangedReply];
+  "Users.List": [ListUsersRequest, ListUsersReply];
+  "Users.Put": [PutUserRequest, UserChangedReply];
+  "Users.Remove": [UserRequest, UserChangedReply];
+  "Users.RemoveSecondFactor": [UserRequest, UserChangedReply];
+  "Users.SetPassword": [SetPasswordRequest, UserChangedReply];
+  "Webhooks.List": [ListWebhooksRequest, ListWebhooksReply];
+  "Webhooks.Put": [PutWebhookRequest, PutWebhookReply];
+  "Webhooks.Remove": [WebhookRequest, RemoveWebhookReply];
+  "Webhooks.Test": [WebhookRequest, TestWebhookReply];
+}

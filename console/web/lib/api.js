@@ -1,0 +1,156 @@
+// Calls to the JSON API. They go to one node, and on to the next when that one is lost.
+
+import { t } from "../texts.js";
+import { keepSession, session } from "./session.js";
+
+/** @import { Calls } from "../../api" */
+/**
+ * @template T
+ * @typedef {T extends object ? { [K in keyof T]?: Some<T[K]> } : T} Some
+ */
+/**
+ * @template {keyof Calls} N
+ * @typedef {Some<Calls[N][0]>} Request
+ */
+
+const ANSWER_WITHIN_MS = 30_000;
+/** An election is over within a few rounds. */
+const ROUNDS = 4;
+const ROUND_PAUSE_MS = 400;
+
+/** Why a call has failed: a code of the API, or `unreachable`. */
+export class Failure extends Error {
+  /**
+   * @param {string} code
+   * @param {string} message
+   */
+  constructor(code, message) {
+    super(message);
+    this.code = code;
+  }
+
+  /** Whether another node may do better. */
+  get isOfNode() {
+    return ["unreachable", "unavailable", "unknown", "deadline_exceeded"].includes(this.code);
+  }
+}
+
+/** @typedef {{ origin: string, left: AbortController }} Node Leaving a node ends all calls that still wait for it. */
+
+/** @type {Node} */
+let node = { origin: location.origin, left: new AbortController() };
+
+export const origins = () => [...new Set([location.origin, ...(session.value?.identity.web_urls ?? [])])];
+
+export const currentNode = () => node;
+
+/** @param {Node} lost */
+export function leave(lost) {
+  if (lost !== node) return;
+  const all = origins();
+  const next = all[(all.indexOf(lost.origin) + 1) % all.length] ?? lost.origin;
+  node = { origin: next, left: new AbortController() };
+  lost.left.abort();
+}
+
+/** @param {number} ms */
+export const pause = (ms) => new Promise((resume) => setTimeout(resume, ms));
+
+/**
+ * Sends one request to one node, and returns its answer unless that is a refusal.
+ * @param {Node} at
+ * @param {keyof Calls} name
+ * @param {object} request
+ * @param {AbortSignal} signal
+ */
+export async function post(at, name, request, signal) {
+  const token = session.value?.token;
+  const response = await fetch(`${at.origin}/tandem.api.v1.${name.replace(".", "/")}`, {
+    method: "POST",
+    headers: { "content-type": "application/json", ...(token ? { authorization: `Bearer ${token}` } : {}) },
+    body: JSON.stringify(request),
+    credentials: "omit",
+    signal: AbortSignal.any([signal, at.left.signal]),
+  });
+  if (response.ok) return response;
+  // A proxy's own error page is no JSON, and counts as no answer.
+  const { code, message } = await response.json();
+  // A wrong password in a form has this code too.
+  const isOwnCheck = name.startsWith("Sessions.") && name !== "Sessions.WhoAmI";
+  if (code === "unauthenticated" && !isOwnCheck && token === session.value?.token) keepSession(null);
+  throw new Failure(code, message);
+}
+
+/** @param {unknown} error */
+export const failureOf = (error) => (error instanceof Failure ? error : new Failure("unreachable", t.link.noAnswer));
+
+/**
+ * Makes a call once. It is for changes that must not be repeated.
+ * @template {keyof Calls} N
+ * @param {N} name
+ * @param {Request<N>} request
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Calls[N][1]>}
+ */
+export async function once(name, request, signal) {
+  const ends = AbortSignal.any([AbortSignal.timeout(ANSWER_WITHIN_MS), ...(signal ? [signal] : [])]);
+  try {
+    return await (await post(node, name, /** @type {object} */ (request), ends)).json();
+  } catch (error) {
+    throw failureOf(error);
+  }
+}
+
+/**
+ * Makes a call at one node after the other, until one answers.
+ * @template {keyof Calls} N
+ * @param {N} name
+ * @param {Request<N>} request
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Calls[N][1]>}
+ */
+export async function call(name, request, signal) {
+  for (let tries = 1; ; tries++) {
+    const at = node;
+    try {
+      return await once(name, request, signal);
+    } catch (error) {
+      const failure = failureOf(error);
+      if (signal?.aborted || !failure.isOfNode || tries >= ROUNDS * origins().length) throw failure;
+      leave(at);
+      if (tries % origins().length === 0) await pause(ROUND_PAUSE_MS);
+    }
+  }
+}
+
+/**
+ * Makes a change. Every try has the same key, so it is carried out once.
+ * @template {keyof Calls} N
+ * @param {N} name
+ * @param {Calls[N][0] extends { idempotency_key: string } ? Request<N> : never} request
+ * @returns {Promise<Calls[N][1]>}
+ */
+export async function change(name, request) {
+  try {
+    return await call(name, { ...request, idempotency_key: `web-${crypto.randomUUID()}` });
+  } catch (error) {
+    const failure = failureOf(error);
+    throw failure.isOfNode ? new Failure(failure.code, t.link.outcomeUnknown(failure.message)) : failure;
+  }
+}
+
+/**
+ * Asks for page after page while `each` wants more, and says whether there are more.
+ * @template {"Statistics.Report" | "Contacts.Search" | "Audit.List"} N
+ * @param {N} name
+ * @param {Request<N>} request
+ * @param {(page: Calls[N][1]) => boolean} each
+ * @param {AbortSignal} [signal]
+ */
+export async function pages(name, request, each, signal) {
+  for (let page_token = ""; ; ) {
+    const page = await call(name, { ...request, page_token }, signal);
+    page_token = page.next_page_token;
+    if (!each(page) || page_token === "") return page_token !== "";
+  }
+}

@@ -1,0 +1,200 @@
+// The console's frame: navigation, the connection, and the page that the address names.
+
+import { h, render } from "preact";
+import { useEffect } from "preact/hooks";
+import { call } from "./lib/api.js";
+import { center, takeUpdate } from "./lib/center.js";
+import { closeDialog, Dialog, Messages, optionsOf, select } from "./lib/controls.js";
+import { timeOfDay } from "./lib/format.js";
+import { useCall, useReading } from "./lib/reading.js";
+import { address, replace, route, tenant } from "./lib/route.js";
+import { keepSession, may, ownAgent, session } from "./lib/session.js";
+import { usePart, useStore } from "./lib/store.js";
+import { follow, link } from "./lib/stream.js";
+import { badge, empty, html, notice, page } from "./lib/ui.js";
+import { AccessPage } from "./pages/access/index.js";
+import { AccountPage, applyTheme } from "./pages/account.js";
+import { AgentsPage } from "./pages/agents.js";
+import { CenterPage, Wallboard } from "./pages/center.js";
+import { ClusterPage } from "./pages/cluster.js";
+import { ConfigurationPage } from "./pages/configuration/index.js";
+import { ContactsPage } from "./pages/contacts/index.js";
+import { DeskPage, deskAgent } from "./pages/desk/index.js";
+import { QueuesPage } from "./pages/queues.js";
+import { RebalancePage } from "./pages/rebalance/index.js";
+import { ReportsPage } from "./pages/reports/index.js";
+import { SignIn } from "./pages/sign-in.js";
+import { t } from "./texts.js";
+
+/** @import { Calls } from "../api" */
+/** @import { View } from "./lib/ui.js" */
+/** @typedef {{ title: string, draw: () => View, needs: keyof Calls, icon?: string }} Page */
+
+/**
+ * Those with an icon are in the sidebar.
+ * @type {Record<string, Page>}
+ */
+const PAGES = {
+  center: { title: t.center.title, draw: CenterPage, needs: "Center.Watch", icon: "M1.5 8h3l2-5 3 10 2-5h3" },
+  rebalance: {
+    title: t.rebalance.title,
+    draw: RebalancePage,
+    needs: "Rebalance.Preview",
+    icon: "M2 5h11l-2.5-2.5M14 11H3l2.5 2.5",
+  },
+  queues: { title: t.queues.title, draw: QueuesPage, needs: "Center.Watch", icon: "M2 4h12M2 8h8M2 12h5" },
+  agents: {
+    title: t.agents.title,
+    draw: AgentsPage,
+    needs: "Center.Watch",
+    icon: "M5.5 5a2.5 2.5 0 1 0 5 0 2.5 2.5 0 1 0-5 0M3 14a5 4.5 0 0 1 10 0",
+  },
+  contacts: {
+    title: t.contacts.title,
+    draw: ContactsPage,
+    needs: "Contacts.Explain",
+    icon: "M2.5 3h11v8H7l-3 2.5V11H2.5z",
+  },
+  reports: {
+    title: t.reports.title,
+    draw: ReportsPage,
+    needs: "Statistics.Report",
+    icon: "M3.5 13.5V9M8 13.5V3M12.5 13.5v-7",
+  },
+  desk: {
+    title: t.desk.title,
+    draw: DeskPage,
+    needs: "Desk.Watch",
+    icon: "M3 9V7.5a5 5 0 0 1 10 0V9M2.5 9h2v4h-2zM11.5 9h2v4h-2z",
+  },
+  cluster: {
+    title: t.cluster.title,
+    draw: ClusterPage,
+    needs: "Cluster.Status",
+    icon: "M2.5 2.5h11v4.5h-11zM2.5 9h11v4.5h-11zM5 4.75h.01M5 11.25h.01",
+  },
+  configuration: {
+    title: t.configuration.title,
+    draw: ConfigurationPage,
+    needs: "Config.Export",
+    icon: "M2 4.5h12M2 11.5h12M10.5 2.5v4M5.5 9.5v4",
+  },
+  access: {
+    title: t.access.title,
+    draw: AccessPage,
+    needs: "Users.List",
+    icon: "M3.5 7h9v6.5h-9zM5.5 7V5a2.5 2.5 0 0 1 5 0v2",
+  },
+  wallboard: { title: t.center.wallboard, draw: Wallboard, needs: "Center.Watch" },
+  account: { title: t.account.title, draw: AccountPage, needs: "Sessions.WhoAmI" },
+};
+/** Nodes come and go, and the console must know their addresses before it needs them. */
+const IDENTITY_EVERY_MS = 60_000;
+
+function Freshness() {
+  const { state, node, sinceMs } = useStore(link);
+  if (state === "live") return html`<span id="freshness">${badge(t.link.live(node), "good")}</span>`;
+  const text = sinceMs ? t.link.asOf(timeOfDay(sinceMs)) : state === "connecting" ? t.link.connecting : t.link.notLive;
+  return html`<span id="freshness">${badge(text, state === "connecting" ? "" : "warn")}</span>`;
+}
+
+function Trouble() {
+  const { state, node, left, refusal } = useStore(link);
+  const texts = {
+    connecting: "",
+    live: left && t.link.moved(left, node),
+    lost: t.link.lost(node),
+    "cut-off": t.link.cutOff,
+    refused: refusal,
+  };
+  return html`<div id="trouble" role="status">${texts[state] && notice(texts[state], state === "live" ? "" : "warn")}</div>`;
+}
+
+function Tenants() {
+  const names = useCall("Tenants.List", may("Tenants.List") ? {} : null).data?.tenants.map((row) => row.name) ?? [];
+  const others = names.filter((name) => name !== "default");
+  if (others.length === 0) return html`<span class="muted">${session.value?.identity.tenant}</span>`;
+  const choose = (/** @type {string} */ name) => replace(address(route.value.page, { tenant: name }));
+  return html`<label class="row"><span class="muted">${t.common.tenant}</span>${select(tenant(), choose, optionsOf(others, "default"))}</label>`;
+}
+
+/** @param {{ shown: string }} props */
+function Sidebar({ shown }) {
+  const entry = (/** @type {[string, Page]} */ [name, { title, icon, needs }]) =>
+    icon &&
+    may(needs) &&
+    html`
+      <a href=${address(name)} aria-current=${name === shown && "page"}><svg viewBox="0 0 16 16" aria-hidden="true"><path d=${icon} /></svg>${title}</a>`;
+  return html`
+    <nav class="sidebar" aria-label=${t.common.pages}>
+      <span class="brand"><img src="/icon.svg" alt="" />Tandem</span>
+      ${Object.entries(PAGES).map(entry)}
+    </nav>`;
+}
+
+function Frame() {
+  const name = useStore(route).page || (may("Center.Watch") ? "center" : "desk");
+  const shown = Object.hasOwn(PAGES, name) ? PAGES[name] : undefined;
+  const token = session.value?.token ?? "";
+  const isStale = usePart(link, ({ state }) => state !== "live" && state !== "connecting");
+
+  useReading(
+    token,
+    async (signal) => {
+      const identity = await call("Sessions.WhoAmI", {}, signal);
+      const known = session.value;
+      if (known?.token === token && JSON.stringify(known.identity) !== JSON.stringify(identity))
+        keepSession({ token, identity });
+    },
+    { everyMs: IDENTITY_EVERY_MS },
+  );
+
+  // An open desk has a stream of its own.
+  const watches = may("Center.Watch") && !(name === "desk" && deskAgent());
+  const [ofTenant, all_queues] = [tenant(), name === "queues"];
+  // Another tenant's figures must not stay on the page.
+  useEffect(() => center.set(null), [ofTenant]);
+  useEffect(() => {
+    const stop = new AbortController();
+    if (watches) follow("Center.Watch", { tenant: ofTenant, all_queues }, takeUpdate, stop.signal);
+    return () => stop.abort();
+  }, [watches, ofTenant, all_queues]);
+
+  useEffect(() => {
+    document.title = `${shown?.title ?? t.common.noPage} · Tandem`;
+    closeDialog();
+    scrollTo(0, 0);
+  }, [shown]);
+
+  const content = !shown
+    ? page({ title: t.common.noPage }, empty(t.common.noPageAdvice))
+    : may(shown.needs)
+      ? h(shown.draw, { key: `${name} ${ofTenant}` })
+      : page({ title: shown.title }, empty(t.common.refused, t.common.refusedAdvice));
+  const isBare = name === "wallboard" || ownAgent() !== "";
+  return html`
+    <div class="frame ${isBare ? "bare" : ""} ${name === "wallboard" ? "wall" : ""}">
+      ${!isBare && html`<button type="button" class="skip" onClick=${() => document.querySelector("main")?.focus()}>${t.common.skip}</button><${Sidebar} shown=${name} />`}
+      <div class="column">
+        <header class="top">
+          ${isBare ? html`<a class="brand" href=${address("")}><img src="/icon.svg" alt="" />Tandem</a>` : html`<${Tenants} />`}
+          <div class="row">
+            ${(may("Center.Watch") || name === "desk") && html`<${Freshness} />`}
+            <a class="account" href=${address("account")}>${session.value?.identity.name.replace(/^\S+ | <.*/g, "")}</a>
+          </div>
+        </header>
+        <main tabindex="-1" class=${isStale ? "not-live" : ""}><${Trouble} />${content}</main>
+      </div>
+    </div>`;
+}
+
+function Console() {
+  const signedIn = useStore(session);
+  useEffect(() => {
+    if (!signedIn) closeDialog();
+  }, [signedIn]);
+  return html`${signedIn ? html`<${Frame} key=${signedIn.token} />` : html`<${SignIn} />`}<${Dialog} /><${Messages} />`;
+}
+
+applyTheme();
+render(h(Console, {}), document.body.appendChild(document.createElement("div")));

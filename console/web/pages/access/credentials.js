@@ -1,0 +1,208 @@
+// People and programs that may use the API.
+
+import { useState } from "preact/hooks";
+import { change, once } from "../../lib/api.js";
+import {
+  button,
+  cancel,
+  checkbox,
+  closeDialog,
+  confirmed,
+  dialogForm,
+  field,
+  form,
+  input,
+  openDialog,
+  optionsOf,
+  select,
+} from "../../lib/controls.js";
+import { count, dateAndTime, NONE, word } from "../../lib/format.js";
+import { useCall } from "../../lib/reading.js";
+import { tenant } from "../../lib/route.js";
+import { may, session } from "../../lib/session.js";
+import { figure, table } from "../../lib/table.js";
+import { badge, card, empty, html, loaded, notice } from "../../lib/ui.js";
+import { t } from "../../texts.js";
+
+/** @import { Grant, Token, User } from "../../../api" */
+/** @import { Column } from "../../lib/table.js" */
+
+const ROLES = ["viewer", "agent", "supervisor", "engineer", "admin"];
+const DAY_MS = 86_400_000;
+const USERS_READ = 10_000;
+
+/** @type {Grant} */
+const LEAST = { role: "viewer", agent: "", rights: [] };
+
+/**
+ * Nobody can give a right that they lack, so only the user's own are offered.
+ * @param {Grant} grant
+ * @param {(grant: Grant) => void} set
+ */
+function grantFields(grant, set) {
+  const rights = new Set([...(session.value?.identity.grant?.rights ?? []), ...grant.rights]);
+  const right = (/** @type {string} */ name) =>
+    checkbox(word(name), grant.rights.includes(name), (isOn) =>
+      set({ ...grant, rights: [...grant.rights.filter((other) => other !== name), ...(isOn ? [name] : [])] }),
+    );
+  return html`
+    ${field(
+      t.access.role,
+      select(
+        grant.role,
+        (role) => set({ ...grant, role, agent: "" }),
+        optionsOf(
+          ROLES.filter((role) => role !== "engineer" || may("Sites.List")),
+          undefined,
+          word,
+        ),
+      ),
+    )}
+    ${
+      grant.role === "agent" &&
+      field(
+        t.common.agent,
+        input(grant.agent, (agent) => set({ ...grant, agent })),
+        t.access.agentHint,
+      )
+    }
+    ${rights.size > 0 && html`<fieldset><legend>${t.access.rights}</legend>${[...rights].map(right)}</fieldset>`}`;
+}
+
+/** @param {{ user?: User, known: User[] }} props */
+function UserForm({ user, known }) {
+  const [name, setName] = useState(user?.name ?? "");
+  const [grant, setGrant] = useState(user?.grant ?? LEAST);
+  const [password, setPassword] = useState("");
+  const run = async () => {
+    const own = user?.tenant ?? (tenant() || (session.value?.identity.tenant ?? ""));
+    if (!user && known.some((other) => other.tenant === own && other.name === name.trim().toLowerCase()))
+      throw new Error(t.access.exists);
+    await change("Users.Put", { name: name.trim(), grant, password, tenant: own });
+    return t.access.userSaved(name);
+  };
+  return dialogForm(
+    { submit: t.common.save, run },
+    html`
+    ${!user && field(t.common.name, input(name, setName, { required: true }))}
+    ${grantFields(grant, setGrant)}
+    ${field(t.signIn.password, input(password, setPassword, { type: "password", minlength: 12, required: !user, autocomplete: "new-password" }), user ? t.access.keepPassword : t.access.passwordHint)}`,
+  );
+}
+
+/**
+ * @template {User | Token} T
+ * @returns {Column<T>[]}
+ */
+const grantColumns = () => [
+  { title: t.common.name, cell: (row) => html`<span class="strong">${row.name}</span>`, sort: (row) => row.name },
+  {
+    title: t.access.role,
+    cell: ({ grant }) => html`${word(grant?.role ?? "")} <span class="muted">${grant?.agent}</span>`,
+    sort: (row) => row.grant?.role ?? "",
+  },
+  {
+    title: t.common.tenant,
+    cell: (row) => row.tenant || (row.grant?.agent && "default") || html`<span class="muted">${t.common.all}</span>`,
+    sort: (row) => row.tenant,
+  },
+  { title: t.access.rights, cell: (row) => row.grant?.rights.map(word).join(", ") || NONE },
+];
+
+export function Users() {
+  const list = useCall("Users.List", { tenant: tenant(), page_size: USERS_READ });
+  const edit = (/** @type {User} */ user) => openDialog(user.name, html`<${UserForm} user=${user} known=${[]} />`);
+  /** @param {User} user */
+  const actions = (user) => {
+    const who = { name: user.name, tenant: user.tenant };
+    return html`
+      ${button(t.common.edit, () => edit(user), "small")}
+      ${user.sessions > 0 && confirmed(t.access.endSessions, { title: user.name, about: t.access.endSessionsAbout, run: () => change("Users.EndSessions", who) }, "small")}
+      ${confirmed(t.common.remove, { title: t.common.removeThis(user.name), about: t.access.removeAbout, run: () => change("Users.Remove", who) }, "small danger")}`;
+  };
+  /** @type {Column<User>[]} */
+  const columns = [
+    ...grantColumns(),
+    {
+      title: t.access.signsInWith,
+      cell: (user) =>
+        user.has_second_factor
+          ? t.access.passwordAndCode
+          : user.has_password
+            ? t.signIn.password
+            : badge(t.access.noPassword, "warn"),
+    },
+    figure(t.access.sessions, (user) => user.sessions),
+    { title: t.common.actions, kind: "actions", cell: actions },
+  ];
+  const add = button(
+    t.access.addUser,
+    () => openDialog(t.access.addUser, html`<${UserForm} known=${list.data?.users ?? []} />`),
+    "primary",
+  );
+  return card(
+    { title: t.access.users, actions: add, isFlush: true },
+    loaded(
+      list,
+      ({ users, next_page_token }) => html`
+    ${table({ label: t.access.users, columns, rows: users, id: (user) => `${user.tenant} ${user.name}`, none: empty(t.access.noUsers) })}
+    ${next_page_token && html`<p class="more muted">${t.common.firstOnly(count(users.length))}</p>`}`,
+    ),
+  );
+}
+
+function TokenForm() {
+  const [name, setName] = useState("");
+  const [grant, setGrant] = useState(LEAST);
+  const [days, setDays] = useState("365");
+  const [token, setToken] = useState("");
+  if (token)
+    return html`${notice(t.access.onlyOnce, "warn")}<code class="secret">${token}</code><p>${button(t.common.close, closeDialog)}</p>`;
+  const run = async () =>
+    setToken(
+      (await once("Tokens.Create", { name: name.trim(), grant, lasts_ms: Number(days) * DAY_MS, tenant: tenant() }))
+        .token,
+    );
+  return form(
+    { submit: t.access.createToken, run, beside: cancel() },
+    html`
+    ${field(t.common.name, input(name, setName, { required: true }))}
+    ${grantFields(grant, setGrant)}
+    ${field(t.access.days, input(days, setDays, { type: "number", min: 1, max: 3_650, required: true }))}`,
+  );
+}
+
+export function Tokens() {
+  const list = useCall("Tokens.List", { tenant: tenant() });
+  /** @type {Column<Token>[]} */
+  const columns = [
+    ...grantColumns(),
+    {
+      title: t.access.expires,
+      cell: (token) => (token.expired ? badge(t.access.expired, "warn") : dateAndTime(token.expires_utc_ms)),
+    },
+    {
+      title: t.common.actions,
+      kind: "actions",
+      cell: ({ name, tenant }) =>
+        confirmed(
+          t.access.revoke,
+          { title: name, about: t.access.revokeAbout, run: () => change("Tokens.Revoke", { name, tenant }) },
+          "small danger",
+        ),
+    },
+  ];
+  const add = button(t.access.newToken, () => openDialog(t.access.newToken, html`<${TokenForm} />`), "primary");
+  return card(
+    { title: t.access.tokens, actions: add, isFlush: true },
+    loaded(list, ({ tokens }) =>
+      table({
+        label: t.access.tokens,
+        columns,
+        rows: tokens,
+        id: (token) => `${token.tenant} ${token.name}`,
+        none: empty(t.access.noTokens, t.access.noTokensAdvice),
+      }),
+    ),
+  );
+}

@@ -1,0 +1,148 @@
+// Agents with their states, and what a supervisor does for one of them.
+
+import { change } from "../lib/api.js";
+import { center } from "../lib/center.js";
+import { action, confirmed, field, input, optionsOf, select } from "../lib/controls.js";
+import { command, count, duration, NONE, word } from "../lib/format.js";
+import { useCall } from "../lib/reading.js";
+import { address, ask, asked, here, tenant } from "../lib/route.js";
+import { may } from "../lib/session.js";
+import { usePart } from "../lib/store.js";
+import { figure, table } from "../lib/table.js";
+import { badge, card, empty, facts, html, loaded, page, panel } from "../lib/ui.js";
+import { t } from "../texts.js";
+
+/** @import { Agent } from "../../api" */
+/** @import { Column } from "../lib/table.js" */
+
+const AGENTS_READ = 200;
+const PACE = { everyMs: 1_000, afterMs: 100 };
+const STATES = ["logged-in", "ready", "busy", "serving", "wrap-up", "not-ready", "paused", "logged-out"];
+
+/** @param {Agent} agent */
+export function agentState(agent) {
+  if (agent.login === "logged-out") return html`<span class="muted">${word(agent.login)}</span>`;
+  if (agent.work === "ready" && agent.capacity.voice && agent.device !== "registered")
+    return badge(t.agents.noPhone, "warn");
+  const text = agent.reason ? `${word(agent.work)}: ${word(agent.reason)}` : word(agent.work);
+  return badge(
+    text,
+    agent.work === "ready" ? "good" : ["not-ready", "paused", "wrap-up"].includes(agent.work) ? "" : "accent",
+  );
+}
+
+/** @param {Agent} agent */
+const atWork = (agent) => (agent.login === "logged-in" ? agent : undefined);
+
+/** @type {Column<Agent>[]} */
+const COLUMNS = [
+  {
+    title: t.common.agent,
+    cell: (agent) =>
+      html`<a href=${here({ agent: agent.name })}>${agent.name} <span class="muted">${agent.settings.display_name}</span></a>`,
+    sort: (agent) => agent.name,
+  },
+  { title: t.common.site, cell: (agent) => agent.site, sort: (agent) => agent.site },
+  { title: t.common.state, cell: agentState, sort: (agent) => agent.login + agent.work },
+  figure(t.agents.inState, (agent) => atWork(agent)?.in_state_ms, duration),
+  figure(t.figures.handled, (agent) => atWork(agent)?.tally?.contacts),
+  { title: t.queues.title, kind: "wide", cell: (agent) => agent.queues.join(", ") || NONE },
+];
+
+/** @param {Agent} agent */
+function actions({ name, login, work }) {
+  const who = { name, tenant: tenant() };
+  const later = (/** @type {{ after_contact: boolean }} */ reply) =>
+    reply.after_contact ? t.agents.afterContact : undefined;
+  if (login === "logged-out") return action(t.agents.logIn, () => change("Agents.LogIn", { ...who, ready: true }));
+  const release = {
+    title: t.agents.releaseTitle(name),
+    about: t.agents.releaseAbout,
+    run: () => change("Agents.Release", who),
+  };
+  return html`
+    ${["not-ready", "paused", "wrap-up"].includes(work) && action(t.agents.makeReady, () => change("Agents.SetReady", who))}
+    ${work !== "not-ready" && action(t.agents.makeNotReady, () => change("Agents.SetNotReady", who).then(later))}
+    ${action(t.agents.logOut, () => change("Agents.LogOut", who).then(later))}
+    ${confirmed(t.agents.release, release, "danger")}`;
+}
+
+/** @param {{ name: string }} props */
+function Details({ name }) {
+  return loaded(useCall("Agents.List", { name, tenant: tenant() }, PACE), ({ agents }) =>
+    agents.map((agent) => {
+      const contacts = [agent.contact, ...agent.at_hand.map((item) => item.contact)].filter((id) => id !== "");
+      return html`
+        ${facts([
+          [t.common.name, agent.settings.display_name],
+          [t.common.state, agentState(agent)],
+          [t.agents.inState, duration(atWork(agent)?.in_state_ms)],
+          [t.agents.afterwards, word(agent.then)],
+          [t.common.site, agent.site],
+          [t.agents.phone, word(agent.device)],
+          [t.queues.title, agent.queues.join(", ")],
+          [
+            t.agents.skills,
+            Object.entries(agent.skills)
+              .map(([skill, level]) => `${skill} ${level}`)
+              .join(", "),
+          ],
+          [
+            t.contacts.title,
+            contacts.length > 0 ? contacts.map((id) => html`<a href=${address("contacts", { id })}>${id}</a> `) : "",
+          ],
+        ])}
+        ${may("Agents.Release") && html`<p class="row">${actions(agent)}</p>`}
+        <p class="row">
+          ${may("Desk.Watch") && html`<a class="button" href=${address("desk", { agent: name })}>${t.agents.theirDesk}</a>`}
+          <a class="button" href=${address("reports", { subject: "agent", name })}>${t.queues.itsReport}</a>
+          <a class="button" href=${address("configuration", { kind: "agent", name })}>${t.queues.itsSettings}</a>
+        </p>`;
+    }),
+  );
+}
+
+export function AgentsPage() {
+  const filter = { search: asked("search"), queue: asked("queue").trim(), site: asked("site"), state: asked("state") };
+  const list = useCall("Agents.List", { ...filter, tenant: tenant(), page_size: AGENTS_READ }, PACE);
+  const sites = usePart(center, (shown) => shown?.cluster?.sites.map((site) => site.name).join(" "))?.split(" ");
+  const selected = asked("agent");
+  const toSheet =
+    may("Agents.ReadSheet") && html`<a href=${address("configuration", { tab: "sheet" })}>${t.agents.import}</a>`;
+  const none = Object.values(filter).some((value) => value !== "")
+    ? empty(t.common.nothingFits)
+    : empty(t.agents.none, toSheet);
+  const rows = loaded(
+    list,
+    ({ agents, next_page_token }) => html`
+    ${table({ label: t.agents.title, columns: COLUMNS, rows: agents, id: (agent) => agent.name, none, selected })}
+    ${next_page_token && html`<p class="more muted">${t.common.firstOnly(count(AGENTS_READ))}</p>`}`,
+  );
+  return page(
+    { title: t.agents.title, command: selected ? command("agent show", { "": selected }) : "tandem agent list" },
+    html`
+      <div class="filters">
+        ${field(
+          t.common.search,
+          input(filter.search, (search) => ask({ search }), { type: "search" }),
+        )}
+        ${field(
+          t.common.state,
+          select(filter.state, (state) => ask({ state }), optionsOf(STATES, t.common.all, word)),
+        )}
+        ${
+          sites &&
+          field(
+            t.common.site,
+            select(filter.site, (site) => ask({ site }), optionsOf(sites, t.common.all)),
+          )
+        }
+        ${field(
+          t.common.queue,
+          input(asked("queue"), (queue) => ask({ queue })),
+        )}
+      </div>
+      ${card({ isFlush: true }, rows)}
+      ${selected && panel(selected, "agent", html`<${Details} name=${selected} />`)}`,
+  );
+}

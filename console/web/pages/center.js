@@ -1,0 +1,199 @@
+// The center at a glance: a verdict, five figures, the sites, and the queues with the worst first.
+
+import { center, longestWaitMs, worstFirst } from "../lib/center.js";
+import { bar, sparkline } from "../lib/charts.js";
+import { count, duration, percent, word } from "../lib/format.js";
+import { address } from "../lib/route.js";
+import { may } from "../lib/session.js";
+import { useStore } from "../lib/store.js";
+import { figure, table } from "../lib/table.js";
+import { badge, card, empty, html, loading, page, verdict } from "../lib/ui.js";
+import { t } from "../texts.js";
+
+/** @import { Load, Site, TrendPoint } from "../../api" */
+/** @import { Center } from "../lib/center.js" */
+/** @import { Column } from "../lib/table.js" */
+/** @import { Tone } from "../lib/ui.js" */
+
+const QUEUES_SHOWN = 10;
+const QUEUES_ON_THE_WALL = 6;
+
+/**
+ * Everything that somebody should act on, the most urgent first.
+ * @param {Center} shown
+ * @returns {[string, Tone][]}
+ */
+function troubles(shown) {
+  const { totals, cluster, nowMs } = shown;
+  const [unstaffed, late] = ["unstaffed", "late"].map((trouble) =>
+    worstFirst(shown).find((load) => load.trouble === trouble),
+  );
+  const down = cluster?.nodes.filter((node) => node.state !== "up").map((node) => node.name) ?? [];
+  /** @type {([string, Tone] | undefined | false)[]} */
+  const all = [
+    cluster?.quorum?.cut_off && [t.center.noMajority, "bad"],
+    unstaffed && [t.center.unstaffed(unstaffed.queue, totals.queues_unstaffed - 1), "bad"],
+    down.length > 0 && [t.center.nodesDown(down, cluster?.quorum?.spare ?? 0), "warn"],
+    late && [t.center.late(late.queue, duration(longestWaitMs(late, nowMs)), totals.queues_late - 1), "warn"],
+    totals.queues > 0 && totals.agents_logged_in === 0 && [t.center.nobodyAtWork, ""],
+  ];
+  return all.filter((trouble) => !!trouble);
+}
+
+/** @param {Center} shown */
+function verdictOf(shown) {
+  const [first, ...others] = troubles(shown);
+  const { totals } = shown;
+  const summary = t.center.summary(count(totals.talking), count(totals.agents_logged_in));
+  if (first) return verdict(first[0], first[1], others.map(([text]) => text).join(" ") || summary);
+  if (totals.queues === 0) return verdict(t.center.isNew, "", t.center.isNewAdvice);
+  return verdict(totals.waiting > 0 ? t.center.inTime : t.center.nobodyWaits, "good", summary);
+}
+
+/** @param {Center} shown */
+function keyFigures({ totals, trend, nowMs }) {
+  const longest = totals.waiting_since_ms === undefined ? undefined : longestWaitMs(totals, nowMs);
+  /** @type {[string, string, string, (point: TrendPoint) => number | undefined, number | undefined][]} */
+  const tiles = [
+    [
+      t.figures.waiting,
+      count(totals.waiting),
+      t.center.withCallbacks(totals.callbacks),
+      (point) => point.waiting,
+      totals.waiting,
+    ],
+    [t.figures.longestWait, duration(longest), t.center.now, (point) => point.longest_wait_ms, longest ?? 0],
+    [
+      t.figures.serviceLevel,
+      percent(totals.service_level_ppm),
+      t.center.lastHour,
+      (point) => point.service_level_ppm,
+      totals.service_level_ppm,
+    ],
+    [
+      t.figures.freeAgents,
+      count(totals.agents_ready),
+      t.center.ofAtWork(count(totals.agents_logged_in)),
+      (point) => point.agents_ready,
+      totals.agents_ready,
+    ],
+    [
+      t.figures.abandoned,
+      count(totals.abandoned),
+      t.center.ofOffered(count(totals.offered)),
+      (point) => point.abandoned,
+      totals.abandoned,
+    ],
+  ];
+  return html`<div class="tiles live">${tiles.map(
+    ([name, value, note, of, now]) => html`
+      <div class="tile"><p class="name">${name}</p><p class="value">${value}</p><p class="muted">${note}</p>${sparkline([...trend.map(of), now])}</div>`,
+  )}</div>`;
+}
+
+/** @param {Site} site */
+export function siteState(site) {
+  if (site.nodes.length === 0) return badge(t.center.noNode, "bad");
+  return badge(word(site.state), site.state === "open" ? "" : "warn");
+}
+
+/** @param {Site} site */
+function siteCard(site) {
+  const busy = site.talking + site.ringing;
+  return html`
+    <section class="card site" key=${site.name}>
+      <header><h2>${site.name} <span class="muted">${site.region}</span></h2>${siteState(site)}</header>
+      <div class="body">
+        <dl class="figures">
+          <div><dt>${t.figures.waiting}</dt><dd>${count(site.waiting)}</dd></div>
+          <div><dt>${t.figures.talking}</dt><dd>${count(site.talking)}</dd></div>
+          <div><dt>${t.figures.freeAgents}</dt><dd>${count(site.agents_ready)}</dd></div>
+          <div><dt>${t.rebalance.weight}</dt><dd>${count(site.weight)}</dd></div>
+        </dl>
+        <p class="meter">${bar(busy, site.agents_logged_in, "accent")}<span class="muted">${t.center.busyOf(count(busy), count(site.agents_logged_in))}</span></p>
+      </div>
+    </section>`;
+}
+
+/** @param {Load} load */
+export function queueState(load) {
+  if (load.trouble) return badge(word(load.trouble), load.trouble === "unstaffed" ? "bad" : "warn");
+  return html`<span class="muted">${word(load.state)}</span>`;
+}
+
+/**
+ * @param {number} nowMs
+ * @returns {Column<Load>[]}
+ */
+export const queueColumns = (nowMs) => [
+  {
+    title: t.common.queue,
+    cell: (load) => html`<a href=${address("queues", { queue: load.queue })}>${load.queue}</a>`,
+    sort: (load) => load.queue,
+  },
+  { title: t.common.state, cell: queueState },
+  figure(t.figures.waiting, (load) => load.waiting),
+  figure(
+    t.figures.longestWait,
+    (load) => (load.waiting_since_ms === undefined ? undefined : longestWaitMs(load, nowMs)),
+    duration,
+  ),
+  figure(t.figures.talking, (load) => load.talking),
+  figure(t.figures.freeAgents, (load) => load.agents_ready),
+  figure(t.figures.atWork, (load) => load.agents_logged_in),
+  {
+    ...figure(t.figures.serviceLevel, (/** @type {Load} */ load) => load.service_level_ppm, percent),
+    about: t.center.lastHour,
+  },
+  { ...figure(t.figures.offered, (/** @type {Load} */ load) => load.offered), about: t.center.lastHour },
+  { ...figure(t.figures.abandoned, (/** @type {Load} */ load) => load.abandoned), about: t.center.lastHour },
+];
+
+export const noQueues = () =>
+  empty(
+    t.queues.none,
+    may("Config.Apply") &&
+      html`<a href=${address("configuration", { kind: "queue", new: "yes" })}>${t.queues.create}</a>`,
+  );
+
+/**
+ * @param {Center} shown
+ * @param {number} queues
+ */
+function overview(shown, queues) {
+  const all =
+    shown.totals.queues > queues &&
+    html`<a href=${address("queues")}>${t.center.allQueues(count(shown.totals.queues))}</a>`;
+  const rows = worstFirst(shown).slice(0, queues);
+  const atSites = shown.cluster?.sites.reduce((sum, site) => sum + site.agents_logged_in, 0) ?? 0;
+  const isShared = atSites > shown.totals.agents_logged_in;
+  return html`
+    <div class="live" data-index=${shown.index}>${verdictOf(shown)}</div>
+    ${keyFigures(shown)}
+    ${isShared && html`<p class="hint">${t.center.sitesOfAll}</p>`}
+    ${shown.cluster && html`<div class="sites live">${shown.cluster.sites.map(siteCard)}</div>`}
+    <div class="live">${card(
+      { title: t.center.worstFirst, actions: all, isFlush: true },
+      table({
+        label: t.queues.title,
+        columns: queueColumns(shown.nowMs),
+        rows,
+        id: (load) => load.queue,
+        none: noQueues(),
+      }),
+    )}</div>`;
+}
+
+export function CenterPage() {
+  const shown = useStore(center);
+  const actions = html`<a class="button" href=${address("wallboard")}>${t.center.wallboard}</a>`;
+  return page(
+    { title: t.center.title, command: may("Sites.List") ? "tandem top" : "tandem queue list", actions },
+    shown ? overview(shown, QUEUES_SHOWN) : loading(),
+  );
+}
+
+export function Wallboard() {
+  const shown = useStore(center);
+  return html`<h1 class="unseen">${t.center.wallboard}</h1><div class="stack">${shown ? overview(shown, QUEUES_ON_THE_WALL) : loading()}</div>`;
+}

@@ -1,0 +1,130 @@
+// What callers hear: prompts to play and to upload, and the announcement for everybody.
+
+import { useState } from "preact/hooks";
+import { call, change } from "../../lib/api.js";
+import {
+  action,
+  button,
+  checkbox,
+  confirmed,
+  dialogForm,
+  field,
+  fileInput,
+  input,
+  openDialog,
+  player,
+} from "../../lib/controls.js";
+import { telephoneAudio } from "../../lib/files.js";
+import { duration } from "../../lib/format.js";
+import { useCall } from "../../lib/reading.js";
+import { ask, asked, tenant } from "../../lib/route.js";
+import { may } from "../../lib/session.js";
+import { figure, table } from "../../lib/table.js";
+import { card, empty, html, loaded, notice } from "../../lib/ui.js";
+import { t } from "../../texts.js";
+
+/** @import { Prompt } from "../../../api" */
+/** @import { Column } from "../../lib/table.js" */
+
+/** Ten minutes of uncompressed stereo fit. */
+const FILE_BYTES_MAX = 128 * 1024 * 1024;
+
+/** @param {{ known: Prompt[] }} props */
+function Upload({ known }) {
+  const [file, setFile] = useState(/** @type {File | undefined} */ (undefined));
+  const [name, setName] = useState("");
+  const [language, setLanguage] = useState("");
+  const choose = (/** @type {File | undefined} */ chosen) => {
+    setFile(chosen);
+    if (chosen && !name)
+      setName(
+        chosen.name
+          .replace(/\.\w+$/, "")
+          .toLowerCase()
+          .replace(/[^a-z\d]+/g, "-"),
+      );
+  };
+  const run = async () => {
+    if (!file) return;
+    if (file.size > FILE_BYTES_MAX) throw new Error(t.configuration.tooLarge(FILE_BYTES_MAX / 1024 / 1024));
+    const audio = await telephoneAudio(file).catch(() => Promise.reject(new Error(t.configuration.noAudio)));
+    const stored = await change("Prompts.Put", {
+      name: name.trim(),
+      language: language.trim(),
+      audio,
+      polish: true,
+      tenant: tenant(),
+    });
+    return t.configuration.uploaded(stored.name, duration(stored.length_ms));
+  };
+  const replaces = known.some(
+    (prompt) => prompt.name === name.trim() && (prompt.first_set || prompt.language === language.trim()),
+  );
+  return dialogForm(
+    { submit: t.configuration.uploadNow, run, isDisabled: !file },
+    html`
+    ${field(t.configuration.file, fileInput(choose, "audio/*"), t.configuration.audioHint)}
+    ${field(t.common.name, input(name, setName, { required: true }))}
+    ${field(t.configuration.language, input(language, setLanguage, { placeholder: t.configuration.anyLanguage }))}
+    ${replaces && notice(t.configuration.replaces, "warn")}`,
+  );
+}
+
+/** @param {Prompt} prompt */
+function actions({ name, language, first_set, content_id }) {
+  const removal = {
+    title: t.common.removeThis(name),
+    about: t.configuration.removeAbout,
+    run: () => change("Prompts.Remove", { name, language, tenant: tenant() }),
+  };
+  const announcement = {
+    title: t.configuration.announceTitle(name),
+    about: t.configuration.announceAbout,
+    run: () => change("Flows.Announce", { prompt: name, tenant: tenant() }),
+  };
+  return html`
+    ${player(content_id, name, () => call("Prompts.Get", { name, language, tenant: tenant() }))}
+    ${!first_set && may("Flows.Announce") && confirmed(t.configuration.announce, announcement, "small")}
+    ${!first_set && may("Prompts.Remove") && confirmed(t.common.remove, removal, "small danger")}`;
+}
+
+/** @type {Column<Prompt>[]} */
+const COLUMNS = [
+  {
+    title: t.common.name,
+    cell: (prompt) => html`<span class="strong">${prompt.name}</span>`,
+    sort: (prompt) => prompt.name,
+  },
+  { title: t.configuration.language, cell: (prompt) => prompt.language || t.configuration.anyLanguage },
+  figure(t.configuration.length, (prompt) => prompt.length_ms, duration),
+  { title: t.configuration.says, kind: "wide", cell: (prompt) => html`<span class="muted">${prompt.text}</span>` },
+  { title: t.common.actions, kind: "actions", cell: actions },
+];
+
+export function Prompts() {
+  const list = useCall("Prompts.List", { tenant: tenant() });
+  const announced = useCall("Flows.ShowAnnouncement", { tenant: tenant() }).data?.prompt;
+  const showsAll = asked("included") !== "";
+  const head = html`
+    ${checkbox(t.configuration.included, showsAll, (isOn) => ask({ included: isOn ? "yes" : "" }))}
+    ${may("Prompts.Put") && button(t.configuration.upload, () => openDialog(t.configuration.upload, html`<${Upload} known=${list.data?.prompts ?? []} />`), "primary")}`;
+  const stop =
+    may("Flows.Announce") &&
+    action(t.configuration.stopAnnouncing, () => change("Flows.Announce", { prompt: "", tenant: tenant() }), "small");
+  return html`
+    ${announced && notice(html`<div class="row"><span class="grow">${t.configuration.announced(announced)}</span>${stop}</div>`, "warn")}
+    ${card(
+      { title: t.configuration.prompts, actions: head, isFlush: true },
+      loaded(list, ({ prompts }) =>
+        table({
+          label: t.configuration.prompts,
+          columns: COLUMNS,
+          rows: prompts
+            .filter((prompt) => !prompt.first_set || (showsAll && !prompt.replaced))
+            .sort((a, b) => Number(a.first_set) - Number(b.first_set)),
+          id: (prompt) => `${prompt.name} ${prompt.language} ${prompt.first_set}`,
+          none: empty(t.configuration.noPrompts, t.configuration.noPromptsAdvice),
+        }),
+      ),
+    )}`;
+}

@@ -1,0 +1,69 @@
+// The desk's lists: voicemail that waits, and the agent's latest contacts.
+
+import { useMemo } from "preact/hooks";
+import { change } from "../../lib/api.js";
+import { action, button, cancel, closeDialog, openDialog } from "../../lib/controls.js";
+import { duration, timeOfDay, word } from "../../lib/format.js";
+import { useCall } from "../../lib/reading.js";
+import { tenant } from "../../lib/route.js";
+import { card, html, loaded } from "../../lib/ui.js";
+import { t } from "../../texts.js";
+import { OutcomeForm } from "../contacts/outcome.js";
+
+/** @import { ContactRecord, DeskQueue } from "../../../api" */
+
+const SHIFT_MS = 12 * 3_600_000;
+const ROWS = 5;
+
+/** @param {{ agent: string }} props */
+export function Voicemails({ agent }) {
+  const list = useCall(
+    "Contacts.List",
+    { voicemail_for: agent, tenant: tenant(), limit: 4 * ROWS },
+    { everyMs: 15_000 },
+  );
+  const waiting = list.data?.contacts.filter((contact) => contact.state === "queued").slice(0, ROWS) ?? [];
+  if (waiting.length === 0) return null;
+  return card(
+    { title: t.desk.voicemails },
+    html`<ul class="list">${waiting.map(
+      ({ id, queue, waited_ms, visit }) => html`
+    <li class="row nowrap" key=${id}>
+      <span class="grow">${queue} <span class="muted">${duration(visit?.voicemail_ms)} · ${t.common.ago(duration(waited_ms))}</span></span>
+      ${action(t.desk.take, () => change("Contacts.Accept", { id, agent, tenant: tenant() }), "small")}
+    </li>`,
+    )}</ul>`,
+  );
+}
+
+/**
+ * `ended` changes whenever a contact comes or goes.
+ * @param {{ agent: string, queues: DeskQueue[], ended: string }} props
+ */
+export function Recent({ agent, queues, ended }) {
+  // A new time asks again.
+  const from_utc_ms = useMemo(() => Date.now() - SHIFT_MS, [ended]);
+  const list = useCall("Contacts.Search", { agent, tenant: tenant(), from_utc_ms, page_size: ROWS }, { afterMs: 300 });
+  /** @param {ContactRecord} record */
+  const judge = ({ id, outcome, has_note, queues: passed }) => {
+    const codes = queues.filter((queue) => passed.includes(queue.name)).flatMap((queue) => queue.outcomes);
+    openDialog(
+      t.contacts.outcome,
+      html`<${OutcomeForm} id=${id} agent=${agent} codes=${codes} code=${outcome} note=${has_note ? undefined : ""} saved=${closeDialog} /><p>${cancel()}</p>`,
+    );
+  };
+  return card(
+    { title: t.desk.recent },
+    loaded(list, ({ records }) =>
+      records.length === 0
+        ? html`<p class="muted">${t.desk.noRecent}</p>`
+        : html`<ul class="list">${records.map(
+            (record) => html`
+          <li class="row nowrap" key=${record.id}>
+            <span class="grow">${timeOfDay(record.began_utc_ms)} <span class="muted">${record.channel === "voice" ? record.caller : word(record.channel)} · ${duration(record.talked_ms)}</span></span>
+            ${button(record.outcome || t.desk.addOutcome, () => judge(record), "small")}
+          </li>`,
+          )}</ul>`,
+    ),
+  );
+}

@@ -1,0 +1,82 @@
+// The figures of reports: what each is called, what it means, and how it is shown and exported.
+
+import { wholeSeconds } from "../../lib/files.js";
+import { count, duration, percent } from "../../lib/format.js";
+import { t } from "../../texts.js";
+
+/** @import { AgentInterval, QueueInterval, SiteInterval } from "../../../api" */
+/** @typedef {Partial<QueueInterval & AgentInterval & SiteInterval> & { start_utc_ms: number }} Row */
+/** @typedef {{ [K in keyof Row]-?: Row[K] extends number | undefined ? K : never }[keyof Row]} Field */
+/** @typedef {keyof typeof t.definitions} Name */
+/** @typedef {{ field: Field, title: string, about: string }} Figure */
+
+/** @type {(field: Field, name: Name) => Figure} */
+const figure = (field, name) => ({ field, title: t.figures[name], about: t.definitions[name] });
+
+/** The first five are the key figures. */
+export const OF_CONTACTS = [
+  figure("offered", "offered"),
+  figure("answered", "answered"),
+  figure("abandoned", "abandoned"),
+  figure("service_level_ppm", "serviceLevel"),
+  figure("speed_of_answer_ms", "speedOfAnswer"),
+  figure("wait_max_ms", "longestWait"),
+  figure("handle_time_ms", "handleTime"),
+  figure("talk_ms", "talk"),
+];
+
+export const OF_STAFF = [
+  figure("answered", "answered"),
+  figure("occupancy_ppm", "occupancy"),
+  figure("talk_ms", "talk"),
+  figure("wrap_up_ms", "wrapUp"),
+  figure("available_ms", "ready"),
+  figure("not_ready_ms", "notReady"),
+];
+
+export const MISSED = figure("missed", "missed");
+
+/** @param {Field} field */
+export const shown = (field) => (field.endsWith("_ppm") ? percent : field.endsWith("_ms") ? duration : count);
+
+/** @param {Row} row */
+export const nameOf = (row) => row.queue ?? row.agent ?? row.site ?? "";
+
+/**
+ * Where `tandem stats --csv` has another name than the API.
+ * @type {Partial<Record<Field, string>>}
+ */
+const COLUMNS = {
+  available_ms: "ready_s",
+  ended_waiting: "sent_away",
+  requeued: "given_back",
+  wait_max_ms: "longest_wait_s",
+};
+
+/**
+ * Every figure that the API has, in whole seconds and whole percent: only some countries write a decimal point.
+ * @param {Row[]} rows
+ */
+export function exported(rows) {
+  const all = new Set(
+    rows.flatMap((row) =>
+      Object.entries(row).flatMap(([name, value]) =>
+        typeof value === "number" && !name.startsWith("start_") ? [name] : [],
+      ),
+    ),
+  );
+  const fields = /** @type {Field[]} */ ([...all]);
+  /** @type {(field: Field, value: number | undefined) => number | undefined} */
+  const plain = (field, value) =>
+    value === undefined
+      ? value
+      : field.endsWith("_ppm")
+        ? Math.floor(value / 10_000)
+        : field.endsWith("_ms")
+          ? wholeSeconds(value)
+          : value;
+  return {
+    head: fields.map((field) => (COLUMNS[field] ?? field).replace(/_ms$/, "_s").replace(/_ppm$/, "_percent")),
+    cells: (/** @type {Row} */ row) => fields.map((field) => plain(field, row[field])),
+  };
+}

@@ -1,0 +1,231 @@
+// Figures for any time, as charts and tables.
+
+import { pages } from "../../lib/api.js";
+import { chart } from "../../lib/charts.js";
+import { action, button, dateInput, field, input, optionsOf, select } from "../../lib/controls.js";
+import { saveCsv } from "../../lib/files.js";
+import { command, count, daysAgo, midnight, percent, sortable, word } from "../../lib/format.js";
+import { useReading } from "../../lib/reading.js";
+import { ask, asked, here, tenant } from "../../lib/route.js";
+import { may } from "../../lib/session.js";
+import { figure, table } from "../../lib/table.js";
+import { card, empty, facts, html, loaded, notice, page } from "../../lib/ui.js";
+import { t } from "../../texts.js";
+import { exported, MISSED, nameOf, OF_CONTACTS, OF_STAFF, shown } from "./figures.js";
+
+/** @import { Request } from "../../lib/api.js" */
+/** @import { Column } from "../../lib/table.js" */
+/** @import { Field, Figure, Row } from "./figures.js" */
+
+const ROWS_MAX = 200_000;
+const PERIODS_MAX = 3_000;
+const DAY_MS = 86_400_000;
+const PERIODS = /** @type {Record<string, number>} */ ({
+  quarter: 900_000,
+  hour: 3_600_000,
+  day: DAY_MS,
+  week: 7 * DAY_MS,
+  month: 30.44 * DAY_MS,
+});
+const ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+/**
+ * @param {Request<"Statistics.Report">} request
+ * @param {AbortSignal} [signal]
+ */
+async function read(request, signal) {
+  const found = { rows: /** @type {Row[]} */ ([]), isIncomplete: false };
+  const hasMore = await pages(
+    "Statistics.Report",
+    request,
+    (page) => {
+      found.rows = found.rows.concat(page.queues, page.sites, page.agents);
+      found.isIncomplete ||= page.incomplete;
+      return found.rows.length < ROWS_MAX;
+    },
+    signal,
+  );
+  if (hasMore) throw new Error(t.common.tooManyRows(count(ROWS_MAX)));
+  return found;
+}
+
+/** @param {Request<"Statistics.Report">} request */
+async function exportReport(request) {
+  const { rows, isIncomplete } = await read(request);
+  if (isIncomplete) throw new Error(t.common.incomplete);
+  const { head, cells } = exported(rows);
+  saveCsv("report.csv", [
+    ["began", request.subject, ...head],
+    ...rows.map((row) => [sortable(row.start_utc_ms).slice(0, 16), nameOf(row), ...cells(row)]),
+  ]);
+}
+
+/**
+ * The rows with one more for each period between them in which nothing was counted, so that time runs evenly in a chart.
+ * @param {Row[]} rows
+ * @param {number} periodMs
+ */
+const withGaps = (rows, periodMs) =>
+  rows.flatMap((row, at) => {
+    const gapMs = (rows[at + 1] ?? row).start_utc_ms - row.start_utc_ms;
+    const missing = Math.max(0, Math.round(gapMs / periodMs) - 1);
+    // A little later, because days and months are not all equally long.
+    const slackMs = periodMs >= DAY_MS ? periodMs / 12 : 0;
+    return [
+      row,
+      ...Array.from({ length: missing }, (_, step) => ({
+        start_utc_ms: row.start_utc_ms + (step + 1) * periodMs + slackMs,
+      })),
+    ];
+  });
+
+/**
+ * @param {string} by
+ * @param {boolean} isOneDay
+ */
+function periodNames(by, isOneDay) {
+  /** @type {Intl.DateTimeFormatOptions} */
+  const date =
+    by === "month"
+      ? { month: "short", year: "numeric" }
+      : isOneDay && (PERIODS[by] ?? 0) < DAY_MS
+        ? {}
+        : { month: "short", day: "numeric" };
+  const names = new Intl.DateTimeFormat(
+    undefined,
+    (PERIODS[by] ?? 0) < DAY_MS ? { ...date, hour: "2-digit", minute: "2-digit", hourCycle: "h23" } : date,
+  );
+  return (/** @type {Row} */ row) => names.format(row.start_utc_ms);
+}
+
+/**
+ * @param {Row[]} rows
+ * @param {(row: Row) => string} periodOf
+ * @param {boolean} isOfStaff
+ */
+function charts(rows, periodOf, isOfStaff) {
+  const periods = rows.map(periodOf);
+  /** @type {(name: string, look: "accent" | "soft" | "warn", field: Field) => import("../../lib/charts.js").Series} */
+  const series = (name, look, field) => ({ name, look, values: rows.map((row) => row[field]) });
+  const answered = series(t.figures.answered, "accent", "answered");
+  const volume = isOfStaff
+    ? [answered]
+    : [series(t.figures.offered, "soft", "offered"), answered, series(t.figures.abandoned, "warn", "abandoned")];
+  const share = isOfStaff
+    ? series(t.figures.occupancy, "accent", "occupancy_ppm")
+    : series(t.figures.serviceLevel, "accent", "service_level_ppm");
+  return html`<div class="columns">
+    ${card({ title: t.contacts.title }, chart({ label: t.contacts.title, periods, series: volume, show: count, asLines: periods.length > 100 }))}
+    ${card({ title: share.name }, chart({ label: share.name, periods, series: [share], show: percent, asLines: true, top: 1e6 }))}
+  </div>`;
+}
+
+/** @param {Figure[]} figures */
+const columnsOf = (figures) =>
+  figures.map(({ field, title, about }) => ({
+    ...figure(title, (/** @type {Row} */ row) => row[field], shown(field)),
+    about,
+  }));
+
+export function ReportsPage() {
+  const [subject, from, to] = [asked("subject") || "queue", asked("from") || daysAgo(0), asked("to") || daysAgo(0)];
+  const name = subject === "tenant" ? "" : asked("name").trim();
+  const [from_utc_ms, to_utc_ms] = [midnight(from), midnight(to, 1)];
+  const days = Math.round((to_utc_ms - from_utc_ms) / DAY_MS);
+  const fitting = Object.keys(PERIODS).filter((by) => (days * DAY_MS) / (PERIODS[by] ?? 1) <= PERIODS_MAX);
+  const by = fitting.includes(asked("by"))
+    ? asked("by")
+    : days <= 1
+      ? "quarter"
+      : days <= 3
+        ? "hour"
+        : days <= 92
+          ? "day"
+          : "month";
+  const request = { subject, name, from_utc_ms, to_utc_ms, by, time_zone: ZONE, tenant: tenant() };
+  const report = useReading(
+    request,
+    async (signal) => {
+      const parts = [{ together: true }, { by: "all", together: true }, { by: "all" }];
+      const [periods, total, names] = await Promise.all(parts.map((part) => read({ ...request, ...part }, signal)));
+      return {
+        periods: periods?.rows ?? [],
+        total: total?.rows[0],
+        names: names?.rows ?? [],
+        isIncomplete: periods?.isIncomplete,
+        request,
+        days,
+      };
+    },
+    { afterMs: 200, everyMs: days <= 1 ? 15_000 : undefined },
+  );
+
+  const content = loaded(report, ({ periods, total, names, isIncomplete, request: { subject, by }, days }) => {
+    if (!total) return card({}, empty(t.reports.nothing, days < 1 ? t.reports.backwards : t.reports.nothingAdvice));
+    const isOfStaff = ["site", "agent"].includes(subject);
+    const figures = isOfStaff ? [...OF_STAFF, ...(subject === "agent" ? [MISSED] : [])] : OF_CONTACTS;
+    const periodOf = periodNames(by, days <= 1);
+    /** @type {Column<Row>} */
+    const named = {
+      title: word(subject),
+      cell: (row) =>
+        nameOf(row) === ""
+          ? t.reports.removed
+          : subject === "tenant"
+            ? nameOf(row)
+            : html`<a href=${here({ name: nameOf(row) })}>${nameOf(row)}</a>`,
+      sort: nameOf,
+    };
+    const began = { title: t.reports.period, cell: periodOf };
+    return html`
+      ${isIncomplete && notice(t.common.incomplete, "warn")}
+      <div class="tiles">${figures.slice(0, 5).map(({ field, title }) => html`<div class="tile"><p class="name">${title}</p><p class="value">${shown(field)(total[field])}</p></div>`)}</div>
+      ${charts(withGaps(periods, PERIODS[by] ?? DAY_MS), periodOf, isOfStaff)}
+      ${card({ title: t.reports.byName(word(subject)), isFlush: true }, table({ label: t.reports.byName(word(subject)), columns: [named, ...columnsOf(figures)], rows: names, id: nameOf, none: "" }))}
+      ${card({ title: t.reports.byPeriod, isFlush: true }, table({ label: t.reports.byPeriod, columns: [began, ...columnsOf(figures)], rows: periods, id: (row) => `${row.start_utc_ms}`, none: "" }))}
+      ${card({ title: t.reports.definitions, about: subject === "number" ? t.reports.ofNumbers : "" }, html`<div class="definitions">${facts(figures.map(({ title, about }) => [title, about]))}</div>`)}`;
+  });
+  const subjects = ["queue", "agent", "number", ...(may("Sites.List") ? ["site", "tenant"] : [])];
+  const range = (/** @type {number} */ days) =>
+    button(t.reports.range(days), () => ask({ from: daysAgo(days - 1), to: "", by: "" }));
+  const which =
+    name && subject !== "site"
+      ? command("stats", { [subject]: name })
+      : `tandem stats${["agent", "number", "site", "tenant"].includes(subject) ? ` --${subject}s` : ""}`;
+  return page(
+    {
+      title: t.reports.title,
+      about: t.reports.about(ZONE),
+      command: which + command("", { from, to, by }).replace("tandem ", ""),
+      actions: action(t.common.exportCsv, () => exportReport(request)),
+    },
+    html`
+      <div class="filters">
+        ${field(
+          t.reports.subject,
+          select(subject, (subject) => ask({ subject, name: "", sort: "" }), optionsOf(subjects, undefined, word)),
+        )}
+        ${
+          subject !== "tenant" &&
+          field(
+            t.common.name,
+            input(asked("name"), (name) => ask({ name }), { type: "search", placeholder: t.common.all }),
+          )
+        }
+        ${field(
+          t.common.from,
+          dateInput(from, (from) => ask({ from })),
+        )}
+        ${field(
+          t.common.to,
+          dateInput(to, (to) => ask({ to })),
+        )}
+        ${field(
+          t.reports.by,
+          select(by, (by) => ask({ by }), optionsOf(fitting, undefined, word)),
+        )}
+        <div class="row">${[1, 7, 30, 365].map(range)}</div>
+      </div>
+      ${content}`,
+  );
+}

@@ -1,0 +1,67 @@
+// Signing in, with a password or at the identity provider.
+
+import { useEffect, useState } from "preact/hooks";
+import { once } from "../lib/api.js";
+import { action, field, form, input, tell } from "../lib/controls.js";
+import { useCall } from "../lib/reading.js";
+import { asked, replace, route, tenant } from "../lib/route.js";
+import { keepSession } from "../lib/session.js";
+import { html } from "../lib/ui.js";
+import { t } from "../texts.js";
+
+/** @import { SignInReply } from "../../api" */
+
+/** Only the tab that has begun a sign-on can finish it, so a link from somebody else signs nobody in. */
+const BEGUN = "tandem.sign-on";
+
+/** @param {SignInReply} reply */
+const begin = ({ token, identity }) => identity && keepSession({ token, identity });
+
+async function signOn() {
+  const { url, ticket } = await once("Sessions.BeginSignOn", { web_url: location.origin, for_console: true });
+  sessionStorage.setItem(BEGUN, JSON.stringify({ ticket, address: location.hash }));
+  location.assign(url);
+}
+
+async function finishSigningOn() {
+  const [code, error, begun] = [asked("code"), asked("error"), JSON.parse(sessionStorage.getItem(BEGUN) ?? "null")];
+  sessionStorage.removeItem(BEGUN);
+  replace(begun?.address || "#/");
+  if (!begun) throw new Error(t.signIn.notBegun);
+  if (!code) throw new Error(t.signIn.providerRefused(error));
+  begin(await once("Sessions.FinishSignOn", { ticket: begun.ticket, code }));
+}
+
+export function SignIn() {
+  const [typed, setTyped] = useState({ name: "", password: "", code: "", tenant: tenant() });
+  const [needsCode, setNeedsCode] = useState(false);
+  const ways = useCall("Sessions.ListWays", {});
+  useEffect(() => {
+    document.title = `${t.signIn.title} · Tandem`;
+    if (route.value.page === "signed-on") finishSigningOn().catch((error) => tell(error.message, true));
+  }, []);
+  /**
+   * @param {keyof typeof typed} name
+   * @param {import("../lib/controls.js").Attributes} more
+   */
+  const typing = (name, more) =>
+    input(typed[name], (value) => setTyped((before) => ({ ...before, [name]: value })), more);
+  const run = async () => {
+    const reply = await once("Sessions.SignIn", { ...typed, name: typed.name.trim(), tenant: typed.tenant.trim() });
+    setNeedsCode(reply.needs_code);
+    if (!reply.needs_code) begin(reply);
+  };
+  const fields = html`
+    ${field(t.signIn.name, typing("name", { required: true, autocomplete: "username", autofocus: true, autocapitalize: "none" }))}
+    ${field(t.signIn.password, typing("password", { required: true, type: "password", autocomplete: "current-password" }))}
+    ${field(t.common.tenant, typing("tenant", { autocapitalize: "none" }), t.signIn.tenantHint)}
+    ${needsCode && field(t.signIn.code, typing("code", { required: true, inputmode: "numeric", autocomplete: "one-time-code" }), t.signIn.codeHint)}`;
+  return html`
+    <main class="sign-in">
+      <div class="card"><div class="body stack">
+        <span class="brand"><img src="/icon.svg" alt="" />Tandem</span>
+        <h1>${t.signIn.title}</h1>
+        ${form({ submit: t.signIn.title, run, beside: ways.data?.sign_on && action(t.signIn.signOn, signOn) }, fields)}
+      </div></div>
+    </main>`;
+}

@@ -1,0 +1,234 @@
+//! Figures for the long run. When a quarter of an hour is over, the entry that notices writes its sums to the history,
+//! the same on every node.
+//!
+//! The state keeps its own intervals for two days, because waits are estimated from them and released programs read them.
+//! Nodes add quarters up to hours and days by themselves (`node/src/cluster/storage/figures.rs`).
+
+pub mod block;
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use tandem_routing::{
+    entity::{Agent, AgentInterval, LoginState, QueueInterval, SiteInterval},
+    limits::{INTERVAL_MS, INTERVAL_OFF_MS},
+    name::Name,
+    settings::HISTORY_SINCE,
+    table::{Row, RowChange, Was},
+    time::{ClusterTime, Millis, UtcMillis},
+};
+
+use self::block::{Grain, Place, Subject};
+use crate::{
+    ids::{AgentId, QueueId, SiteId, TenantId},
+    machine::Machine,
+    rows::rows,
+};
+
+/// The quarter of an hour whose figures are not in the history yet.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OpenQuarter {
+    pub start: ClusterTime,
+    /// What the clock said then. It stays true when all nodes are down for a while.
+    pub begins: UtcMillis,
+    /// The intervals from the first time to before the second were counted under an older machine version. Each entry
+    /// writes one of them.
+    pub backlog: Option<(ClusterTime, ClusterTime)>,
+}
+
+/// The contacts of one called number that ended in one interval.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NumberInterval {
+    pub number: Name,
+    /// It has the interval's start and the tenant too.
+    pub sums: QueueInterval,
+}
+
+rows! {
+    OpenQuarter by (): |_row| (TenantId::CLUSTER, ()), |()| [0_u8; 0];
+    NumberInterval by (ClusterTime, TenantId, Option<Name>):
+        |row| (row.sums.tenant, (row.sums.start, row.sums.tenant, Some(row.number.clone()))),
+        |(start, _, number)| start.0.to_be_bytes().into_iter().chain(number.iter().flat_map(|it| it.as_str().bytes()));
+}
+
+/// Blocks with their keys.
+pub type Blocks = Vec<(Vec<u8>, Vec<u8>)>;
+
+impl Machine {
+    #[must_use]
+    pub fn open_quarter(&self) -> Option<OpenQuarter> {
+        self.open_quarter.get(&()).copied()
+    }
+
+    /// True when figures wait for an entry that writes them to the history.
+    #[must_use]
+    pub fn has_figures_due(&self, now: ClusterTime) -> bool {
+        match self.open_quarter() {
+            Some(open) => open.backlog.is_some() || open.start != self.queue.interval_at(now),
+            None => self.header().machine_version >= HISTORY_SINCE && self.queue.utc().is_some(),
+        }
+    }
+
+    /// The blocks that the open quarter would have if it ended now, and their place.
+    #[must_use]
+    pub fn open_blocks(&self, subject: Subject, now: ClusterTime) -> Option<(Place, Blocks)> {
+        let OpenQuarter { start, begins, .. } = self.open_quarter()?;
+        let place = Place { subject, grain: Grain::Quarter, begins, start };
+        Some((place, self.blocks(place, now.min(start + Millis(INTERVAL_MS)))))
+    }
+
+    /// Writes the quarters that are over. It runs before an entry's commands because time has passed, and after them
+    /// because they may have set the clock.
+    pub(crate) fn close_quarters(&mut self) {
+        let running = self.queue.interval();
+        let before = self.open_quarter();
+        if before.is_some_and(|open| open.start == running)
+            || self.header().machine_version < HISTORY_SINCE
+        {
+            return;
+        }
+        let by_clock = self.queue.utc().map(|utc| UtcMillis(utc.0 - utc.0 % INTERVAL_MS));
+        // A restored cluster has no clock for a moment.
+        let Some(begins) = by_clock.or(before.map(|open| open.begins)) else { return };
+        let backlog = before.map_or(Some((ClusterTime(0), running)), |open| open.backlog);
+        let mut over = before.map(|open| (open.start, open.begins));
+        while let Some((start, begins)) = over {
+            // Without a leader, whole quarters pass without an entry.
+            let next = start + Millis(INTERVAL_MS);
+            let is_last = running < next + Millis(INTERVAL_OFF_MS);
+            self.write_quarter(start, begins, if is_last { running } else { next });
+            over = (!is_last).then_some((next, UtcMillis(begins.0 + INTERVAL_MS)));
+        }
+        self.open_quarter.insert(OpenQuarter { start: running, begins, backlog });
+        self.open_quarter.commit();
+    }
+
+    /// Writes the oldest interval of the backlog.
+    pub(crate) fn write_backlog(&mut self) {
+        let Some(open @ OpenQuarter { backlog: Some((from, end)), .. }) = self.open_quarter()
+        else {
+            return;
+        };
+        let first_from = |from| {
+            let queue = self
+                .queue
+                .queue_intervals()
+                .iter_from(&(from, QueueId(0)))
+                .next()
+                .map(|row| row.start);
+            let site = self
+                .queue
+                .site_intervals()
+                .iter_from(&(from, SiteId(0)))
+                .next()
+                .map(|row| row.start);
+            queue.into_iter().chain(site).min().filter(|start| *start < end)
+        };
+        let mut backlog = None;
+        if let Some(start) = first_from(from) {
+            let Some(begins) = self.queue.quarter_of(start) else { return };
+            let next = first_from(start + Millis(1));
+            self.write_quarter(start, begins, next.unwrap_or(end).min(start + Millis(INTERVAL_MS)));
+            backlog = next.map(|next| (next, end));
+        }
+        self.open_quarter.insert(OpenQuarter { backlog, ..open });
+        self.open_quarter.commit();
+    }
+
+    fn write_quarter(&mut self, start: ClusterTime, begins: UtcMillis, end: ClusterTime) {
+        for subject in Subject::ALL {
+            let blocks = self.blocks(Place { subject, grain: Grain::Quarter, begins, start }, end);
+            let row = |(key, value)| RowChange { key, value: Some(value), was: Was::Present };
+            self.history_rows.extend(blocks.into_iter().map(row));
+        }
+    }
+
+    /// What was counted in an interval, and what agents did in it before `end` and are still doing.
+    fn blocks(&self, place: Place, end: ClusterTime) -> Blocks {
+        let (state, start, now) = (&self.queue, place.start, self.now());
+        let going_on = |agent: &Agent| match agent.login {
+            LoginState::LoggedIn(_) => end.since(agent.work_since.max(start)),
+            LoginState::LoggedOut => Millis(0),
+        };
+        match place.subject {
+            Subject::Queue => {
+                let from = (start, QueueId(0));
+                let rows =
+                    state.queue_intervals().iter_from(&from).take_while(|row| row.start == start);
+                let name = |id| state.queues().get(&id).map_or("", |row| row.name.as_str());
+                place.blocks(
+                    self.group,
+                    now,
+                    rows.map(|row| (row.tenant, name(row.queue), row.clone())),
+                )
+            }
+            Subject::Number => {
+                let from = (start, TenantId(0), None);
+                let rows = self
+                    .number_intervals
+                    .iter_from(&from)
+                    .take_while(|row| row.sums.start == start);
+                place.blocks(
+                    self.group,
+                    now,
+                    rows.map(|row| (row.sums.tenant, row.number.as_str(), row.sums.clone())),
+                )
+            }
+            Subject::Site => {
+                let counted =
+                    |site| state.site_intervals().get(&(start, site)).cloned().unwrap_or_default();
+                let mut sites: BTreeMap<SiteId, SiteInterval> =
+                    state.sites().iter().map(|row| (row.id, counted(row.id))).collect();
+                for agent in state.agents().iter() {
+                    sites.entry(agent.site).or_default().count_time(&agent.work, going_on(agent));
+                }
+                let name = |id| state.sites().get(&id).map_or("", |row| row.name.as_str());
+                place.blocks(
+                    self.group,
+                    now,
+                    sites.into_iter().map(|(id, sums)| (TenantId::CLUSTER, name(id), sums)),
+                )
+            }
+            Subject::Agent => {
+                let from = (start, AgentId(0));
+                let rows =
+                    state.agent_intervals().iter_from(&from).take_while(|row| row.start == start);
+                let mut rows: BTreeMap<AgentId, AgentInterval> =
+                    rows.map(|row| (row.agent, *row)).collect();
+                let mut entries = Vec::new();
+                for agent in state.agents().iter() {
+                    let mut sums = rows.remove(&agent.id).unwrap_or_default();
+                    if agent.counted.start == start {
+                        sums.add(&agent.counted);
+                    }
+                    *sums.time_in(&agent.work) += going_on(agent);
+                    entries.push((agent.tenant, agent.name.as_str(), sums));
+                }
+                let removed = rows.into_values().map(|row| (row.tenant, "", row));
+                place.blocks(self.group, now, entries.into_iter().chain(removed))
+            }
+        }
+    }
+
+    /// Counts something of a called number in the running interval.
+    pub(crate) fn count_number(&mut self, tenant: TenantId, number: &Name, sums: &QueueInterval) {
+        let start = self.queue.interval();
+        if self
+            .number_intervals
+            .update(&(start, tenant, Some(number.clone())), |row| row.sums.add(sums))
+            .is_some()
+        {
+            return;
+        }
+        // More rows go than come. A corrected clock may return to the interval before, so that one stays.
+        let is_old =
+            |row: &&NumberInterval| start.since(row.sums.start).0 > INTERVAL_MS + INTERVAL_OFF_MS;
+        let old: Vec<_> =
+            self.number_intervals.iter().take(2).filter(is_old).map(Row::key).collect();
+        for key in old {
+            self.number_intervals.remove(&key);
+        }
+        let sums = QueueInterval { start, tenant, ..sums.clone() };
+        self.number_intervals.insert(NumberInterval { number: number.clone(), sums });
+    }
+}

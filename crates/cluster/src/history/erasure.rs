@@ -1,0 +1,148 @@
+//! Erases what is stored about one caller.
+//!
+//! Each node has its own history, and may be down for days. So an erasure stays in the state until every member has
+//! reported that it has carried it out (`node/src/cluster/storage/erasing.rs`).
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use tandem_flow::{speech::Phrase, trail::Mark};
+use tandem_routing::{name::CallerNumber, table::Table, time::ClusterTime};
+
+use super::EndedContact;
+use crate::{
+    command::Rejection,
+    feed::{FeedRow, What},
+    ids::{ContactId, NodeId, Ordinal, TenantId},
+    limits::ERASURES_MAX,
+    machine::Machine,
+    rows::rows,
+    visit::EndedVisit,
+};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Erasure {
+    /// The command that asked for it.
+    pub id: Ordinal,
+    pub tenant: TenantId,
+    pub spellings: Vec<CallerNumber>,
+    /// What happens later is kept: the caller has called again.
+    pub asked: ClusterTime,
+    pub done_at: BTreeSet<NodeId>,
+}
+
+rows! {
+    Erasure by Ordinal: |row| (row.tenant, row.id), |id| id.0.to_be_bytes();
+}
+
+impl Erasure {
+    fn is_about(&self, tenant: TenantId, caller: &CallerNumber, time: ClusterTime) -> bool {
+        tenant == self.tenant && time <= self.asked && self.spellings.contains(caller)
+    }
+
+    /// Takes the caller out of an ended contact, and says whether it was theirs. Its times stay, for bills.
+    pub fn clear_contact(&self, EndedContact { contact, record, .. }: &mut EndedContact) -> bool {
+        let is_about = |number| self.is_about(contact.tenant, number, contact.admitted);
+        let is_theirs = is_about(&contact.caller)
+            || contact.callback.as_ref().is_some_and(|callback| is_about(&callback.to));
+        if is_theirs {
+            contact.caller = CallerNumber::default();
+            record.iter_mut().for_each(|record| record.is_erased = true);
+            contact.callback.iter_mut().for_each(|callback| callback.to = CallerNumber::default());
+        }
+        is_theirs
+    }
+
+    /// The same for a visit: their number, what they typed, what programs said of them, and their voicemail.
+    pub fn clear_visit(
+        &self,
+        EndedVisit { visit, message, .. }: &mut EndedVisit,
+        theirs: &BTreeSet<ContactId>,
+    ) -> bool {
+        let is_theirs = theirs.contains(&visit.contact)
+            || self.is_about(visit.tenant, &visit.caller, visit.began);
+        if is_theirs {
+            (visit.caller, visit.speech, *message) = (CallerNumber::default(), None, None);
+            visit.walk.forget_caller();
+            visit.trail.retain(|(_, mark)| match mark {
+                Mark::Typed(_) | Mark::Pressed(_) | Mark::Answered(_) => false,
+                // Digits are read back to the caller.
+                Mark::Heard(phrases) => {
+                    !phrases.iter().any(|phrase| matches!(phrase, Phrase::Keys(_)))
+                }
+                _ => true,
+            });
+        }
+        is_theirs
+    }
+
+    /// The same for events.
+    pub fn clear_events(&self, row: &mut FeedRow, theirs: &BTreeSet<ContactId>) -> bool {
+        let mut is_changed = false;
+        for record in &mut row.records {
+            if let What::ContactEntered { contact, caller, .. }
+            | What::ContactOverflowed { contact, caller, .. }
+            | What::ContactRequeued { contact, caller, .. }
+            | What::CallerReached { contact, caller, .. }
+            | What::CallerReturned { contact, caller, .. }
+            | What::ContactTransferred { contact, caller, .. }
+            | What::FlowEntered { contact, caller, .. } = &mut record.what
+                && (theirs.contains(contact) || self.is_about(record.tenant, caller, row.head.time))
+            {
+                (*caller, is_changed) = (CallerNumber::default(), true);
+            }
+        }
+        is_changed
+    }
+}
+
+impl Machine {
+    /// The erasures that some member has not carried out yet.
+    #[must_use]
+    pub fn erasures(&self) -> &Table<Erasure> {
+        &self.erasures
+    }
+
+    /// True when a contact's caller is erased, or is about to be.
+    #[must_use]
+    pub fn is_erased(&self, ended: &EndedContact) -> bool {
+        ended.record.as_ref().is_some_and(|record| record.is_erased)
+            || self.erasures.iter().any(|erasure| erasure.clear_contact(&mut ended.clone()))
+    }
+
+    /// The members that have not carried an erasure out yet.
+    pub fn nodes_behind<'a>(&'a self, erasure: &'a Erasure) -> impl Iterator<Item = NodeId> {
+        let members = self.nodes.iter().filter(|node| node.is_member());
+        members.map(|node| node.id).filter(|node| !erasure.done_at.contains(node))
+    }
+
+    pub(super) fn erase_caller(
+        &mut self,
+        tenant: TenantId,
+        spellings: &[CallerNumber],
+    ) -> Result<(), Rejection> {
+        if self.erasures.iter().filter(|row| row.tenant == tenant).count() >= ERASURES_MAX {
+            let what = "erasures that a node has not carried out yet".to_owned();
+            return Err(Rejection::LimitReached { what, limit: ERASURES_MAX as u64 });
+        }
+        spellings.iter().for_each(|caller| self.queue.forget_caller(tenant, caller));
+        let (id, asked, spellings) =
+            (self.queue.counters().ordinal, self.now(), spellings.to_vec());
+        self.erasures.insert(Erasure { id, tenant, spellings, asked, done_at: BTreeSet::new() });
+        Ok(())
+    }
+
+    pub(super) fn report_erased(&mut self, node: NodeId, id: Ordinal) {
+        self.erasures.update(&id, |row| row.done_at.insert(node));
+        if self.erasures.get(&id).is_some_and(|row| self.nodes_behind(row).next().is_none()) {
+            self.erasures.remove(&id);
+        }
+    }
+
+    /// The founder of a restored cluster may have the history of another node than it was.
+    pub(crate) fn repeat_erasures(&mut self) {
+        for id in self.erasures.iter().map(|row| row.id).collect::<Vec<_>>() {
+            self.erasures.update(&id, |row| row.done_at.clear());
+        }
+    }
+}

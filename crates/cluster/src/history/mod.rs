@@ -1,0 +1,117 @@
+//! Finished contacts, as they enter the history.
+//!
+//! Rows of the history are no part of the live state, its digest or its snapshots. Only an [`erasure`] changes them.
+
+pub mod clock;
+pub mod erasure;
+pub mod outcome;
+pub mod record;
+
+use serde::{Deserialize, Serialize};
+use tandem_routing::{
+    encode::append,
+    entity::{Contact, ContactV1, EndReason},
+    name::CallerNumber,
+    table::{RowChange, Was},
+    time::ClusterTime,
+};
+
+use self::{outcome::Outcome, record::Record};
+use crate::{
+    command::{self, Reply},
+    ids::{GroupId, NodeId, Ordinal, TenantId},
+    machine::{Machine, history_key},
+};
+
+/// The formats of [`EndedContact`] that this program writes.
+const WITHOUT_RECORD: u8 = 2;
+const WITH_RECORD: u8 = 3;
+
+/// Changes of the history. Appended to, never reordered.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum HistoryCommand {
+    /// Replaces the outcome that a contact had. The proposer has checked that the contact is the tenant's.
+    /// That of a contact that has `ended` expires with it.
+    SetOutcome { outcome: Outcome, ended: Option<ClusterTime> },
+    /// Erases what is stored about a caller, under each spelling of their number.
+    EraseCaller { tenant: TenantId, spellings: Vec<CallerNumber> },
+    /// The proposer's history no longer has what this erasure is about.
+    ReportErased(Ordinal),
+}
+
+impl Machine {
+    pub(crate) fn history_command(
+        &mut self,
+        proposer: NodeId,
+        command: &HistoryCommand,
+    ) -> command::Outcome {
+        match command {
+            HistoryCommand::SetOutcome { outcome, ended } => self.set_outcome(outcome, *ended)?,
+            HistoryCommand::EraseCaller { tenant, spellings } => {
+                self.erase_caller(*tenant, spellings)?
+            }
+            HistoryCommand::ReportErased(erasure) => self.report_erased(proposer, *erasure),
+        }
+        Ok(Reply::Done)
+    }
+}
+
+/// A contact that is over.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EndedContact {
+    /// Its row when it ended.
+    pub contact: Contact,
+    pub reason: EndReason,
+    pub ended: ClusterTime,
+    /// `None` if it ended before machine version 10. [`Machine::record_of`] then makes one.
+    #[serde(skip)]
+    pub record: Option<Record>,
+}
+
+impl EndedContact {
+    #[must_use]
+    pub fn stored(&self, group: GroupId) -> RowChange {
+        let mut value = vec![if self.record.is_some() { WITH_RECORD } else { WITHOUT_RECORD }];
+        append(self, &mut value);
+        self.record.iter().for_each(|record| append(record, &mut value));
+        RowChange {
+            key: history_key(group, self.contact.id),
+            value: Some(value),
+            was: Was::Present,
+        }
+    }
+
+    /// Reads a stored row; `None` if it is of a format that this program does not know, or damaged.
+    #[must_use]
+    pub fn read(value: &[u8]) -> Option<Self> {
+        match value.split_first()? {
+            (&WITH_RECORD, body) => {
+                whole(body).map(|(row, record)| Self { record: Some(record), ..row })
+            }
+            (&WITHOUT_RECORD, body) => whole(body),
+            (1, body) => whole::<EndedContactV1>(body).map(Self::from),
+            _ => None,
+        }
+    }
+}
+
+fn whole<T: for<'a> Deserialize<'a>>(body: &[u8]) -> Option<T> {
+    match postcard::take_from_bytes(body) {
+        Ok((row, [])) => Some(row),
+        _ => None,
+    }
+}
+
+/// An ended contact as format 1 stored it.
+#[derive(Deserialize)]
+struct EndedContactV1 {
+    contact: ContactV1,
+    reason: EndReason,
+    ended: ClusterTime,
+}
+
+impl From<EndedContactV1> for EndedContact {
+    fn from(old: EndedContactV1) -> Self {
+        Self { contact: old.contact.into(), reason: old.reason, ended: old.ended, record: None }
+    }
+}

@@ -1,0 +1,65 @@
+//! Counts who waits and who works in every queue, in many short looks.
+
+use std::collections::BTreeMap;
+
+use tandem_routing::{
+    entity::{LoginState, Site},
+    ids::{AgentId, ContactId, QueueId, TenantId},
+    name::Name,
+    reach::Newcomers,
+};
+
+use crate::api::{
+    paging::{Cursor, Look},
+    read::{Counts, View},
+};
+
+/// Who works for a queue, or belongs to a tenant.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Staff {
+    pub(crate) logged_in: u64,
+    /// Of them, who may take some of those who come.
+    pub(crate) able: u64,
+    /// Of them, who may take one now.
+    pub(crate) ready: u64,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Census {
+    cursors: (Cursor<Name>, Cursor<ContactId>, Cursor<AgentId>),
+    newcomers: Newcomers,
+    queues: BTreeMap<QueueId, (Counts, Staff)>,
+    pub(crate) tenants: BTreeMap<TenantId, Staff>,
+}
+
+impl Census {
+    /// Counts while the look lasts. True once all are counted.
+    pub(crate) fn go_on(&mut self, view: View<'_>, look: &Look) -> bool {
+        let (state, (numbers, contacts, agents)) = (view.machine.queue(), &mut self.cursors);
+        numbers.each(look, state.numbers(), |row| self.newcomers.come_by(state, row))
+            && contacts.each(look, state.contacts(), |row| {
+                self.queues.entry(row.queue).or_default().0.add(row, view.now)
+            })
+            && agents.each(look, state.agents(), |agent| {
+                if agent.login == LoginState::LoggedOut {
+                    return;
+                }
+                let is_ready = state.is_available(agent);
+                let is_asked = state.sites().get(&agent.site).is_some_and(Site::may_get_contacts);
+                let of_tenant = self.tenants.entry(agent.tenant).or_default();
+                of_tenant.logged_in += 1;
+                of_tenant.ready += u64::from(is_ready);
+                for queue in agent.queues.iter() {
+                    let (_, staff) = self.queues.entry(*queue).or_default();
+                    let helps = self.newcomers.may_come_to(state, agent, *queue);
+                    staff.logged_in += 1;
+                    staff.able += u64::from(helps && is_asked);
+                    staff.ready += u64::from(is_ready && helps);
+                }
+            })
+    }
+
+    pub(crate) fn of(&self, queue: QueueId) -> (Counts, Staff) {
+        self.queues.get(&queue).copied().unwrap_or_default()
+    }
+}

@@ -1,0 +1,321 @@
+//! The records of ended contacts: searching them, and giving them an outcome.
+
+use std::{
+    collections::BTreeMap,
+    ops::{ControlFlow, Range},
+    sync::Arc,
+    time::Instant,
+};
+
+use prost::Message;
+use tandem_cluster::{
+    access::Right,
+    audit::Thing,
+    history::{EndedContact, HistoryCommand, outcome::Outcome, record::Record},
+    ids::{ContactId, Ordinal, TenantId},
+    machine::history_key,
+};
+use tandem_proto::api::v1 as api;
+use tandem_raft_store::{Order, StoreError};
+use tandem_routing::{
+    entity::{ContactState, EndReason},
+    name::{CallerNumber, Name},
+};
+use tokio::runtime::Handle;
+use tonic::Status;
+
+use super::{contact_id, explain::Subject, history_row};
+use crate::{
+    access::notes::Refused,
+    api::{
+        Api, HISTORY_PAGE_WITHIN,
+        access::tenant_text,
+        name_if_any,
+        paging::{PAGE_BYTES_MAX, Page},
+        read::{View, end_reason},
+        tenancy::{SOMEBODY, no_contact},
+    },
+    background::Foreground,
+    cluster::{
+        consensus::Core,
+        storage::{GROUP, Store, first_in, row_at},
+    },
+};
+
+/// Records in a page, when nothing else is asked for.
+const PAGE_RECORDS: usize = 1_000;
+/// A contact gets its id when its call begins, and enters its queue at most so much later. Ids are in the order of time
+/// but for this.
+const IN_FLOW_MS_MAX: u64 = 3_600_000;
+
+/// Reads the ended contacts that began in a stretch of time, the latest id first.
+pub(crate) struct Scan {
+    core: Arc<Core>,
+    foreground: Foreground,
+    utc_ms: Range<u64>,
+}
+
+fn key(ordinal: u64) -> Vec<u8> {
+    history_key(GROUP, ContactId { group: GROUP, ordinal: Ordinal(ordinal) })
+}
+
+impl Scan {
+    pub(crate) fn new(api: &Api, utc_ms: Range<u64>) -> Result<Self, Status> {
+        Ok(Self { core: api.core()?, foreground: api.foreground.clone(), utc_ms })
+    }
+
+    /// Hands out those with an id below `below` until `each` has enough. Returns the id below which there may be more.
+    pub(crate) fn run(
+        &self,
+        store: &Store,
+        below: Option<u64>,
+        mut each: impl FnMut(EndedContact, Record) -> ControlFlow<()>,
+    ) -> Result<Option<u64>, StoreError> {
+        let below = below.map_or_else(|| self.first_too_late(store), Ok)?;
+        let (began, mut next) = (Instant::now(), None);
+        store.history_scan((&key(0), &key(below)), Order::Falling, |_, value| {
+            let Some((row, record)) = self.read(value) else { return ControlFlow::Continue(()) };
+            if record.began.0.saturating_add(IN_FLOW_MS_MAX) < self.utc_ms.start {
+                return ControlFlow::Break(());
+            }
+            let ordinal = row.contact.id.ordinal.0;
+            let has_enough = self.utc_ms.contains(&record.began.0) && each(row, record).is_break();
+            if has_enough || began.elapsed() > HISTORY_PAGE_WITHIN {
+                next = Some(ordinal);
+                return ControlFlow::Break(());
+            }
+            ControlFlow::Continue(())
+        })?;
+        Ok(next)
+    }
+
+    /// An id from which on all contacts began too late, found by halves.
+    fn first_too_late(&self, store: &Store) -> Result<u64, StoreError> {
+        let (mut low, mut high) = (0, u64::MAX);
+        let Some(too_late) = self.utc_ms.end.checked_add(IN_FLOW_MS_MAX) else { return Ok(high) };
+        while low < high {
+            let middle = low + (high - low) / 2;
+            let read = |_: &[u8], value: &[u8]| {
+                Some(self.read(value).map_or(0, |(_, record)| record.began.0))
+            };
+            match first_in(store, (&key(middle), &key(u64::MAX)), read)? {
+                Some(began) if began < too_late => low = middle + 1,
+                _ => high = middle,
+            }
+        }
+        Ok(high)
+    }
+
+    fn read(&self, value: &[u8]) -> Option<(EndedContact, Record)> {
+        let mut row = EndedContact::read(value)?;
+        if let Some(record) = row.record.take() {
+            return Some((row, record));
+        }
+        // A contact of an older release needs the state for its names, and this thread must not lock that.
+        let core = Arc::clone(&self.core);
+        let complete = async move {
+            let record = core.store.read(|replica, _| replica.0.record_of(&row));
+            (row, record)
+        };
+        Handle::current().block_on(self.foreground.run(complete)).ok()
+    }
+}
+
+/// Which records a search wants, and how it shows them.
+struct Wanted {
+    tenants: BTreeMap<TenantId, String>,
+    queue: Option<Name>,
+    agent: Option<Name>,
+    outcome: Option<Name>,
+    spellings: Option<Vec<CallerNumber>>,
+    numbers: api::CallerNumbers,
+}
+
+fn is_like(wanted: &Name, name: &str) -> bool {
+    wanted.as_str().eq_ignore_ascii_case(name)
+}
+
+impl Wanted {
+    fn shown(
+        &self,
+        store: &Store,
+        row: &EndedContact,
+        record: Record,
+    ) -> Result<Option<api::ContactRecord>, StoreError> {
+        let (contact, way) = (&row.contact, &record.way);
+        // An agent who has waited for a colleague is no caller.
+        let is_wanted = row.reason != EndReason::Consultation
+            && self
+                .queue
+                .as_ref()
+                .is_none_or(|queue| way.queues.iter().any(|own| is_like(queue, own.as_str())))
+            && self.agent.as_ref().is_none_or(|agent| way.has_agent(agent.as_str()))
+            && self.spellings.as_ref().is_none_or(|spellings| spellings.contains(&contact.caller));
+        let Some(tenant) = self.tenants.get(&contact.tenant).filter(|_| is_wanted) else {
+            return Ok(None);
+        };
+        let given = row_at(store, &Outcome::key(GROUP, contact.id), Outcome::read)?;
+        let (code, note) = given.map(|(_, given)| (given.code, given.note)).unwrap_or_default();
+        let reason = end_reason(row.reason);
+        if self.outcome.as_ref().is_some_and(|wanted| {
+            !code.iter().map(Name::as_str).chain([reason]).any(|own| is_like(wanted, own))
+        }) {
+            return Ok(None);
+        }
+        let is_shown = self.numbers == api::CallerNumbers::Shown;
+        let agent = |name: &Option<Name>| name.as_ref().map_or(SOMEBODY, Name::as_str).to_owned();
+        Ok(Some(api::ContactRecord {
+            id: contact.id.to_string(),
+            tenant: tenant.clone(),
+            began_utc_ms: record.began.0,
+            ended_utc_ms: record.ended.0,
+            channel: contact.channel.to_string(),
+            caller: if is_shown {
+                contact.caller.expose().to_owned()
+            } else {
+                contact.caller.to_string()
+            },
+            called: contact.called.to_string(),
+            site: record.site.as_ref().map(Name::to_string).unwrap_or_default(),
+            queues: way.queues.iter().map(Name::to_string).collect(),
+            agents: way.talks.iter().map(|talk| agent(&talk.agent)).collect(),
+            waited_ms: contact.wait_and_talk(row.ended).0.0,
+            talked_ms: way.talked().0,
+            billable_s: way.billable_s(),
+            end_reason: reason.to_owned(),
+            outcome: code.map(|code| code.to_string()).unwrap_or_default(),
+            has_note: !note.is_empty(),
+            note: if is_shown { note } else { String::new() },
+        }))
+    }
+}
+
+impl Api {
+    pub(super) async fn find_records(
+        &self,
+        asked: api::SearchContactsRequest,
+    ) -> Result<api::SearchContactsReply, Status> {
+        if asked.all_tenants && self.caller.limit().is_some() {
+            return Err(self.deny(
+                Refused::OtherTenant,
+                "this credential is limited to one tenant; leave all_tenants out",
+            ));
+        }
+        let page = Page::asked(asked.page_size, &asked.page_token, |below| below.parse().ok())?;
+        let look = |view: View<'_>| {
+            let all =
+                view.machine.queue().tenants().iter().map(|row| row.id).chain([TenantId::DEFAULT]);
+            let wanted = all.filter(|id| asked.all_tenants || *id == view.tenant);
+            Ok((view.tenant, wanted.map(|id| (id, tenant_text(view.machine, id))).collect()))
+        };
+        let (as_of, (tenant, tenants)) = self.look(&asked.tenant, asked.consistency, look).await?;
+        let wanted = Wanted {
+            tenants,
+            queue: name_if_any("queue", &asked.queue)?,
+            agent: name_if_any("agent", &asked.agent)?,
+            outcome: name_if_any("outcome", &asked.outcome)?,
+            spellings: (!asked.caller.is_empty())
+                .then(|| self.spellings_of(&asked.caller))
+                .transpose()?,
+            numbers: asked.caller_numbers(),
+        };
+        if wanted.spellings.is_some() || wanted.numbers == api::CallerNumbers::Shown {
+            self.require(Right::CallerNumbers)?;
+            let what = if wanted.spellings.is_some() { "of one caller" } else { "shown" };
+            let tenant = if asked.all_tenants { TenantId::CLUSTER } else { tenant };
+            self.note_reading(
+                tenant,
+                Thing::named("contact-records", "", [("caller_numbers", what.into())]),
+            )
+            .await?;
+        }
+        let to_ms = if asked.to_utc_ms == 0 { u64::MAX } else { asked.to_utc_ms };
+        let scan = Scan::new(self, asked.from_utc_ms..to_ms)?;
+        let search = move |store: &Store| {
+            let (mut found, mut bytes) = (Vec::new(), 0);
+            let next = scan.run(store, page.from, |row, record| {
+                let Some(shown) = wanted.shown(store, &row, record).transpose() else {
+                    return ControlFlow::Continue(());
+                };
+                bytes += shown.as_ref().map_or(PAGE_BYTES_MAX, Message::encoded_len);
+                found.push(shown);
+                // Half, because the last record may be large and JSON is larger still.
+                let is_full =
+                    found.len() >= page.size.unwrap_or(PAGE_RECORDS) || bytes > PAGE_BYTES_MAX / 2;
+                if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            })?;
+            Ok((found.into_iter().collect::<Result<_, _>>()?, next))
+        };
+        let ((records, next), incomplete) = self.read_history(search).await?;
+        let next_page_token = next.map(|below| below.to_string()).unwrap_or_default();
+        Ok(api::SearchContactsReply { as_of: Some(as_of), records, next_page_token, incomplete })
+    }
+
+    pub(super) async fn give_outcome(&self, asked: api::SetOutcomeRequest) -> Result<(), Status> {
+        let id = contact_id(&asked.id)?;
+        let (code, agent) = (
+            name_if_any("code", asked.code.as_deref().unwrap_or_default())?,
+            name_if_any("agent", &asked.agent)?,
+        );
+        let (_, subject) =
+            self.subject(&asked.tenant, api::Consistency::Linearizable.into(), id).await?;
+        let (subject, _) = subject.ok_or_else(|| no_contact(id))?;
+        let ended = match &subject {
+            Subject::Live(_) => None,
+            Subject::Ended(row) => Some(row),
+        };
+        let check = |view: View<'_>| {
+            let (contact, state) = (view.own_contact(subject.contact())?, view.machine.queue());
+            let way = match &subject {
+                Subject::Live(row) => view.machine.way_of(row, view.now),
+                Subject::Ended(row) => view.machine.record_of(row).way,
+            };
+            let is_calling = |name| matches!(contact.state, ContactState::Calling { agent, .. } if view.agent_name(agent) == name);
+            if let Some(agent) = agent
+                .as_ref()
+                .filter(|agent| !way.has_agent(agent.as_str()) && !is_calling(agent.as_str()))
+            {
+                let text = format!(
+                    "agent {agent} has not had {id}, and may give an outcome only to their own contacts"
+                );
+                return Err(self.deny(Refused::NoRole, text));
+            }
+            // An agent who has handed the caller on chooses from the codes of the earlier queue.
+            let queues = way.queues.iter().filter_map(|name| state.queue_named(view.tenant, name));
+            let codes: Vec<&str> = queues.flat_map(|queue| state.outcomes(queue)).collect();
+            match &code {
+                Some(code) if !codes.is_empty() && !codes.contains(&code.as_str()) => {
+                    Err(Status::invalid_argument(format!(
+                        "{code} is no outcome of this contact's queue; use one of {}",
+                        codes.join(", ")
+                    )))
+                }
+                _ => Ok((view.tenant, ended.is_some_and(|row| view.machine.is_erased(row)))),
+            }
+        };
+        let (_, (tenant, is_erased)) = self.look(&asked.tenant, 0, check).await?;
+        let known = outcome_of(&*self.core()?, id).await?.map(|known| (known.code, known.note));
+        let (known_code, known_note) = known.unwrap_or_default();
+        let code = if asked.code.is_some() { code } else { known_code };
+        let note = match asked.note {
+            Some(note) if is_erased && !note.is_empty() => {
+                return Err(Status::failed_precondition(format!(
+                    "the caller of {id} was erased, so it takes no note; give only the code"
+                )));
+            }
+            Some(note) => note,
+            None if is_erased => String::new(),
+            None => known_note,
+        };
+        let command = HistoryCommand::SetOutcome {
+            outcome: Outcome { contact: id, tenant, code, note },
+            ended: ended.map(|row| row.ended),
+        };
+        self.propose(command.into(), asked.idempotency_key).await.map(drop)
+    }
+}
+
+pub(crate) async fn outcome_of(core: &Core, id: ContactId) -> Result<Option<Outcome>, Status> {
+    let row = history_row(core, Outcome::key, id).await?;
+    Ok(row.and_then(|value| Outcome::read(&value)).map(|(_, outcome)| outcome))
+}

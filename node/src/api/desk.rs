@@ -1,0 +1,269 @@
+//! `Desk`: one agent's state and contacts, live, and whom they can hand a caller to.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use futures_util::stream;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use tandem_cluster::{access::Right, audit::Thing};
+use tandem_flow::trail::Mark;
+use tandem_proto::api::v1 as api;
+use tandem_routing::{
+    command::Rejection,
+    entity::{Agent, Contact, LoginState, Queue, WorkState},
+    name::Name,
+    time::ClusterTime,
+};
+use tokio::{sync::mpsc, time::Instant};
+use tonic::{Request, Response, Status};
+
+use super::{
+    Api,
+    center::agents::Search,
+    contacts::{HIDDEN, visits::Visited},
+    contacts::{contact_id, records::outcome_of},
+    live::{TICK, Updates, is_cut_off},
+    name,
+    paging::{Cursor, Look},
+    read::View,
+    tenancy::refused,
+};
+use crate::{rpc::desk_server::Desk, ticks};
+
+/// A desk hears from its node this often, also when nothing changes.
+const SIGN_OF_LIFE: Duration = Duration::from_millis(450);
+/// Colleagues, and queues, in one answer of the directory.
+const FOUND_MAX: usize = 20;
+
+#[tonic::async_trait]
+impl Desk for Api {
+    type WatchStream = Updates<api::DeskState>;
+
+    async fn watch(
+        &self,
+        request: Request<api::WatchDeskRequest>,
+    ) -> Result<Response<Self::WatchStream>, Status> {
+        let asked = request.into_inner();
+        let agent = name("agent", &asked.agent)?;
+        let (_, tenant) =
+            self.look(&asked.tenant, 0, |view| find(view, &agent).map(|row| row.tenant)).await?;
+        let place = self.streams.place(self.caller.limit())?;
+        if self.caller.has(Right::CallerNumbers) {
+            self.note_reading(
+                tenant,
+                Thing::named("desk", &agent, [("caller_numbers", "shown".into())]),
+            )
+            .await?;
+        }
+        // A task of its own, because whoever reads the stream may be a thread that must not lock the state.
+        let (api, (sender, states)) = (self.clone(), mpsc::channel(1));
+        tokio::spawn(async move {
+            if let Err(status) = api.follow(&asked.tenant, &agent, &sender).await {
+                // A reader who has gone needs no reason.
+                sender.send(Err(status)).await.ok();
+            }
+            drop(place);
+        });
+        Ok(Response::new(Box::pin(stream::unfold(states, async |mut states| {
+            Some((states.recv().await?, states))
+        }))))
+    }
+
+    async fn directory(
+        &self,
+        request: Request<api::DirectoryRequest>,
+    ) -> Result<Response<api::DirectoryReply>, Status> {
+        let asked = request.into_inner();
+        let (search, mut agents, mut queues) =
+            (Search::new(&asked.search), Cursor::Begin, Cursor::Begin);
+        let (mut colleagues, mut found) = (BTreeMap::new(), BTreeMap::new());
+        let list = |view: View<'_>, look: &Look| {
+            let state = view.machine.queue();
+            let seen = agents.each(look, state.agents(), |row| {
+                let is_there = row.tenant == view.tenant && row.login != LoginState::LoggedOut;
+                if is_there && row.name.as_str() != asked.agent && search.finds_agent(view, row) {
+                    let (name, free) = (row.name.to_string(), state.is_available(row));
+                    let display_name = view.display_name(row).to_owned();
+                    colleagues.insert(
+                        (!free, name.clone()),
+                        api::Colleague { name, display_name, site: view.site_name(row.site), free },
+                    );
+                    (colleagues.len() > FOUND_MAX).then(|| colleagues.pop_last());
+                }
+            }) && queues.each(look, state.queues(), |row| {
+                if row.tenant == view.tenant
+                    && row.retiring.is_none()
+                    && search.finds(row.name.as_str())
+                {
+                    found.insert(row.name.clone(), desk_queue(view, row));
+                    (found.len() > FOUND_MAX).then(|| found.pop_last());
+                }
+            });
+            Ok(seen.then_some(()))
+        };
+        self.survey(&asked.tenant, 0, list).await?;
+        Ok(Response::new(api::DirectoryReply {
+            agents: colleagues.into_values().collect(),
+            queues: found.into_values().collect(),
+        }))
+    }
+}
+
+fn find<'a>(view: View<'a>, agent: &Name) -> Result<&'a Agent, Status> {
+    view.machine
+        .queue()
+        .agent_named(view.tenant, agent)
+        .ok_or_else(|| refused(Rejection::AgentMustExist(agent.clone())))
+}
+
+impl Api {
+    /// Sends a desk its state until it has gone.
+    async fn follow(
+        &self,
+        tenant: &str,
+        agent: &Name,
+        sender: &mpsc::Sender<Result<api::DeskState, Status>>,
+    ) -> Result<(), Status> {
+        let (core, mut ticks) = (self.core()?, ticks::every(TICK));
+        let (mut known, mut sent, mut outcomes) = (None, Instant::now(), BTreeMap::new());
+        loop {
+            ticks.tick().await;
+            let look = |view: View<'_>| {
+                // Seen from the beginning of time, no timer runs: what differs then has changed.
+                let timeless = Some(self.desk(View { now: ClusterTime(0), ..view }, agent)?);
+                let is_due = std::mem::replace(&mut known, timeless) != known
+                    || sent.elapsed() > SIGN_OF_LIFE;
+                is_due.then(|| self.desk(view, agent)).transpose()
+            };
+            let (as_of, Some(mut state)) = self.look(tenant, 0, look).await? else { continue };
+            let mut before = std::mem::take(&mut outcomes);
+            for shown in &mut state.contacts {
+                let id = contact_id(shown.contact.as_ref().map_or("", |contact| &contact.id))?;
+                let given = match before.remove(&id) {
+                    Some(given) => given,
+                    None => outcome_of(&core, id).await?,
+                };
+                shown.outcome =
+                    given.iter().flat_map(|given| &given.code).map(Name::as_str).collect();
+                shown.has_note = given.as_ref().is_some_and(|given| !given.note.is_empty());
+                outcomes.insert(id, given);
+            }
+            let node = self.membership.config().node.name.clone();
+            if sender
+                .send(Ok(api::DeskState {
+                    as_of: Some(as_of),
+                    node,
+                    cut_off: is_cut_off(&core),
+                    ..state
+                }))
+                .await
+                .is_err()
+            {
+                return Ok(());
+            }
+            sent = Instant::now();
+        }
+    }
+
+    fn desk(&self, view: View<'_>, agent: &Name) -> Result<api::DeskState, Status> {
+        let (row, state) = (find(view, agent)?, view.machine.queue());
+        let ids = view
+            .contact_of(row)
+            .into_iter()
+            .chain(row.hand.iter().filter_map(|item| view.own_contact_id(item.contact)));
+        let queues = row
+            .queues
+            .iter()
+            .filter_map(|id| state.queues().get(id))
+            .filter(|queue| queue.tenant == view.tenant);
+        Ok(api::DeskState {
+            agent: Some(view.agent(row)),
+            wrap_up_left_ms: if let WorkState::WrapUp(until) = row.work {
+                Some(until.since(view.now).0)
+            } else {
+                None
+            },
+            contacts: ids
+                .filter_map(|id| state.contacts().get(&id))
+                .map(|contact| self.desk_contact(view, contact))
+                .collect(),
+            queues: queues.map(|queue| desk_queue(view, queue)).collect(),
+            ..<_>::default()
+        })
+    }
+
+    fn desk_contact(&self, view: View<'_>, row: &Contact) -> api::DeskContact {
+        let (state, is_personal) = (view.machine.queue(), self.caller.has(Right::CallerNumbers));
+        let visit = Visited::live(view, row.id).as_ref().map(Visited::shown);
+        let mut contact = api::Contact { visit, legs: Vec::new(), ..view.contact(row) };
+        self.hide_from_caller(&mut contact);
+        if is_personal {
+            row.caller.expose().clone_into(&mut contact.caller);
+        }
+        let trail = view.machine.visits().get(&row.id).into_iter().flat_map(|visit| &visit.trail);
+        let typed = trail.filter_map(|(_, mark)| match mark {
+            Mark::Pressed(key) => Some(key.to_string()),
+            Mark::Typed(digits) => {
+                Some(if is_personal { digits.0.clone() } else { HIDDEN.to_owned() })
+            }
+            _ => None,
+        });
+        let queue = state.queues().get(&row.queue);
+        let pattern = queue.and_then(|queue| state.record_url(queue)).filter(|_| is_personal);
+        api::DeskContact {
+            record_url: pattern.map(|pattern| filled(pattern, &contact)).unwrap_or_default(),
+            outcomes: queue.map(|queue| desk_queue(view, queue).outcomes).unwrap_or_default(),
+            typed: typed.collect(),
+            contact: Some(contact),
+            ..<_>::default()
+        }
+    }
+}
+
+fn desk_queue(view: View<'_>, row: &Queue) -> api::DeskQueue {
+    let state = view.machine.queue();
+    api::DeskQueue {
+        name: row.name.to_string(),
+        waiting: state.queue_len(row.id),
+        outcomes: state.outcomes(row).map(str::to_owned).collect(),
+    }
+}
+
+/// An address with the value of each `{name}`. Callers choose some values, so those can add no path and no parameter.
+fn filled(pattern: &str, contact: &api::Contact) -> String {
+    let mut parts = pattern.split('{');
+    let mut url = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let (name, rest) = part.split_once('}').unwrap_or(("", part));
+        let value = match name {
+            "caller" => Some(&contact.caller),
+            "called" => Some(&contact.called),
+            "contact" => Some(&contact.id),
+            name => contact.visit.as_ref().and_then(|visit| visit.attributes.get(name)),
+        };
+        // Browsers take two dots for a step back, also when they are encoded.
+        let value = value.map_or("", String::as_str).trim_start_matches('.');
+        url.extend(utf8_percent_encode(value, NON_ALPHANUMERIC).chain([rest]));
+    }
+    url
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: what a caller has sent stays one value in the link to their record.
+    #[test]
+    fn values_stay_values() {
+        let visit =
+            api::Visit { attributes: [("account".into(), "..".into())].into(), ..<_>::default() };
+        let contact = api::Contact {
+            caller: "+49&admin=1#{called}".into(),
+            visit: Some(visit),
+            ..<_>::default()
+        };
+        assert_eq!(
+            filled("https://crm.example/c/{account}/x?n={caller}&o={other}", &contact),
+            "https://crm.example/c//x?n=%2B49%26admin%3D1%23%7Bcalled%7D&o="
+        );
+    }
+}

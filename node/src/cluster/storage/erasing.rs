@@ -1,0 +1,144 @@
+//! Carries out erasures in this node's history, and reports each to the log (`tandem_cluster::history::erasure`).
+
+use std::{collections::BTreeSet, ops::ControlFlow, sync::Arc, time::Duration};
+
+use tandem_cluster::{
+    feed::{FeedRow, feed_key},
+    history::{EndedContact, HistoryCommand, erasure::Erasure, outcome::Outcome},
+    ids::{ContactId, Ordinal},
+    machine::history_key,
+    visit::EndedVisit,
+};
+use tandem_raft_store::{Order, Row, StoreError};
+
+use super::{GROUP, Store, history, read_aside, row_at};
+use crate::cluster::consensus::Core;
+
+/// Rows that are read at once.
+const ROWS_READ: usize = 5_000;
+const REPORT_WITHIN: Duration = Duration::from_secs(5);
+
+/// Carries out the erasures that are due here. Nothing else may delete rows meanwhile, or they would come back.
+pub(super) async fn run(core: &Core) -> Result<(), StoreError> {
+    let (own, store) = (core.member.node, &core.store);
+    let (due, finished): (Vec<_>, Vec<_>) = store.read(|replica, _| {
+        // The last node that was behind may have been removed. Any report then ends the erasure.
+        let is_due = |row: &&Erasure| {
+            !row.done_at.contains(&own) || replica.0.nodes_behind(row).next().is_none()
+        };
+        replica
+            .0
+            .erasures()
+            .iter()
+            .filter(is_due)
+            .cloned()
+            .partition(|row| !row.done_at.contains(&own))
+    });
+    if !due.is_empty() {
+        // The rows of a gap may come from a node that has not erased them yet.
+        if core.proposer.epoch().is_none() || history::gap(store).await?.is_some() {
+            return Ok(());
+        }
+        store.settle_history().await?;
+        erase(store, &due).await?;
+    }
+    for erasure in due.iter().chain(&finished) {
+        let report =
+            core.propose(HistoryCommand::ReportErased(erasure.id).into(), REPORT_WITHIN).await;
+        if !matches!(report, Ok(Ok(_))) {
+            tracing::debug!(?report, "an erasure is done here, and could not be reported yet");
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// Contacts and visits say whose the events and notes are, so they are written last: after a crash all is found again.
+async fn erase(store: &Store, due: &[Erasure]) -> Result<(), StoreError> {
+    let due: Arc<[Erasure]> = due.into();
+    let by_id = |key: fn(_, _) -> Vec<u8>| {
+        [0, u64::MAX].map(|at| key(GROUP, ContactId { group: GROUP, ordinal: Ordinal(at) }))
+    };
+
+    let erasures = Arc::clone(&due);
+    let contacts = changed(store, by_id(history_key), move |_, value| {
+        let mut row = EndedContact::read(value)?;
+        erasures.iter().any(|erasure| erasure.clear_contact(&mut row)).then_some(())?;
+        Some((row.contact.id, row.stored(GROUP).value?))
+    });
+    let (mut theirs, contacts) = contacts.await?;
+
+    let (erasures, known) = (Arc::clone(&due), theirs.clone());
+    let visits = changed(store, by_id(EndedVisit::key), move |_, value| {
+        let mut row = EndedVisit::read(value)?;
+        erasures
+            .iter()
+            .any(|erasure| erasure.clear_visit(&mut row, &known))
+            .then(|| (row.visit.contact, row.stored()))
+    });
+    let (visitors, visits) = visits.await?;
+    theirs.extend(visitors);
+
+    let known = theirs.clone();
+    let events =
+        changed(store, [feed_key(GROUP, 0, 0), feed_key(GROUP, u64::MAX, 0)], move |key, value| {
+            let mut row = FeedRow::read(GROUP, key, value)?;
+            let cleared =
+                due.iter().filter(|erasure| erasure.clear_events(&mut row, &known)).count();
+            (cleared > 0).then(|| ((), row.stored()))
+        });
+    let (_, events) = events.await?;
+
+    let notes = read_aside(store, move |store| {
+        let mut rows = Vec::new();
+        for key in theirs.into_iter().map(|contact| Outcome::key(GROUP, contact)) {
+            if let Some((given, outcome)) = row_at(store, &key, Outcome::read)? {
+                rows.push((key, Outcome { note: String::new(), ..outcome }.stored(given)));
+            }
+        }
+        Ok(rows)
+    });
+    for rows in [events, notes.await?, visits, contacts] {
+        let (Some((first, _)), Some((last, _))) = (rows.first().cloned(), rows.last().cloned())
+        else {
+            continue;
+        };
+        for some in rows.chunks(ROWS_READ) {
+            store.history_import(some.to_vec()).await?;
+        }
+        read_aside(store, move |store| store.history_compact(&first, &last)).await?;
+    }
+    Ok(())
+}
+
+/// The rows between two keys that `change` changes, with their new values, and what else it says of them.
+async fn changed<T: Ord + Send + 'static>(
+    store: &Store,
+    [mut from, to]: [Vec<u8>; 2],
+    change: impl Fn(&[u8], &[u8]) -> Option<(T, Vec<u8>)> + Send + 'static,
+) -> Result<(BTreeSet<T>, Vec<Row>), StoreError> {
+    read_aside(store, move |store| {
+        let (mut said, mut rows) = (BTreeSet::new(), Vec::new());
+        // Many short readings, so that the store can close between them.
+        loop {
+            let (mut left, mut next) = (ROWS_READ, None);
+            store.history_scan((&from, &to), Order::Rising, |key, value| {
+                if left == 0 {
+                    next = Some(key.to_vec());
+                    return ControlFlow::Break(());
+                }
+                left -= 1;
+                if let Some((of_row, value)) = change(key, value) {
+                    said.insert(of_row);
+                    rows.push((key.to_vec(), value));
+                }
+                ControlFlow::Continue(())
+            })?;
+            match next {
+                Some(next) => from = next,
+                None => return Ok((said, rows)),
+            }
+        }
+    })
+    .await
+}
