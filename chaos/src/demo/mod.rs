@@ -2,8 +2,9 @@
 //! notice, and their phones say so.
 //!
 //! `options` is the command line, `pace` the time table, `story` the phases, `voice` what queues say, `frame` and `view` how it is shown, `verdict` how
-//! it ends. What is on stage (callers, agents, the board) is in [`crate::scene`].
+//! it ends, `busy` what goes on under `--stay`. What is on stage (callers, agents, the board) is in [`crate::scene`].
 
+pub mod busy;
 mod frame;
 mod options;
 mod pace;
@@ -22,7 +23,7 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
-use tandem_phone::{AnswerPolicy, World, WorldOptions};
+use tandem_phone::{AnswerPolicy, Caller, World, WorldOptions};
 use tokio::{
     signal::unix::{SignalKind, signal},
     time::Instant,
@@ -141,10 +142,10 @@ async fn run(options: &Options) -> Result<Ending> {
     let mut cluster = LocalCluster::prepare(plan)?;
     let watched = watched(options, &mut cluster, &pace, &board).await;
     let shown = view.end().await;
-    let (world, evidence) = watched?;
+    let (world, trunks, evidence) = watched?;
     let ending = conclude(options, &folder, &cluster, &board, &evidence, shown)?;
     if options.stay {
-        stay(&cluster, &folder).await?;
+        stay(&cluster, &folder, trunks, options).await?;
     }
     world.stop(LEAVE_MS_MAX).await?;
     for name in cluster.end() {
@@ -180,7 +181,7 @@ async fn watched(
     cluster: &mut LocalCluster,
     pace: &Pace,
     board: &Arc<Board>,
-) -> Result<(World, Evidence)> {
+) -> Result<(World, Vec<Caller>, Evidence)> {
     let (title, watch) = Step::Start.words("");
     board.phase(&title, watch);
     cluster.found().await?;
@@ -204,10 +205,10 @@ async fn watched(
     }
     let sites = cluster.plan().sites.iter().map(|site| site.name.clone()).collect();
     let began = Instant::now();
-    let mut crowd = Crowd::start(&pace.callers, trunks, sites, &recorder, board);
+    let mut crowd = Crowd::start(&pace.callers, trunks.clone(), sites, &recorder, board);
     let crowd = &mut crowd;
     Story { cluster, world, recorder: &recorder, board, pace, crowd, began }.tell().await?;
-    Ok((world.clone(), Evidence { is_announcing: true, ..recorder.evidence().await? }))
+    Ok((world.clone(), trunks, Evidence { is_announcing: true, ..recorder.evidence().await? }))
 }
 
 /// Judges, writes evidence and report, and says the result.
@@ -275,8 +276,13 @@ fn write(file: &Path, text: &str) -> Result<()> {
     fs::write(file, text).with_context(|| format!("{} cannot be written", file.display()))
 }
 
-/// Keeps everything up until a signal, and says how to use it.
-async fn stay(cluster: &LocalCluster, folder: &RunFolder) -> Result<()> {
+/// Keeps the center busy until a signal, and says how to use it.
+async fn stay(
+    cluster: &LocalCluster,
+    folder: &RunFolder,
+    trunks: Vec<Caller>,
+    options: &Options,
+) -> Result<()> {
     // A guest for a softphone: both skills, at the first site.
     let guest = AgentSetup {
         name: GUEST.to_owned(),
@@ -285,11 +291,18 @@ async fn stay(cluster: &LocalCluster, folder: &RunFolder) -> Result<()> {
         queues: LINES.iter().map(|line| (*line).to_owned()).collect(),
     };
     center::configure(cluster, &[], &[guest]).await?;
-    eprintln!("{}", invitation(cluster, &folder.run()));
-    std::future::pending().await
+    busy::furnish(cluster, options.agents as usize)?;
+    // A new one for each run: other users of this machine can reach the port.
+    let mut password =
+        fs::read_to_string("/proc/sys/kernel/random/uuid").context("a random password")?;
+    password.truncate(18);
+    busy::add_user(cluster, "ada --role admin", &password)?;
+    busy::add_user(cluster, "agent00 --role agent", &password)?;
+    eprintln!("{}", invitation(cluster, &folder.run(), &password));
+    busy::call_for_ever(trunks, options.agents, options.seed).await
 }
 
-fn invitation(cluster: &LocalCluster, run: &Path) -> String {
+fn invitation(cluster: &LocalCluster, run: &Path, password: &str) -> String {
     let sip: Vec<SocketAddr> = (0..cluster.places().len()).map(|site| cluster.sip(site)).collect();
     let first = sip.first().map_or(IpAddr::from([127, 0, 1, 1]), SocketAddr::ip);
     let nodes: Vec<String> =
@@ -303,7 +316,10 @@ fn invitation(cluster: &LocalCluster, run: &Path) -> String {
     let web = cluster.web_url(0);
     let metrics: String = (0..sip.len()).map(page).collect();
     format!(
-        "\nThe cluster stays up; Ctrl-C ends it.\n\n\
+        "\nThe cluster stays up, and callers keep coming; Ctrl-C ends it.\n\n\
+         The console: {web}\n  \
+         Sign in as ada (administrator) or agent00 (an agent's desk), with the password {password}\n  \
+         The browser warns of the demo's certificate. Import {certs}/ca.pem as an authority, or accept the warning.\n\n\
          Call in with any softphone on this machine (no account, UDP, G.711):\n  \
          sip:{}@{first}   {}\n  sip:{}@{first}   {}\n\
          Bind every phone to 127.0.0.1 (baresip: net_interface 127.0.0.1); calls from other addresses get 403.\n\n\

@@ -9,7 +9,7 @@ use crate::limits::{AGENTS_MAX, CALLERS_MAX};
 /// What the demo is asked for.
 #[derive(Debug, Clone, Args)]
 #[command(
-    after_help = "Exit codes: 0 nothing was lost; 1 the demo could not be run; 2 wrong arguments;\n3 something was lost that must be kept; 129, 130, 143 ended by SIGHUP, Ctrl-C, SIGTERM.\n\nExamples:\n  tandem-chaos demo                 under three minutes, with a live table\n  tandem-chaos demo --stay          keeps the cluster up, to call in with a softphone\n  tandem-chaos demo --quick --callers 24 --agents 6\n  tandem-chaos demo --output json > result.json"
+    after_help = "Exit codes: 0 nothing was lost; 1 the demo could not be run; 2 wrong arguments;\n3 something was lost that must be kept; 129, 130, 143 ended by SIGHUP, Ctrl-C, SIGTERM.\n\nExamples:\n  tandem-chaos demo                 under three minutes, with a live table\n  tandem-chaos demo --stay          keeps the center busy, with the console and for a softphone\n  tandem-chaos demo --quick --callers 24 --agents 6\n  tandem-chaos demo --output json > result.json"
 )]
 pub struct Options {
     /// Callers in all.
@@ -21,7 +21,7 @@ pub struct Options {
     /// Short talks and short pauses: about one minute.
     #[arg(long)]
     pub quick: bool,
-    /// Keep the cluster and the agents' phones up after the result.
+    /// Keep the center busy after the result, and print a sign-in for the console.
     #[arg(long)]
     pub stay: bool,
     /// Form of the result on standard output.

@@ -29,7 +29,7 @@ pub(super) fn prompts(cluster: &LocalCluster, callers: u32) -> Result<Vec<KnownP
     announcements::prompts(callers).into_iter().map(fetch).collect()
 }
 
-fn tandem(cluster: &LocalCluster, words: &[&str]) -> Result<()> {
+pub(super) fn tandem(cluster: &LocalCluster, words: &[&str]) -> Result<()> {
     let plan = cluster.plan();
     let output = Command::new(plan.programs.join("tandem"))
         .args(words)
