@@ -1,0 +1,50 @@
+// A new cluster in the dark colours: every page has something to say, and the page is safe against other sites.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { CONSOLE, PAGES, Person, run } from "./browser.mjs";
+
+await run(async () => {
+  const ada = await Person.signIn("ada", { colorScheme: "dark" });
+  await ada.sees("has no queue yet");
+  const loaded = await ada.page.evaluate(() =>
+    performance.getEntries().reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0),
+  );
+  console.log(`the console has loaded with ${loaded} bytes`);
+  assert(loaded > 20_000 && loaded <= 150_000);
+  for (const address of [...PAGES, "nowhere"]) {
+    await ada.open(address);
+    await ada.checkPage();
+  }
+
+  const policy = (await ada.page.request.get(CONSOLE)).headers()["content-security-policy"];
+  assert.match(policy, /^default-src 'none'; script-src 'self' 'sha256-[^']+'; .*frame-ancestors 'none'/);
+  assert.doesNotMatch(policy, /unsafe|\*/);
+  const tried = await ada.page.evaluate(() =>
+    [
+      () => document.body.insertAdjacentHTML("beforeend", "<b>x</b>"),
+      () => Object.assign(document.createElement("script"), { text: "1" }),
+    ].map((attempt) => {
+      try {
+        return attempt() && "taken";
+      } catch (error) {
+        return error.name;
+      }
+    }),
+  );
+  assert.deepEqual(tried, ["TypeError", "TypeError"]);
+  assert.deepEqual(await ada.page.context().cookies(), []);
+  const foreign = await ada.page.request.post(`${CONSOLE}/tandem.api.v1.Queues/List`, {
+    data: {},
+    headers: { origin: "https://other.example" },
+  });
+  assert.deepEqual([foreign.status(), foreign.headers()["access-control-allow-origin"]], [401, undefined]);
+
+  const read = (path) => readFileSync(new URL(`../${path}`, import.meta.url), "utf8");
+  for (const [name, folder] of Object.entries({ preact: "preact", hooks: "preact/hooks", htm: "htm" })) {
+    assert(
+      read(`web/vendor/${name}.mjs`) === read(`node_modules/${folder}/dist/${name}.mjs`),
+      `${name} differs from its release`,
+    );
+  }
+});
