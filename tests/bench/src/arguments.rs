@@ -24,6 +24,12 @@ pub const STORE: Parts = &[
     ("distance", "a commit between cities whose round trip is 40 ms; needs root"),
 ];
 
+/// What the console and the long history cost.
+pub const CONSOLE: Parts = &[
+    ("live", "200 open consoles beside 10,000 agents, 1,000 queues and 100 contacts a second"),
+    ("history", "the size of 400 days of figures, and the time and memory of reports"),
+];
+
 /// What metrics and traces cost.
 pub const TELEMETRY: Parts = &[
     (
