@@ -34,7 +34,7 @@ use crate::{
     cluster::{
         consensus::Core,
         replica::{Clock, Observed, Replica},
-        transport::{Peers, Purpose},
+        transport::{Peers, Purpose, RoundTrips},
     },
     rpc::relay_client::RelayClient,
     trace::What,
@@ -46,14 +46,21 @@ const WAITING_MAX: usize = 16_384;
 const SESSIONS_PER_CALL: usize = 256;
 /// How long one call may take before the relay counts as not answering.
 const CALL_WITHIN: Duration = Duration::from_millis(500);
-/// The limit for the first call, which also has to connect, perhaps to another continent.
-const FIRST_CALL_WITHIN: Duration = Duration::from_millis(1_000);
+/// The most for the first call, which also has to connect, perhaps to another continent.
+const FIRST_CALL_WITHIN_MAX: Duration = Duration::from_millis(1_000);
 /// When a relay's node is down and the relay is silent for this long, its sessions are requested again. If that fails
 /// too, they move to another relay.
 const OUTAGE_MAX: Duration = Duration::from_secs(3);
 /// First pause before the event stream is reopened; doubles up to `EVENTS_AGAIN_MAX`.
 const EVENTS_AGAIN: Duration = Duration::from_millis(50);
 const EVENTS_AGAIN_MAX: Duration = Duration::from_secs(2);
+
+/// How long the first call may take: TCP and TLS need a round trip each. More would use up the time for which agents are
+/// held for the callers of a lost host, and later callers would pass them.
+fn first_call_within(round_trip: Option<Duration>) -> Duration {
+    round_trip
+        .map_or(FIRST_CALL_WITHIN_MAX, |trip| FIRST_CALL_WITHIN_MAX.min(CALL_WITHIN + trip * 2))
+}
 
 /// Clients of all relays that this node has asked for anything.
 #[derive(Debug)]
@@ -63,6 +70,7 @@ pub(super) struct Relays {
     /// Distinguishes this process from earlier ones, whose sessions may still exist.
     process: u64,
     peers: Peers,
+    round_trips: RoundTrips,
     clock: Arc<Clock>,
     observed: Arc<Observed>,
     inbox: Inbox,
@@ -91,6 +99,7 @@ impl Relays {
             node: core.member.node,
             process,
             peers: core.peers.clone(),
+            round_trips: core.round_trips.clone(),
             clock: Arc::clone(&core.clock),
             observed: Arc::clone(&core.observed),
             inbox,
@@ -120,6 +129,9 @@ impl Relays {
             }
         };
         let (requests, waiting) = mpsc::channel(WAITING_MAX);
+        let its_node =
+            self.store.read(|replica, _| replica.0.node_of_relay(id).map(|node| node.id));
+        let round_trip = its_node.and_then(|node| self.round_trips.to(node));
         let shared = Shared {
             store: self.store.clone(),
             node: self.node,
@@ -127,6 +139,7 @@ impl Relays {
             relay: id.clone(),
             channel,
             sounds,
+            first_call_within: first_call_within(round_trip),
             clock: Arc::clone(&self.clock),
             observed: Arc::clone(&self.observed),
             inbox: self.inbox.clone(),
@@ -146,6 +159,7 @@ struct Shared {
     channel: Channel,
     /// A connection of its own, so that a long upload delays no request.
     sounds: Channel,
+    first_call_within: Duration,
     clock: Arc<Clock>,
     observed: Arc<Observed>,
     inbox: Inbox,
@@ -168,7 +182,7 @@ impl Shared {
         call: impl Future<Output = Result<tonic::Response<T>, Status>>,
     ) -> Result<T, Status> {
         let is_first = self.incarnation.lock().is_none();
-        let limit = if is_first { FIRST_CALL_WITHIN } else { CALL_WITHIN };
+        let limit = if is_first { self.first_call_within } else { CALL_WITHIN };
         match tokio::time::timeout(limit, call).await {
             Ok(reply) => reply.map(tonic::Response::into_inner),
             Err(_) => Err(Status::deadline_exceeded("the relay did not answer in time")),
@@ -493,6 +507,16 @@ mod tests {
                 outage.ends();
             }
         }
+    }
+
+    // Goal: between the cities of one continent, a silent relay is given up in time for its callers to answer a re-INVITE
+    // while agents are still held for them. A far or unmeasured relay has longer.
+    #[test]
+    fn a_silent_relay_is_given_up_within_the_hold() {
+        let (trip, hold) = (Duration::from_millis(70), tandem_routing::limits::CONFIRM_HOLD_MS);
+        assert!(first_call_within(Some(trip)) + trip * 3 < Duration::from_millis(hold));
+        assert_eq!(first_call_within(Some(trip * 5)), FIRST_CALL_WITHIN_MAX);
+        assert_eq!(first_call_within(None), FIRST_CALL_WITHIN_MAX);
     }
 
     // Goal: a refused connection is distinguished from an error that the relay returns.
