@@ -24,7 +24,7 @@ use tokio::{
     sync::mpsc,
     task::{JoinHandle, JoinSet},
 };
-use tonic::{Status, transport::Channel};
+use tonic::{Code, Status, transport::Channel};
 
 use super::{
     Inbox, convert,
@@ -217,7 +217,8 @@ impl Shared {
 
 /// Carries requests out, as many per call as wait, and those of one leg in their order.
 async fn serve(shared: Shared, mut waiting: mpsc::Receiver<MediaRequest>) {
-    let mut server = Server { shared, held: Held::new(), uploads: JoinSet::new() };
+    let mut server =
+        Server { shared, held: Held::new(), uploads: JoinSet::new(), was_silent: false };
     let mut requests = Vec::with_capacity(SESSIONS_PER_CALL);
     loop {
         let deadline = server.held.deadline();
@@ -236,6 +237,12 @@ async fn serve(shared: Shared, mut waiting: mpsc::Receiver<MediaRequest>) {
         let job = |MediaRequest { ticket, what, .. }| Job { ticket, what, waits: 0 };
         jobs.extend(requests.drain(..).map(job));
         server.carry_out(jobs).await;
+        // What has waited behind a call to a lost host would take as long again, and its callers would be passed.
+        if std::mem::take(&mut server.was_silent) && !server.shared.has_its_node() {
+            while let Ok(request) = waiting.try_recv() {
+                server.shared.reply(request.ticket, MediaReply::Unreachable).await;
+            }
+        }
     }
 }
 
@@ -243,6 +250,8 @@ struct Server {
     shared: Shared,
     held: Held<Ticket>,
     uploads: JoinSet<(SoundId, Upload)>,
+    /// The relay has let the latest descriptions time out.
+    was_silent: bool,
 }
 
 /// A description on its way.
@@ -280,7 +289,9 @@ impl Server {
         if puts.is_empty() {
             return;
         }
-        let results = match call_put(&self.shared, &puts).await {
+        let called = call_put(&self.shared, &puts).await;
+        self.was_silent = called.as_ref().is_err_and(|it| it.code() == Code::DeadlineExceeded);
+        let results = match called {
             Ok(results) => results,
             Err(status) => {
                 tracing::debug!(relay = %self.shared.relay, %status, "a relay did not answer");
