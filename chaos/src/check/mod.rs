@@ -107,7 +107,8 @@ impl Allowances {
     pub fn for_timing(timing: crate::cluster::Timing, round_trip_ms: u64) -> Self {
         let relay_loss_gap_ms_max = timing.lease_ms + 2 * round_trip_ms + 1_000;
         let at_once_ms_max = order::AT_ONCE_MS + round_trip_ms.saturating_sub(1);
-        let confirmed_ms_max = order::AT_ONCE_MS + 3 * round_trip_ms;
+        // A moved leg reports its new relay first, so that takes two syncs, which a busy disk makes slow.
+        let confirmed_ms_max = 1_000 + 3 * round_trip_ms;
         // The first pause of a conversation: an entry says that it begins, and the other relay hears of it.
         // Within a millisecond nothing is added.
         let usual = Self::default();
