@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use anyhow::{Context, Result};
+pub use tandem_drill::record::RING_MS;
 use tandem_phone::{
     AnswerPolicy, Caller, CallerConfig, KeepAlive, Phone, PhoneConfig, Server, World,
 };
@@ -12,8 +13,6 @@ use crate::cluster::LocalCluster;
 
 /// How long a phone may take to register.
 const REGISTER_MS_MAX: u64 = 20_000;
-/// How long a queue lets a phone ring, milliseconds.
-pub const RING_MS: u64 = 15_000;
 /// All phones have the same password: it is the laboratory's.
 pub const PASSWORD: &str = "laboratory";
 

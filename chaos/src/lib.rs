@@ -25,7 +25,6 @@ mod folder;
 pub mod history;
 pub mod limits;
 mod ports;
-pub mod record;
 pub mod report;
 pub mod scenario;
 pub mod scene;
@@ -35,3 +34,5 @@ mod rpc {
     #![allow(unreachable_pub, dead_code, clippy::all, clippy::pedantic, reason = "generated code")]
     tonic::include_proto!("tandem.api.v1");
 }
+
+pub use tandem_drill::record;

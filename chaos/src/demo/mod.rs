@@ -103,7 +103,7 @@ pub fn judge_again(file: &Path) -> ExitCode {
         });
     match evidence {
         Ok(evidence) => {
-            let allowances = Allowances::for_timing(Timing::default(), ROUND_TRIP_MS);
+            let allowances = Allowances::for_lease(Timing::default().lease_ms, ROUND_TRIP_MS);
             let judgement = judge(&evidence, &allowances);
             println!("{}", verdict::table(&judgement));
             if judgement.is_clean() { ExitCode::SUCCESS } else { ExitCode::from(EXIT_LOST) }
@@ -220,7 +220,7 @@ fn conclude(
     evidence: &Evidence,
     shown: Shown,
 ) -> Result<Ending> {
-    let allowances = Allowances::for_timing(cluster.plan().timing, ROUND_TRIP_MS);
+    let allowances = Allowances::for_lease(cluster.plan().timing.lease_ms, ROUND_TRIP_MS);
     let judgement = judge(evidence, &allowances);
     let evidence_file = folder.file("evidence.json");
     write(&evidence_file, &serde_json::to_string(evidence)?)?;
@@ -299,7 +299,7 @@ async fn stay(
     busy::add_user(cluster, "ada --role admin", &password)?;
     busy::add_user(cluster, "agent00 --role agent", &password)?;
     eprintln!("{}", invitation(cluster, &folder.run(), &password));
-    busy::call_for_ever(trunks, options.agents, options.seed).await
+    tandem_drill::crowd::call_for_ever(trunks, options.agents, options.seed).await
 }
 
 fn invitation(cluster: &LocalCluster, run: &Path, password: &str) -> String {

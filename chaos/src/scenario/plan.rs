@@ -321,9 +321,9 @@ impl Scenario {
     /// What its checkers allow.
     #[must_use]
     pub fn allowances(&self, timing: Timing, round_trip_ms: u64) -> Allowances {
-        let usual = Allowances::for_timing(timing, round_trip_ms);
+        let usual = Allowances::for_lease(timing.lease_ms, round_trip_ms);
         let added_ms = self.step.iter().map(|step| step.fault.added_round_trip_ms()).max();
-        let slowest = Allowances::for_timing(timing, round_trip_ms + added_ms.unwrap_or(0));
+        let slowest = Allowances::for_lease(timing.lease_ms, round_trip_ms + added_ms.unwrap_or(0));
         Allowances {
             at_once_ms_max: self.allow.late_ms.unwrap_or(slowest.at_once_ms_max),
             confirmed_ms_max: slowest.confirmed_ms_max,
@@ -410,7 +410,7 @@ lasts_ms = 2000
     // Goal: what a scenario allows replaces the usual, and nothing else does.
     #[test]
     fn allowances() {
-        let usual = Allowances::for_timing(Timing::default(), 1);
+        let usual = Allowances::for_lease(Timing::default().lease_ms, 1);
         let scenario = Scenario::parse(GOOD).unwrap();
         assert_eq!(scenario.allowances(Timing::default(), 1), usual);
         let text = format!("{GOOD}[allow]\ngap_ms = 900\nlate_ms = 800\nbecause = \"it is far\"\n");

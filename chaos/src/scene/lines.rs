@@ -15,7 +15,7 @@ use crate::{
 /// Their names; queue and skill are called alike.
 pub(crate) const LINES: [&str; 2] = ["sales", "support"];
 /// Number of each line.
-pub(crate) const NUMBERS: [&str; 2] = ["8001", "8002"];
+pub(crate) const NUMBERS: [&str; 2] = tandem_drill::crowd::NUMBERS;
 
 /// Agents of the sites in turn: sales, support, or both.
 #[must_use]

@@ -14,8 +14,8 @@ use crate::faults::{Fault, FaultKind, Standing};
 const MS: fn(u64) -> RunTime = RunTime::from_ms;
 
 /// A run under construction.
-pub(crate) struct Run {
-    pub(crate) evidence: Evidence,
+pub struct Run {
+    pub evidence: Evidence,
 }
 
 impl Default for Run {
@@ -32,7 +32,7 @@ impl Default for Run {
 
 impl Run {
     /// A caller who calls, has a place 100 ms later, and hangs up at `until_ms`.
-    pub(crate) fn caller(&mut self, line: &str, at_ms: u64, until_ms: u64) -> usize {
+    pub fn caller(&mut self, line: &str, at_ms: u64, until_ms: u64) -> usize {
         let index = self.evidence.callers.len();
         let mut report = report(&format!("caller#{}", index + 1), Role::Caller, at_ms);
         report.sender_tag = SenderTag(1_000 + index as u64);
@@ -52,7 +52,7 @@ impl Run {
     }
 
     /// The caller hangs up then (instead).
-    pub(crate) fn hang_up(&mut self, caller: usize, at_ms: u64) {
+    pub fn hang_up(&mut self, caller: usize, at_ms: u64) {
         let report = &mut self.evidence.callers[caller].report;
         report.state = CallState::Ended;
         report.end = Some(EndCause::HungUpHere);
@@ -63,21 +63,21 @@ impl Run {
     }
 
     /// The caller's call breaks then (instead).
-    pub(crate) fn breaks(&mut self, caller: usize, at_ms: u64) {
+    pub fn breaks(&mut self, caller: usize, at_ms: u64) {
         self.hang_up(caller, at_ms);
         let report = &mut self.evidence.callers[caller].report;
         (report.let_go_us, report.end) = (None, Some(EndCause::DialogLost { code: None }));
     }
 
     /// The caller stays to the end of the watch.
-    pub(crate) fn stays(&mut self, caller: usize) {
+    pub fn stays(&mut self, caller: usize) {
         let report = &mut self.evidence.callers[caller].report;
         report.state = CallState::Established;
         (report.end, report.let_go_us, report.ended_us) = (None, None, None);
     }
 
     /// An agent's phone rings for a caller and is cancelled.
-    pub(crate) fn ring(&mut self, caller: usize, agent: &str, from_ms: u64, to_ms: u64) -> usize {
+    pub fn ring(&mut self, caller: usize, agent: &str, from_ms: u64, to_ms: u64) -> usize {
         let index = self.evidence.legs.len();
         let mut report = report(agent, Role::Callee, from_ms);
         report.sender_tag = SenderTag(2_000 + index as u64);
@@ -91,7 +91,7 @@ impl Run {
 
     /// An agent is offered a caller, answers, and both hear each other until then; the agent hears
     /// of the caller's end, or hangs up when the caller stays longer.
-    pub(crate) fn talk(
+    pub fn talk(
         &mut self,
         caller: usize,
         agent: &str,
@@ -116,12 +116,12 @@ impl Run {
     }
 
     /// Another site's node called the agent.
-    pub(crate) fn invited_by(&mut self, leg: usize, site: u8) {
+    pub fn invited_by(&mut self, leg: usize, site: u8) {
         self.evidence.legs[leg].invited_by = sip(site);
     }
 
     /// A fault.
-    pub(crate) fn fault(&mut self, kind: FaultKind, site: u8, at_ms: u64) {
+    pub fn fault(&mut self, kind: FaultKind, site: u8, at_ms: u64) {
         self.evidence.faults.push(Fault {
             kind,
             site: format!("site{site}"),
@@ -133,27 +133,27 @@ impl Run {
     }
 
     /// Another node's re-INVITE reaches the caller.
-    pub(crate) fn reinvite_caller(&mut self, caller: usize, by: u8, at_ms: u64) {
+    pub fn reinvite_caller(&mut self, caller: usize, by: u8, at_ms: u64) {
         self.evidence.callers[caller].report.modifications.push(reinvite(by, at_ms));
     }
 
     /// Another node's re-INVITE reaches the agent.
-    pub(crate) fn reinvite_agent(&mut self, leg: usize, by: u8, at_ms: u64) {
+    pub fn reinvite_agent(&mut self, leg: usize, by: u8, at_ms: u64) {
         self.evidence.legs[leg].report.modifications.push(reinvite(by, at_ms));
     }
 
     /// The caller hears a pause.
-    pub(crate) fn gap(&mut self, caller: usize, at_ms: u64, ms: u64, stall: u64, kind: GapKind) {
+    pub fn gap(&mut self, caller: usize, at_ms: u64, ms: u64, stall: u64, kind: GapKind) {
         self.evidence.callers[caller].report.media.gaps.push(gap(at_ms, ms, stall, kind));
     }
 
     /// The agent hears a pause.
-    pub(crate) fn agent_gap(&mut self, leg: usize, at_ms: u64, ms: u64, stall: u64, kind: GapKind) {
+    pub fn agent_gap(&mut self, leg: usize, at_ms: u64, ms: u64, stall: u64, kind: GapKind) {
         self.evidence.legs[leg].report.media.gaps.push(gap(at_ms, ms, stall, kind));
     }
 
     /// The caller receives a sequence number twice.
-    pub(crate) fn source_fault(&mut self, caller: usize) {
+    pub fn source_fault(&mut self, caller: usize) {
         let at = MS(4_000);
         self.evidence.callers[caller].report.media.ssrcs.push(SsrcReport {
             ssrc: 1,

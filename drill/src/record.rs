@@ -3,37 +3,6 @@
 //! A [`Recorder`] listens to a world's events from before the first call: it notes which node
 //! invited an agent's phone and for whom the phone rings. Callers are told to it by whoever makes
 //! them, because only they know who calls on which line.
-//!
-//! ```no_run
-//! use tandem_chaos::{
-//!     check::{AgentFacts, Allowances, judge},
-//!     cluster::LocalCluster,
-//!     faults::{self, FaultKind},
-//!     record::{CallerFacts, Recorder},
-//! };
-//! use tandem_phone::{CallPlan, Caller, Phone, World};
-//!
-//! # async fn example(
-//! #     mut cluster: LocalCluster, world: World, phones: Vec<Phone>, trunk: Caller,
-//! #     agents: Vec<AgentFacts>,
-//! # ) -> anyhow::Result<()> {
-//! let recorder = Recorder::start(&world, &phones, agents);
-//! let number = "+441632960001".to_owned();
-//! let call = trunk.call(CallPlan::to("8000").from(&number)).await?;
-//! let (person, line, site) = ("ann".to_owned(), "sales".to_owned(), "lon".to_owned());
-//! recorder.caller(CallerFacts { person, number, line, site }, &call);
-//!
-//! let mut fault = faults::inject(&mut cluster, &world, FaultKind::KillNode, 0).await?;
-//! let index = recorder.fault(fault.clone());
-//! cluster.until("the loss is seen", async || faults::seen(&cluster, &world, &mut fault).await).await?;
-//! recorder.seen(index, world.now());
-//!
-//! call.hang_up().await?;
-//! let verdict = judge(&recorder.evidence().await?, &Allowances::default());
-//! assert!(verdict.is_clean(), "{:#?}", verdict.problems);
-//! # Ok(())
-//! # }
-//! ```
 
 use std::{
     collections::BTreeMap,
@@ -46,10 +15,12 @@ use tandem_phone::{Call, EventKind, EventStream, Phone, RunTime, SenderTag, Worl
 use tokio::task::JoinHandle;
 
 use crate::{
-    center::RING_MS,
     check::{AgentFacts, AgentLeg, CallerLeg, Evidence, IgnoredInvite},
     faults::Fault,
 };
+
+/// How long the queues of the laboratory let a phone ring, milliseconds.
+pub const RING_MS: u64 = 15_000;
 
 /// Who calls, and what for.
 #[derive(Debug, Clone)]
