@@ -12,6 +12,7 @@ use std::{env, error::Error, fs, path::Path};
 const FILES: &[&str] = &[
     "tandem/relay/v1/relay.proto",
     "tandem/cluster/v1/attestation.proto",
+    "tandem/cluster/v1/drill.proto",
     "tandem/cluster/v1/peer.proto",
     "tandem/cluster/v1/raft.proto",
     "tandem/api/v1/api.proto",

@@ -42,15 +42,17 @@ pub(crate) fn trunk_branch(key: &ClusterKey, leg: LegId, cseq: u32) -> String {
 }
 
 fn derive(key: &ClusterKey, leg: LegId, purpose: Purpose, more: &[u8]) -> String {
+    let (group, ordinal) = (leg.group.0.to_be_bytes(), leg.ordinal.0.to_be_bytes());
+    keyed(key, &[b"tandem/leg/1/", purpose.label(), &group, &ordinal, more])
+}
+
+/// 128 bits that follow from the key and these parts, as 32 hexadecimal digits.
+pub(crate) fn keyed(key: &ClusterKey, parts: &[&[u8]]) -> String {
     let Ok(mut mac) = Hmac::<Sha256>::new_from_slice(key.expose()) else {
         // HMAC takes keys of any length.
         return String::new();
     };
-    mac.update(b"tandem/leg/1/");
-    mac.update(purpose.label());
-    mac.update(&leg.group.0.to_be_bytes());
-    mac.update(&leg.ordinal.0.to_be_bytes());
-    mac.update(more);
+    parts.iter().for_each(|part| mac.update(part));
     let digest = mac.finalize().into_bytes();
     digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect()
 }

@@ -28,6 +28,7 @@ mod registrar;
 mod removals;
 mod replies;
 pub mod settings;
+pub mod test_calls;
 mod timers;
 mod trunks;
 mod turns;

@@ -22,6 +22,7 @@ use crate::{
     binding::PhoneTarget,
     configuration::ApplyConfiguration,
     conversation::{AgentRequest, PhoneAsks, Refusal, ReturnReport, SecondCall},
+    drill::{DrillCommand, DrillId, DrillRejection},
     history::HistoryCommand,
     ids::{
         AgentId, BootId, ClusterId, ContactId, DiskId, Epoch, LegEpoch, LegId, NodeId, OfferNumber,
@@ -159,6 +160,8 @@ pub enum Command {
     History(Box<HistoryCommand>),
     /// Rebalance plans that go by a calendar.
     Schedule(Box<ScheduleCommand>),
+    /// Drills and test calls.
+    Drill(Box<DrillCommand>),
 }
 
 impl Command {
@@ -181,6 +184,12 @@ impl From<AccessCommand> for Command {
 impl From<HistoryCommand> for Command {
     fn from(command: HistoryCommand) -> Self {
         Self::History(Box::new(command))
+    }
+}
+
+impl From<DrillCommand> for Command {
+    fn from(command: DrillCommand) -> Self {
+        Self::Drill(Box::new(command))
     }
 }
 
@@ -353,7 +362,9 @@ pub enum Reply {
         first: LegId,
     },
     /// A caller is in the queue.
-    CallAdmitted { contact: ContactId },
+    CallAdmitted {
+        contact: ContactId,
+    },
     /// The queue's reply.
     Queue(QueueReply),
     /// The phone was answered after the offer had gone to somebody else: the leg is ended.
@@ -368,11 +379,19 @@ pub enum Reply {
     /// What an agent's phone asked for is not possible.
     Refused(Refusal),
     /// A caller is in the queue, and gets the 200 only when an agent answers.
-    CallWaitsUnanswered { contact: ContactId },
+    CallWaitsUnanswered {
+        contact: ContactId,
+    },
     /// The voicemail that an agent's phone is to play.
     Message(Box<crate::phone::SpokenMessage>),
     /// The secret that a webhook has from now on.
     Secret(Sealed),
+    DrillBegun(DrillId),
+    /// How long it is from this entry until a drill's fault begins, and until it must be over.
+    FaultIsDue {
+        begins_in: Millis,
+        ends_in: Millis,
+    },
 }
 
 /// Why a command was not carried out.
@@ -608,6 +627,8 @@ pub enum Rejection {
     Access(#[from] AccessRejection),
     #[error("there is no schedule {0}; `tandem rebalance status` shows the schedules")]
     ScheduleMustExist(Name),
+    #[error(transparent)]
+    Drill(#[from] DrillRejection),
 }
 
 fn explain_malformed(stored: &str) -> String {

@@ -14,6 +14,7 @@ pub mod binding;
 pub mod command;
 pub mod configuration;
 pub mod conversation;
+pub mod drill;
 pub mod feed;
 pub mod figures;
 pub mod hearing;

@@ -251,3 +251,26 @@ pub const ERASURES_MAX: usize = 1_000;
 pub const SCHEDULES_MAX: usize = 100;
 /// Settings of the cluster's clock that are remembered, to date the contacts from before them.
 pub const FORMER_CLOCKS_MAX: usize = 256;
+
+/// Steps of one drill.
+/// At the limit: refused.
+pub const DRILL_STEPS_MAX: usize = 12;
+/// How long a drill's fault may last, or `observe` may wait for one.
+/// At the limit: refused.
+pub const DRILL_HOLD_MS_MAX: u64 = 3_600_000;
+/// How long a drill may freeze a node, which cannot hear `stop` meanwhile.
+/// At the limit: refused.
+pub const DRILL_FREEZE_MS_MAX: u64 = 30_000;
+/// Drills that are kept with their reports.
+/// At the limit: the oldest is forgotten.
+pub const DRILLS_KEPT: usize = 500;
+/// The reports of all kept drills, in bytes.
+/// At the limit: the oldest drill is forgotten.
+pub const DRILL_REPORTS_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// The report of one step of a drill, in bytes.
+/// At the limit: its samples and good test calls are thinned out.
+pub const STEP_REPORT_BYTES_MAX: usize = 48 * 1024;
+/// Test agents that one command puts.
+pub const TEST_AGENTS_MAX: usize = 128;
+const _: () =
+    assert!(STEP_REPORT_BYTES_MAX + 1_024 <= COMMAND_BYTES_MAX, "a report fits a command");

@@ -28,6 +28,7 @@ use crate::{
     configuration::ConfigurationVersion,
     conversation::Conversation,
     conversion::Conversion,
+    drill::{Drill, DrillSchedule, StepReport, TestCalls},
     feed::{Draft, FEED_SINCE, FeedHead},
     figures::{NumberInterval, OpenQuarter},
     history::{EndedContact, clock::FormerClock, erasure::Erasure, record::Passage},
@@ -158,6 +159,10 @@ tables! {
             pub(crate) erasures: Erasure,
             pub(crate) schedules: Schedule,
             pub(crate) former_clocks: FormerClock,
+            pub(crate) drills: Drill,
+            pub(crate) step_reports: StepReport,
+            pub(crate) drill_schedules: DrillSchedule,
+            pub(crate) test_calls: TestCalls,
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,
@@ -277,7 +282,7 @@ impl Machine {
     #[must_use]
     pub fn next_deadline(&self) -> Option<ClusterTime> {
         let own = self.index.expiries.first().map(|(at, _)| *at);
-        [own, self.queue.next_deadline()].into_iter().flatten().min()
+        [own, self.queue.next_deadline(), self.drain_deadline()].into_iter().flatten().min()
     }
 
     /// True when work is left that no deadline announces: the leader proposes `ContinueWork`.
@@ -622,6 +627,7 @@ impl Machine {
             }
             Command::History(command) => self.history_command(node, command),
             Command::Schedule(command) => self.schedule_command(command, events),
+            Command::Drill(command) => self.drill_command(proposer, command, events),
         }
         .map(|reply| match reply {
             Reply::Queue(tandem_routing::command::Reply::Done) => Reply::Done,

@@ -15,6 +15,7 @@ use crate::{
     access::{ACCESS_SINCE, AccessCommand},
     command::{Command, DutySpec, Evidence, LegEnd, Rejection},
     conversation::{AgentRequest, CONVERSATIONS_SINCE, RequestId, ReturnNews, Target},
+    drill::{DRILLS_SINCE, DrillCommand, Kind, Step},
     history::HistoryCommand,
     node::DUTY_SINCE,
     passed::{LOOPS_SINCE, PassedHeader, PassedName},
@@ -162,6 +163,21 @@ impl Command {
                 | ScheduleCommand::Turn { .. }
                 | ScheduleCommand::SetObstacle { .. } => HISTORY_SINCE,
             },
+            Self::Drill(command) => match &**command {
+                DrillCommand::Begin { steps, .. } | DrillCommand::PutSchedule { steps, .. } => {
+                    steps.iter().map(Step::since).fold(DRILLS_SINCE, u16::max)
+                }
+                DrillCommand::BeginScheduled(_)
+                | DrillCommand::RemoveSchedule(_)
+                | DrillCommand::Enter { .. }
+                | DrillCommand::Arm(_)
+                | DrillCommand::Stop { .. }
+                | DrillCommand::EndStep { .. }
+                | DrillCommand::OpenLines { .. }
+                | DrillCommand::Staff(_)
+                | DrillCommand::CloseLines(_)
+                | DrillCommand::SetTestCalls(_) => DRILLS_SINCE,
+            },
         }
     }
 
@@ -200,6 +216,23 @@ impl AgentRequest {
                 CONVERSATIONS_SINCE
             }
             Self::Transfer(target) | Self::Consult(target) => target.since(),
+        }
+    }
+}
+
+impl Step {
+    fn since(&self) -> u16 {
+        match self.kind {
+            Kind::LeaderMove
+            | Kind::NodeCrash
+            | Kind::NodeFreeze
+            | Kind::RelayCrash
+            | Kind::SiteDrain
+            | Kind::SiteLoss
+            | Kind::SiteIsolate
+            | Kind::LinkLoss
+            | Kind::Restore
+            | Kind::Observe => DRILLS_SINCE,
         }
     }
 }

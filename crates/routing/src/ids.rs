@@ -76,6 +76,10 @@ impl TenantId {
     pub const DEFAULT: Self = Self(1);
     /// What people call it.
     pub const DEFAULT_NAME: &str = "default";
+    /// The tenant of test calls. It has no row, so no list shows it and no request can name it.
+    pub const TESTS: Self = Self(u32::MAX);
+    /// Stands before the plus in the users of its phones.
+    pub const TESTS_NAME: &str = "_tests";
 }
 
 impl From<AgentId> for PhoneId {

@@ -195,7 +195,9 @@ impl State {
         let mut found: BTreeMap<QueueId, Stranded> = BTreeMap::new();
         for staff in [Staff::AtWork, Staff::Everybody] {
             let (mut now, mut then) = (Reach::of(self, staff), Reach::of(after, staff));
-            let waits = |contact: &&Contact| staff == Staff::AtWork && contact.is_waiting();
+            let waits = |contact: &&Contact| {
+                staff == Staff::AtWork && contact.is_waiting() && contact.tenant != TenantId::TESTS
+            };
             for contact in self.contacts.iter().filter(waits) {
                 // As it is then: it may wait in another queue. One that was sent away is served by nobody.
                 let moved = after.contacts.get(&contact.id);
@@ -205,7 +207,7 @@ impl State {
                     found.entry(contact.queue).or_default().waiting += 1;
                 }
             }
-            for number in self.numbers.iter() {
+            for number in self.numbers.iter().filter(|row| row.tenant != TenantId::TESTS) {
                 // As it is then: it may lead to another queue, or ask for more.
                 let changed = after.numbers.get(&number.number).unwrap_or(number);
                 if now.is_anybody_for_newcomers(number.queue, &number.requirement)
@@ -224,11 +226,15 @@ impl State {
 
     fn places(&self) -> BTreeMap<(QueueId, SiteId), Place> {
         let mut places: BTreeMap<(QueueId, SiteId), Place> = BTreeMap::new();
-        for contact in self.contacts.iter().filter(|row| row.is_waiting()) {
+        for contact in
+            self.contacts.iter().filter(|row| row.is_waiting() && row.tenant != TenantId::TESTS)
+        {
             places.entry((contact.queue, contact.serving)).or_default().waiting += 1;
         }
         let newcomers = Newcomers::of(self);
-        for agent in self.agents.iter().filter(|row| row.is_at_work()) {
+        for agent in
+            self.agents.iter().filter(|row| row.is_at_work() && row.tenant != TenantId::TESTS)
+        {
             let helps = |queue: &&QueueId| newcomers.may_come_to(self, agent, **queue);
             for queue in agent.queues.iter().filter(helps) {
                 places.entry((*queue, agent.site)).or_default().agents += 1;

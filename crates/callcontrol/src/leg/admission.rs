@@ -5,6 +5,7 @@
 
 use tandem_cluster::{
     command::{AdmitCall, Command, LegEnd, Outcome, Rejection, Reply},
+    drill::TEST_NUMBERS,
     ids::{LegEpoch, LegId},
     leg::{Codec, DialogStage, Endpoint, Transport as LegTransport},
     trunk::AdmitTrunkCall,
@@ -44,7 +45,8 @@ use crate::{
     io::{NoOutcome, Note, Now, Output},
     limits::{ADMIT_WITHIN, LEGS_MAX},
     replies::{Described, SDP, address_of, described},
-    trunks::numbers::Dialect,
+    test_calls,
+    trunks::{incoming::IncomingTrunk, numbers::Dialect},
 };
 
 impl CallControl {
@@ -57,7 +59,16 @@ impl CallControl {
         source: &Flow,
         to_tag: &SipText,
     ) {
-        let Some(incoming) = self.core.incoming_trunk(source.remote.ip(), &request) else {
+        let test_number = test_calls::number_of(&self.core.settings.cluster_key, &request);
+        let incoming = match test_number {
+            Some(_) => Some(IncomingTrunk {
+                own: None,
+                configured: None,
+                trust: identity::Trust::Untrusted,
+            }),
+            None => self.core.incoming_trunk(source.remote.ip(), &request),
+        };
+        let Some(incoming) = incoming else {
             return self.core.refuse_stranger(now, server_tx);
         };
         let is_full =
@@ -71,6 +82,11 @@ impl CallControl {
         }
         let Some(checked) = core.check_invite(now, server_tx, &request, to_tag) else { return };
         let mut called = called(&request, &core.dialect(incoming.configured.as_ref()));
+        // Test callers reach only test lines, and nobody else reaches those.
+        called.retain(|number| match &test_number {
+            Some(proven) => number == proven,
+            None => !number.as_str().starts_with(TEST_NUMBERS),
+        });
         if called.is_empty() {
             return core.refuse_call(now, server_tx, StatusCode::NOT_FOUND, "no number");
         }

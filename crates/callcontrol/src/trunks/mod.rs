@@ -6,7 +6,7 @@
 
 mod directory;
 mod findings;
-mod incoming;
+pub(crate) mod incoming;
 mod names;
 pub(crate) mod numbers;
 mod peers;

@@ -92,8 +92,10 @@ pub enum Proof {
     Token,
     Password,
     SignOn,
-    /// The cluster acts for a schedule of rebalance plans.
+    /// The cluster acts for a schedule of rebalance plans or of drills.
     Schedule,
+    /// A node ends a step of a drill.
+    Drill,
 }
 
 /// Who makes a call, as their credential says.
@@ -168,6 +170,7 @@ impl fmt::Display for Author {
             Proof::Password => "user",
             Proof::SignOn => "sign-on",
             Proof::Schedule => "schedule",
+            Proof::Drill => "drill",
         };
         write!(f, "{kind} {}", self.name)
     }

@@ -172,14 +172,22 @@ impl Machine {
     }
 
     /// Creates the leg of a call through a trunk; `None` when no running node has a trunk for it.
-    pub(crate) fn dial_out(&mut self, call: OutgoingCall) -> Option<LegId> {
+    pub(crate) fn dial_out(&mut self, mut call: OutgoingCall) -> Option<LegId> {
+        // A test call tries one trunk, and shows the only number of its own that the carrier knows.
+        let tested = self.test_calls().filter(|_| call.tenant == TenantId::TESTS);
+        let tested = tested.and_then(|wanted| wanted.carrier.as_ref());
+        let only = tested.map(|carrier| &carrier.trunk);
+        if let Some(carrier) = tested {
+            call.shown = carrier.number.clone();
+        }
         let number = call.number.expose();
         // The owner finds the address of a configured trunk, and logs it with each INVITE.
         let configured = |among| {
-            let (owner, trunk) = self.pick_trunk(call.near, call.site, among)?;
+            let (owner, trunk) = self.pick_trunk(call.near, call.site, among, only)?;
             Some((owner, Some(trunk), format!("tel:{number}"), String::new()))
         };
         let of_a_file = || {
+            only.is_none().then_some(())?;
             let (owner, at) = self.nearest_outbound_trunk(call.near, call.site)?;
             Some((owner, None, format!("sip:{number}@{at}"), at.to_string()))
         };

@@ -297,6 +297,7 @@ impl Machine {
             self.forget_phone(phone, events);
         }
         self.forget_removed_trunk(command);
+        self.leave_site_to_its_admin(command);
         self.forget_removed_tenants_prompts(command);
         self.forget_removed_tenants_access(command);
         if !goes_on {
@@ -308,6 +309,9 @@ impl Machine {
     /// Handles due deadlines, first the queue's and then the cluster's, within the entry's remaining steps.
     pub(crate) fn expire_due(&mut self, events: &mut Vec<Event>) -> Outcome {
         let done = self.run_queue(&QueueCommand::ExpireDue, events);
+        if self.drain_deadline().is_some_and(|at| at <= self.queue.now()) {
+            self.reopen_drained_site(events);
+        }
         while let Some((at, expiry)) = self.index.expiries.first().cloned() {
             if at > self.queue.now() || !self.queue.take_step() {
                 break;

@@ -9,7 +9,7 @@ use tandem_routing::{
 
 use crate::{
     command::{LegFact, Outcome, Rejection, Reply},
-    ids::{NodeId, SiteId},
+    ids::{NodeId, SiteId, TenantId},
     leg::{LegPhase, Owner},
     limits::{DIALOG_TEXT_LEN_MAX, TRUNK_PASSWORD_BYTES_MAX},
     machine::Machine,
@@ -105,8 +105,10 @@ impl Machine {
         near: Option<Owner>,
         site: SiteId,
         among: Among,
+        only: Option<&Name>,
     ) -> Option<(Owner, Name)> {
         let open = self.queue.trunks().filter(|trunk| trunk.outbound && self.has_room(trunk));
+        let open = open.filter(|trunk| only.is_none_or(|only| *only == trunk.name));
         let mut trunks: Vec<(&Trunk, Owner)> = open
             .filter_map(|trunk| Some((trunk, self.caller_by(trunk, near, site, among)?)))
             .collect();
@@ -184,7 +186,8 @@ impl Machine {
             return Err(Rejection::LegPhaseMustFit { leg: fact.leg });
         };
         let has_room = self.queue.trunk_named(trunk).is_some_and(|trunk| self.has_room(trunk));
-        if row.trunk != *trunk && !has_room {
+        // A test call is there to try its one trunk, so no other has room for it.
+        if row.trunk != *trunk && (!has_room || row.tenant == TenantId::TESTS) {
             return Err(Rejection::TrunkMustHaveRoom(trunk.clone()));
         }
         // A proposal that was given up may still arrive after its successor.

@@ -16,6 +16,7 @@ use crate::{
     command::{AdmitNode, Command, Reply},
     configuration::owner,
     conversation::{AgentRequest, Target},
+    drill::{DrillCommand, DrillId, Progress, Step},
     history::HistoryCommand,
     ids::{ContactId, NodeId, TenantId},
     machine::Machine,
@@ -41,6 +42,7 @@ pub(super) enum Subject {
     Provider(Option<&'static str>),
     Host(TenantId, String, Option<&'static str>),
     Webhook(TenantId, Name, Vec<(&'static str, Value)>),
+    Drill(DrillId),
     /// It gets its name from the reply.
     New(Thing),
     Named(Thing),
@@ -62,10 +64,12 @@ impl Subject {
             Self::Provider(secret) => Thing::named("sign-on", "", set(secret)),
             Self::Host(_, host, secret) => Thing::named("host", host, set(secret)),
             Self::Webhook(_, name, asked) => Thing::named("webhook", name, asked.clone()),
+            Self::Drill(id) => Thing::named("drill", id, []),
             Self::New(thing) => {
                 let name = match reply {
                     Reply::Queue(QueueReply::Enqueued { contact, .. }) => contact.to_string(),
                     Reply::Queue(QueueReply::PlanBegun { plan }) => plan.0.to_string(),
+                    Reply::DrillBegun(id) => id.to_string(),
                     _ => String::new(),
                 };
                 Thing { name, ..thing.clone() }
@@ -228,10 +232,45 @@ impl Machine {
                     }
                 },
             ),
+            Command::Drill(command) => {
+                return (TenantId::CLUSTER, self.drill_subject(command).into_iter().collect());
+            }
             // Nodes propose the others by themselves.
             _ => return (TenantId::CLUSTER, Vec::new()),
         };
         (tenant, vec![subject])
+    }
+
+    fn drill_subject(&self, command: &DrillCommand) -> Option<Subject> {
+        let steps = |steps: &[Step]| ("steps", texts(steps));
+        Some(match command {
+            DrillCommand::Begin { steps: asked, .. } => {
+                Subject::New(Thing::named("drill", "", [steps(asked)]))
+            }
+            DrillCommand::BeginScheduled(name) => {
+                let asked = &self.drill_schedules.get(name)?.steps;
+                Subject::New(Thing::named("drill", "", [steps(asked)]))
+            }
+            DrillCommand::Stop { .. } | DrillCommand::EndStep { .. } => {
+                Subject::Drill(self.running_drill()?.0.id)
+            }
+            DrillCommand::PutSchedule { name, steps: asked, calendar, .. } => {
+                named("drill-schedule", name, [steps(asked), ("calendar", text(calendar))])
+            }
+            DrillCommand::RemoveSchedule(name) => named("drill-schedule", name, []),
+            DrillCommand::SetTestCalls(wanted) => {
+                let state = ("state", text(if wanted.is_some() { "on" } else { "off" }));
+                let carrier = wanted.iter().flat_map(|wanted| &wanted.carrier);
+                let carrier = carrier
+                    .flat_map(|it| [("trunk", text(&it.trunk)), ("number", text(&it.number))]);
+                named("test-calls", "", carrier.chain([state]))
+            }
+            DrillCommand::Enter { .. }
+            | DrillCommand::Arm(_)
+            | DrillCommand::OpenLines { .. }
+            | DrillCommand::Staff(_)
+            | DrillCommand::CloseLines(_) => return None,
+        })
     }
 
     /// True when a command names a contact that is not there, so that its own refusal says so.
@@ -408,6 +447,18 @@ impl Machine {
                 let mut values = self.queue.settings_of(*kind, *tenant, name).ok()?;
                 values.remove(kind.named_by());
                 values
+            }
+            Subject::Drill(id) => {
+                let drill = self.drills.get(id)?;
+                let sha256 = match &drill.progress {
+                    Progress::Running(_) => "",
+                    Progress::Over { report_sha256, .. } => report_sha256,
+                };
+                values([
+                    ("verdicts", texts(drill.verdicts.iter().map(|verdict| verdict.word()))),
+                    ("stopped_by", text(drill.stopped_by.as_deref().unwrap_or_default())),
+                    ("report_sha256", text(sha256)),
+                ])
             }
             Subject::SiteState(name) => {
                 let state = match self.queue.site_named(name)?.state {

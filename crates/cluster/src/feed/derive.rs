@@ -89,6 +89,10 @@ impl<'a> Noting<'a> {
     }
 
     pub(super) fn push(&mut self, tenant: TenantId, what: What) {
+        // Consumers would count test calls as real ones.
+        if tenant == TenantId::TESTS {
+            return;
+        }
         let named = tenant != TenantId::CLUSTER && tenant != TenantId::DEFAULT;
         let row = if named { self.machine.queue.tenants().get(&tenant) } else { None };
         let tenant_name = row.map(|row| row.name.clone());

@@ -179,7 +179,7 @@ impl Machine {
                     |site| state.site_intervals().get(&(start, site)).cloned().unwrap_or_default();
                 let mut sites: BTreeMap<SiteId, SiteInterval> =
                     state.sites().iter().map(|row| (row.id, counted(row.id))).collect();
-                for agent in state.agents().iter() {
+                for agent in state.agents().iter().filter(|row| row.tenant != TenantId::TESTS) {
                     sites.entry(agent.site).or_default().count_time(&agent.work, going_on(agent));
                 }
                 let name = |id| state.sites().get(&id).map_or("", |row| row.name.as_str());

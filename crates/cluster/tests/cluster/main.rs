@@ -9,6 +9,7 @@ mod common;
 mod configuration;
 mod conversations;
 mod conversion;
+mod drills;
 mod duty;
 mod feed;
 mod histories;

@@ -8,7 +8,7 @@ use crate::{
         Moves, Number, Preferred, Queue, Reservation, SiteChoice, SiteState, WorkItem, WorkState,
         WrittenContact, WrittenState,
     },
-    ids::{AgentId, ContactId, GroupId, OfferNumber, QueueId, SiteId},
+    ids::{AgentId, ContactId, GroupId, OfferNumber, QueueId, SiteId, TenantId},
     limits::{
         CLASSES_MAX, CLASSES_PER_QUEUE_MAX, CONTACTS_MAX, LAST_AGENTS_MAX, RESERVATION_MS,
         RESERVATIONS_MAX,
@@ -439,10 +439,13 @@ impl State {
         let (Some(contact), Some(agent)) = (self.contacts.get(&id), self.agents.get(&agent)) else {
             return;
         };
-        let (queue, site) = (contact.queue, agent.site);
+        let (queue, site, tenant) = (contact.queue, agent.site, contact.tenant);
         let waited = contact.waited(self.counters.now);
         let elsewhere = u32::from(contact.ingress != site);
         self.count(queue, |row, target| row.count_answer(waited, rang, target));
+        if tenant == TenantId::TESTS {
+            return;
+        }
         self.count_at_site(site, |row| {
             row.answered += 1;
             row.from_elsewhere += elsewhere;

@@ -48,6 +48,7 @@ impl State {
     /// Both names together are too long for one.
     pub fn user_of(&self, tenant: TenantId, name: &Name) -> Result<Name, NameError> {
         match self.tenants.get(&tenant) {
+            _ if tenant == TenantId::TESTS => format!("{}+{name}", TenantId::TESTS_NAME).parse(),
             Some(row) if tenant != TenantId::DEFAULT => format!("{}+{name}", row.name).parse(),
             _ => Ok(name.clone()),
         }
@@ -73,7 +74,11 @@ impl State {
             Some((self.tenant_named(&tenant.parse().ok()?)?, name.strip_prefix('+')?.parse().ok()?))
         };
         let whole = std::iter::once((TenantId::DEFAULT, user.clone()));
-        whole.chain(user.as_str().match_indices('+').filter_map(split))
+        let of_tests = user.as_str().strip_prefix(TenantId::TESTS_NAME);
+        let of_tests = of_tests.and_then(|rest| rest.strip_prefix('+')?.parse().ok());
+        whole
+            .chain(user.as_str().match_indices('+').filter_map(split))
+            .chain(of_tests.map(|name| (TenantId::TESTS, name)))
     }
 
     /// Refuses a new agent whose user is a phone's.

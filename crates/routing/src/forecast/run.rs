@@ -6,7 +6,7 @@ use super::{Forecast, Traffic};
 use crate::{
     command::{Answer, Command, Event, Rejection},
     entity::{Channel, Contact, ContactState, EndReason, mix},
-    ids::{AgentId, ContactId, GroupId, OfferNumber, QueueId},
+    ids::{AgentId, ContactId, GroupId, OfferNumber, QueueId, TenantId},
     limits::EXPECTED_HANDLE_MS,
     state::State,
     time::{ClusterTime, Millis},
@@ -260,8 +260,11 @@ impl<'a> Run<'a> {
 }
 
 /// Messages, e-mails and callbacks may wait for hours without anybody minding, so they are in no mean wait.
+/// Nor are test calls.
 fn is_on_the_line(contact: &Contact) -> bool {
-    matches!(contact.channel, Channel::Voice | Channel::Chat) && contact.callback.is_none()
+    matches!(contact.channel, Channel::Voice | Channel::Chat)
+        && contact.callback.is_none()
+        && contact.tenant != TenantId::TESTS
 }
 
 fn count_wait(forecast: &mut Forecast, contact: &Contact, until: ClusterTime) {

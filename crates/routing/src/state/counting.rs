@@ -129,7 +129,9 @@ impl State {
             if share.0 == 0 {
                 continue;
             }
-            self.count_at_site_in(start, spent.site, |row| row.count_time(&spent.work, share));
+            if spent.tenant != TenantId::TESTS {
+                self.count_at_site_in(start, spent.site, |row| row.count_time(&spent.work, share));
+            }
             if start == running {
                 continue;
             }

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 11 } else { 10 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 12 } else { 11 };
 
 /// An entity of the replicated state that is kept as one row.
 ///
@@ -144,6 +144,10 @@ pub enum TableTag {
     /// Rows of the history, never of the state.
     Figures = 77,
     FormerClock = 78,
+    Drill = 79,
+    StepReport = 80,
+    DrillSchedule = 81,
+    TestCalls = 82,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

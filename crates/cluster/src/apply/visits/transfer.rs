@@ -12,7 +12,7 @@ use super::{flow::Line, stop_playback};
 use crate::{
     apply::callbacks::OutgoingCall,
     conversation::{Conversation, LastRequests, Stage},
-    ids::{ContactId, LegId},
+    ids::{ContactId, LegId, TenantId},
     leg::{EndCause, LegPhase, LegRole},
     limits::{LOOP_ROUNDS_WITHHELD_MAX, TRANSFERS_PER_CALLER_MAX},
     machine::Machine,
@@ -74,7 +74,8 @@ impl Machine {
         ring: Millis,
         events: &mut Vec<Event>,
     ) {
-        if self.goes_to_own_number(visit, to, events) {
+        // A test call must take the way through the carrier, although it comes back to its own tenant.
+        if visit.tenant != TenantId::TESTS && self.goes_to_own_number(visit, to, events) {
             return;
         }
         let Some(leg) = self.dial_for_flow(visit, to) else {

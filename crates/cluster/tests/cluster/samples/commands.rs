@@ -133,6 +133,7 @@ pub(crate) fn label(command: &Command) -> &'static str {
         // And these in `history`.
         Command::History(_) => "history",
         Command::Schedule(_) => "schedule",
+        Command::Drill(_) => "drill",
     }
 }
 

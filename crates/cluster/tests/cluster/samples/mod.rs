@@ -8,6 +8,7 @@
 mod access;
 mod commands;
 mod conversations;
+mod drills;
 mod history;
 mod prompts;
 mod records;
