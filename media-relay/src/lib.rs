@@ -19,6 +19,7 @@ pub mod media;
 pub mod ports;
 pub mod process;
 pub mod relay;
+mod serve;
 pub mod sockets;
 pub mod sounds;
 pub mod telemetry;
@@ -28,6 +29,7 @@ pub mod witness;
 
 pub use config::{LogFormat, RelayConfig, Settings};
 pub use relay::{EndReason, Relay, StartError};
+pub use serve::serve;
 
 /// gRPC stubs, generated: the relay's own service and the attestations that it gives.
 #[allow(

@@ -68,6 +68,8 @@ pub const LEAVE_QUIET_MAX: Duration = Duration::from_secs(3);
 /// Links to other relays.
 /// At the limit: further ones are refused.
 pub const LINKS_MAX: usize = 64;
+/// How long a drill may cut links with one call.
+pub const CUT_MAX: Duration = Duration::from_secs(5);
 /// Handshakes of links that may be under way.
 pub const LINK_HANDSHAKES_MAX: usize = 64;
 /// Time for a link's handshake and hello.

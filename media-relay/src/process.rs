@@ -129,7 +129,11 @@ impl PidFile {
 
     /// True while exactly this process runs.
     pub fn is_alive(&self) -> bool {
+        // One that has ended stays listed until its parent asks, and a container's first process may never do that.
+        let is_zombie =
+            |stat: String| stat.rsplit_once(')').is_some_and(|(_, rest)| rest.starts_with(" Z"));
         start_ticks(self.pid).is_ok_and(|ticks| ticks == self.start_ticks)
+            && !fs::read_to_string(format!("/proc/{}/stat", self.pid)).is_ok_and(is_zombie)
     }
 }
 
@@ -145,6 +149,14 @@ pub fn start_ticks(pid: u32) -> io::Result<u64> {
     let fields = stat.rsplit_once(')').map_or("", |(_, fields)| fields);
     let field = fields.split_ascii_whitespace().nth(19).and_then(|text| text.parse().ok());
     field.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "/proc stat has another form"))
+}
+
+/// Ends this process as `kill -9` would, for a drill.
+pub fn crash() -> ! {
+    use rustix::process::{Signal, getpid, kill_process};
+    // The first process of a container ignores its own signals. A shell's code for SIGKILL is the nearest thing.
+    kill_process(getpid(), Signal::KILL).ok();
+    std::process::exit(137)
 }
 
 #[cfg(test)]

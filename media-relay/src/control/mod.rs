@@ -11,14 +11,15 @@ use std::{
     pin::Pin,
     sync::Arc,
     task::{Context, Poll},
+    time::{Duration, Instant},
 };
 
 use tandem_proto::relay::v1::{
-    DescribeReply, DescribeRequest, EventsRequest, PutOutcome, PutResult, PutSessionsReply,
-    PutSessionsRequest, PutSoundReply, PutSoundRequest, RelayEvent, RemoveResult,
-    RemoveSessionsReply, RemoveSessionsRequest, RetireReply, RetireRequest, Session,
-    SessionStatisticsReply, SessionStatisticsRequest, SetNeighboursReply, SetNeighboursRequest,
-    WitnessReply, WitnessRequest,
+    CrashReply, CrashRequest, CutLinksReply, CutLinksRequest, DescribeReply, DescribeRequest,
+    EventsRequest, PutOutcome, PutResult, PutSessionsReply, PutSessionsRequest, PutSoundReply,
+    PutSoundRequest, RelayEvent, RemoveResult, RemoveSessionsReply, RemoveSessionsRequest,
+    RetireReply, RetireRequest, Session, SessionStatisticsReply, SessionStatisticsRequest,
+    SetNeighboursReply, SetNeighboursRequest, WitnessReply, WitnessRequest,
 };
 use tandem_rtp::{
     ids::{NodeId, RelayId},
@@ -28,7 +29,7 @@ use tokio_stream::Stream;
 use tonic::{Request, Response, Status, service::Interceptor};
 
 use crate::{
-    limits::{LINKS_MAX, SESSIONS_PER_CALL_MAX},
+    limits::{CUT_MAX, LINKS_MAX, SESSIONS_PER_CALL_MAX},
     link::{LinkFull, endpoint_proto},
     media::{MediaPlane, PutRefused, Removed},
     relay::Vitals,
@@ -210,6 +211,28 @@ impl Relay for Control {
         let neighbours = neighbours.map_err(Status::invalid_argument)?;
         self.vitals.links.set_neighbours(&neighbours).map_err(full)?;
         Ok(Response::new(SetNeighboursReply {}))
+    }
+
+    async fn cut_links(
+        &self,
+        request: Request<CutLinksRequest>,
+    ) -> Result<Response<CutLinksReply>, Status> {
+        let CutLinksRequest { links, for_ms } = request.into_inner();
+        let lasts = Duration::from_millis(for_ms.into());
+        if links.len() > LINKS_MAX || lasts > CUT_MAX {
+            return Err(Status::invalid_argument(format!(
+                "a cut has at most {LINKS_MAX} links, and lasts {CUT_MAX:?} at most"
+            )));
+        }
+        let links: Result<_, _> =
+            links.iter().map(|link| convert::endpoint_from("links", link)).collect();
+        self.vitals.links.cut(links.map_err(Status::invalid_argument)?, Instant::now() + lasts);
+        Ok(Response::new(CutLinksReply {}))
+    }
+
+    async fn crash(&self, _request: Request<CrashRequest>) -> Result<Response<CrashReply>, Status> {
+        tracing::warn!("a drill kills this relay");
+        crate::process::crash()
     }
 
     async fn retire(

@@ -5,12 +5,12 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 use hmac::{Hmac, KeyInit, Mac};
 use quinn::{
     ClientConfig, Connecting, ConnectionId, ConnectionIdGenerator, Endpoint, EndpointConfig,
-    IdleTimeout, Incoming, ServerConfig, TokioRuntime, TransportConfig, VarInt,
+    IdleTimeout, Incoming, Runtime, ServerConfig, TokioRuntime, TransportConfig, VarInt,
     crypto::{CryptoError, HmacKey},
 };
 use sha2::Sha256;
 
-use super::{LinkStartError, congestion::FixedWindow, connection};
+use super::{LinkStartError, congestion::FixedWindow, connection, cut::CutSocket};
 use crate::{
     limits::{
         LINK_HANDSHAKES_MAX, LINK_IDLE_TIMEOUT, LINK_KEEP_ALIVE, LINK_RECEIVE_BUFFER,
@@ -24,6 +24,7 @@ use tandem_common::identity::Role;
 /// The port.
 pub(super) struct LinkEndpoint {
     endpoint: Endpoint,
+    pub(super) socket: Arc<CutSocket>,
     client: ClientConfig,
     address: SocketAddr,
 }
@@ -46,8 +47,11 @@ impl LinkEndpoint {
         let bound = socket.local_addr().map_err(port)?;
         let config = endpoint_config(tls, incarnation);
         let runtime = Arc::new(TokioRuntime);
-        let endpoint = Endpoint::new(config, Some(server), socket, runtime).map_err(port)?;
-        Ok(Self { endpoint, client, address: bound })
+        let socket = Arc::new(CutSocket::new(runtime.wrap_udp_socket(socket).map_err(port)?));
+        let endpoint =
+            Endpoint::new_with_abstract_socket(config, Some(server), socket.clone(), runtime)
+                .map_err(port)?;
+        Ok(Self { endpoint, socket, client, address: bound })
     }
 
     pub(super) fn address(&self) -> SocketAddr {

@@ -14,6 +14,7 @@
 
 mod congestion;
 mod connection;
+mod cut;
 mod detour;
 mod endpoint;
 mod outbox;
@@ -234,6 +235,11 @@ impl Links {
             peer.set_address(*address);
         }
         Ok(())
+    }
+
+    /// Drops what is sent to these links until then, for a drill.
+    pub fn cut(&self, links: Vec<SocketAddr>, until: std::time::Instant) {
+        self.endpoint.socket.cut(links, until);
     }
 
     /// The relays to which we can pass on this peer's datagrams.
