@@ -10,6 +10,7 @@ mod backups;
 pub mod calendar;
 pub mod center_config;
 pub mod cluster;
+mod drills;
 pub mod edge;
 pub mod entropy;
 pub mod exit;

@@ -10,8 +10,8 @@ const TAKEOVERS: &[f64] = &[0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
 
 /// Everything that a node serves.
 pub const GROUPS: &[Group] = &[
-    QUEUES, PROMISES, SITES, VOICEMAIL, TRUNKS, WEBHOOKS, MEMBERS, NODE, API, CONSENSUS, DISK, SIP,
-    PROCESS,
+    QUEUES, PROMISES, SITES, VOICEMAIL, TRUNKS, WEBHOOKS, DRILLS, MEMBERS, NODE, TESTS, API,
+    CONSENSUS, DISK, SIP, PROCESS,
 ];
 
 // Fifteen series for each queue on each node: one more takes 1,000 queues on three nodes to the limit of 50,000.
@@ -79,6 +79,19 @@ declare!(TRUNKS, "Configured trunks", Cluster {
 declare!(WEBHOOKS, "Webhooks", Cluster {
     WEBHOOK_LAG: Gauge "tandem_webhook_lag_seconds" [tenant, webhook]
         "Now - the time of the oldest event that is not known to be sent; 0 when there is none. The tenant is empty for a webhook of all tenants.";
+});
+
+declare!(DRILLS, "Drills", Cluster {
+    DRILL_RUNNING: Gauge "tandem_drill_running" [] "1 while a drill runs, else 0.";
+    DRILL_LAST_PASS: Gauge "tandem_drill_last_pass_timestamp_seconds" [kind]
+        "When the latest drill began in which a step of this kind has passed. A kind appears once it has passed.";
+});
+
+declare!(TESTS, "Test calls from this node's host", Process {
+    TEST_CALLS: Counter "tandem_test_calls_total" [to, result]
+        "Test calls of every minute to a node or through a trunk: ok when both ends have heard each other, else failed.";
+    TEST_CALL_FAILING: Gauge "tandem_test_call_failing" [to] "1 while the latest of those calls has failed, else 0.";
+    TEST_CALL_CONNECT: Gauge "tandem_test_call_connect_seconds" [to] "From dialling until both ends heard each other, in the latest test call that was ok.";
 });
 
 declare!(MEMBERS, "Members of the cluster", Cluster {

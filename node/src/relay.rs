@@ -233,7 +233,7 @@ pub(crate) async fn describe(
     Ok(reply.into_inner())
 }
 
-fn client(
+pub(crate) fn client(
     config: &Config,
     peers: &Peers,
 ) -> Result<RelayClient<tonic::transport::Channel>, tonic::Status> {

@@ -33,6 +33,7 @@ use crate::{
         tasks::{outbound_trunk, registration, web_address},
         transport::{MESSAGE_BYTES_MAX, Peers},
     },
+    drills::{self, Drills},
     edge::{Driver, Sockets, ask::Asker},
     exit::{Exit, port_error},
     incoming::{incoming, visitors},
@@ -40,7 +41,8 @@ use crate::{
     node_config::{self, Config, DigestAlgorithm, SipConfig, StartRelay, TrunkIdentity},
     outbound, relay,
     rpc::{
-        attestation_server::AttestationServer, peer_server::PeerServer, raft_server::RaftServer,
+        attestation_server::AttestationServer, drill_peer_server::DrillPeerServer,
+        peer_server::PeerServer, raft_server::RaftServer,
     },
     supervisor,
     telemetry::{self, Probe, otlp},
@@ -124,11 +126,13 @@ where
     let web = web::Server::bind(&config)?;
 
     let peers = Peers::new(tls.clone());
+    let suffered = drills::Suffered::resume(&config, &peers);
     relay::start(Arc::clone(&config), file, &peers).await?;
     let membership = Membership::begin(Arc::clone(&config), peers).await?;
     let failed = watch::Sender::new(None);
-    serve_peers(&membership, &tls, cluster, &failed)?;
-    let gate = Gate::start(Arc::clone(&membership), &settings, outbound);
+    let drills = Drills::start(Arc::clone(&membership), key, suffered);
+    serve_peers(&membership, &drills, &tls, cluster, &failed)?;
+    let gate = Gate::start(Arc::clone(&membership), drills, &settings, outbound);
     serve_operators(Arc::clone(&gate), &tls, api, &failed)?;
     if let Some(web) = web {
         web.serve(gate);
@@ -195,6 +199,7 @@ async fn serve_calls(
 
 fn serve_peers(
     membership: &Arc<Membership>,
+    drills: &Arc<Drills>,
     tls: &Tls,
     listener: TcpListener,
     failed: &watch::Sender<Option<Exit>>,
@@ -213,6 +218,10 @@ fn serve_peers(
             PeerServer::new(peer.clone())
                 .max_decoding_message_size(MESSAGE_BYTES_MAX)
                 .max_encoding_message_size(MESSAGE_BYTES_MAX),
+            Only(Role::Node),
+        ))
+        .add_service(InterceptedService::new(
+            DrillPeerServer::from_arc(Arc::clone(drills)),
             Only(Role::Node),
         ))
         .add_service(AttestationServer::new(peer));

@@ -162,6 +162,12 @@ impl Session {
         if let Some(token) = token {
             return session.showing(&token);
         }
+        Self::by_certificate(connection)
+    }
+
+    /// With the operator's certificate, whatever other credential there is.
+    pub(super) fn by_certificate(connection: &Connection) -> Result<Self, CliError> {
+        let session = Self::anonymous(connection)?;
         let file = |name: &str| connection.certs.join(name);
         let tls = Tls::read(&file("ca.pem"), &file("operator.pem"), &file("operator.key"));
         Ok(Self { tls: tls.map_err(|error| CliError::Security(certificates(&error)))?, ..session })
@@ -279,6 +285,12 @@ impl Session {
         let until = Instant::now() + CONNECT_WITHIN.min(self.patience());
         let reply = self.call_one(node, until, request, &call).await;
         reply.map_err(|failed| failed.into_error(Effect::Look))
+    }
+
+    /// The same session, which tries this node first.
+    pub(super) fn preferring(&self, node: &str) -> Self {
+        let others = self.nodes.iter().filter(|other| *other != node).cloned();
+        Self { nodes: std::iter::once(node.to_owned()).chain(others).collect(), ..self.clone() }
     }
 
     /// Looks at something at each node in turn until one answers, once and for a moment at each.

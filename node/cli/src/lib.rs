@@ -20,7 +20,9 @@ mod connect;
 mod contact;
 mod conversation;
 mod credential;
+mod demo;
 mod draining;
+mod drill;
 mod events;
 mod explain;
 mod flow;
@@ -139,6 +141,11 @@ enum Command {
     Top(top::Arguments),
     /// Move load between sites: preview a plan, carry it out in steps, or undo it.
     Rebalance(rebalance::Arguments),
+    /// Rehearse failovers on the running center, and let its sites call each other.
+    Drill(drill::Arguments),
+    /// Run three sites with a busy center and the console on this machine, until Ctrl-C. It leaves nothing behind.
+    #[command(after_help = "Example:\n  tandem demo")]
+    Demo(demo::Arguments),
     /// Manage the configuration as files: preview, apply, export or roll back.
     Config(config::Arguments),
     /// Show statistics of queues, sites, agents, numbers and tenants: service level, waits and handling times, by
@@ -310,6 +317,8 @@ pub fn run(arguments: Arguments) -> u8 {
         Command::Contact(arguments) => contact::run(arguments),
         Command::Explain(arguments) => explain::run(arguments),
         Command::Rebalance(arguments) => rebalance::run(arguments),
+        Command::Drill(arguments) => drill::run(arguments),
+        Command::Demo(arguments) => demo::run(&arguments),
         Command::Config(arguments) => config::run(arguments),
         Command::Stats(arguments) => stats::run(arguments),
         Command::Events(arguments) => events::run(arguments),

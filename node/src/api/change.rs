@@ -7,6 +7,7 @@ use tandem_cluster::{
     audit::{Note, Thing, Verdict},
     command::{Command, Outcome, Rejection, Reply},
     conversation::Refusal,
+    drill::DrillRejection,
     ids::TenantId,
     limits::IDEMPOTENCY_KEY_LEN_MAX,
     prompt::PromptRejection,
@@ -154,6 +155,14 @@ fn code_of(rejection: &Rejection) -> Code {
             | AccessRejection::NumberMustStay(_)
             | AccessRejection::AgentMustNotBeLent(_)
             | AccessRejection::HostMustBeAllowed(_) => Code::PermissionDenied,
+        },
+        Rejection::Drill(rule) => match rule {
+            DrillRejection::ScheduleMustExist(_) => Code::NotFound,
+            DrillRejection::StepMustFit(_) => Code::InvalidArgument,
+            DrillRejection::DrillMustBeOver(_)
+            | DrillRejection::DrillMustRun
+            | DrillRejection::StepMustBeOwn
+            | DrillRejection::ScheduleMustBeDue(_) => Code::FailedPrecondition,
         },
         Rejection::Conversation(Refusal::UnknownTarget)
         | Rejection::PromptMustExist { .. }

@@ -10,6 +10,7 @@ mod change;
 pub mod cluster;
 mod contacts;
 mod desk;
+mod drills;
 mod events;
 mod flows;
 pub(crate) mod gate;

@@ -260,9 +260,11 @@ pub(super) fn intervals(
         }) && of_sites.go_on(look, state.site_intervals(), |row| {
             sites.add(view, row.start, row.site, |sum| sum.add(row))
         }) && agents.each(look, state.agents(), |agent| {
-            sites.add_going_on(view, agent, agent.site, |sum, time| {
-                sum.count_time(&agent.work, time);
-            });
+            if agent.tenant != TenantId::TESTS {
+                sites.add_going_on(view, agent, agent.site, |sum, time| {
+                    sum.count_time(&agent.work, time);
+                });
+            }
         }) && queues.show(look, &mut reply.queues, |id, sum| of_queue(view, id, sum))
             && sites.show(look, &mut reply.sites, |id, sum| of_site(view, id, sum));
         reply.next_page_token = queues.next_page_token();

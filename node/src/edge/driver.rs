@@ -136,6 +136,9 @@ impl Driver {
                     if count == 0 {
                         return;
                     }
+                    if self.core.peers.cut.ignores_sip() {
+                        inputs.retain(|input| !matches!(input, Input::Received { .. }));
+                    }
                     for input in inputs.drain(..) {
                         let restarted = self.notice_relay(&input);
                         self.feed(input);

@@ -74,6 +74,7 @@ pub const TABLES: &[(&str, &[&str])] = &[
     ("backup", &["every_hours", "keep"]),
     ("web", &["listen", "url", "cert", "key"]),
     ("ask", &["ca_file", "proxy", "no_proxy"]),
+    ("drill", &["ports"]),
 ];
 
 /// Why settings cannot be used.
@@ -276,6 +277,9 @@ otlp_endpoint = "http://127.0.0.1:4317"
 [backup]
 every_hours = 24
 keep = 7
+
+[drill]
+ports = "30000-30999"
 
 [ask]
 ca_file = "/etc/tandem/certs/crm-ca.pem"

@@ -4,6 +4,7 @@
 //! the two in step). Unknown keys are refused with line and nearest name. What is decided by the
 //! cluster as a whole (sites, queues, agents) is not here: that is replicated.
 
+mod drill;
 mod load;
 mod sip;
 mod web;
@@ -16,6 +17,7 @@ use tandem_media_relay::config::RelayConfig;
 use tandem_routing::name::Name;
 use tonic::transport::{Endpoint, Uri};
 
+pub use drill::DrillConfig;
 pub use load::{ConfigError, TABLES, load, parse};
 pub use sip::{DigestAlgorithm, SipConfig, TrunkConfig, TrunkIdentity};
 pub use web::{AskConfig, WebConfig};
@@ -51,6 +53,9 @@ pub struct Config {
     /// Requests to other programs: `ask` steps, webhooks and sign-on.
     #[serde(default)]
     pub ask: AskConfig,
+    /// The test phones of drills and test calls.
+    #[serde(default)]
+    pub drill: DrillConfig,
 }
 
 /// `[node]`
@@ -242,6 +247,7 @@ impl Config {
         self.sip.check()?;
         self.backup.check()?;
         self.web.check()?;
+        self.drill.ports()?;
         self.ask.proxy()?;
         range("telemetry", "trace_legs", self.telemetry.trace_legs.into(), 0, 1_000_000)?;
         self.collector()?;

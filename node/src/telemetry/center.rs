@@ -6,6 +6,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use tandem_cluster::{
+    drill::Kind,
     machine::Machine,
     node::{NodeState, Verdict},
     trunk::{Health, Registration},
@@ -179,6 +180,7 @@ impl Center {
         core.store.read(|replica, _| {
             write_trunks(&replica.0, page);
             write_voicemail(&replica.0, &seen, page);
+            write_drills(&replica.0, page);
         });
         true
     }
@@ -268,6 +270,15 @@ fn write_voicemail(machine: &Machine, seen: &Seen, page: &mut Page) {
     }
 }
 
+fn write_drills(machine: &Machine, page: &mut Page) {
+    page.flag(&m::DRILL_RUNNING, &[], machine.running_drill().is_some());
+    for kind in Kind::ALL {
+        if let Some((_, began)) = machine.last_pass(kind, None) {
+            page.number(&m::DRILL_LAST_PASS, &[kind.word()], began.0 / 1_000);
+        }
+    }
+}
+
 fn write_trunks(machine: &Machine, page: &mut Page) {
     for trunk in machine.queue().trunks() {
         let (name, status) = (trunk.name.as_str(), machine.trunk_status(&trunk.name));
@@ -315,6 +326,9 @@ impl Seen {
             seen.sites.insert(row.id, SiteSeen { name, state: row.state, contacts, agents });
         });
         each(core, State::queues, Cursor::Begin, |_, row| {
+            if row.tenant == TenantId::TESTS {
+                return;
+            }
             let queue = QueueSeen {
                 tenant: row.tenant,
                 name: row.name.clone(),
@@ -330,6 +344,9 @@ impl Seen {
             seen.queues.insert(row.id, queue);
         });
         each(core, State::contacts, Cursor::Begin, |_, row| {
+            if row.tenant == TenantId::TESTS {
+                return;
+            }
             if let Some(site) = seen.sites.get_mut(&row.ingress) {
                 site.contacts.add(row, now);
             }
@@ -342,6 +359,9 @@ impl Seen {
             }
         });
         each(core, State::agents, Cursor::Begin, |state, row| {
+            if row.tenant == TenantId::TESTS {
+                return;
+            }
             seen.add_agent(row, state.is_available(row));
             if agent_metrics && row.login != LoginState::LoggedOut {
                 seen.agents.push((row.tenant, row.name.clone(), row.site, state_of(row)));

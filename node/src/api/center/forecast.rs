@@ -1,14 +1,15 @@
 //! Forecasts and proposals for the API: a copy of the state, and the contacts that have come lately.
 
-use std::ops::ControlFlow;
+use std::{collections::BTreeMap, ops::ControlFlow};
 
 use tandem_cluster::schedule::is_nothing_to_do;
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
     command::Command,
-    entity::EndReason,
+    entity::{EndReason, SiteState},
     forecast::{Arrived, Forecast, HORIZON_MS, Prospect, Traffic},
     ids::TenantId,
+    name::Name,
     state::State,
     time::{ClusterTime, Millis},
 };
@@ -73,6 +74,24 @@ impl Api {
         Ok(api::PlanProposal { plan: plan.as_ref().map(request_of) })
     }
 
+    /// The mean wait of the next minutes with all sites, and without the agents of each one.
+    pub(crate) async fn waits_without_sites(
+        &self,
+    ) -> Result<(Option<Millis>, BTreeMap<Name, Millis>), Status> {
+        self.with_traffic("", |state, _, traffic| {
+            let wait = |change: Option<&Command>| {
+                state.forecast(traffic, change, SEED).ok()?.total().mean_wait()
+            };
+            let without = state.sites().iter().filter_map(|row| {
+                let drain =
+                    Command::SetSiteState { site: row.name.clone(), state: SiteState::Draining };
+                Some((row.name.clone(), wait(Some(&drain))?))
+            });
+            (wait(None), without.collect())
+        })
+        .await
+    }
+
     async fn with_traffic<T: Send + 'static>(
         &self,
         tenant: &str,
@@ -112,7 +131,7 @@ impl Api {
             arrived.extend(state.contacts().iter().map(|row| (row.admitted, Arrived::from(row))));
             let first = arrived.iter().map(|(at, _)| *at).min().unwrap_or(now).max(known_since);
             let within = Millis(now.since(first).0.clamp(ARRIVED_WITHIN_MS_MIN, HORIZON_MS));
-            arrived.retain(|(at, _)| now.since(*at) <= within);
+            arrived.retain(|(at, like)| now.since(*at) <= within && like.tenant != TenantId::TESTS);
             work(
                 &state,
                 tenant,

@@ -9,7 +9,7 @@ use tandem_proto::api::v1::{
 use tandem_routing::{
     command::{Command, Reply, Unfinished},
     entity::{LoginState, Site, SiteState, WorkState, WrittenState},
-    ids::SiteId,
+    ids::{SiteId, TenantId},
 };
 use tonic::{Request, Response, Status};
 
@@ -68,6 +68,9 @@ pub(crate) fn sites() -> impl FnMut(View<'_>, &Look) -> Result<Option<Vec<api::S
     move |view, look| {
         let state = view.machine.queue();
         let seen = agents.each(look, state.agents(), |agent| {
+            if agent.tenant == TenantId::TESTS {
+                return;
+            }
             let row = counted.entry(agent.site).or_default();
             row.agents_logged_in += u64::from(agent.login != LoginState::LoggedOut);
             row.agents_ready += u64::from(agent.is_waiting());
@@ -83,6 +86,9 @@ pub(crate) fn sites() -> impl FnMut(View<'_>, &Look) -> Result<Option<Vec<api::S
                 }
             }
         }) && contacts.each(look, state.contacts(), |contact| {
+            if contact.tenant == TenantId::TESTS {
+                return;
+            }
             counted.entry(contact.ingress).or_default().callers += 1;
             counted.entry(contact.serving).or_default().waiting += u64::from(contact.is_waiting());
         });

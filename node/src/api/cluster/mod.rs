@@ -329,14 +329,19 @@ pub(crate) fn totals() -> impl FnMut(View<'_>, &Look) -> Result<Option<Totals>, 
     let mut by_node: BTreeMap<NodeId, u64> = BTreeMap::new();
     move |view, look| {
         let state = view.machine.queue();
-        let seen = contacts.each(look, state.contacts(), |row| counts.add(row, view.now))
-            && agents.each(look, state.agents(), |agent| {
-                ready += u64::from(state.is_available(agent));
-                logged_in += u64::from(agent.login != LoginState::LoggedOut);
-            })
-            && legs.each(look, view.machine.legs(), |leg| {
-                *by_node.entry(leg.owner.node).or_default() += 1;
-            });
+        let seen = contacts.each(look, state.contacts(), |row| {
+            if row.tenant != TenantId::TESTS {
+                counts.add(row, view.now);
+            }
+        }) && agents.each(look, state.agents(), |agent| {
+            if agent.tenant == TenantId::TESTS {
+                return;
+            }
+            ready += u64::from(state.is_available(agent));
+            logged_in += u64::from(agent.login != LoginState::LoggedOut);
+        }) && legs.each(look, view.machine.legs(), |leg| {
+            *by_node.entry(leg.owner.node).or_default() += 1;
+        });
         let totals = QueueTotals {
             waiting: counts.waiting(),
             unconfirmed: counts.unconfirmed,

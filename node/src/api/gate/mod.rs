@@ -38,6 +38,7 @@ use crate::{
     },
     background::Foreground,
     cluster::{consensus::ReadError, server::Membership},
+    drills::Drills,
     outbound,
 };
 
@@ -55,6 +56,7 @@ const CATCH_UP_PAUSE: Duration = Duration::from_millis(25);
 pub(crate) struct Gate {
     pub(crate) membership: Arc<Membership>,
     pub(crate) foreground: Foreground,
+    pub(super) drills: Arc<Drills>,
     pub(super) key: ClusterKey,
     pub(super) realm: String,
     pub(super) numbers: NumberPlan,
@@ -91,6 +93,7 @@ impl Gate {
     /// Opens the gate, and starts what works behind it once this node is a member.
     pub(crate) fn start(
         membership: Arc<Membership>,
+        drills: Arc<Drills>,
         settings: &Settings,
         outbound: outbound::Client,
     ) -> Arc<Self> {
@@ -99,6 +102,7 @@ impl Gate {
         }
         let gate = Arc::new(Self {
             membership,
+            drills,
             foreground: Foreground::current(),
             key: settings.cluster_key.clone(),
             realm: settings.realm.clone(),

@@ -57,6 +57,12 @@ impl Moment {
         Self { before: clocks.instant(), uptime: clocks.uptime(), after: clocks.instant() }
     }
 
+    /// The time since the machine's boot, which is the same for every process.
+    #[must_use]
+    pub fn uptime_ms(self) -> u64 {
+        u64::try_from(self.uptime.as_millis()).unwrap_or(u64::MAX)
+    }
+
     /// The time since an earlier moment, sleep included.
     #[must_use]
     pub fn since(self, earlier: Self) -> Duration {

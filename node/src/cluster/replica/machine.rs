@@ -1,5 +1,6 @@
 //! The replicated machine of `crates/cluster` behind the store's trait.
 
+use tandem_cluster::ids::TenantId;
 use tandem_cluster::{
     ids::GroupId,
     loading::{LoadError, Loading},
@@ -63,9 +64,18 @@ impl store::Machine for Replica {
             #[expect(clippy::panic, reason = "the store's contract: a panic here stops the node")]
             Err(error) => panic!("{}", Unreadable { index, reason: error.to_string() }),
         };
+        // Test calls count in no metric of the queue.
+        let is_real = |event: &Event| match event {
+            Event::OfferMade { agent, .. } => {
+                self.0.queue().agents().get(agent).is_none_or(|row| row.tenant != TenantId::TESTS)
+            }
+            Event::ContactEnded { contact, .. } => contact.tenant != TenantId::TESTS,
+            _ => true,
+        };
         let effects = applied
             .events
             .into_iter()
+            .filter(is_real)
             .map(Notice::Event)
             .chain(applied.effects.into_iter().map(Notice::Effect))
             .collect();

@@ -3,7 +3,7 @@
 //! `server` starts them.
 
 mod calendars;
-pub(super) mod health_check;
+pub(crate) mod health_check;
 mod interruptions;
 pub(super) mod leader;
 pub(crate) mod outbound_trunk;

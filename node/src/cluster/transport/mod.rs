@@ -5,6 +5,7 @@
 
 pub(super) mod acknowledged;
 pub(super) mod codec;
+pub(crate) mod cut;
 mod heartbeat_stream;
 mod identity;
 mod network;

@@ -12,6 +12,7 @@ use tokio::net::TcpStream;
 use tonic::transport::{Channel, Endpoint, Error, Uri};
 use tower::service_fn;
 
+use super::cut::{Cut, Cuttable};
 use crate::tls::Tls;
 
 /// Connections that are kept at a time; beyond that the oldest are dropped.
@@ -40,12 +41,15 @@ pub enum Purpose {
     Relay,
     /// Prompts and music for relays.
     Sounds,
+    /// What nodes ask each other for drills. No drill cuts these.
+    Drill,
 }
 
 /// The pool.
 #[derive(Clone)]
 pub struct Peers {
     tls: Tls,
+    pub(crate) cut: Cut,
     channels: Arc<Mutex<BTreeMap<(String, Purpose), Channel>>>,
     /// The members' current addresses. Raft does not recreate its connections when a member moves.
     addresses: Arc<Mutex<BTreeMap<NodeId, String>>>,
@@ -61,7 +65,7 @@ impl Peers {
     /// A pool that presents this certificate.
     #[must_use]
     pub fn new(tls: Tls) -> Self {
-        Self { tls, channels: Arc::default(), addresses: Arc::default() }
+        Self { tls, cut: Cut::default(), channels: Arc::default(), addresses: Arc::default() }
     }
 
     /// Notes where a member is reached from now on.
@@ -90,6 +94,8 @@ impl Peers {
         } else {
             Role::Node
         };
+        let cut = if purpose == Purpose::Drill { Cut::default() } else { self.cut.clone() };
+        let named = address.to_owned();
         let channel = Endpoint::from_shared(format!("https://{address}"))?
             .tls_config(self.tls.client(role).timeout(TLS_WITHIN))?
             .http2_keep_alive_interval(Duration::from_secs(2))
@@ -97,7 +103,9 @@ impl Peers {
             .keep_alive_while_idle(true)
             .initial_stream_window_size(8 * 1024 * 1024)
             .initial_connection_window_size(16 * 1024 * 1024)
-            .connect_with_connector_lazy(service_fn(connect));
+            .connect_with_connector_lazy(service_fn(move |to| {
+                connect(to, cut.clone(), named.clone())
+            }));
         let mut channels = self.channels.lock();
         if channels.len() >= CONNECTIONS_MAX {
             channels.pop_first();
@@ -109,13 +117,17 @@ impl Peers {
 
 /// Connects TCP; the endpoint adds TLS. The timeout is here because the endpoint's own would hide that no connection
 /// was made, and so that nothing was done (`identity::never_connected`).
-async fn connect(to: Uri) -> io::Result<TokioIo<TcpStream>> {
+async fn connect(to: Uri, cut: Cut, address: String) -> io::Result<TokioIo<Cuttable>> {
     let (host, port) = (to.host().unwrap_or_default(), to.port_u16().unwrap_or_default());
     let host = host.trim_start_matches('[').trim_end_matches(']');
-    let stream = tokio::time::timeout(CONNECT_WITHIN, TcpStream::connect((host, port))).await??;
+    let connecting = async {
+        cut.until_passable(&address).await;
+        TcpStream::connect((host, port)).await
+    };
+    let stream = tokio::time::timeout(CONNECT_WITHIN, connecting).await??;
     stream.set_nodelay(true)?;
     let socket = SockRef::from(&stream);
     socket.set_tcp_thin_linear_timeouts(true)?;
     socket.set_tcp_user_timeout(Some(UNACKNOWLEDGED_MAX))?;
-    Ok(TokioIo::new(stream))
+    Ok(TokioIo::new(Cuttable::new(stream, cut, address)))
 }
