@@ -312,6 +312,33 @@ export interface ListAuditRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSIST
 export interface ListAuditReply { as_of?: AsOf; records: AuditRecord[]; next_page_token: string; incomplete: boolean; }
 export interface AuditRecord { id: string; utc_ms: number; author: string; author_tenant: string; source: string; call: string; tenant: string; outcome: string; reason: string; count: number; objects: AuditObject[]; }
 export interface AuditObject { kind: string; name: string; action: string; fields: ConfigFieldChange[]; }
+export interface DrillStep { kind: string; site: string; other_site: string; node: string; hold_ms?: number; recovery_ms?: number; silence_ms?: number; return_ms?: number; real_wait_ms?: number; backup_age_ms?: number; accept_risks: boolean; }
+export interface DrillRequest { name: string; steps: DrillStep[]; idempotency_key: string; }
+export interface PreviewedStep { step?: DrillStep; title: string; about: string; notice: string; obstacles: string[]; risks: string[]; }
+export interface DrillPreview { steps: PreviewedStep[]; }
+export interface RunDrillReply { id: number; }
+export interface Drill { id: number; name: string; steps: string[]; started_by: string; began_utc_ms: number; ended_utc_ms: number; verdict: string; step_verdicts: string[]; stopped_by: string; phase: string; run_by: string; fault_ends_in_ms?: number; }
+export interface DrillStatusRequest { id: number; }
+export interface CallersNow { waiting: number; talking: number; longest_wait_ms: number; }
+export interface DrillMeasure { step: string; of: string; what: string; target: string; measured: string; result: string; }
+export interface DrillStatusReply { as_of?: AsOf; drill?: Drill; test_callers?: CallersNow; real_callers?: CallersNow; nodes_down: string[]; findings: string[]; measures: DrillMeasure[]; }
+export interface StopDrillRequest { idempotency_key: string; }
+export interface DrillChangedReply { }
+export interface DrillReport { id: number; json: string; sha256: string; html: string; }
+export interface ListDrillsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); }
+export interface DrillPass { site: string; drill: number; utc_ms: number; }
+export interface DrillKind { name: string; about: string; last_passes: DrillPass[]; }
+export interface DrillSchedule { name: string; steps: string[]; calendar: string; every_ms: number; next_utc_ms: number; last_drill: number; obstacle: string; }
+export interface ListDrillsReply { as_of?: AsOf; kinds: DrillKind[]; drills: Drill[]; schedules: DrillSchedule[]; test_calls?: SetTestCallsRequest; }
+export interface ReadinessRequest { with_waits: boolean; }
+export interface ReadinessCheck { topic: string; holds: boolean; text: string; }
+export interface SiteReadiness { site: string; survived: boolean; checks: ReadinessCheck[]; wait_ms?: number; wait_without_ms?: number; }
+export interface ReadinessReply { sites: SiteReadiness[]; warnings: string[]; }
+export interface PutDrillScheduleRequest { name: string; steps: DrillStep[]; calendar: string; every_ms: number; idempotency_key: string; }
+export interface SetTestCallsRequest { on: boolean; trunk: string; number: string; idempotency_key: string; }
+export interface MakeTestCallsRequest { }
+export interface TestCall { from: string; to: string; connected_ms?: number; problem: string; }
+export interface TestCallsReply { calls: TestCall[]; }
 export interface Calls {
   "Agents.ExtendWrapUp": [ExtendWrapUpRequest, AgentStateReply];
   "Agents.List": [ListAgentsRequest, ListAgentsReply];
@@ -373,6 +400,17 @@ export interface Calls {
   "Conversations.Transfer": [ThirdPartyRequest, ConversationReply];
   "Desk.Directory": [DirectoryRequest, DirectoryReply];
   "Desk.Watch": [WatchDeskRequest, DeskState];
+  "Drills.List": [ListDrillsRequest, ListDrillsReply];
+  "Drills.MakeTestCalls": [MakeTestCallsRequest, TestCallsReply];
+  "Drills.Preview": [DrillRequest, DrillPreview];
+  "Drills.PutSchedule": [PutDrillScheduleRequest, DrillChangedReply];
+  "Drills.Readiness": [ReadinessRequest, ReadinessReply];
+  "Drills.RemoveSchedule": [RemoveScheduleRequest, DrillChangedReply];
+  "Drills.Report": [DrillStatusRequest, DrillReport];
+  "Drills.Run": [DrillRequest, RunDrillReply];
+  "Drills.SetTestCalls": [SetTestCallsRequest, DrillChangedReply];
+  "Drills.Status": [DrillStatusRequest, DrillStatusReply];
+  "Drills.Stop": [StopDrillRequest, DrillChangedReply];
   "Events.Watch": [WatchEventsRequest, EventBatch];
   "Flows.Announce": [AnnounceRequest, AnnounceReply];
   "Flows.List": [ListFlowsRequest, ListFlowsReply];

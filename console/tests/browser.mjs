@@ -20,6 +20,7 @@ export const PAGES = [
     "reports",
     "desk",
     "cluster",
+    "drills",
     "account",
   ],
   ...["settings", "flows", "prompts", "sheet", "document", "history"].map((tab) => `configuration?tab=${tab}`),

@@ -20,6 +20,7 @@ import { ClusterPage } from "./pages/cluster.js";
 import { ConfigurationPage } from "./pages/configuration/index.js";
 import { ContactsPage } from "./pages/contacts/index.js";
 import { DeskPage, deskAgent } from "./pages/desk/index.js";
+import { DrillsPage } from "./pages/drills/index.js";
 import { QueuesPage } from "./pages/queues.js";
 import { RebalancePage } from "./pages/rebalance/index.js";
 import { ReportsPage } from "./pages/reports/index.js";
@@ -73,6 +74,7 @@ const PAGES = {
     needs: "Cluster.Status",
     icon: "M2.5 2.5h11v4.5h-11zM2.5 9h11v4.5h-11zM5 4.75h.01M5 11.25h.01",
   },
+  drills: { title: t.drills.title, draw: DrillsPage, needs: "Drills.List", icon: "M9 1.5 3.5 9H8l-1 5.5L12.5 7H8z" },
   configuration: {
     title: t.configuration.title,
     draw: ConfigurationPage,

@@ -19,7 +19,16 @@ function cell(value = "") {
  */
 export function saveCsv(name, rows) {
   const lines = rows.map((row) => `${row.map((value) => cell(value)).join(",")}\r\n`);
-  const href = URL.createObjectURL(new Blob(["\ufeff", ...lines], { type: "text/csv" }));
+  saveFile(name, ["\ufeff", ...lines], "text/csv");
+}
+
+/**
+ * @param {string} name
+ * @param {string[]} parts
+ * @param {string} type
+ */
+export function saveFile(name, parts, type) {
+  const href = URL.createObjectURL(new Blob(parts, { type }));
   Object.assign(document.createElement("a"), { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
