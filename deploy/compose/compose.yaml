@@ -34,6 +34,8 @@ x-relay: &relay
 x-node: &node
   <<: *any
   command: [tandem, node, --config, /etc/tandem/node/node.toml]
+  # The first process of a container cannot be frozen by a drill.
+  init: true
   restart: unless-stopped
   stop_grace_period: 30s
   ulimits: { nofile: 8192, core: 0 }

@@ -287,6 +287,22 @@ tests:
               runbook: docs/alerts/TandemWebhookLagging.md
       - { eval_time: 17m, alertname: TandemWebhookLagging, exp_alerts: [] }
 
+  - name: test calls fail for four minutes; one failed call is no alert
+    interval: 1m
+    input_series:
+      - { series: 'tandem_test_call_failing{node="lon-1", site="lon", to="par-1"}', values: 0 1x3 0x3 }
+      - { series: 'tandem_test_call_failing{node="lon-1", site="lon", to="ber-1"}', values: 0x2 1 0x4 }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: TandemTestCallsFailing, exp_alerts: [] }
+      - eval_time: 4m
+        alertname: TandemTestCallsFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, node: lon-1, site: lon, to: par-1 }
+            exp_annotations:
+              summary: Test calls from lon-1 to par-1 fail.
+              runbook: docs/alerts/TandemTestCallsFailing.md
+      - { eval_time: 6m, alertname: TandemTestCallsFailing, exp_alerts: [] }
+
   - name: voicemail nears its limit; a tenant that may have none has no outage
     interval: 1m
     input_series:

@@ -137,6 +137,16 @@ groups:
           summary: Most ask steps of call flows get no answer from their program.
           runbook: docs/alerts/TandemAsksFailing.md
 
+      # A node makes one test call a minute to each other one, so this takes three failures in a row.
+      - alert: TandemTestCallsFailing
+        expr: max by (node, site, to) (tandem_test_call_failing) > 0
+        for: 150s
+        labels:
+          severity: warning
+        annotations:
+          summary: Test calls from {{ $labels.node }} to {{ $labels.to }} fail.
+          runbook: docs/alerts/TandemTestCallsFailing.md
+
       # The leader records its progress once a second, so a healthy webhook lags by a second or two.
       - alert: TandemWebhookLagging
         expr: max by (tenant, webhook) (tandem_webhook_lag_seconds) > 30

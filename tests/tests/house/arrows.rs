@@ -42,6 +42,7 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
             "tandem-callcontrol",
             "tandem-cluster",
             "tandem-common",
+            "tandem-drill",
             "tandem-flow",
             "tandem-media-relay",
             "tandem-proto",
@@ -57,8 +58,11 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
         &[
             "tandem-cluster",
             "tandem-common",
+            "tandem-drill",
             "tandem-flow",
+            "tandem-media-relay",
             "tandem-node",
+            "tandem-phone",
             "tandem-proto",
             "tandem-raft-store",
             "tandem-routing",
@@ -68,6 +72,7 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
         &[],
     ),
     ("tandem-phone", &[], &[]),
+    ("tandem-drill", &["tandem-phone"], &[]),
     ("tandem-seed", &[], &[]),
     (
         "tandem-bench",
@@ -85,7 +90,11 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
     ),
     ("tandem-lab", &[], &[]),
     ("tandem-day", &["tandem-chaos", "tandem-routing", "tandem-sip"], &[]),
-    ("tandem-chaos", &["tandem-lab", "tandem-proto", "tandem-phone", "tandem-seed"], &[]),
+    (
+        "tandem-chaos",
+        &["tandem-drill", "tandem-lab", "tandem-proto", "tandem-phone", "tandem-seed"],
+        &[],
+    ),
     (
         "tandem-tests",
         &[],
@@ -93,6 +102,7 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
             "tandem-chaos",
             "tandem-cli",
             "tandem-common",
+            "tandem-drill",
             "tandem-lab",
             "tandem-media-relay",
             "tandem-node",

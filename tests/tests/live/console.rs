@@ -81,7 +81,7 @@ async fn people_work_in_their_roles() {
             })),
         }
     }
-    let callers = tokio::spawn(busy::call_for_ever(trunks, 2 * AGENTS, 1));
+    let callers = tokio::spawn(tandem_drill::crowd::call_for_ever(trunks, 2 * AGENTS, 1));
     play(&lab, "roles.mjs").await;
     callers.abort();
     world.stop(5_000).await.unwrap();

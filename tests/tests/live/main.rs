@@ -11,6 +11,7 @@ mod conversations;
 mod disks;
 mod documents;
 mod doors;
+mod drills;
 mod events;
 mod figures;
 mod flows;

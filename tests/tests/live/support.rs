@@ -245,7 +245,7 @@ pub(crate) struct Center {
     pub(crate) phones: Vec<Phone>,
     pub(crate) trunks: Vec<Caller>,
     pub(crate) recorder: Arc<Recorder>,
-    callers: Vec<Call>,
+    pub(crate) callers: Vec<Call>,
 }
 
 /// Whether agents are logged in from the beginning.
@@ -370,7 +370,7 @@ impl Center {
 
     /// What is allowed in this cluster.
     pub(crate) fn allowances(&self) -> Allowances {
-        Allowances::for_timing(self.lab.cluster.plan().timing, ROUND_TRIP_MS)
+        Allowances::for_lease(self.lab.cluster.plan().timing.lease_ms, ROUND_TRIP_MS)
     }
 
     /// Everybody hangs up, all processes end in order, and the judgement is given.

@@ -50,7 +50,7 @@ pub(super) enum Lane {
 
 /// Packages whose own tests test the test tools. They run in `long`.
 const TOOLS: &[&str] =
-    &["tandem-bench", "tandem-chaos", "tandem-day", "tandem-lab", "tandem-phone"];
+    &["tandem-bench", "tandem-chaos", "tandem-day", "tandem-drill", "tandem-lab", "tandem-phone"];
 /// Selecting it gives every build the same features; its `lib.rs` says why.
 const FEATURES: &str = "tandem-features";
 
@@ -63,9 +63,8 @@ const REAL_TIME: &str = "(package(tandem-media-relay) | package(tandem-common) \
 /// The live tests that start the program `tandem-next`.
 const NEXT: &str = "(test(/^upgrade::/) | test(=quorum::a_node_that_serves_no_calls_is_given_up) \
     | test(=monitoring::faults::bugs_are_seen) | test(=partitions::nat::the_node_is_upgraded))";
-/// The live tests of the scenarios that the seed chooses, of long cuts, and of the laboratory as a whole.
-const LABORATORY: &str =
-    "test(/^(scenarios::rotating|partitions::(cuts|sites|slow_link)|laboratory)::/)";
+/// The live tests of the scenarios that the seed chooses, of long cuts, of drills, and of the laboratory as a whole.
+const LABORATORY: &str = "test(/^(scenarios::rotating|partitions::(cuts|firewall|sites|slow_link)|drills::(passing|findings|deadlines)|laboratory)::/)";
 /// The live tests that do what the manual's pages say. They build Debian packages.
 const MANUAL: &str = "test(/^pages::/)";
 /// The searches through random and damaged input that take the most processor time.

@@ -276,7 +276,7 @@ impl Case {
             }
         }
 
-        let allowed = Allowances::for_timing(TIMING, 1);
+        let allowed = Allowances::for_lease(TIMING.lease_ms, 1);
         let gap_ms = report.media.gap_ms_max();
         let mut said = format!("killed: {victim:?}, in {step:?}; no packet for {gap_ms} ms");
         let next = report.media.prompts.iter().find(|it| it.from_us > killed);

@@ -147,6 +147,8 @@ async fn troubles_come_and_go() {
     voicemail_fills(&mut rig).await;
     rig.open().await;
 
+    rig.tandem("trunk put mute --host 127.0.0.1:9 --outbound --check-every 0");
+    rig.tandem("drill test-calls on --trunk mute --number 8999");
     things_wear(&mut rig).await;
     a_firewall_drops_audio(&mut rig).await;
     a_relay_has_no_certificate(&mut rig).await;
@@ -157,6 +159,8 @@ async fn troubles_come_and_go() {
     rig.prometheus.until_fired("TandemLongWaits", r#"queue="lunch""#).await;
     rig.prometheus.until_fired("TandemWebhookLagging", r#"webhook="gone""#).await;
     rig.tandem("webhook remove gone");
+    rig.prometheus.until_fired("TandemTestCallsFailing", r#"to="trunk mute""#).await;
+    rig.tandem("drill test-calls off");
     patient.hang_up().await.unwrap();
     rig.prometheus.until_quiet().await;
 

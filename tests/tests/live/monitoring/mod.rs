@@ -35,6 +35,7 @@ const SHOWN_BY: &[(&str, Run)] = &[
     ("TandemTrunkFull", Run::Troubles),
     ("TandemCallersRefused", Run::Troubles),
     ("TandemAsksFailing", Run::Troubles),
+    ("TandemTestCallsFailing", Run::Troubles),
     ("TandemWebhookLagging", Run::Troubles),
     ("TandemVoicemailFilling", Run::Troubles),
     ("TandemLinkDetoured", Run::Troubles),

@@ -1,6 +1,7 @@
 //! Conversations while parts of the network cannot reach each other.
 
 mod cuts;
+mod firewall;
 mod floor;
 mod nat;
 mod sites;

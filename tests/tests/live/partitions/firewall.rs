@@ -1,0 +1,30 @@
+//! A drill finds a firewall that would silence the calls which move to a site.
+
+use std::process::Command;
+
+use tandem_chaos::cluster::Ground;
+
+use super::floor::Floor;
+use crate::access::said;
+
+// Goal: where a surviving site's RTP cannot leave its host, the drill fails before it causes a fault, and names that relay.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_drill_names_the_relay_behind_a_firewall() {
+    let floor = Floor::start(&[0, 1, 2]).await;
+    let (cluster, sites) = (&floor.lab.cluster, &floor.lab.cluster.plan().sites);
+    let mut nft = Command::new("nft");
+    nft.arg("table ip own { chain leaving { type filter hook output priority filter; oif != lo udp sport 20000-29999 drop; }; }");
+    assert!(floor.hosts.spawn(1, nft).unwrap().wait().unwrap().success());
+
+    let result = said(&floor.lab.tandem(
+        &[0],
+        &["drill", "run", "site-loss", "--site", &sites[2].name, "--accept-risks", "--yes"],
+    ));
+    let cause = format!(
+        "No audio from the relay of {} reaches the host of {}.",
+        cluster.name(1),
+        cluster.name(0)
+    );
+    assert!(result.contains("Verdict: failed") && result.contains(&cause), "{result}");
+    assert_eq!(cluster.running().count(), 3);
+}
