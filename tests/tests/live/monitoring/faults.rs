@@ -46,6 +46,9 @@ async fn nodes_are_lost() {
     rig.prometheus.until("increase(tandem_queue_answered_total[3s]) > 0").await;
     rig.lab.cluster.start_node(leader).unwrap();
     rig.prometheus.until_quiet().await;
+    // The panels of drills and test calls need some of each.
+    rig.tandem("drill run leader-move --hold 2 --silence 15 --recovery 20 --yes");
+    rig.tandem("drill test-calls on");
     rig.tandem("queue put night");
     rig.tandem("queue number 8001 --queue night");
     let caller = rig.waits_at("8001").await;
@@ -56,6 +59,7 @@ async fn nodes_are_lost() {
     rig.tandem(&format!("webhook put gone --url https://{nobody}/ --from oldest"));
     rig.prometheus.until_fired("TandemTrunkDown", r#"trunk="gone""#).await;
     dashboards::until_all_have_data(&rig.prometheus).await;
+    rig.tandem("drill test-calls off");
     rig.tandem("trunk remove gone");
     rig.tandem("webhook remove gone");
     rig.prometheus.until_quiet().await;
