@@ -137,10 +137,10 @@ groups:
           summary: Most ask steps of call flows get no answer from their program.
           runbook: docs/alerts/TandemAsksFailing.md
 
-      # A node makes one test call a minute to each other one, so this takes three failures in a row.
+      # A node makes one test call a minute to each other one, so this takes at least three failures in a row.
       - alert: TandemTestCallsFailing
         expr: max by (node, site, to) (tandem_test_call_failing) > 0
-        for: 150s
+        for: 3m
         labels:
           severity: warning
         annotations:
