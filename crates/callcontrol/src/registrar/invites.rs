@@ -31,8 +31,10 @@ impl Registrar {
     /// False for a trunk's INVITE. Phones may be in a trunk's network, or behind its proxy.
     pub(crate) fn may_be_a_phones(&self, core: &Core, request: &Request, source: &Flow) -> bool {
         let from = source.remote.ip();
-        let is_test = crate::test_calls::number_of(&core.settings.cluster_key, request).is_some();
-        user_in(&request.from).filter(|_| !is_test).is_some_and(|user| {
+        if crate::test_calls::number_of(&core.settings.cluster_key, request).is_some() {
+            return false;
+        }
+        user_in(&request.from).is_some_and(|user| {
             self.watch.has(&user, from) || core.incoming_trunk(from, request).is_none()
         })
     }

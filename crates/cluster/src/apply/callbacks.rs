@@ -174,7 +174,7 @@ impl Machine {
     /// Creates the leg of a call through a trunk; `None` when no running node has a trunk for it.
     pub(crate) fn dial_out(&mut self, mut call: OutgoingCall) -> Option<LegId> {
         // A test call tries one trunk, and shows the only number of its own that the carrier knows.
-        let tested = self.test_calls().filter(|_| call.tenant == TenantId::TESTS);
+        let tested = if call.tenant == TenantId::TESTS { self.test_calls() } else { None };
         let tested = tested.and_then(|wanted| wanted.carrier.as_ref());
         let only = tested.map(|carrier| &carrier.trunk);
         if let Some(carrier) = tested {

@@ -152,7 +152,7 @@ impl Machine {
         let step = own.and_then(|(drill, _)| drill.step()).cloned();
         let (step, now) = (step.ok_or(DrillRejection::StepMustBeOwn)?, self.now());
         if phase == Phase::Fault {
-            let drained = step.site.filter(|_| step.kind == Kind::SiteDrain);
+            let drained = if step.kind == Kind::SiteDrain { step.site } else { None };
             if let Some(site) = drained.clone() {
                 if self.queue.site_named(&site).is_none_or(|row| row.state != SiteState::Open) {
                     return Err(unfit(format!("the site {site} is not open")));
@@ -232,7 +232,8 @@ impl Machine {
         self.step_reports.insert(StepReport { id, json: report.to_owned() });
         drill.verdicts.push(verdict);
         let goes_on = verdict == Verdict::Passed && drill.stopped_by.is_none();
-        drill.progress = self.turn_of(drill.step().filter(|_| goes_on)).unwrap_or_else(|| {
+        let next = if goes_on { drill.step() } else { None };
+        drill.progress = self.turn_of(next).unwrap_or_else(|| {
             let verdict = match verdict {
                 Verdict::Passed if drill.step().is_some() => Verdict::Inconclusive,
                 Verdict::NotStarted if id.step > 0 => Verdict::Inconclusive,

@@ -81,7 +81,7 @@ impl Machine {
         let stands = matches!(turn.phase, Phase::Fault | Phase::Hold)
             && drill.stopped_by.is_none()
             && self.is_current_epoch(turn.runner);
-        turn.fault.as_ref().filter(|_| stands)
+        if stands { turn.fault.as_ref() } else { None }
     }
 
     /// A node's part in the standing fault.
