@@ -140,8 +140,19 @@ async function engineer() {
   const follower = (await eli.call("Cluster/Status")).nodes.find((node) => node.role === "voter").name;
   await eli.press("Make leader", eli.row(follower));
   await eli.sees(`Let ${follower} lead`);
+  // The console goes on at another node while the change is under way, as it may during an election.
+  await eli.page.route("**/TransferLeader", async (change) => {
+    const failed = eli.page.waitForEvent("requestfailed", (request) => request.url().endsWith("/Links"));
+    await eli.page.route("**/Links", (reading) => reading.abort(), { times: 1 });
+    await failed;
+    await eli.page.waitForResponse("**/Links");
+    await change.continue();
+  });
   await eli.press("Make leader");
+  await eli.page.locator("dialog[open]").waitFor({ state: "hidden" });
   await eli.sees(`${follower} leads.`);
+  await eli.page.unrouteAll();
+  eli.errors = eli.errors.filter((error) => !error.startsWith("Failed to load resource"));
   await eli.press("Rebalance");
   for (const [action, state] of [
     ["Drain mil", /^drain/],

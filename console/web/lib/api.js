@@ -35,7 +35,7 @@ export class Failure extends Error {
   }
 }
 
-/** @typedef {{ origin: string, left: AbortController }} Node Leaving a node ends all calls that still wait for it. */
+/** @typedef {{ origin: string, left: AbortController }} Node Leaving a node ends the calls that can be made again at the next. */
 
 /** @type {Node} */
 let node = { origin: location.origin, left: new AbortController() };
@@ -70,7 +70,7 @@ export async function post(at, name, request, signal) {
     headers: { "content-type": "application/json", ...(token ? { authorization: `Bearer ${token}` } : {}) },
     body: JSON.stringify(request),
     credentials: "omit",
-    signal: AbortSignal.any([signal, at.left.signal]),
+    signal,
   });
   if (response.ok) return response;
   // A proxy's own error page is no JSON, and counts as no answer.
@@ -85,7 +85,8 @@ export async function post(at, name, request, signal) {
 export const failureOf = (error) => (error instanceof Failure ? error : new Failure("unreachable", t.link.noAnswer));
 
 /**
- * Makes a call once. It is for changes that must not be repeated.
+ * Makes a call once. It is for changes that must not be repeated, so it waits for its answer also when the console has
+ * left the node meanwhile.
  * @template {keyof Calls} N
  * @param {N} name
  * @param {Request<N>} request
@@ -113,7 +114,7 @@ export async function call(name, request, signal) {
   for (let tries = 1; ; tries++) {
     const at = node;
     try {
-      return await once(name, request, signal);
+      return await once(name, request, AbortSignal.any([at.left.signal, ...(signal ? [signal] : [])]));
     } catch (error) {
       const failure = failureOf(error);
       if (signal?.aborted || !failure.isOfNode || tries >= ROUNDS * origins().length) throw failure;

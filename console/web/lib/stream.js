@@ -81,7 +81,8 @@ export async function follow(name, request, each, signal) {
     const watchdog = setInterval(() => performance.now() > dueMs && ++lateTicks > 1 && silence.abort(), 100);
     let failure = failureOf(null);
     try {
-      const response = await post(at, name, /** @type {object} */ (request), AbortSignal.any([signal, silence.signal]));
+      const ends = AbortSignal.any([signal, silence.signal, at.left.signal]);
+      const response = await post(at, name, /** @type {object} */ (request), ends);
       for await (const message of messages(response)) {
         [dueMs, lateTicks] = [performance.now() + SILENT_MS_MAX, 0];
         // Old data is better than none, and worse than what the page has.
