@@ -14,7 +14,8 @@ use tonic::{Code, Status};
 
 use super::{
     CliError, Connection,
-    connect::{Failed, Session, block_on},
+    connect::{Session, block_on},
+    failure::Failed,
     output::{self, Form, duration},
     queue_log,
 };

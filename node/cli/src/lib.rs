@@ -25,6 +25,7 @@ mod draining;
 mod drill;
 mod events;
 mod explain;
+mod failure;
 mod flow;
 mod flow_stats;
 mod grant;
@@ -69,7 +70,7 @@ use tandem_common::{
 
 use tandem_node::exit::Exit;
 
-use connect::CliError;
+use failure::CliError;
 use output::Form;
 
 /// Rows that are asked for at once.
