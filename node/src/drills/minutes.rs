@@ -108,12 +108,8 @@ impl Minutes {
 
     /// Puts the report into the log, which ends the step.
     pub(super) async fn end(mut self, core: &Core, step: StepId, verdict: Verdict) -> Result<()> {
-        if let Some(missed) = self
-            .report
-            .measures
-            .iter()
-            .find(|it| !it.holds())
-            .filter(|_| self.report.findings.is_empty())
+        if self.report.findings.is_empty()
+            && let Some(missed) = self.report.measures.iter().find(|it| !it.holds())
         {
             let [target, measured, _] = missed.cells();
             self.report.find(&format!("{}: {measured}, and the target is {target}.", missed.what));

@@ -244,7 +244,7 @@ impl Survey {
         if runner.is_none_or(is_inside) {
             found.push("No node outside the fault is up that could judge it.".to_owned());
         }
-        let drained = step.site.as_ref().filter(|_| step.kind == Kind::SiteDrain);
+        let drained = step.drains();
         if let Some(site) = self.site(drained).filter(|site| site.state != SiteState::Open) {
             found.push(format!("The site {} is not open.", site.name));
         }
@@ -274,7 +274,9 @@ fn only_at_one_site(state: &State) -> BTreeMap<SiteId, Vec<String>> {
     }
     let mut only_at: BTreeMap<SiteId, Vec<String>> = BTreeMap::new();
     let mut note = |sites: &BTreeSet<SiteId>, kind: &str, (tenant, name): (TenantId, &Name)| {
-        if let Some(site) = sites.first().filter(|_| sites.len() == 1) {
+        if sites.len() == 1
+            && let Some(site) = sites.first()
+        {
             let owner = state.tenants().get(&tenant).filter(|_| tenant != TenantId::DEFAULT);
             let owner = owner.map(|row| format!(" of {}", row.name)).unwrap_or_default();
             only_at.entry(*site).or_default().push(format!("the {kind} {name}{owner}"));

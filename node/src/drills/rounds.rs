@@ -152,7 +152,9 @@ impl Drills {
         peers::catch_up(core).await;
 
         let mut address = config.sip.udp.first().context("[sip] udp has no socket")?.ip();
-        if let Some(door) = doors.first().filter(|_| address.is_unspecified()) {
+        if address.is_unspecified()
+            && let Some(door) = doors.first()
+        {
             // Connecting sends nothing, and makes the system choose the address.
             let socket = UdpSocket::bind((address, 0))?;
             socket.connect(door.sip)?;
@@ -199,7 +201,9 @@ impl Drills {
         };
         let mut trips: Vec<Trip> = others.enumerate().map(trip).collect();
         let carrier = core.store.read(|replica, _| replica.0.test_calls()?.carrier.clone());
-        if let Some(Carrier { trunk, .. }) = carrier.filter(|_| core.raft.is_leader()) {
+        if core.raft.is_leader()
+            && let Some(Carrier { trunk, .. }) = carrier
+        {
             let way_out = Some((Carrier::WAY_OUT.to_owned(), trunk.to_string()));
             trips.push(Trip { line: line(Carrier::LINE.to_owned()), door: own, way_out });
         }

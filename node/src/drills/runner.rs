@@ -129,8 +129,13 @@ impl Run<'_> {
             return Ok(verdict);
         }
         if self.step.kind == Kind::Restore {
-            return restore::run(self.drills.config(), self.core, self.step, &mut self.minutes)
-                .await;
+            let config = self.drills.config();
+            let verdict = restore::run(config, self.core, self.step, &mut self.minutes).await?;
+            let stopped = Vec::from_iter(self.stopped()?);
+            return Ok(match self.ends(Verdict::Inconclusive, &stopped) {
+                Some(unproven) if verdict == Verdict::Passed => unproven,
+                _ => verdict,
+            });
         }
         let mut faults = survey.faults();
         if faults.is_empty() {
@@ -144,13 +149,11 @@ impl Run<'_> {
         self.enter(Phase::Baseline).await?;
         let (nodes, doors): (Vec<_>, Vec<_>) = rounds::doors(self.core).into_iter().unzip();
         let door = |among: &[NodeId]| nodes.iter().position(|node| among.contains(node));
-        let link = door(&self.cast.struck)
-            .zip(door(&self.cast.cut_off))
-            .filter(|_| self.step.kind == Kind::LinkLoss);
+        let ends = door(&self.cast.struck).zip(door(&self.cast.cut_off));
+        let link = if self.step.kind == Kind::LinkLoss { ends } else { None };
         let layout = Layout::new(DRILL_LINES, doors.len(), link);
         let lines = layout.lines();
-        let drained = self.step.site.as_ref().filter(|_| self.step.kind == Kind::SiteDrain);
-        let phones = self.drills.phones(self.core, doors, &lines, drained).await?;
+        let phones = self.drills.phones(self.core, doors, &lines, self.step.drains()).await?;
         let mut traffic = Traffic::new(phones, layout.clone(), 2 * self.step.targets.recovery.0);
         let verdict = async {
             let staffed = rounds::names(lines.iter().filter(|line| **line != layout.waiting))?;
@@ -231,8 +234,9 @@ impl Run<'_> {
         }
         let back_ms = not_back.is_empty().then(|| self.minutes.now_ms() - ended_ms);
         if let Some((_, over_ms)) = &mut self.minutes.report.fault_at_ms {
-            *over_ms =
-                ended_ms + back_ms.filter(|_| self.step.kind == Kind::Observe).unwrap_or_default();
+            // A fault that a person has caused is over when they have repaired it.
+            let repair_ms = if self.step.kind == Kind::Observe { back_ms } else { None };
+            *over_ms = ended_ms + repair_ms.unwrap_or_default();
         }
         let settled = Instant::now() + SETTLE;
         while Instant::now() < settled {

@@ -17,7 +17,9 @@ export function RunForm({ kinds, first }) {
   const [acceptsRisks, setAcceptsRisks] = useState(false);
   const sites = useCall("Sites.List", {}).data?.sites.map(({ name }) => name) ?? [];
   const hasSite = kind !== "leader-move";
-  const asked = { kind, site: hasSite ? site : "", hold_ms: holdS ? Math.round(Number(holdS) * 1_000) : undefined };
+  const hasHold = kind !== "restore";
+  const hold_ms = hasHold && holdS ? Math.round(Number(holdS) * 1_000) : undefined;
+  const asked = { kind, site: hasSite ? site : "", hold_ms };
   const preview = useCall("Drills.Preview", { steps: [asked] }, { everyMs: 5_000, afterMs: 200 });
   const shown = preview.isCurrent ? preview.data?.steps[0] : undefined;
   const run = async () => {
@@ -30,7 +32,7 @@ export function RunForm({ kinds, first }) {
     html`
       ${field(t.drills.drill, select(kind, setKind, optionsOf(kinds.map(({ name }) => name))))}
       ${hasSite && field(t.common.site, select(site, setSite, optionsOf(sites, t.drills.longestAgo)))}
-      ${kind !== "restore" && field(t.drills.hold, numberInput(holdS, setHoldS, { min: 1, placeholder: shown?.step?.hold_ms && shown.step.hold_ms / 1_000 }))}
+      ${hasHold && field(t.drills.hold, numberInput(holdS, setHoldS, { min: 1, placeholder: shown?.step?.hold_ms && shown.step.hold_ms / 1_000 }))}
       ${loaded(preview, ({ steps }) =>
         steps.map(
           (step) => html`

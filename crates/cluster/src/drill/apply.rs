@@ -10,8 +10,8 @@ use tandem_routing::{
 };
 
 use super::{
-    Drill, DrillCommand, DrillId, DrillRejection, Fault, Kind, Phase, Progress, Step, StepId,
-    StepReport, Turn, Verdict, fault::LEAD, plan::unfit,
+    Drill, DrillCommand, DrillId, DrillRejection, Fault, Phase, Progress, Step, StepId, StepReport,
+    Turn, Verdict, fault::LEAD, plan::unfit,
 };
 use crate::{
     command::{Outcome, Rejection, Reply},
@@ -152,7 +152,7 @@ impl Machine {
         let step = own.and_then(|(drill, _)| drill.step()).cloned();
         let (step, now) = (step.ok_or(DrillRejection::StepMustBeOwn)?, self.now());
         if phase == Phase::Fault {
-            let drained = if step.kind == Kind::SiteDrain { step.site } else { None };
+            let drained = step.drains().cloned();
             if let Some(site) = drained.clone() {
                 if self.queue.site_named(&site).is_none_or(|row| row.state != SiteState::Open) {
                     return Err(unfit(format!("the site {site} is not open")));

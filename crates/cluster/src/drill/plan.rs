@@ -140,6 +140,12 @@ impl Step {
         Millis(self.hold.0 + self.targets.back.0 + self.targets.recovery.0)
     }
 
+    /// The site that it drains.
+    #[must_use]
+    pub fn drains(&self) -> Option<&Name> {
+        if self.kind == Kind::SiteDrain { self.site.as_ref() } else { None }
+    }
+
     fn check(&self) -> Result<(), String> {
         let kind = self.kind.word();
         let hold_max =
@@ -153,6 +159,18 @@ impl Step {
                 "a target for recovery, silence or return must be above 0, and an hour at most"
                     .into(),
             );
+        }
+        let usual = Self::usual(self.kind);
+        let of_faults = |step: &Self| {
+            (step.hold, step.targets.silence, step.targets.back, step.targets.real_wait)
+        };
+        if self.kind == Kind::Restore && of_faults(self) != of_faults(&usual) {
+            return Err(
+                "restore causes no fault; leave out hold, silence, return and real-wait".into()
+            );
+        }
+        if self.kind != Kind::Restore && self.targets.backup_age != usual.targets.backup_age {
+            return Err(format!("{kind} looks at no backup; leave its age out"));
         }
         if self.kind == Kind::LeaderMove && self.site.is_some() {
             return Err("leader-move concerns whichever node leads; leave the site out".into());

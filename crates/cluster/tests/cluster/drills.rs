@@ -65,7 +65,7 @@ fn every_fault_is_over_by_its_deadline() {
     let (mut windows, mut drains) = (0, 0);
     for run in 0..400 {
         let (mut sim, kind) = (Sim::center(), Kind::ALL[run % Kind::ALL.len()]);
-        let hold = Millis(dice.range(1_000..20_000));
+        let hold = Millis(if kind == Kind::Restore { 5_000 } else { dice.range(1_000..20_000) });
         sim.begin(&[Step { hold, ..sim.step_at(kind, 1 + dice.range(0..3)) }]).unwrap();
         let runner = sim.runner();
         sim.enter(runner, Phase::Fault).unwrap();

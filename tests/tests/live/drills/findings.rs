@@ -29,6 +29,10 @@ async fn faults_of_the_installation_are_named() {
     let result = drill(&mut lab, &format!("observe --site fra --hold 1 {GENEROUS}")).await;
     assert_ends(&result, "inconclusive", "Nothing shows that the fault has happened");
 
+    let refused =
+        |words: [&str; 3]| said(&lab.tandem(&[1], &[&["drill", "plan"], &words[..]].concat()));
+    assert!(refused(["restore", "--hold", "9"]).contains("restore causes no fault"));
+    assert!(refused(["site-loss", "--backup-age", "9"]).contains("looks at no backup"));
     assert_ends(&drill(&mut lab, "restore --site lon").await, "failed", "lon-1 has no backup");
     let backup = operator(&lab, "cluster backup")["directory"].as_str().unwrap().to_owned();
     let table = files(backup.as_ref())

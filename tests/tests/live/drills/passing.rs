@@ -22,10 +22,8 @@ async fn passes_beside_real_calls(steps: &[&str]) {
         operator(lab, "config history")["versions"].clone(),
     );
     let step = |step: &&str| {
-        format!(
-            "[[step]]\nhold_s = 6\nsilence_s = 15\nrecovery_s = 20\n{}\n",
-            step.replace(", ", "\n")
-        )
+        let of_fault = if step.contains("restore") { "" } else { "hold_s = 6\nsilence_s = 15\n" };
+        format!("[[step]]\n{of_fault}recovery_s = 20\n{}\n", step.replace(", ", "\n"))
     };
     fs::write(&file, steps.iter().map(step).collect::<String>()).unwrap();
 
