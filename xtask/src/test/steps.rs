@@ -67,6 +67,8 @@ const NEXT: &str = "(test(/^upgrade::/) | test(=quorum::a_node_that_serves_no_ca
 const LABORATORY: &str = "test(/^(scenarios::rotating|partitions::(cuts|firewall|sites|slow_link)|drills::(passing|findings|deadlines)|laboratory)::/)";
 /// The live tests that do what the manual's pages say. They build Debian packages.
 const MANUAL: &str = "test(/^pages::/)";
+/// Long live tests, which fill the time in which `long` compiles.
+const SLOW: &str = "test(/^(monitoring::faults|sipp|rebalance|history)::/)";
 /// The searches through random and damaged input that take the most processor time.
 const SEARCHES: &str = "(test(=damage::changed_bytes_and_cut_files_are_found_or_harmless) \
     | test(=power_loss::planted_mistakes_are_found) | test(=corpus_tests::mutation::mutants) \
@@ -124,7 +126,8 @@ const TEST_STAGES: &[Stage] = &[
             lane: Lane::Waiting,
             run: |job| {
                 released::build_newest()?;
-                nextest::run_built(job, "live", &format!("not ({NEXT} | {LABORATORY} | {MANUAL})"))
+                let later = [NEXT, LABORATORY, MANUAL, SLOW].join(" | ");
+                nextest::run_built(job, "live", &format!("not ({later})"))
             },
         },
     ]),
@@ -173,6 +176,12 @@ const LONG_STAGES: &[Stage] = &[
                 build_planted(job)?;
                 nextest::run_built(job, "live", NEXT)
             },
+        },
+        Step {
+            name: "slow",
+            what: "alerts under real faults, SIPp, plans that move load, and the history",
+            lane: Lane::Waiting,
+            run: |job| nextest::run_built(job, "live", &format!("{SLOW} & not {NEXT}")),
         },
         Step {
             name: "tools",
