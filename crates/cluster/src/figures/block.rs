@@ -103,7 +103,7 @@ impl Place {
         Some(UtcMillis(u64::from_be_bytes(*id.get(2..)?.first_chunk()?)))
     }
 
-    /// The keys and values of the blocks that hold these entries. `closed` is when the last of them was counted.
+    /// The keys and values of the blocks that hold these entries, without those of test calls. `closed` is when the last of them was counted.
     pub fn blocks<'a, T: Sums>(
         self,
         group: GroupId,
@@ -115,7 +115,7 @@ impl Place {
             // Adding leaves the row's own ids and time out.
             let mut sums = T::default();
             sums.add(&row);
-            if sums == T::default() {
+            if sums == T::default() || tenant == TenantId::TESTS {
                 continue;
             }
             plain.clear();

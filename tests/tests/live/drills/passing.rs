@@ -47,6 +47,8 @@ async fn passes_beside_real_calls(steps: &[&str]) {
         operator(lab, "config history")["versions"].as_array().unwrap().len(),
         configured.as_array().unwrap().len()
     );
+    let tenants = said(&lab.tandem(&[1], &["stats", "--by", "all", "--tenants"]));
+    assert!(tenants.contains("default") && !tenants.contains("(removed)"), "{tenants}");
     let metrics = get(lab.cluster.metrics(2), "/metrics").unwrap().1;
     let events = said(&lab.tandem(&[2], &["events", "--from", "oldest", "--until-now"]));
     assert!(
