@@ -22,6 +22,7 @@ pub enum Room {
     Conversations,
     Flows,
     Trunks,
+    Drills,
 }
 
 /// Switches the bug off when dropped.

@@ -21,7 +21,7 @@ use crate::{
 
 const FOLDER: &str = "tests/planted";
 /// The variants of `Room` in `switch.rs`. Each has a `.bugs` file of the same name in lower case.
-const ROOMS: [&str; 9] = [
+const ROOMS: [&str; 10] = [
     "Routing",
     "Rules",
     "Cluster",
@@ -31,6 +31,7 @@ const ROOMS: [&str; 9] = [
     "Conversations",
     "Flows",
     "Trunks",
+    "Drills",
 ];
 /// The sources that receive the switch.
 const HOST: &str = "crates/routing/src";

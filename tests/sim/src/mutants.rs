@@ -3,7 +3,7 @@
 
 pub use tandem_routing::planted::{Planted, Room};
 
-use crate::plan::{Plan, Report, conversations, flows, run::run_planted, trunks};
+use crate::plan::{Plan, Report, conversations, drills, flows, run::run_planted, trunks};
 
 /// Runs within which a planted fault must show. The rarest show in about one run of 200, and each change to the
 /// product deals the runs anew.
@@ -25,6 +25,7 @@ pub fn first_catch(planted: Planted, runs_max: u64) -> Option<Catch> {
         Room::Conversations => conversations::FIRST_SEED,
         Room::Flows => flows::FIRST_SEED,
         Room::Trunks => trunks::FIRST_SEED,
+        Room::Drills => drills::FIRST_SEED,
         _ => 0,
     };
     (0..runs_max).find_map(|run| {

@@ -1,7 +1,7 @@
 //! Runs of the simulation: many seeds, kept plans, the same trace twice, and planted bugs, each of which
 //! some judge must catch.
 
-use tandem_sim::plan::{Plan, Report, conversations, flows, run, shrink, trunks};
+use tandem_sim::plan::{Plan, Report, conversations, drills, flows, run, shrink, trunks};
 
 /// Seeds that every test run plays.
 const SEEDS: u64 = 200;
@@ -22,7 +22,7 @@ const KEPT: &[(&str, &str)] = &[
     ),
 ];
 
-/// A seed of the plain plans. Higher seeds add conversations, flows and trunks, so all runs must stay below those.
+/// A seed of the plain plans. Higher seeds add conversations, flows, trunks and drills, so all runs must stay below those.
 fn first_seed() -> u64 {
     tandem_seed::seed() % (conversations::FIRST_SEED - SEEDS)
 }
@@ -56,7 +56,17 @@ fn seeds_with_trunks() {
     assert!(steps["out"] > SEEDS / 2, "{steps:?}");
 }
 
-/// Returns the sums of transfers and steps.
+// Goal: the same during drills, whose faults are over by their deadlines (G1); and each blow does fall in some phase.
+#[test]
+fn seeds_with_drills() {
+    let blows = play(drills::FIRST_SEED + first_seed(), SEEDS / 2).blows;
+    for blow in drills::BLOWS {
+        assert!(blows.iter().any(|(_, _, fell)| *fell == blow), "{blows:?}");
+    }
+    assert!(blows.len() > 30, "{blows:?}");
+}
+
+/// Returns the sums of transfers, steps and blows.
 fn play(first: u64, count: u64) -> Report {
     let mut sums = Report::default();
     for seed in first..first + count {
@@ -68,6 +78,7 @@ fn play(first: u64, count: u64) -> Report {
             report.state
         );
         sums.transfers += report.transfers;
+        sums.blows.extend(report.blows);
         for (step, count) in report.steps {
             *sums.steps.entry(step).or_default() += count;
         }

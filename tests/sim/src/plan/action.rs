@@ -1,11 +1,13 @@
 //! What can happen in a plan: what people do, what operators do, what fails.
 
 use serde::{Deserialize, Serialize};
+use tandem_cluster::drill::{Kind, Phase};
 
 use super::{
     conversations::{Means, Wish},
     flows::Happening,
 };
+use crate::world::drills::Blow;
 
 /// One thing that happens.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,6 +35,8 @@ pub enum Action {
     Site { site: u64, state: SiteIs, node: u64 },
     /// An operator empties a node, or lets it serve again.
     Drain { node: u64, drains: bool, by: u64 },
+    /// An engineer begins a drill at a node's site. Something may befall it in one of its phases.
+    Drill { kind: Kind, site: u64, hold_ms: u64, blow: Option<(Phase, Blow)>, node: u64 },
     /// A node's process dies; a witness says so, or nobody does.
     Crash { node: u64, witness: bool },
     /// A node's host loses power: what its disk had not synced is gone.
@@ -148,6 +152,7 @@ impl Action {
             | Self::Drift { node, .. }
             | Self::Jump { node, .. } => vec![*node],
             Self::Site { site: a, node: b, .. }
+            | Self::Drill { site: a, node: b, .. }
             | Self::Drain { node: a, by: b, .. }
             | Self::StartFromSnapshot { node: a, of: b }
             | Self::Cut { from: a, to: b }

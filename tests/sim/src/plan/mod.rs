@@ -3,6 +3,7 @@
 
 pub mod action;
 pub mod conversations;
+pub mod drills;
 pub mod features;
 pub mod flows;
 mod generate;
@@ -55,7 +56,8 @@ impl Plan {
             ..conversations::FIRST_SEED => plan,
             conversations::FIRST_SEED..flows::FIRST_SEED => conversations::add_to(plan),
             flows::FIRST_SEED..trunks::FIRST_SEED => flows::add_to(plan),
-            trunks::FIRST_SEED.. => trunks::add_to(plan),
+            trunks::FIRST_SEED..drills::FIRST_SEED => trunks::add_to(plan),
+            drills::FIRST_SEED.. => drills::add_to(plan),
         }
     }
 
@@ -136,7 +138,7 @@ mod tests {
     // Goal: a plan survives being written and read; one that names strangers is refused.
     #[test]
     fn plans_are_text() {
-        for seed in [0, flows::FIRST_SEED, trunks::FIRST_SEED]
+        for seed in [0, flows::FIRST_SEED, trunks::FIRST_SEED, drills::FIRST_SEED]
             .into_iter()
             .flat_map(|first| first..first + 20)
         {

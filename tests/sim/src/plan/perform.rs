@@ -69,6 +69,9 @@ pub(super) fn perform(world: &mut World, action: &Action) -> bool {
             let command = Command::SetDuty { node: NodeId(*node), duty };
             world.ask(*by, command, PATIENCE).is_some()
         }
+        Action::Drill { kind, site, hold_ms, blow, node } => {
+            super::drills::begin(world, *node, (*kind, *site, *hold_ms), *blow)
+        }
         Action::NoQuorum => std::mem::replace(&mut world.quorum, false),
         Action::Heal => {
             world.heal();

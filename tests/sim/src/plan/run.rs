@@ -2,12 +2,13 @@
 //! are compared.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     panic::{AssertUnwindSafe, catch_unwind},
 };
 
 use serde::Serialize;
 use tandem_callcontrol::io::NoOutcome;
+use tandem_cluster::drill::Phase;
 use tandem_routing::{
     command::{NumberSpec, QueueSpec},
     entity::{EndReason, SiteChoice},
@@ -20,6 +21,7 @@ use super::{
 };
 use crate::world::{
     OnViolation, World,
+    drills::Blow,
     log::{TENANT, name},
     net::Net,
     ua::Call,
@@ -47,6 +49,9 @@ pub struct Report {
     /// How often callers came to each step of a flow.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub steps: BTreeMap<String, u64>,
+    /// What has befallen which drill in which phase.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub blows: BTreeSet<(&'static str, Phase, Blow)>,
     /// Virtual time, in ms.
     pub virtual_ms: u64,
     /// Of everything that happened, in order.
@@ -135,6 +140,7 @@ fn report(seed: u64, world: &World) -> Report {
         transfers: counts.transferred
             + counts.ended.get(&EndReason::Transferred).copied().unwrap_or(0),
         steps: flows::steps_entered(world),
+        blows: world.drills.dealt.clone(),
         virtual_ms: at,
         digest: trace.digest(),
         state: if violations.is_empty() { String::new() } else { world.describe() },

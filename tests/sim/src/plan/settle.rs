@@ -13,7 +13,7 @@ use tandem_routing::{
     time::Millis,
 };
 
-use super::{AGENTS, CALLERS, Features, NODES, trunks};
+use super::{AGENTS, CALLERS, Features, NODES, drills, trunks};
 use crate::world::{
     World,
     agents::OUTSIDE,
@@ -42,7 +42,12 @@ const REST_WITHIN: u64 = 900_000;
 /// The end of a run: false when something did not come about, which is recorded.
 pub(super) fn settle(world: &mut World, features: &Features) -> bool {
     stop_faults(world, features);
-    await_all(world, SERVICE_WITHIN, "the cluster is in service", out_of_service)
+    let in_service = |world: &mut World| {
+        await_all(world, SERVICE_WITHIN, "the cluster is in service", out_of_service)
+    };
+    in_service(world)
+        && drills::end(world)
+        && in_service(world)
         && reopen(world, features)
         && await_all(world, STANDS_WITHIN, "what stands is confirmed and heard", unsettled)
         && serve(world, features)
@@ -53,6 +58,7 @@ pub(super) fn settle(world: &mut World, features: &Features) -> bool {
 fn stop_faults(world: &mut World, features: &Features) {
     world.heal();
     world.log_slow = 0;
+    world.drills.planned = None;
     world.net = Net::clean();
     for node in 1..=NODES {
         world.drift(node, 0);

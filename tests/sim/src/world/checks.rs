@@ -14,6 +14,7 @@
 //! | the audio of who talks points at each other | [`talks`] |
 //! | nobody is alone or with the wrong person after a transfer (S3) | [`conversations`] |
 //! | call flows lose nobody and no key, and end in time (F1) | [`visits`] |
+//! | a drill's fault is over by its deadline (G1) | [`super::drills`] |
 //! | all is released when all is over | [`at_rest`] |
 
 use std::collections::{BTreeMap, BTreeSet};

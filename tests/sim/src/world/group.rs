@@ -99,7 +99,8 @@ impl World {
     /// True when a message from one node gets to another now.
     pub(super) fn reaches(&self, from: u64, to: u64) -> bool {
         let cut_off = |node| self.isolated.contains(&node);
-        from == to || (!cut_off(from) && !cut_off(to) && !self.cuts.contains(&(from, to)))
+        let is_cut = self.cuts.contains(&(from, to)) || self.drills.cuts(from, to);
+        from == to || (!cut_off(from) && !cut_off(to) && !is_cut)
     }
 
     /// True while a node's process runs and does not stand still.

@@ -36,6 +36,7 @@ impl World {
             }
         }
         checks::after_apply(self);
+        self.note_deadlines();
         super::visits::after_entry(self, applied);
         checks::after_offers(self, &applied.events);
         let index = self.log.index;

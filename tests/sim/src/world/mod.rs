@@ -10,6 +10,7 @@ pub mod center;
 pub mod checks;
 pub mod clock;
 pub mod conversations;
+pub mod drills;
 pub mod flows;
 mod follow;
 pub mod group;
@@ -286,6 +287,8 @@ pub struct World {
     pub findings: Option<Vec<Finding>>,
     /// What DNS answers.
     pub names: BTreeMap<String, Resolved>,
+    /// What nodes do for drills.
+    pub drills: drills::Drills,
     /// What flows ask.
     pub program: flows::Program,
     /// Relays, in the order of their nodes.
@@ -372,6 +375,7 @@ impl World {
             carrier: None,
             findings: None,
             names: BTreeMap::new(),
+            drills: drills::Drills::default(),
             program: flows::Program::default(),
             relays: Vec::new(),
             checks: Checks::default(),
@@ -588,7 +592,10 @@ impl World {
             }
             Ev::Key { ua, call, key } => self.key_is_pressed(ua, call, key),
             Ev::Playing { relay, leg } => self.play_on(relay, leg),
-            Ev::Judge => self.judge(),
+            Ev::Judge => {
+                self.judge();
+                self.play_drills();
+            }
         }
     }
 }
