@@ -83,17 +83,26 @@ enum Loss {
     Majority,
 }
 
+fn restart_mil(lab: &mut Lab) {
+    if lab.cluster.running().all(|site| site != 2) {
+        lab.cluster.start_node(2).unwrap();
+    }
+}
+
 /// Waits until this drill has reached a phase or a later one, and says which. A short phase may be missed.
-async fn reach(lab: &Lab, id: u64, phase: usize) -> Option<usize> {
-    let seen = || {
+async fn reach(lab: &mut Lab, id: u64, phase: usize, supervisor: Supervisor) -> Option<usize> {
+    let seen = |lab: &Lab| {
         let drill = operator(lab, "drill status")["drill"].clone();
         let now = PHASES.iter().position(|it| drill["phase"] == *it);
         (drill["id"] == id && now.is_none_or(|now| now >= phase)).then_some(now)
     };
     let began = Instant::now();
     loop {
-        if let Some(now) = seen() {
+        if let Some(now) = seen(lab) {
             return now;
+        }
+        if supervisor == Supervisor::Restarts {
+            restart_mil(lab);
         }
         assert!(began.elapsed() < super::DRILL_WITHIN, "the phase does not come");
         tokio::time::sleep(Duration::from_millis(20)).await;
@@ -114,23 +123,15 @@ async fn lose_in_phase(lab: &mut Lab, id: u64, kind: &str, phase: usize, loss: L
     let hold = if kind == "restore" { "".into() } else { format!(" --hold {HOLD_S} {GENEROUS}") };
     let running = Running::start(lab, &format!("{kind}{place}{hold}"));
     if kind == "observe" && phase > 2 {
-        reach(lab, id, 2).await;
+        reach(lab, id, 2, Supervisor::IsMissing).await;
         lab.cluster.kill_node(2).unwrap();
         if phase > 4 {
-            reach(lab, id, 4).await;
+            reach(lab, id, 4, Supervisor::IsMissing).await;
             lab.cluster.start_node(2).unwrap();
         }
     }
-    let has_crashed = matches!(kind, "node-crash" | "site-loss") && phase > 3;
-    if has_crashed {
-        reach(lab, id, 3).await;
-        lab.cluster
-            .until("mil has died", async || Ok(lab.cluster.running().all(|it| it != 2)))
-            .await
-            .unwrap();
-        lab.cluster.start_node(2).unwrap();
-    }
-    let reached = reach(lab, id, phase).await;
+    let supervisor = if kind == "observe" { Supervisor::IsMissing } else { Supervisor::Restarts };
+    let reached = reach(lab, id, phase, supervisor).await;
     let lost: &[usize] = match (loss, kind) {
         (Loss::Runner, "restore") => &[2],
         (Loss::Runner, _) => &[0],
@@ -145,8 +146,8 @@ async fn lose_in_phase(lab: &mut Lab, id: u64, kind: &str, phase: usize, loss: L
         || last_suffered + Duration::from_secs(1) > killed.elapsed()
     {
         assert!(killed.elapsed() < Duration::from_secs(HOLD_S + 30), "the fault does not end");
-        if !lost.contains(&2) && lab.cluster.running().all(|it| it != 2) {
-            lab.cluster.start_node(2).unwrap();
+        if !lost.contains(&2) {
+            restart_mil(lab);
         }
         if (0..3).any(|site| !lost.contains(&site) && !is_free(lab, site)) {
             last_suffered = killed.elapsed();
