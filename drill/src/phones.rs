@@ -160,8 +160,8 @@ impl Phones {
             let door = self.setup.doors.get(*door)?;
             (phone.wait_registered(REGISTER_MS_MAX).await.ok() != Some(door.sip)).then(|| {
                 format!(
-                    "A test phone on the host of {} cannot register at {} ({}). Check the firewalls for SIP, and that all \
-                     nodes have the same realm and cluster key.",
+                    "A test phone on the host of {} cannot register at {} ({}). Check the firewalls for SIP and for [drill] ports, \
+                     and that all nodes have the same realm and cluster key.",
                     self.setup.host, door.node, door.sip
                 )
             })
@@ -237,7 +237,8 @@ impl Phones {
                     )
                 }
                 _ => format!(
-                    "{entry} does not answer a test call from {host}. A firewall may block SIP between them."
+                    "{entry} does not answer a test call from {host}. A firewall may block SIP between them, or [drill] ports \
+                     on that host."
                 ),
             };
         }

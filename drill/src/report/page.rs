@@ -115,16 +115,21 @@ fn details(step: &Step) -> String {
         ["Test call", "Entered at", "Agent at", "Connected after", "Longest pause", "Result"],
         calls,
     );
+    let calls = match step.test_calls_made {
+        0 => "<p>No test call was made.</p>".to_owned(),
+        made => format!(
+            "<p>{made} test calls were made. Their phones ran on the host of {}, and those of the checks on every host. The \
+             table leaves out the checks and new callers that went well.</p>{calls}",
+            text(&step.run_by)
+        ),
+    };
     format!(
         "<article><h2>Details of {}</h2><p><b>Said beforehand:</b> {}</p>{}<h3>Timeline</h3>{}<h3>Test calls</h3>\
-         <p>{} test calls were made. Their phones ran on the host of {}, and those of the checks on every host. The table \
-         leaves out the checks and new callers that went well.</p>{calls}</article>\n",
+         {calls}</article>\n",
         text(&step.title),
         text(&step.notice),
         chart::charts(step),
         table(["UTC", "After", "Log index", "Event"], moments),
-        step.test_calls_made,
-        text(&step.run_by),
     )
 }
 

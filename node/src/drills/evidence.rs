@@ -116,10 +116,12 @@ impl Before {
             Some(match now.get(node) {
                 None => format!(
                     "{name} has not come back: its process does not answer. Check that its host runs, and that its supervisor \
-                     restarts it (`systemctl status tandem-node`)."
+                     restarts it (`systemctl status tandem-node`). After 20 starts in ten minutes, the packaged unit needs \
+                     `systemctl reset-failed tandem-node`."
                 ),
                 Some(seen) if seen.relay_incarnation.is_empty() => format!(
-                    "The relay of {name} has not come back. Check that its supervisor restarts it (`systemctl status tandem-relay`)."
+                    "The relay of {name} has not come back, and its calls are silent. Check that its supervisor restarts it \
+                     (`systemctl status tandem-relay`). If it cannot start, stop the node too, so that the calls move."
                 ),
                 Some(seen) if !seen.takes_calls || !core.is_up(*node) => {
                     format!("{name} runs, but takes no calls. `tandem cluster status` says why.")

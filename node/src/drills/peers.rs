@@ -41,6 +41,12 @@ impl DrillPeer for Drills {
             release: env!("CARGO_PKG_VERSION").to_owned(),
             key_check: secret_of(&self.key, &format!("check {}", config.sip.realm)),
             takes_calls: calls.takes == Takes::Yes,
+            links_down: relay
+                .links
+                .into_iter()
+                .filter(|link| !link.up || !link.through.is_empty())
+                .map(|link| link.relay_id)
+                .collect(),
             relay_incarnation: relay.incarnation,
             sessions: relay.sessions,
             sessions_max: relay.sessions_max,

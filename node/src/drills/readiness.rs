@@ -119,6 +119,22 @@ impl Survey {
         odd.map(fault).collect()
     }
 
+    /// Two nodes outside a site whose relays have no link. Their audio goes through a third relay, which may be that site's.
+    pub(super) fn unlinked_outside(&self, site: Option<&Name>) -> Option<[&Name; 2]> {
+        let site = self.site(site)?.id;
+        let answers = |node: &&Node| {
+            self.seen.get(&node.id).is_some_and(|it| !it.relay_incarnation.is_empty())
+        };
+        let outside = || self.up().filter(|node| node.site != site).filter(answers);
+        outside().find_map(|node| {
+            let down = &self.seen.get(&node.id)?.links_down;
+            let is_down = |other: &&Node| {
+                other.relay.as_ref().is_some_and(|relay| down.contains(&relay.id.to_string()))
+            };
+            Some([&node.name, &outside().find(is_down)?.name])
+        })
+    }
+
     fn voters_without(&self, is_lost: impl Fn(&Node) -> bool) -> ReadinessCheck {
         let left =
             self.up().filter(|node| self.voters.contains(&node.id) && !is_lost(node)).count();
@@ -131,7 +147,7 @@ impl Survey {
     }
 
     /// What the loss of a site would leave. The voters come first.
-    pub(crate) fn of_site(&self, site: &Site) -> [ReadinessCheck; 4] {
+    pub(crate) fn of_site(&self, site: &Site) -> Vec<ReadinessCheck> {
         let is_left = |id: &NodeId| self.up().any(|node| node.id == *id && node.site != site.id);
         let (name, left) =
             (&site.name, || self.seen.iter().filter(|(id, _)| is_left(id)).map(|(_, seen)| seen));
@@ -156,8 +172,22 @@ impl Survey {
 
         let sessions: u64 = self.seen.values().map(|seen| u64::from(seen.sessions)).sum();
         let room: u64 = left().map(|seen| u64::from(seen.sessions_max)).sum();
-        let relays =
-            format!("The other relays have room for {room} legs, and there are {sessions} now.");
+        let relays = match self.unlinked_outside(Some(name)) {
+            Some([one, other]) => check(
+                "relays",
+                false,
+                format!(
+                    "The relays of {one} and {other} have no link. A firewall may block [relay] link between them."
+                ),
+            ),
+            None => check(
+                "relays",
+                room > 0 && sessions <= room,
+                format!(
+                    "The other relays have room for {room} legs, and there are {sessions} now."
+                ),
+            ),
+        };
 
         let skills = match self.only_at.get(&site.id) {
             Some(only) => {
@@ -169,12 +199,10 @@ impl Survey {
                 "Other sites have agents for all of its skills and queues.".to_owned(),
             ),
         };
-        [
-            self.voters_without(|node| node.site == site.id),
-            trunks,
-            check("relays", room > 0 && sessions <= room, relays),
-            skills,
-        ]
+        let mut checks =
+            vec![self.voters_without(|node| node.site == site.id), trunks, relays, skills];
+        checks.extend(self.faults().into_iter().map(|fault| check("keys", false, fault)));
+        checks
     }
 
     fn site(&self, name: Option<&Name>) -> Option<&Site> {

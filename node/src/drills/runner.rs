@@ -8,6 +8,7 @@ use tandem_cluster::{
     ids::NodeId,
 };
 use tandem_drill::{
+    phones::Door,
     report::{Sample, TestCall},
     traffic::{Layout, Measured, Traffic},
 };
@@ -15,7 +16,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{
     Drills, callers, evidence::Before, minutes::Minutes, next_change, propose, readiness::Survey,
-    restore, rounds,
+    restore, rounds, words,
 };
 use crate::cluster::consensus::Core;
 
@@ -23,6 +24,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 const BASELINE: Duration = Duration::from_secs(3);
 /// After the return, so that what it disturbs is measured too.
 const SETTLE: Duration = Duration::from_secs(2);
+/// The step before may have cut links between relays, which take a while to come up again.
+const LINKS_WITHIN: Duration = Duration::from_secs(20);
 const SAMPLE_EVERY: Duration = Duration::from_secs(1);
 /// A long hold gets about so many new test callers, and a short one gets one a second.
 const NEW_CALLERS: u32 = 300;
@@ -116,7 +119,13 @@ impl Run<'_> {
 
     async fn run(&mut self) -> Result<Verdict> {
         self.note("Phase: check");
-        let survey = Survey::take(self.core).await?;
+        let (mut survey, began) = (Survey::take(self.core).await?, Instant::now());
+        while survey.unlinked_outside(self.step.site.as_ref()).is_some()
+            && began.elapsed() < LINKS_WITHIN
+        {
+            sleep(SAMPLE_EVERY).await;
+            survey = Survey::take(self.core).await?;
+        }
         let mut obstacles = survey.obstacles(self.step, &self.cast, Some(self.core.member.node));
         let risks = survey.risks(self.step);
         match self.step.risks {
@@ -152,17 +161,42 @@ impl Run<'_> {
         let ends = door(&self.cast.struck).zip(door(&self.cast.cut_off));
         let link = if self.step.kind == Kind::LinkLoss { ends } else { None };
         let layout = Layout::new(DRILL_LINES, doors.len(), link);
+        let (mut traffic, mut problems) = self.begin_traffic(doors.clone(), &layout).await?;
+        // An election at this moment is no fault of the installation.
+        if let Some(problem) = problems.first() {
+            self.note(format!("The test callers begin again. {problem}"));
+            traffic.stop().await;
+            (traffic, problems) = self.begin_traffic(doors, &layout).await?;
+        }
+        let verdict = match self.ends(Verdict::Failed, &problems) {
+            Some(verdict) => Ok(verdict),
+            None => self.with_traffic(&mut traffic, &layout).await,
+        };
+        traffic.stop().await;
+        verdict
+    }
+
+    /// Begins the test conversations, and says what has gone wrong.
+    async fn begin_traffic(
+        &self,
+        doors: Vec<Door>,
+        layout: &Layout,
+    ) -> Result<(Traffic, Vec<String>)> {
         let lines = layout.lines();
         let phones = self.drills.phones(self.core, doors, &lines, self.step.drains()).await?;
         let mut traffic = Traffic::new(phones, layout.clone(), 2 * self.step.targets.recovery.0);
-        let verdict = async {
+        let begun = async {
             let staffed = rounds::names(lines.iter().filter(|line| **line != layout.waiting))?;
             propose(self.core, DrillCommand::Staff(staffed)).await?;
-            self.with_traffic(&mut traffic, &layout).await
+            traffic.begin().await
         };
-        let verdict = verdict.await;
-        traffic.stop().await;
-        verdict
+        match begun.await {
+            Ok(problems) => Ok((traffic, problems)),
+            Err(error) => {
+                traffic.stop().await;
+                Err(error)
+            }
+        }
     }
 
     /// Lets all nodes call each other. Says what has failed twice in a row.
@@ -195,10 +229,6 @@ impl Run<'_> {
     }
 
     async fn with_traffic(&mut self, traffic: &mut Traffic, layout: &Layout) -> Result<Verdict> {
-        let problems = traffic.begin().await?;
-        if let Some(verdict) = self.ends(Verdict::Failed, &problems) {
-            return Ok(verdict);
-        }
         if let Some(why) = self.watch(traffic, Instant::now() + BASELINE).await? {
             self.minutes.report.find(&why);
             return Ok(if self.stopped()?.is_some() {
@@ -409,10 +439,8 @@ impl Run<'_> {
             .for_each(|finding| minutes.report.find(finding));
         minutes.report.test_calls.extend(measured.calls);
         let has_evidence = minutes.report.evidence.is_some();
-        if !has_evidence && stopped.is_none() {
-            minutes
-                .report
-                .find("Nothing shows that the fault has happened, so the drill proves nothing. A node is declared lost only after its lease, so the hold may be too short.");
+        if !has_evidence && stopped.is_none() && problems.is_empty() {
+            minutes.report.find(&words::no_evidence(self.step.kind));
         }
         let is_awaited = self.step.kind == Kind::Observe && stopped.is_some();
         Ok(if !is_awaited && (!minutes.are_targets_met() || !problems.is_empty()) || lost > 0 {

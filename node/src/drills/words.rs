@@ -42,7 +42,7 @@ pub(crate) fn notice(step: &Step, lease_ms: u64) -> String {
              {ringing}"
         ),
         Kind::RelayCrash => format!(
-            "Calls at {node} have {silence}. New callers there may be sent to another node."
+            "Calls at {node} have {silence}, or more if nothing restarts the relay. New callers there may be sent to another node."
         ),
         Kind::SiteDrain => format!(
             "Callers wait longer for {} s, because the agents at {site} get no new calls. Conversations are not touched.",
@@ -57,10 +57,23 @@ pub(crate) fn notice(step: &Step, lease_ms: u64) -> String {
     }
 }
 
+pub(super) fn no_evidence(kind: Kind) -> String {
+    let cause = match kind {
+        Kind::Observe => {
+            " No node of the site was declared lost, and no relay was restarted, while the drill waited."
+        }
+        Kind::NodeCrash | Kind::NodeFreeze | Kind::SiteLoss | Kind::SiteIsolate => {
+            " A node is declared lost only after its lease, so the hold may be too short."
+        }
+        _ => "",
+    };
+    format!("Nothing shows that the fault has happened, so the drill proves nothing.{cause}")
+}
+
 pub(super) fn not_tested(kind: Kind) -> Vec<String> {
     let peers = "Whether real carriers and phones turn to another node. Test phones do, and real callers count as lost only \
                  when the cluster ends their call.";
-    let agents = "The loss of the site's agents. They stayed at work.";
+    let agents = "The loss of the site's agents. In this drill, they stay at work.";
     let all: &[&str] = match kind {
         Kind::LeaderMove => &["The sudden loss of the leader."],
         Kind::NodeCrash | Kind::NodeFreeze | Kind::RelayCrash => {
@@ -68,11 +81,13 @@ pub(super) fn not_tested(kind: Kind) -> Vec<String> {
         }
         Kind::SiteDrain => &["The loss of the site's nodes, relays or trunks."],
         Kind::SiteLoss => {
-            &["The loss of power, hosts or disks. Only the processes ended.", agents, peers]
+            &["The loss of power, hosts or disks. This drill ends only processes.", agents, peers]
         }
-        Kind::SiteIsolate | Kind::LinkLoss => {
-            &["A real cut of the network. Tandem held its own packets back.", agents, peers]
-        }
+        Kind::SiteIsolate | Kind::LinkLoss => &[
+            "A real cut of the network. In this drill, Tandem holds its own packets back.",
+            agents,
+            peers,
+        ],
         Kind::Restore => &[
             "Starting a cluster on the restored data, and serving calls with it.",
             "Copies of backups on other machines.",

@@ -120,11 +120,13 @@ pub(super) fn preview(reply: &api::DrillPreview) -> String {
 
 /// The step and the phase of a drill that runs.
 pub(super) fn phase(drill: &api::Drill) -> String {
-    format!(
-        "{}: {}",
-        drill.steps.get(drill.step_verdicts.len()).map_or("", String::as_str),
-        drill.phase
-    )
+    let step = drill.steps.get(drill.step_verdicts.len()).map_or("", String::as_str);
+    let request = match drill.phase.as_str() {
+        "fault" if step.starts_with("observe") => ". Cause the fault now.",
+        "return" if step.starts_with("observe") => ". Repair the fault now.",
+        _ => "",
+    };
+    format!("{step}: {}{request}", drill.phase)
 }
 
 pub(super) fn status(reply: &api::DrillStatusReply) -> String {

@@ -108,7 +108,7 @@ impl Drills for Api {
             if with_waits { self.waits_without_sites().await? } else { <_>::default() };
         let survey = self.take_survey().await?;
         let sites = survey.sites.iter().filter(|site| survey.has_nodes(site)).map(|site| {
-            let checks = Vec::from(survey.of_site(site));
+            let checks = survey.of_site(site);
             api::SiteReadiness {
                 site: site.name.to_string(),
                 survived: checks.iter().all(|check| check.holds),

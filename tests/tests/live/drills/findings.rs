@@ -17,6 +17,8 @@ async fn faults_of_the_installation_are_named() {
     for agent in ["amy --site lon --skill french=3", "bob --site fra", "cat --site mil"] {
         operator(&lab, &format!("agent put {agent} --queue sales"));
     }
+    let is_linked = async || Ok(!said(&lab.tandem(&[1], &["drill", "plan"])).contains("no link"));
+    lab.cluster.until("the relays have their links", is_linked).await.unwrap();
     let plan = said(&lab.tandem(&[1], &["drill", "plan"]));
     assert!(
         plan.contains("The loss of lon would not be survived.")
@@ -62,6 +64,7 @@ async fn faults_of_the_installation_are_named() {
     lab.cluster.put_settings(2, "security", &format!("cluster_key = {key:?}")).unwrap();
     lab.cluster.start_node(2).unwrap();
     lab.cluster.until_up(&[0, 1, 2]).await.unwrap();
+    assert!(said(&lab.tandem(&[1], &["drill", "plan"])).contains("mil-1 has another cluster key"));
     assert_ends(
         &drill(&mut lab, "site-loss --site fra").await,
         "failed",

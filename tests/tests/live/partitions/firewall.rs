@@ -8,6 +8,7 @@ use super::floor::Floor;
 use crate::access::said;
 
 // Goal: where a surviving site's RTP cannot leave its host, the drill fails before it causes a fault, and names that relay.
+// The plan names two relays whose audio needs the third.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_drill_names_the_relay_behind_a_firewall() {
     let floor = Floor::start(&[0, 1, 2]).await;
@@ -27,4 +28,14 @@ async fn a_drill_names_the_relay_behind_a_firewall() {
     );
     assert!(result.contains("Verdict: failed") && result.contains(&cause), "{result}");
     assert_eq!(cluster.running().count(), 3);
+
+    let mut nft = Command::new("nft");
+    nft.arg(format!(
+        "add rule ip own leaving ip daddr {} udp sport != 5060 drop",
+        cluster.sip(0).ip()
+    ));
+    assert!(floor.hosts.spawn(1, nft).unwrap().wait().unwrap().success());
+    let cause = format!("The relays of {} and {} have no link.", cluster.name(0), cluster.name(1));
+    let is_named = async || Ok(said(&floor.lab.tandem(&[0], &["drill", "plan"])).contains(&cause));
+    cluster.until("the plan names the link", is_named).await.unwrap();
 }
