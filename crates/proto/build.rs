@@ -39,8 +39,13 @@ fn main() -> Result<(), Box<dyn Error>> {
     config.skip_debug(hidden.map(|message| format!(".tandem.relay.v1.{message}")));
     // For `--output json`.
     config.type_attribute(".tandem.api.v1", "#[derive(serde::Serialize)]");
-    for audio in ["GetPromptReply.audio", "PutPromptRequest.audio", "Voicemail.audio"] {
-        config.field_attribute(format!(".tandem.api.v1.{audio}"), "#[serde(skip)]");
+    for bytes in [
+        "ReadSheetRequest.file",
+        "GetPromptReply.audio",
+        "PutPromptRequest.audio",
+        "Voicemail.audio",
+    ] {
+        config.field_attribute(format!(".tandem.api.v1.{bytes}"), "#[serde(skip)]");
     }
     config.compile_fds(compiler.file_descriptor_set())?;
     Ok(())
