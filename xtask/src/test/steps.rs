@@ -197,11 +197,12 @@ const LONG_STAGES: &[Stage] = &[
         },
         Step {
             name: "shipped",
-            what: "the programs compile without the features that only tests use",
+            what: "each program compiles alone, without the features that others turn on",
             lane: Lane::Computing,
             run: |job| {
-                let programs = each("--package", &["tandem-cli", "tandem-media-relay"]);
-                run::check(job.cargo(&["check", "--quiet", "--locked"])?.args(programs))
+                ["tandem-cli", "tandem-media-relay"].into_iter().try_for_each(|program| {
+                    run::check(&mut job.cargo(&["check", "--quiet", "--locked", "-p", program])?)
+                })
             },
         },
     ]),
