@@ -152,7 +152,7 @@ async function engineer() {
   await eli.page.locator("dialog[open]").waitFor({ state: "hidden" });
   await eli.sees(`${follower} leads.`);
   await eli.page.unrouteAll();
-  eli.errors = eli.errors.filter((error) => !error.startsWith("Failed to load resource"));
+  eli.errors = eli.errors.filter((error) => !/net::ERR_FAILED .*\/Links$/.test(error));
   await eli.press("Rebalance");
   for (const [action, state] of [
     ["Drain mil", /^drain/],
