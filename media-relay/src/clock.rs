@@ -2,24 +2,26 @@
 
 use std::time::{Duration, Instant};
 
+use rustix::time::{ClockId, clock_gettime};
 use tandem_rtp::time::MonotonicTime;
 
-/// Counts from the start of the relay.
+/// Counts from the start of the host, so that the relay's next process can tell the age of an encrypted stream.
 #[derive(Debug, Clone, Copy)]
 pub struct RelayClock {
     origin: Instant,
+    host_at_origin: MonotonicTime,
 }
 
 impl RelayClock {
-    /// A clock that begins now.
+    /// The clock of a relay that starts now.
     pub fn start() -> Self {
-        Self { origin: Instant::now() }
+        let host = Duration::try_from(clock_gettime(ClockId::Monotonic)).unwrap_or_default();
+        Self { origin: Instant::now(), host_at_origin: MonotonicTime::default().plus(host) }
     }
 
     /// The present moment.
     pub fn now(&self) -> MonotonicTime {
-        let micros = self.origin.elapsed().as_micros();
-        MonotonicTime::from_micros(u64::try_from(micros).unwrap_or(u64::MAX))
+        self.host_at_origin.plus(self.origin.elapsed())
     }
 
     /// Time since the start.

@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use crate::limits::SAMPLES_PER_MS;
 
-/// A moment on a clock that never goes back, in microseconds since an origin that the shell chose
-/// (the start of its process). It is handed in with every input; this crate never reads a clock.
+/// A moment on a clock that never goes back, in microseconds since an origin that the shell chose.
+/// All processes of a host share it, so that a restarted relay can tell the age of an encrypted stream.
+/// It is handed in with every input; this crate never reads a clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct MonotonicTime(u64);
 

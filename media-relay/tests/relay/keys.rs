@@ -35,7 +35,7 @@ async fn presses_outlive_streams_and_owners() {
         Session { keys_done: Some(0), keys_numbered: 4, ..node.session(1, &phone, local_peer(2)) };
     let to = node.put_done(wanted.clone()).await;
     let mut events = node.events().await.expect("a stream");
-    phone.send(to, &rtp(101, 1, 1, 320, &[7, 0x8a, 1, 0x40]));
+    phone.send(to, &rtp(101, 0x77, 1, 320, &[7, 0x8a, 1, 0x40]));
     assert_eq!(presses(&mut events, 1).await, ["5:7"]);
     wanted.signalled_keys = vec![SignalledKey { cseq: 3, digit: "#".to_owned(), duration_ms: 40 }];
     node.put_done(wanted.clone()).await;
