@@ -35,7 +35,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     config.btree_map(["."]);
     config.bytes(["."]);
     // Keys and audio are personal data: `src/lib.rs` prints these without them.
-    let hidden = ["Dtmf", "SignalledKey", "Recorded", "PutSoundRequest"];
+    let hidden = ["Dtmf", "SignalledKey", "Recorded", "PutSoundRequest", "SrtpKey"];
     config.skip_debug(hidden.map(|message| format!(".tandem.relay.v1.{message}")));
     // For `--output json`.
     config.type_attribute(".tandem.api.v1", "#[derive(serde::Serialize)]");

@@ -53,6 +53,10 @@ pub struct Counters {
     pub dropped_rate: Counter,
     /// Between legs that do not name each other.
     pub dropped_unbridged: Counter,
+    /// On an encrypted leg: altered, in clear, or under another key.
+    pub dropped_unauthentic: Counter,
+    /// On an encrypted leg: received before, or too old to tell.
+    pub dropped_replayed: Counter,
     /// The system refused to send.
     pub send_errors: Counter,
     /// Links that were refused: other clusters, wrong roles, wrong names.
@@ -85,6 +89,8 @@ impl Counters {
             DropReason::Duplicate => &self.dropped_duplicate,
             DropReason::Rate => &self.dropped_rate,
             DropReason::NotBridged => &self.dropped_unbridged,
+            DropReason::Unauthentic => &self.dropped_unauthentic,
+            DropReason::Replayed => &self.dropped_replayed,
         };
         counter.increment();
     }
@@ -103,6 +109,8 @@ impl Counters {
             dropped_duplicate: self.dropped_duplicate.get(),
             dropped_rate: self.dropped_rate.get(),
             dropped_unbridged: self.dropped_unbridged.get(),
+            dropped_unauthentic: self.dropped_unauthentic.get(),
+            dropped_replayed: self.dropped_replayed.get(),
             send_errors: self.send_errors.get(),
             links_refused: self.links_refused.get(),
         }

@@ -40,7 +40,7 @@ tandem_common::declare!(MEDIA, "Relay: audio of phones and trunks", Process {
     LOST: Counter "tandem_media_lost_packets_total" []
         "Packets from phones and trunks that never arrived, by their sequence numbers. Loss = lost / (lost + received).";
     DROPPED: Counter "tandem_media_dropped_packets_total" [reason]
-        "Packets that the relay threw away: malformed, source (a stranger's), payload-type, direction, late, no-session, duplicate, rate, unbridged, send-error.";
+        "Packets that the relay threw away: malformed, source (a stranger's), payload-type, direction, late, no-session, duplicate, rate, unbridged, unauthentic (SRTP that was altered or has another key), replayed, send-error.";
     LEGS_ENDED: Counter "tandem_media_legs_ended_total" [audio]
         "Legs that were sent 3 s of audio or more, by whether their phone or trunk was heard, or silent: it sent less than 1 s.";
     MOS: Histogram(SCORES) "tandem_media_mos" []
@@ -188,6 +188,8 @@ impl Source for Probe {
             ("duplicate", &counters.dropped_duplicate),
             ("rate", &counters.dropped_rate),
             ("unbridged", &counters.dropped_unbridged),
+            ("unauthentic", &counters.dropped_unauthentic),
+            ("replayed", &counters.dropped_replayed),
             ("send-error", &counters.send_errors),
         ] {
             page.number(&DROPPED, &[reason], counter.get());

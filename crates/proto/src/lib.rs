@@ -44,4 +44,4 @@ macro_rules! debug_by {
     )*};
 }
 
-debug_by!(Dtmf.number, SignalledKey.cseq, Recorded.number, PutSoundRequest.offset);
+debug_by!(Dtmf.number, SignalledKey.cseq, Recorded.number, PutSoundRequest.offset, SrtpKey.suite);

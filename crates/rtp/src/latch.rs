@@ -10,7 +10,7 @@
 //! one. The exception is a peer behind a NAT, whose audio comes from its signalling source instead of the
 //! address that it names. We send to that source.
 //!
-//! SRTP is not handled here, and [`crate::rate`] limits packet rates.
+//! An encrypted leg shows the latch only authentic packets, and [`crate::rate`] limits packet rates.
 
 use std::{
     net::{IpAddr, SocketAddr},
@@ -121,13 +121,7 @@ impl SourceLatch {
             self.outer = self.outer.or_else(|| self.outer_of(from));
             return SourceVerdict::Accepted;
         }
-        // Where the description says that audio comes from, nobody else can be in the way.
-        let is_taken = from != self.remote.rtp
-            && self.heard.is_some_and(|heard| {
-                !heard.is_left && now.micros_since(heard.last) < SOURCE_SILENT_US
-            });
-        let fits = from.ip() == self.remote.rtp.ip() || self.origins.contain(from.ip());
-        if is_taken || !fits {
+        if !self.takes_rtp_from(now, from) {
             return SourceVerdict::Refused;
         }
         if payload == PayloadFit::Expected {
@@ -139,14 +133,32 @@ impl SourceLatch {
 
     /// Judges an RTCP packet: from whom RTP is heard, or from where the description says.
     pub fn judge_rtcp(&mut self, from: SocketAddr) -> SourceVerdict {
-        let heard = self.heard.map(|heard| heard.from.ip());
-        if heard != Some(from.ip()) && from.ip() != self.remote.rtcp.ip() {
+        if !self.takes_rtcp_from(from) {
             return SourceVerdict::Refused;
         }
         if self.outer.is_some_and(|outer| outer.ip() == from.ip()) {
             self.heard_rtcp = Some(from);
         }
         SourceVerdict::Accepted
+    }
+
+    /// True when [`Self::judge_rtp`] would accept this source. Nothing is learned.
+    pub fn takes_rtp_from(&self, now: MonotonicTime, from: SocketAddr) -> bool {
+        if self.heard.is_some_and(|heard| heard.from == from) {
+            return true;
+        }
+        // Where the description says that audio comes from, nobody else can be in the way.
+        let is_taken = from != self.remote.rtp
+            && self.heard.is_some_and(|heard| {
+                !heard.is_left && now.micros_since(heard.last) < SOURCE_SILENT_US
+            });
+        !is_taken && (from.ip() == self.remote.rtp.ip() || self.origins.contain(from.ip()))
+    }
+
+    /// True when [`Self::judge_rtcp`] would accept this source. Nothing is learned.
+    pub fn takes_rtcp_from(&self, from: SocketAddr) -> bool {
+        self.heard.is_some_and(|heard| heard.from.ip() == from.ip())
+            || from.ip() == self.remote.rtcp.ip()
     }
 
     /// Where RTP goes.

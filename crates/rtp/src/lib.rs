@@ -7,6 +7,7 @@
 //!   M1); [`continuity`] is the judge of that invariant, which shares no code with it.
 //! - [`latch`]: from whom packets are taken (invariant M2).
 //! - [`packet`], [`rtcp`], [`stats`], [`dtmf`]: RFC 3550, RFC 5761, RFC 4733.
+//! - [`srtp`]: encryption towards the phone (invariants E1 and E2).
 //! - [`g711`], [`tune`], [`sounds`]: samples: companding, the music on hold, the tones.
 //! - `mixer`: the sum of several peers.
 //! - [`keys`]: presses, numbered and kept for the owner.
@@ -43,6 +44,7 @@ pub mod recording;
 pub mod rtcp;
 pub mod session;
 pub mod sounds;
+pub mod srtp;
 pub mod stats;
 pub mod stream;
 pub mod time;

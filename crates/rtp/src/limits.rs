@@ -103,6 +103,34 @@ pub const PACKETS_BURST_MAX: u64 = 400;
 /// Also the largest burst.
 pub const RTCP_PER_SECOND_MAX: u64 = 20;
 
+/// Identifier of a phone's SRTP key (MKI), as long as RFC 4568 allows.
+/// At the limit: the relay refuses the key.
+pub const MKI_LEN_MAX: usize = 128;
+/// SSRCs of one phone whose SRTP packets are checked for replays.
+/// At the limit: the one that has been silent longest is forgotten.
+pub const SRTP_SOURCES_MAX: usize = 8;
+/// Time for which a phone's former SRTP key is accepted beside its new one.
+/// At the limit: packets under the former key are dropped.
+pub const FORMER_KEY_MS: u64 = 5_000;
+/// Wraps of a phone's sequence number that a restarted relay can make up for (46 hours of 20 ms packets).
+/// At the limit: the phone is not heard until it begins a new stream.
+pub const ROLLOVERS_SEARCHED_MAX: u64 = 128;
+/// Packets a second from one phone for which all those rollover counters are tried. Also the largest burst.
+pub const ROLLOVER_SEARCHES_PER_SECOND_MAX: u64 = 5;
+/// The first sequence number of an encrypted stream is below this one.
+pub const DRAWN_SEQUENCE_END: u64 = 16_000;
+/// Age of an encrypted stream up to which a new receiver may join it, in frames (5 minutes).
+pub const JOINABLE_FRAMES_MAX: u64 = 15_000;
+/// Earlier SSRCs of an encrypted stream that it recognises in a description.
+pub const DRAWN_SSRCS_KNOWN_MAX: u32 = 64;
+/// How far the owner's figure for the age of an encrypted stream may be off, in microseconds. Beyond it a
+/// restarted relay begins a new stream.
+pub const ELAPSED_OFF_US_MAX: u64 = 4_000_000;
+/// Takeovers of one encrypted stream. After more, a restarted relay begins a new stream.
+pub const CONTINUED_TAKEOVERS_MAX: u32 = 100_000;
+/// Legs whose encrypted streams one process continues. Further ones begin new streams.
+pub const CONTINUED_LEGS_MAX: usize = 65_536;
+
 /// Mean time between two RTCP reports of a leg, in microseconds (RFC 3550 section 6.2: 5 s).
 pub const RTCP_INTERVAL_US: u64 = 5_000_000;
 
@@ -173,6 +201,14 @@ const _: () = assert!(
 const _: () = assert!(
     TAKEOVERS_WINDOW_MS > TAKEOVERS_MAX * 2 * TAKEOVER_SILENCE_MAX * FRAME_MS as u64,
     "within the window of takeovers something was sent"
+);
+const _: () = assert!(
+    DRAWN_SEQUENCE_END + JOINABLE_FRAMES_MAX + SEQUENCE_AHEAD_MAX < 1 << 15,
+    "a receiver that joins has half of all sequence numbers before the first wrap"
+);
+const _: () = assert!(
+    CONTINUED_TAKEOVERS_MAX as u64 * TAKEOVER_JUMP < 1 << 26,
+    "takeovers leave the 31 bits of the SRTCP index room for more than a year"
 );
 const _: () = assert!(SEQUENCE_SKIP_MAX < MAX_DROPOUT);
 const _: () = assert!(REORDER_WINDOW <= 64, "the window is one u64 of bits");

@@ -69,20 +69,10 @@ impl<'a> RtpPacket<'a> {
     /// `tests/rtp/parsers.rs`).
     pub fn parse(bytes: &'a [u8]) -> Result<Self, RtpError> {
         let truncated = RtpError::Truncated { len: bytes.len() };
-        let (fixed, mut rest) = bytes.split_first_chunk::<HEADER_LEN>().ok_or(truncated)?;
-        let version = fixed[0] >> 6;
-        if version != VERSION {
-            return Err(RtpError::Version { version });
-        }
-        let contributors = usize::from(fixed[0] & 0x0f) * 4;
-        let (listed, behind) = rest.split_at_checked(contributors).ok_or(truncated)?;
-        let contributor = listed.first_chunk::<4>().map(|word| Ssrc(u32::from_be_bytes(*word)));
-        rest = behind;
-        if fixed[0] & 0x10 != 0 {
-            let (head, behind) = rest.split_first_chunk::<4>().ok_or(truncated)?;
-            let words = usize::from(u16::from_be_bytes([head[2], head[3]]));
-            rest = behind.get(words * 4..).ok_or(truncated)?;
-        }
+        let (whole, mut rest) = bytes.split_at(header_len(bytes)?);
+        let (fixed, listed) = whole.split_first_chunk::<HEADER_LEN>().ok_or(truncated)?;
+        let contributor = listed.first_chunk::<4>().filter(|_| fixed[0] & 0x0f != 0);
+        let contributor = contributor.map(|word| Ssrc(u32::from_be_bytes(*word)));
         if fixed[0] & 0x20 != 0 {
             let padding = rest.last().copied().unwrap_or(0);
             let kept = rest.len().checked_sub(usize::from(padding)).filter(|_| padding > 0);
@@ -97,6 +87,25 @@ impl<'a> RtpPacket<'a> {
         };
         Ok(Self { header, contributor, payload: rest })
     }
+}
+
+/// Bytes before the payload: the fixed header, contributing sources and extension. SRTP leaves them in clear.
+pub(crate) fn header_len(bytes: &[u8]) -> Result<usize, RtpError> {
+    let truncated = RtpError::Truncated { len: bytes.len() };
+    let [first, ..] = bytes.first_chunk::<HEADER_LEN>().ok_or(truncated)?;
+    let version = first >> 6;
+    if version != VERSION {
+        return Err(RtpError::Version { version });
+    }
+    let mut len = HEADER_LEN + usize::from(first & 0x0f) * 4;
+    if first & 0x10 != 0 {
+        let head = bytes.get(len..).and_then(<[u8]>::first_chunk::<4>).ok_or(truncated)?;
+        len += 4 + usize::from(u16::from_be_bytes([head[2], head[3]])) * 4;
+    }
+    if len > bytes.len() {
+        return Err(truncated);
+    }
+    Ok(len)
 }
 
 /// True when a packet on a shared port is RTCP and not RTP (RFC 5761 section 4): its second byte is

@@ -37,7 +37,7 @@ const ELAPSED_MS_MAX: u64 = 366 * 86_400_000;
 /// Networks of one trunk.
 const NETWORKS_MAX: usize = 256;
 
-/// A session as the owner wants it, without its playing; `own` is this relay's name.
+/// A session as the owner wants it, without its playing and its keys; `own` is this relay's name.
 pub fn session(own: &RelayId, session: Session) -> Result<WantedSession, String> {
     let mode = if session.rtcp_mux { RtcpMode::Mux } else { RtcpMode::Separate };
     let codec = match session.codec() {
@@ -91,6 +91,7 @@ pub fn session(own: &RelayId, session: Session) -> Result<WantedSession, String>
         source,
         also,
         play: None,
+        srtp: None,
         keys,
         recorded: RecordedDescription {
             done: session.recorded_done,

@@ -6,6 +6,7 @@
 pub mod convert;
 pub mod events;
 mod play;
+mod srtp;
 
 use std::{
     pin::Pin,
@@ -21,10 +22,7 @@ use tandem_proto::relay::v1::{
     RetireReply, RetireRequest, Session, SessionStatisticsReply, SessionStatisticsRequest,
     SetNeighboursReply, SetNeighboursRequest, WitnessReply, WitnessRequest,
 };
-use tandem_rtp::{
-    ids::{NodeId, RelayId},
-    session::Owner,
-};
+use tandem_rtp::{ids::NodeId, session::Owner};
 use tokio_stream::Stream;
 use tonic::{Request, Response, Status, service::Interceptor};
 
@@ -108,10 +106,10 @@ impl Relay for Control {
     ) -> Result<Response<PutSessionsReply>, Status> {
         let sessions = request.into_inner().sessions;
         check_count(sessions.len())?;
-        let (plane, relay) = (Arc::clone(&self.plane), self.vitals.relay.clone());
+        let (plane, vitals) = (Arc::clone(&self.plane), Arc::clone(&self.vitals));
         let sounds = Arc::clone(&self.sounds);
         let results = on_thread(move || {
-            sessions.into_iter().map(|session| put(&plane, &sounds, &relay, session)).collect()
+            sessions.into_iter().map(|session| put(&plane, &sounds, &vitals, session)).collect()
         });
         let incarnation = self.vitals.incarnation();
         Ok(Response::new(PutSessionsReply { incarnation, results: results.await? }))
@@ -284,31 +282,44 @@ async fn on_thread<T: Send + 'static>(
         .map_err(|_| Status::internal("a bug ended this call; see the relay's log"))
 }
 
-fn put(plane: &MediaPlane, sounds: &SoundStore, own: &RelayId, mut session: Session) -> PutResult {
+fn put(plane: &MediaPlane, sounds: &SoundStore, own: &Vitals, mut session: Session) -> PutResult {
     let leg = session.leg;
-    let result = |outcome: PutOutcome, detail: String| PutResult {
+    let refusal = |outcome: PutOutcome, detail: String| PutResult {
         leg,
         outcome: outcome.into(),
         detail,
+        is_encrypted: leg_from(leg).is_ok_and(|leg| plane.is_encrypted(leg)),
         ..PutResult::default()
     };
     let playing = session.play.take().map(|wanted| play::play(sounds, &wanted)).transpose();
-    let (mut wanted, (play, missing)) = match (convert::session(own, session), playing) {
-        (Ok(wanted), Ok(playing)) => (wanted, playing.unzip()),
-        (Err(error), _) | (_, Err(error)) => return result(PutOutcome::Invalid, error),
+    let srtp = session.srtp.take();
+    let lacks_key =
+        srtp.as_ref().is_some_and(|srtp| srtp.sending.is_none() || srtp.receiving.is_none());
+    let srtp = srtp.map(|srtp| srtp::description(&srtp, &own.incarnation())).transpose();
+    let converted = (convert::session(&own.relay, session), playing, srtp);
+    let (mut wanted, (play, missing), srtp) = match converted {
+        (Ok(wanted), Ok(playing), Ok(srtp)) => (wanted, playing.unzip(), srtp),
+        (Err(error), _, _) | (_, Err(error), _) | (_, _, Err(error)) => {
+            return refusal(PutOutcome::Invalid, error);
+        }
     };
     wanted.description.play = play;
+    wanted.description.srtp = srtp;
     let judged = match missing.filter(|missing| !missing.is_empty()) {
-        None => plane.put(wanted).map(|local| PutResult {
-            local_rtp: Some(endpoint_proto(local)),
-            ..result(PutOutcome::Done, String::new())
+        None => plane.put(wanted).map(|done| PutResult {
+            leg,
+            outcome: PutOutcome::Done.into(),
+            local_rtp: Some(endpoint_proto(done.local_rtp)),
+            is_encrypted: done.keys.is_some(),
+            srtp: done.keys.filter(|_| lacks_key).map(srtp::keys_to),
+            ..PutResult::default()
         }),
         Some(missing) => plane.admit(&wanted).map(|()| PutResult {
             missing_sounds: missing.iter().map(|id| id.0.to_vec().into()).collect(),
-            ..result(PutOutcome::MissingSounds, "this relay lacks sounds; send them".to_owned())
+            ..refusal(PutOutcome::MissingSounds, "this relay lacks sounds; send them".to_owned())
         }),
     };
-    judged.unwrap_or_else(|error| result(outcome_of(&error), error.to_string()))
+    judged.unwrap_or_else(|error| refusal(outcome_of(&error), error.to_string()))
 }
 
 fn outcome_of(refused: &PutRefused) -> PutOutcome {
@@ -321,7 +332,9 @@ fn outcome_of(refused: &PutRefused) -> PutOutcome {
         PutRefused::PortTaken { .. } => PutOutcome::PortTaken,
         PutRefused::NoPortFree | PutRefused::Socket(_) => PutOutcome::NoPortFree,
         PutRefused::Full { .. } | PutRefused::LinkFull(_) => PutOutcome::Full,
-        PutRefused::Contradiction(_) | PutRefused::Invalid(_) => PutOutcome::Invalid,
+        PutRefused::Describe(DescribeRefused::Clear)
+        | PutRefused::Contradiction(_)
+        | PutRefused::Invalid(_) => PutOutcome::Invalid,
         PutRefused::Retiring => PutOutcome::Retiring,
     }
 }

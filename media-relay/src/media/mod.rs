@@ -25,6 +25,7 @@ use tandem_rtp::{
     recording::RecordingMemory,
     session::{Channel, Sender, SessionEvent, SessionTimes, Shared},
     sounds::Sounds,
+    srtp::Continuations,
     time::MonotonicTime,
 };
 
@@ -34,7 +35,7 @@ use crate::{
 };
 
 use ids::IdMap;
-pub use sessions::{PutRefused, Removed, WantedSession};
+pub use sessions::{PutDone, PutRefused, Removed, WantedSession};
 use slot::{Scratch, Slot};
 use worker::WorkerHandle;
 pub use worker::Workers;
@@ -61,6 +62,7 @@ pub struct MediaPlane {
 /// What making and ending sessions needs; one change at a time.
 struct Lifecycle {
     fence: EpochFence,
+    continuations: Continuations,
     intake: Intake,
     links: Option<Arc<Links>>,
     next_key: u64,
@@ -115,6 +117,7 @@ impl MediaPlane {
             table: RwLock::new(IdMap::default()),
             lifecycle: Mutex::new(Lifecycle {
                 fence: EpochFence::default(),
+                continuations: Continuations::default(),
                 intake: Intake::Open,
                 links: None,
                 next_key: 0,
@@ -255,7 +258,7 @@ mod tests {
             ..Default::default()
         };
         let own = RelayId::new("r").expect("id");
-        plane.put(convert::session(&own, session).expect("good")).expect("taken")
+        plane.put(convert::session(&own, session).expect("good")).expect("taken").local_rtp
     }
 
     fn phone() -> UdpSocket {

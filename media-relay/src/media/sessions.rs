@@ -15,6 +15,7 @@ use tandem_rtp::{
         Channel, DescribeRefused, DescriptionInvalid, LegStatistics, MediaSession, Owner, RtcpMode,
         SessionDescription, SessionEvent,
     },
+    srtp::SrtpKeys,
     time::MonotonicTime,
 };
 use thiserror::Error;
@@ -41,10 +42,18 @@ pub struct WantedSession {
     pub peer_links: Vec<(RelayId, SocketAddr)>,
 }
 
+/// A session that is as its owner wants it.
+pub struct PutDone {
+    /// The address for the SDP.
+    pub local_rtp: SocketAddr,
+    /// Present when the session is encrypted.
+    pub keys: Option<SrtpKeys>,
+}
+
 /// Why a session is not as its owner wants it; nothing changed.
 #[derive(Debug, Error)]
 pub enum PutRefused {
-    /// A higher epoch owns the leg, or a later description is in force.
+    /// A higher epoch owns the leg, a later description is in force, or this one would end the encryption.
     #[error(transparent)]
     Describe(#[from] DescribeRefused),
     /// A higher epoch ended the leg's session.
@@ -89,8 +98,8 @@ pub enum Removed {
 }
 
 impl MediaPlane {
-    /// Makes a session or describes it anew. Returns the address for the SDP.
-    pub fn put(&self, wanted: WantedSession) -> Result<SocketAddr, PutRefused> {
+    /// Makes a session or describes it anew.
+    pub fn put(&self, wanted: WantedSession) -> Result<PutDone, PutRefused> {
         self.check(&wanted)?;
         let mut lifecycle = self.lifecycle.lock();
         let existing = self.table.read().get(&wanted.description.leg).cloned();
@@ -111,7 +120,7 @@ impl MediaPlane {
         let mut lifecycle = self.lifecycle.lock();
         let existing = self.table.read().get(&description.leg).cloned();
         if let Some(slot) = existing {
-            slot.state.lock().session.admit(description.epoch, description.revision)?;
+            slot.state.lock().session.admit(description)?;
         }
         fence(&mut lifecycle, description)
     }
@@ -141,6 +150,12 @@ impl MediaPlane {
         let slot = self.table.read().get(&leg).cloned()?;
         let statistics = slot.state.lock().session.statistics(self.clock.now());
         Some(statistics)
+    }
+
+    /// True when the leg has an encrypted session.
+    pub fn is_encrypted(&self, leg: LegId) -> bool {
+        let slot = self.table.read().get(&leg).cloned();
+        slot.is_some_and(|slot| slot.state.lock().session.is_encrypted())
     }
 
     /// Packets from phones that never came, of all sessions since the start. One that ends meanwhile may be left out.
@@ -227,10 +242,10 @@ impl MediaPlane {
         lifecycle: &mut Lifecycle,
         slot: &Arc<Slot>,
         wanted: WantedSession,
-    ) -> Result<SocketAddr, PutRefused> {
+    ) -> Result<PutDone, PutRefused> {
         let description = wanted.description;
         let mut state = slot.state.lock();
-        state.session.admit(description.epoch, description.revision)?;
+        state.session.admit(&description)?;
         fence(lifecycle, &description)?;
         self.open_rtcp(slot, description.rtcp_mode)?;
         // From here on only a link can refuse, and then those at hand are kept.
@@ -238,15 +253,15 @@ impl MediaPlane {
         let now = self.clock.now();
         state.session.describe(now, description)?;
         slot.report_events(self, now, &mut state);
-        Ok(slot.local_rtp(self))
+        Ok(PutDone { local_rtp: slot.local_rtp(self), keys: state.session.srtp_keys() })
     }
 
     fn create(
         &self,
         lifecycle: &mut Lifecycle,
         wanted: WantedSession,
-    ) -> Result<SocketAddr, PutRefused> {
-        let description = wanted.description;
+    ) -> Result<PutDone, PutRefused> {
+        let mut description = wanted.description;
         fence(lifecycle, &description)?;
         if lifecycle.intake == Intake::Retiring {
             return Err(PutRefused::Retiring);
@@ -262,7 +277,12 @@ impl MediaPlane {
         let worker = (leg.ordinal() % self.workers.len().max(1) as u64) as usize;
         let handle = self.workers.get(worker).ok_or(PutRefused::Invalid("no media thread"))?;
         let shared = Arc::clone(&self.shared);
+        if let Some(srtp) = &mut description.srtp {
+            srtp.start =
+                lifecycle.continuations.admit(leg, description.origin.takeovers, srtp.start);
+        }
         let session = MediaSession::new(self.clock.now(), description, self.times, shared);
+        let keys = session.srtp_keys();
         let slot = Arc::new(Slot {
             leg,
             key: lifecycle.next_key,
@@ -273,10 +293,10 @@ impl MediaPlane {
             state: Mutex::new(SlotState { session, links, activity: Activity::Active }),
         });
         handle.add(&slot).map_err(PutRefused::Socket)?;
-        let address = slot.local_rtp(self);
+        let local_rtp = slot.local_rtp(self);
         self.table.write().insert(leg, Arc::clone(&slot));
         slot.report_events(self, self.clock.now(), &mut slot.state.lock());
-        Ok(address)
+        Ok(PutDone { local_rtp, keys })
     }
 
     fn open_sockets(

@@ -13,7 +13,6 @@ use super::{
 };
 use crate::{
     dtmf::DtmfReceiver,
-    ids::{LegEpoch, Revision},
     keys::Keys,
     latch::SourceLatch,
     limits::{PACKETS_BURST_MAX, PACKETS_PER_SECOND_MAX, RTCP_PER_SECOND_MAX},
@@ -21,6 +20,7 @@ use crate::{
     player::Player,
     rate::TokenBucket,
     recording::RecordedDescription,
+    srtp::StreamStart,
     stats::ReceiveStatistics,
     stream::{OutgoingStream, StreamOrigin},
     time::MonotonicTime,
@@ -45,6 +45,9 @@ pub enum DescribeRefused {
         /// Revision in force.
         known: u64,
     },
+    /// Invariant E1.
+    #[error("this leg is encrypted and cannot go on in clear; describe it with `srtp`")]
+    Clear,
 }
 
 impl MediaSession {
@@ -70,6 +73,7 @@ impl MediaSession {
             also: description.also,
             stream: OutgoingStream::new(now, &description.origin),
             origin_ssrc: description.origin.ssrc,
+            receiver: None,
             generator: Generator {
                 next_frame_at: None,
                 beep_position: 0,
@@ -99,20 +103,31 @@ impl MediaSession {
             shared,
         };
         session.keep_packet_length(now);
+        if let Some(srtp) = description.srtp {
+            let start = srtp.start;
+            session.follow_srtp(now, srtp);
+            if start == StreamStart::Continued {
+                session.stream.resume(now, &description.origin);
+            }
+        }
         session.ask_for_media(now);
         session.describe_keys(now, &description.keys);
         session.follow_play(description.play, description.recorded);
         session
     }
 
-    /// Whether a call of this epoch and revision may change the session.
-    pub fn admit(&self, epoch: LegEpoch, revision: Revision) -> Result<(), DescribeRefused> {
+    /// Whether this description may change the session.
+    pub fn admit(&self, description: &SessionDescription) -> Result<(), DescribeRefused> {
+        let (epoch, revision) = (description.epoch, description.revision);
         if epoch < self.epoch {
             return Err(DescribeRefused::Epoch { offered: epoch.0, known: self.epoch.0 });
         }
         if epoch == self.epoch && revision < self.revision {
             let (offered, known) = (revision.0, self.revision.0);
             return Err(DescribeRefused::StaleRevision { offered, known });
+        }
+        if self.is_encrypted() && description.srtp.is_none() {
+            return Err(DescribeRefused::Clear);
         }
         Ok(())
     }
@@ -124,7 +139,7 @@ impl MediaSession {
         now: MonotonicTime,
         description: SessionDescription,
     ) -> Result<(), DescribeRefused> {
-        self.admit(description.epoch, description.revision)?;
+        self.admit(&description)?;
         let taken_over = description.epoch != self.epoch;
         self.epoch = description.epoch;
         self.revision = description.revision;
@@ -140,11 +155,17 @@ impl MediaSession {
             self.stream.switch_source();
         }
         self.keep_packet_length(now);
+        if let Some(srtp) = description.srtp {
+            self.follow_srtp(now, srtp);
+        }
         // Before the change: a key is for those who were bridged when it was pressed.
         self.describe_keys(now, &description.keys);
         if taken_over {
             self.keys.report_again();
             self.player.iter_mut().for_each(|player| player.report_again());
+            if self.has_unknown_stream() {
+                self.stream.announce_again();
+            }
         }
         let (own, due) = (self.own_sound(), self.frame_due(now));
         self.follow_play(description.play, description.recorded);
@@ -179,7 +200,9 @@ impl MediaSession {
     /// Goes on with the stream that the owner names. A stream that had to begin a new SSRC by
     /// itself stays with it while the owner, who may not know yet, repeats the old origin.
     fn follow_origin(&mut self, now: MonotonicTime, origin: &StreamOrigin) {
-        if origin.ssrc == self.stream.ssrc() {
+        if self.is_encrypted() {
+            self.follow_encrypted_origin(now, origin);
+        } else if origin.ssrc == self.stream.ssrc() {
             self.stream.raise_takeovers(now, origin.takeovers);
         } else if origin.ssrc != self.origin_ssrc {
             self.stream = OutgoingStream::new(now, origin);

@@ -16,6 +16,7 @@ use crate::{
     play::{Piece, Play, Then},
     recording::RecordedDescription,
     sounds::{Music, Tone},
+    srtp::SrtpDescription,
     stream::StreamOrigin,
 };
 
@@ -60,6 +61,8 @@ pub struct SessionDescription {
     pub play: Option<Play>,
     pub keys: KeysDescription,
     pub recorded: RecordedDescription,
+    /// Present when the leg is encrypted.
+    pub srtp: Option<SrtpDescription>,
 }
 
 /// Codec and payload types towards one phone.
@@ -155,6 +158,9 @@ pub enum DescriptionInvalid {
     /// A leg hears one thing.
     #[error("`play` is given beside a peer or a tone; name music or silence as the source")]
     PlayBesideSource,
+    /// The relay has one sending key at a time, so it has nothing to identify.
+    #[error("`srtp.sending` has an `mki`, which this relay cannot send; leave it out")]
+    SendingMki,
     /// A playing beyond the limits.
     #[error(
         "`play` has more than {PIECES_MAX} pieces or {MUSIC_SOUNDS_MAX} sounds of music, a piece \
@@ -181,6 +187,10 @@ impl SessionDescription {
         }
         if self.keys.signalled.len() > KEYS_KEPT_MAX {
             return Err(DescriptionInvalid::SignalledKeys);
+        }
+        let sending = self.srtp.as_ref().and_then(|srtp| srtp.keys.sending.as_ref());
+        if sending.is_some_and(|key| !key.mki().is_empty()) {
+            return Err(DescriptionInvalid::SendingMki);
         }
         if self.source.peer().is_none() && !self.also.is_empty() {
             return Err(DescriptionInvalid::AlsoWithoutPeer);

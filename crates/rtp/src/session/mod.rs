@@ -6,11 +6,12 @@
 //! the owner's wishes ([`MediaSession::describe`]); each call puts what follows into a [`Sink`].
 //!
 //! Rules kept here: M1 through [`crate::stream`], M2 through [`crate::latch`], S2 through epochs
-//! and revisions (`describe.rs`); a bridge lets a packet through only when both legs name each
-//! other. What does not live here: ports, sockets, the table of sessions (`media-relay`).
+//! and revisions (`describe.rs`), E1 in `encryption.rs`; a bridge lets a packet through only when both
+//! legs name each other. What does not live here: ports, sockets, the table of sessions (`media-relay`).
 
 mod describe;
 mod description;
+mod encryption;
 mod keying;
 mod peers;
 mod playing;
@@ -34,6 +35,7 @@ use crate::{
     rate::{Admission, TokenBucket},
     recording::{RecordedPart, RecordingMemory},
     sounds::Sounds,
+    srtp::{Protocol, Receiver},
     stats::ReceiveStatistics,
     stream::{OutgoingStream, PushRefused, StreamRestarted},
     time::MonotonicTime,
@@ -156,6 +158,10 @@ pub enum DropReason {
     Rate,
     /// The two legs do not name each other.
     NotBridged,
+    /// On an encrypted leg: altered, in clear, or under another key.
+    Unauthentic,
+    /// On an encrypted leg: received before, or too old to tell.
+    Replayed,
 }
 
 /// Times that the shell configures.
@@ -203,6 +209,8 @@ pub struct MediaSession {
     stream: OutgoingStream,
     /// The SSRC that the owner asked for last; the stream may have moved on from it by itself.
     origin_ssrc: Ssrc,
+    /// For an encrypted leg.
+    receiver: Option<Box<Receiver>>,
     generator: Generator,
     player: Option<Box<Player>>,
     flow: MediaFlow,
@@ -274,10 +282,12 @@ impl MediaSession {
         sink: &mut impl Sink,
     ) -> Verdict {
         let shared = self.rtcp_mode == RtcpMode::Mux && packet::is_rtcp(bytes);
-        let handled = if channel == Channel::Rtcp || shared {
-            self.handle_rtcp(now, from, bytes)
+        let protocol =
+            if channel == Channel::Rtcp || shared { Protocol::Rtcp } else { Protocol::Rtp };
+        let handled = if self.is_encrypted() {
+            self.handle_sealed(now, protocol, from, bytes, sink)
         } else {
-            self.handle_rtp(now, from, bytes, sink)
+            self.handle_clear(now, protocol, from, bytes, sink)
         };
         handled.map_or_else(Verdict::Dropped, |()| Verdict::Accepted)
     }
@@ -330,10 +340,12 @@ impl MediaSession {
     pub fn kept_events(&self) -> impl Iterator<Item = SessionEvent> {
         let parts = self.player.iter().flat_map(|player| player.recorder.kept());
         let end = self.player.as_ref().and_then(|player| player.kept_end());
+        let stream = self.has_unknown_stream().then(|| self.stream.identity());
         parts
             .map(SessionEvent::Recorded)
             .chain(self.keys.kept().map(SessionEvent::Dtmf))
             .chain(end.map(SessionEvent::Played))
+            .chain(stream.map(SessionEvent::Restarted))
     }
 
     /// Figures so far.
@@ -373,6 +385,20 @@ impl MediaSession {
     /// Whether RTCP shares the RTP port.
     pub fn rtcp_mode(&self) -> RtcpMode {
         self.rtcp_mode
+    }
+
+    fn handle_clear(
+        &mut self,
+        now: MonotonicTime,
+        protocol: Protocol,
+        from: SocketAddr,
+        bytes: &[u8],
+        sink: &mut impl Sink,
+    ) -> Result<(), DropReason> {
+        match protocol {
+            Protocol::Rtp => self.handle_rtp(now, from, bytes, sink),
+            Protocol::Rtcp => self.handle_rtcp(now, from, bytes),
+        }
     }
 
     fn handle_rtp(
@@ -418,9 +444,12 @@ impl MediaSession {
         Ok(())
     }
 
+    fn is_refusal_news(&self) -> bool {
+        !matches!(self.flow, MediaFlow::Flowing { .. }) && self.refusal == Refusal::Untold
+    }
+
     fn note_refused(&mut self, source: SocketAddr, sink: &mut impl Sink) {
-        let nobody_is_heard = !matches!(self.flow, MediaFlow::Flowing { .. });
-        if nobody_is_heard && self.refusal == Refusal::Untold {
+        if self.is_refusal_news() {
             self.refusal = Refusal::Told;
             sink.put(Output::Event(SessionEvent::Refused { source }));
         }
@@ -437,8 +466,10 @@ impl MediaSession {
 
     /// Where audio goes now; `None` when none may be sent.
     fn target(&self) -> Option<SocketAddr> {
-        let latch = self.latch.as_ref().filter(|_| self.direction.sends())?;
-        Some(latch.rtp_target())
+        if !self.direction.sends() || self.stream.lacks_key() {
+            return None;
+        }
+        self.latch.as_ref().map(SourceLatch::rtp_target)
     }
 
     fn announce_restart(&mut self, sink: &mut impl Sink) {

@@ -9,6 +9,7 @@ use crate::{
     limits::{RTCP_INTERVAL_US, RTCP_PACKET_MAX},
     rate::Admission,
     rtcp::{Compound, CompoundBuilder, NtpTime, ReportBlock, RtcpPacket, SenderInfo},
+    srtp::TRAILER_LEN_MAX,
     stats::{HeardReport, round_trip_us},
     stream::{OutgoingStream, SentCounts, mix},
     time::MonotonicTime,
@@ -126,7 +127,9 @@ impl MediaSession {
             builder.goodbye();
         }
         let len = builder.finish();
-        if let Some(packet) = len.and_then(|len| buffer.get(..len)) {
+        let Some(packet) = len.and_then(|len| buffer.get(..len)) else { return };
+        let mut room = [0; RTCP_PACKET_MAX + TRAILER_LEN_MAX];
+        if let Some(packet) = self.stream.protect_rtcp(now, packet, &mut room) {
             let channel = match self.rtcp_mode {
                 RtcpMode::Separate => Channel::Rtcp,
                 RtcpMode::Mux => Channel::Rtp,

@@ -12,12 +12,14 @@
 //!   gets its own earlier number (`peer.rs`).
 //! - Where the numbers cannot go on (a stream that was silent for minutes, a peer that floods), a
 //!   new SSRC begins and is announced ([`OutgoingStream::take_restarted`]).
+//! - An encrypted stream seals its packets, and draws its SSRCs itself (`sealing.rs`).
 //!
 //! What does not live here: who the source is and when it changes ([`crate::session`]).
 
 mod numbering;
 mod packing;
 mod peer;
+mod sealing;
 
 use crate::{
     dtmf::EventPayload,
@@ -25,16 +27,18 @@ use crate::{
     limits::{FRAME_SAMPLES, TIMESTAMP_SLACK},
     packet::{self, HEADER_LEN},
     sounds::Frame,
+    srtp::{Protocol, TRAILER_LEN_MAX},
     time::{MonotonicTime, RtpTime},
 };
 
 use numbering::{NumberRefused, Numbering, Raised, Timeline};
 use packing::{PACKET_SAMPLES_MAX, Packed, Packing};
 use peer::PeerRun;
+use sealing::Sealing;
 
 pub use peer::{EventFormats, PeerPacket};
 
-/// Largest packet that a stream sends, in bytes.
+/// Largest packet that a stream sends, in bytes, before it is sealed.
 pub const PACKET_LEN_MAX: usize = HEADER_LEN + PACKET_SAMPLES_MAX;
 
 /// Where a stream comes from. All of it is replicated, so that another relay can go on with it.
@@ -85,7 +89,6 @@ pub struct SentCounts {
 }
 
 /// The stream that a relay sends to one phone.
-#[derive(Debug, Clone)]
 pub struct OutgoingStream {
     identity: StreamRestarted,
     numbering: Numbering,
@@ -98,6 +101,8 @@ pub struct OutgoingStream {
     restarted: Option<StreamRestarted>,
     /// For a phone that wants longer packets.
     packing: Option<Box<Packing>>,
+    /// For an encrypted leg.
+    sealing: Option<Box<Sealing>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -123,6 +128,7 @@ impl OutgoingStream {
             unsent_pieces: 0,
             restarted: None,
             packing: None,
+            sealing: None,
         }
     }
 
@@ -137,10 +143,11 @@ impl OutgoingStream {
         if is_same {
             return;
         }
-        if self.counts.packets > 0 {
+        self.packing = next.map(Box::new);
+        // An earlier process may have sent an encrypted stream that this one has not.
+        if self.counts.packets > 0 || self.sealing.is_some() {
             self.restart(now);
         }
-        self.packing = next.map(Box::new);
     }
 
     /// The source that packets carry now.
@@ -171,6 +178,19 @@ impl OutgoingStream {
     /// The new SSRC that the stream had to begin, once.
     pub fn take_restarted(&mut self) -> Option<StreamRestarted> {
         self.restarted.take()
+    }
+
+    /// Makes [`Self::take_restarted`] name the running SSRC once more.
+    pub(crate) fn announce_again(&mut self) {
+        self.restarted = Some(self.identity);
+    }
+
+    pub(crate) fn identity(&self) -> StreamRestarted {
+        self.identity
+    }
+
+    pub(crate) fn takeovers(&self) -> u32 {
+        self.numbering.line().takeovers()
     }
 
     /// Notes that other relays have sent this stream meanwhile; see [`StreamOrigin::takeovers`].
@@ -240,15 +260,19 @@ impl OutgoingStream {
 
     /// Begins a new SSRC where the numbers of the old one cannot go on.
     fn keep_to_the_line(&mut self, now: MonotonicTime) {
-        if self.numbering.next(now) == Err(NumberRefused::OffTheLine) {
+        if self.numbering.next(now) == Err(NumberRefused::OffTheLine) || self.needs_new_ssrc(now) {
             self.restart(now);
         }
     }
 
-    /// Begins a new SSRC with numbers of its own. They are derived from the old ones, so that this
-    /// crate draws none; nobody who has not seen the stream can guess them.
-    fn restart(&mut self, now: MonotonicTime) {
-        let identity = self.identity.derived();
+    /// Begins a new SSRC with numbers of its own. A clear stream derives them from the old ones, which nobody
+    /// can guess who has not seen it. An encrypted one must not: the next process would derive the same.
+    pub(crate) fn restart(&mut self, now: MonotonicTime) {
+        let (mut sealing, samples) = (self.sealing.take(), self.packet_samples());
+        let identity = match &mut sealing {
+            Some(sealing) => sealing.draw(now, samples),
+            None => self.identity.derived(),
+        };
         let origin = StreamOrigin {
             ssrc: identity.ssrc,
             first_sequence: identity.first_sequence,
@@ -259,7 +283,7 @@ impl OutgoingStream {
         let unsent_pieces = self.unsent_pieces;
         let packing = self.packing.take().map(|packing| Box::new(packing.anew()));
         let restarted = Some(identity);
-        *self = Self { restarted, unsent_pieces, packing, ..Self::new(now, &origin) };
+        *self = Self { restarted, unsent_pieces, packing, sealing, ..Self::new(now, &origin) };
     }
 
     fn send_audio(
@@ -333,11 +357,18 @@ impl OutgoingStream {
         );
         let mut buffer = [0; PACKET_LEN_MAX];
         let len = packet::write(&header, None, payload, &mut buffer);
-        if let Some(bytes) = len.and_then(|len| buffer.get(..len)) {
-            self.counts.packets += 1;
-            self.counts.octets += payload.len() as u64;
-            emit(bytes);
+        let Some(mut bytes) = len.and_then(|len| buffer.get(..len)) else { return };
+        let mut room;
+        if let Some(sealing) = &self.sealing {
+            room = [0; PACKET_LEN_MAX + TRAILER_LEN_MAX];
+            let index = u64::from(self.identity.first_sequence) + index;
+            let Some(ciphers) = sealing.ciphers() else { return };
+            let Some(sealed) = ciphers.seal(Protocol::Rtp, index, bytes, &mut room) else { return };
+            bytes = sealed;
         }
+        self.counts.packets += 1;
+        self.counts.octets += payload.len() as u64;
+        emit(bytes);
     }
 }
 

@@ -32,6 +32,10 @@ impl Timeline {
         self.elapsed_at_start_us.saturating_add(now.micros_since(self.start))
     }
 
+    pub(super) fn takeovers(&self) -> u32 {
+        self.takeovers
+    }
+
     pub(super) fn index(&self, now: MonotonicTime) -> u64 {
         self.elapsed_us(now) / FRAME_US + u64::from(self.takeovers) * TAKEOVER_JUMP
     }

@@ -49,6 +49,15 @@ impl Packing {
         self.samples == FRAME_SAMPLES
     }
 
+    pub(super) fn samples(&self) -> usize {
+        self.samples
+    }
+
+    /// True when the next packet's number lies beyond that of the frame `index`.
+    pub(super) fn has_passed(&self, index: u64) -> bool {
+        self.next > self.number_of(index)
+    }
+
     fn number_of(&self, index: u64) -> u64 {
         index * FRAME_SAMPLES as u64 / self.samples as u64
     }

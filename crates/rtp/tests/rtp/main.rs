@@ -6,4 +6,5 @@ mod mixing;
 mod parsers;
 mod prompts;
 mod session;
+mod srtp;
 mod support;

@@ -70,6 +70,7 @@ pub(crate) fn description(ordinal: u64, source: Source) -> SessionDescription {
         play: None,
         keys: KeysDescription::default(),
         recorded: RecordedDescription::default(),
+        srtp: None,
     }
 }
 
