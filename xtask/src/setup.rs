@@ -82,6 +82,15 @@ const PACKAGES: &[Package] = &[
         wanted: &[For::Edge],
     },
     Package {
+        name: "libsrtp2-1",
+        present: || {
+            Path::new("/usr/lib/x86_64-linux-gnu/libsrtp2.so.1").exists()
+                || Path::new("/usr/lib/aarch64-linux-gnu/libsrtp2.so.1").exists()
+        },
+        why: "encrypts and decrypts for the phones in the relay's tests of SRTP",
+        wanted: &[For::Tests],
+    },
+    Package {
         name: "ffmpeg",
         present: || program("ffmpeg"),
         why: "decodes prompts that come as M4A, Opus or GSM in the tests",

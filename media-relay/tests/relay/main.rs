@@ -12,5 +12,6 @@ mod links;
 mod load;
 mod processes;
 mod prompts;
+mod srtp;
 mod support;
 mod witnesses;

@@ -1,6 +1,7 @@
 //! What every live test needs: certificates, relays, callers, phones.
 
 pub(crate) mod certificates;
+pub(crate) mod libsrtp;
 pub(crate) mod lossy;
 pub(crate) mod phone;
 pub(crate) mod relays;
