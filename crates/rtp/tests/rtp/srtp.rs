@@ -283,12 +283,17 @@ fn a_stream_is_continued_only_as_it_began() {
         change(&mut wanted);
         let srtp = wanted.srtp.as_mut().expect("encrypted");
         (srtp.start, srtp.random) = (StreamStart::Continued, 77);
-        let record = tick(&mut session(ms(67_013), wanted), 67_013);
+        let record = tick(&mut session(ms(67_013), wanted.clone()), 67_013);
         assert_eq!(reported(&record).is_none(), name == "same", "{name}");
         if name == "same" {
             // The relay's clock counts, although the owner's figure is 2 s short.
             let sequence = stream.first_sequence + 3_000 + 500;
             assert_eq!(record.rtp[0].1[2..4], sequence.to_be_bytes());
+            // The length counts also when it changes before this process has sent anything.
+            let mut one = session(ms(67_013), wanted.clone());
+            wanted.format.packet_ms = Some(60);
+            one.describe(ms(67_013), wanted).expect("taken");
+            assert!(reported(&tick(&mut one, 67_013)).is_some());
         }
     }
 }
