@@ -437,8 +437,9 @@ impl World {
         self.state = match (self.state, described) {
             (LegState::Clear, None) => LegState::Clear,
             (LegState::Clear, Some(key)) => LegState::Encrypted { key },
-            (LegState::Encrypted { key }, Some(new)) => LegState::Encrypted { key: new.or(key) },
-            (LegState::Encrypted { .. }, None) => panic!("E1: a clear description was taken"),
+            (LegState::Encrypted { key }, new) => {
+                LegState::Encrypted { key: new.expect("E1: a clear description was taken").or(key) }
+            }
         };
         if self.state != LegState::Clear {
             let one = self.session.as_mut().expect("just described");
