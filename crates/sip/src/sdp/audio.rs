@@ -1,9 +1,9 @@
 //! [`AudioMedia`]: the fields of an audio stream that we use.
 
+use super::sdes::CryptoLine;
 use crate::limits::{SDP_CRYPTO_MAX, SDP_FORMATS_MAX};
 use crate::meter::tick;
 use sdp_types::{Attribute, Connection, Media, Session};
-use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 
 /// Where media goes.
@@ -194,36 +194,6 @@ pub enum RtcpMux {
     Mux,
     /// RTCP has a port of its own.
     Separate,
-}
-
-/// An `a=crypto` line (RFC 4568 section 4). Holds a key: `Debug` hides it.
-#[derive(Clone, PartialEq, Eq)]
-pub struct CryptoLine {
-    /// Tag, by which answer and offer match.
-    pub tag: u32,
-    /// Suite: `AES_CM_128_HMAC_SHA1_80`, …
-    pub suite: String,
-    /// Key parameters and session parameters, raw.
-    pub key_params: String,
-}
-
-impl fmt::Debug for CryptoLine {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "CryptoLine({} {} …)", self.tag, self.suite)
-    }
-}
-
-impl CryptoLine {
-    pub(super) fn parse(value: &str) -> Option<Self> {
-        let mut words = value.splitn(3, ' ');
-        let (tag, suite, key_params) = (words.next()?, words.next()?, words.next()?);
-        let (suite, key_params) = (suite.to_owned(), key_params.trim().to_owned());
-        Some(Self { tag: tag.parse().ok()?, suite, key_params })
-    }
-
-    pub(super) fn value(&self) -> String {
-        format!("{} {} {}", self.tag, self.suite, self.key_params)
-    }
 }
 
 /// An audio stream of a peer.

@@ -15,18 +15,19 @@ mod description;
 mod local;
 mod multipart;
 mod negotiate;
+mod sdes;
 #[cfg(test)]
 mod tests;
 
 pub use audio::{
-    AudioMedia, Codec, CryptoLine, Direction, Format, MediaAddress, Profile, RtcpMux,
-    TelephoneEvent,
+    AudioMedia, Codec, Direction, Format, MediaAddress, Profile, RtcpMux, TelephoneEvent,
 };
 pub use description::{RemoteDescription, SdpError, StreamLine};
 pub use local::{LocalDescription, Origin, SdpVersionBlock, VersionsExhausted};
 pub use multipart::sdp_part;
 pub use negotiate::{
     AddressFamily, AnswerError, Capabilities, CodecOrder, DescribeError, LocalMedia, Negotiated,
-    NegotiationError, OFFERED_EVENTS, OfferedMedia, Support, SupportedCodec, accept_answer, answer,
-    negotiate, offer,
+    NegotiationError, OFFERED_EVENTS, OfferedMedia, Srtp, Support, SupportedCodec, accept_answer,
+    answer, negotiate, offer,
 };
+pub use sdes::{CryptoLine, MasterKey, Suite, without_keys};

@@ -1,11 +1,11 @@
 //! Offer and answer for one audio stream (RFC 3264).
 
 use super::audio::{
-    AudioMedia, Codec, CryptoLine, Direction, Format, MediaAddress, Profile, RtcpMux,
-    TelephoneEvent,
+    AudioMedia, Codec, Direction, Format, MediaAddress, Profile, RtcpMux, TelephoneEvent,
 };
 use super::description::{RemoteDescription, SdpError, StreamLine};
 use super::local::{LocalDescription, VersionsExhausted};
+use super::sdes::{CryptoLine, Suite};
 use bytes::Bytes;
 use sdp_types::{Attribute, Connection, Media, Session, Time};
 use std::net::IpAddr;
@@ -25,6 +25,17 @@ pub enum Support {
     Yes,
     /// No.
     No,
+}
+
+/// Whether audio is encrypted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Srtp {
+    /// No key is offered or taken.
+    Never,
+    /// If the peer wants it. Our offers have keys under the plain profile, which a peer may ignore (RFC 8643).
+    Optional,
+    /// Nothing else is taken. Our offers have this profile.
+    Required(Profile),
 }
 
 /// Whose order of codecs counts.
@@ -90,10 +101,7 @@ pub struct Capabilities {
     pub telephone_event: Support,
     /// RTP and RTCP on one port.
     pub rtcp_mux: Support,
-    /// SRTP suites by RFC 4568 in our order; empty means RTP without encryption only.
-    pub srtp_suites: Vec<String>,
-    /// Whether plain RTP is taken.
-    pub plain_rtp: Support,
+    pub srtp: Srtp,
     /// Packet length that we ask for, in ms.
     pub ptime_ms: Option<u32>,
     /// Where media can be sent.
@@ -108,8 +116,7 @@ impl Default for Capabilities {
             order: CodecOrder::Offerer,
             telephone_event: Support::Yes,
             rtcp_mux: Support::Yes,
-            srtp_suites: Vec::new(),
-            plain_rtp: Support::Yes,
+            srtp: Srtp::Never,
             ptime_ms: Some(20),
             addresses: AddressFamily::Any,
         }
@@ -175,8 +182,8 @@ pub enum NegotiationError {
     /// No common codec.
     #[error("no codec of the offer is supported: answer 488")]
     NoCodec,
-    /// SRTP without a suite that we know.
-    #[error("no SRTP suite of the offer is supported: answer 488")]
+    /// SRTP is needed, and the offer has no key that we can use.
+    #[error("the audio must be encrypted, and the offer has no usable a=crypto line: answer 488")]
     NoCrypto,
 }
 
@@ -219,6 +226,8 @@ pub struct OfferedMedia {
     /// DTMF with our payload types, one for each clock rate among the formats.
     pub telephone_events: Vec<TelephoneEvent>,
     pub profile: Profile,
+    /// The suites for which we have given a key.
+    pub suites: Vec<Suite>,
     /// Whether rtcp-mux was offered.
     pub rtcp_mux: RtcpMux,
     /// Our wish.
@@ -247,8 +256,11 @@ pub fn negotiate(
 ) -> Result<Negotiated, NegotiationError> {
     let streams = offer.streams();
     let mut reason = NegotiationError::NoAudio;
-    for index in 0..streams.len() {
-        let Some(audio) = offer.audio(index) else { continue };
+    let mut all: Vec<AudioMedia> =
+        (0..streams.len()).filter_map(|index| offer.audio(index)).collect();
+    // Some phones offer the same audio twice, in clear and encrypted.
+    all.sort_by_key(|audio| audio.crypto.is_empty() || capabilities.srtp == Srtp::Never);
+    for audio in all {
         match choose(audio, capabilities, wanted) {
             Ok(mut agreed) => {
                 agreed.streams = streams;
@@ -303,6 +315,7 @@ pub fn offer(
             formats: vec![agreed.receive.clone()],
             telephone_events: agreed.receive_events.iter().cloned().collect(),
             profile: agreed.remote.profile,
+            suites: suites_of(local),
             rtcp_mux: agreed.rtcp_mux,
             direction: local.direction,
             ptime_ms: agreed.ptime_ms,
@@ -341,7 +354,11 @@ pub fn accept_answer(
     // Ours is the only one that is not refused, wherever it stands.
     let audio = (0..streams.len()).find_map(|index| answer.audio(index));
     let audio = audio.ok_or(AnswerError::Refused)?;
-    if audio.profile != offered.profile {
+    let remote_crypto = choose_crypto(&audio, capabilities, &offered.suites);
+    // Some phones answer keys under the plain profile with the secure one.
+    let fits =
+        audio.profile == offered.profile || audio.profile.is_encrypted() && remote_crypto.is_some();
+    if !fits || remote_crypto.is_none() && needs_key(audio.profile, capabilities) {
         return Err(AnswerError::Profile);
     }
     if !capabilities.addresses.reaches(&audio.address) {
@@ -355,11 +372,6 @@ pub fn accept_answer(
     let send_events = matching_event(&audio.telephone_events, &send.codec);
     let receive_events = if send_events.is_some() {
         matching_event(&offered.telephone_events, &receive.codec)
-    } else {
-        None
-    };
-    let remote_crypto = if offered.profile.is_encrypted() {
-        Some(choose_crypto(&audio, capabilities).ok_or(AnswerError::Profile)?)
     } else {
         None
     };
@@ -384,8 +396,8 @@ fn choose(
     wanted: Direction,
 ) -> Result<Negotiated, NegotiationError> {
     let allowed = match audio.profile {
-        Profile::Avp | Profile::Avpf => capabilities.plain_rtp == Support::Yes,
-        Profile::Savp | Profile::Savpf => !capabilities.srtp_suites.is_empty(),
+        Profile::Avp | Profile::Avpf => true,
+        Profile::Savp | Profile::Savpf => capabilities.srtp != Srtp::Never,
         Profile::Other => false,
     };
     if !allowed {
@@ -394,11 +406,10 @@ fn choose(
     if !capabilities.addresses.reaches(&audio.address) {
         return Err(NegotiationError::Address);
     }
-    let remote_crypto = if audio.profile.is_encrypted() {
-        Some(choose_crypto(&audio, capabilities).ok_or(NegotiationError::NoCrypto)?)
-    } else {
-        None
-    };
+    let remote_crypto = choose_crypto(&audio, capabilities, &Suite::ALL);
+    if remote_crypto.is_none() && needs_key(audio.profile, capabilities) {
+        return Err(NegotiationError::NoCrypto);
+    }
     let format = choose_format(&audio, capabilities).ok_or(NegotiationError::NoCodec)?;
     let events = match capabilities.telephone_event {
         Support::Yes => matching_event(&audio.telephone_events, &format.codec),
@@ -438,11 +449,24 @@ fn matching_event(events: &[TelephoneEvent], codec: &Codec) -> Option<TelephoneE
     events.iter().find(|event| event.clock_rate_hz == codec.clock_rate_hz).cloned()
 }
 
-fn choose_crypto(audio: &AudioMedia, capabilities: &Capabilities) -> Option<CryptoLine> {
-    let known = |line: &&CryptoLine| {
-        capabilities.srtp_suites.iter().any(|suite| suite.eq_ignore_ascii_case(&line.suite))
-    };
-    audio.crypto.iter().find(known).cloned()
+/// The peer's first key of one of these suites. Some phones give their answer the wrong tag, so tags are not compared.
+fn choose_crypto(
+    audio: &AudioMedia,
+    capabilities: &Capabilities,
+    suites: &[Suite],
+) -> Option<CryptoLine> {
+    if capabilities.srtp == Srtp::Never {
+        return None;
+    }
+    audio.crypto.iter().find(|line| suites.contains(&line.key.suite)).cloned()
+}
+
+fn needs_key(profile: Profile, capabilities: &Capabilities) -> bool {
+    profile.is_encrypted() || matches!(capabilities.srtp, Srtp::Required(_))
+}
+
+fn suites_of(local: &LocalMedia) -> Vec<Suite> {
+    local.crypto.iter().map(|line| line.key.suite).collect()
 }
 
 /// The peer's wish, cut to its own maximum; else ours.
@@ -470,7 +494,6 @@ fn fresh_offer(capabilities: &Capabilities, local: &LocalMedia) -> OfferedMedia 
         Some(Format { payload_type, codec, parameters })
     });
     let formats: Vec<Format> = formats.collect();
-    let encrypted = !capabilities.srtp_suites.is_empty() && !local.crypto.is_empty();
     let mux = capabilities.rtcp_mux == Support::Yes;
     OfferedMedia {
         telephone_events: match capabilities.telephone_event {
@@ -478,7 +501,11 @@ fn fresh_offer(capabilities: &Capabilities, local: &LocalMedia) -> OfferedMedia 
             Support::No => Vec::new(),
         },
         formats,
-        profile: if encrypted { Profile::Savp } else { Profile::Avp },
+        profile: match capabilities.srtp {
+            Srtp::Required(profile) => profile,
+            Srtp::Never | Srtp::Optional => Profile::Avp,
+        },
+        suites: suites_of(local),
         rtcp_mux: if mux { RtcpMux::Mux } else { RtcpMux::Separate },
         direction: local.direction,
         ptime_ms: capabilities.ptime_ms,
@@ -542,9 +569,7 @@ fn stream_media(
         push(&mut media, "fmtp", Some(format!("{number} {range}")));
     }
     for line in &local.crypto {
-        if profile.is_encrypted() {
-            push(&mut media, "crypto", Some(line.value()));
-        }
+        push(&mut media, "crypto", Some(line.value()));
     }
     media
 }

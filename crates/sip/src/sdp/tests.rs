@@ -41,7 +41,7 @@ fn audio_view() {
         "m=audio 49170/2 RTP/AVP 0  8 97 101\r\nc=IN IP6 2001:db8::7\r\na=rtpmap:97 opus/48000/2\r\n\
          a=fmtp:97 useinbandfec=1\r\na=rtpmap:101 telephone-event/8000\r\na=fmtp:101 0-15\r\na=ptime:20\r\n\
          a=maxptime:40\r\na=sendonly\r\na=rtcp:53020 IN IP4 203.0.113.2\r\na=rtcp-mux\r\n\
-         a=crypto:1 AES_CM_128_HMAC_SHA1_80 inline:KEYKEYKEY\r\n",
+         a=crypto:1 AES_CM_128_HMAC_SHA1_80 inline:KEYKEYKEYKEYKEYKEYKEYKEYKEYKEYKEYKEYKEYK\r\n",
     );
     assert_eq!(got.rtp_address().unwrap().to_string(), "[2001:db8::7]:49170");
     let names: Vec<_> =
@@ -54,7 +54,7 @@ fn audio_view() {
     assert_eq!((got.ptime_ms, got.ptime_ms_max), (Some(20), Some(40)));
     assert_eq!((got.direction(), got.rtcp_port), (Direction::SendOnly, Some(53_020)));
     assert_eq!((got.rtcp_mux, got.profile), (RtcpMux::Mux, Profile::Avp));
-    assert_eq!(got.crypto[0].suite, "AES_CM_128_HMAC_SHA1_80");
+    assert_eq!(got.crypto[0].key.suite, Suite::AesCm128Sha80);
     assert!(!format!("{got:?}").contains("KEYKEY"), "keys do not show");
 }
 
@@ -220,11 +220,7 @@ fn refused_offers() {
         negotiate(&describe(media), capabilities, Direction::SendRecv).unwrap_err()
     };
     let plain = Capabilities::default();
-    let srtp = Capabilities {
-        srtp_suites: vec!["AES_CM_128_HMAC_SHA1_80".into()],
-        plain_rtp: Support::No,
-        ..plain.clone()
-    };
+    let srtp = Capabilities { srtp: Srtp::Required(Profile::Savp), ..plain.clone() };
     assert_eq!(refuse("m=video 9 RTP/AVP 31\r\n", &plain), NegotiationError::NoAudio);
     assert_eq!(refuse("m=audio 9 RTP/AVP 18\r\n", &plain), NegotiationError::NoCodec);
     assert!(matches!(refuse("m=audio 9 RTP/SAVP 0\r\n", &plain), NegotiationError::Profile(_)));
@@ -232,35 +228,68 @@ fn refused_offers() {
         refuse("m=audio 9 UDP/TLS/RTP/SAVPF 0\r\n", &srtp),
         NegotiationError::Profile(_)
     ));
-    assert!(matches!(refuse("m=audio 9 RTP/AVP 0\r\n", &srtp), NegotiationError::Profile(_)));
+    assert_eq!(refuse("m=audio 9 RTP/AVP 0\r\n", &srtp), NegotiationError::NoCrypto);
     let other_suite =
         "m=audio 9 RTP/SAVP 0\r\na=crypto:1 F8_128_HMAC_SHA1_80 inline:K\r\na=crypto:x\r\n";
     assert_eq!(refuse(other_suite, &srtp), NegotiationError::NoCrypto);
 }
 
-// Goal: with SRTP the suite that we know is chosen, our key answers it, and without a key of ours nothing
+// Goal: the first usable key is chosen, also from a second stream, and our key answers it. Without a key of ours nothing
 // is written.
 #[test]
 fn encrypted_answers() {
-    let capabilities = Capabilities {
-        srtp_suites: vec!["AES_CM_128_HMAC_SHA1_80".into()],
-        ..Capabilities::default()
-    };
+    let capabilities = Capabilities { srtp: Srtp::Optional, ..Capabilities::default() };
     let offer = describe(
-        "m=audio 9 RTP/SAVP 0\r\na=crypto:1 X inline:A\r\na=crypto:7 aes_cm_128_hmac_sha1_80 inline:B|2^20\r\n",
+        "m=audio 8 RTP/AVP 0\r\nm=audio 9 RTP/SAVP 0\r\na=crypto:1 X inline:A\r\n\
+         a=crypto:7 aes_cm_128_hmac_sha1_80 inline:KEYKEYKEYKEYKEYKEYKEYKEYKEYKEYKEYKEYKEYK|2^20\r\n",
     );
     let agreed = negotiate(&offer, &capabilities, Direction::SendRecv).unwrap();
     let chosen = agreed.remote_crypto.clone().unwrap();
-    assert_eq!((chosen.tag, chosen.key_params.as_str()), (7, "inline:B|2^20"));
+    assert_eq!((chosen.tag, agreed.remote.port), (7, 9));
     let mut local = local(Direction::SendRecv);
     assert_eq!(answer(&agreed, &local, &mut description()), Err(DescribeError::NoKey));
-    local.crypto = vec![CryptoLine { tag: 7, suite: chosen.suite, key_params: "inline:C".into() }];
+    local.crypto = vec![chosen];
     let mut description = description();
     let bytes = answer(&agreed, &local, &mut description).unwrap();
     let shown = format!("{offer:?} {agreed:?} {local:?} {description:?}");
-    assert!(!shown.contains("inline:"), "keys do not show: {shown}");
+    assert!(!shown.contains("KEYKEY"), "keys do not show: {shown}");
     assert!(text(&bytes).contains("RTP/SAVP 0\r\n"));
-    assert!(text(&bytes).contains("a=crypto:7 aes_cm_128_hmac_sha1_80 inline:C\r\n"));
+    assert!(text(&bytes).contains("a=crypto:7 AES_CM_128_HMAC_SHA1_80 inline:KEYKEY"));
+    assert!(!text(&without_keys(&bytes)).contains("crypto"));
+}
+
+// Goal: an answer is encrypted only by a suite that we have offered, and stays in clear only where we allow that.
+#[test]
+fn answers_to_encrypted_offers() {
+    let line = |suite: &str| {
+        format!(
+            "a=crypto:1 AES_CM_128_HMAC_SHA1_{suite} inline:KEYKEYKEYKEYKEYKEYKEYKEYKEYKEYKEYKEYKEYK\r\n"
+        )
+    };
+    let required = Srtp::Required(Profile::Savp);
+    for (srtp, profile, crypto, is_encrypted) in [
+        (Srtp::Optional, "AVP", line("80"), Some(true)),
+        (Srtp::Optional, "SAVP", line("80"), Some(true)),
+        (Srtp::Optional, "AVP", String::new(), Some(false)),
+        (Srtp::Optional, "SAVP", line("32"), None),
+        (Srtp::Never, "AVP", line("80"), Some(false)),
+        (required, "SAVP", line("80"), Some(true)),
+        (required, "SAVP", String::new(), None),
+        (Srtp::Required(Profile::Avp), "AVP", String::new(), None),
+    ] {
+        let capabilities = Capabilities { srtp, ..Capabilities::default() };
+        let key = MasterKey::random(Suite::AesCm128Sha80, &mut crate::prng::Prng::from_number(1));
+        let local =
+            LocalMedia { crypto: vec![CryptoLine { tag: 1, key }], ..local(Direction::SendRecv) };
+        let (_, offered) = offer(&capabilities, None, &local, &mut description()).unwrap();
+        let answer = describe(&format!("m=audio 9 RTP/{profile} 0\r\n{crypto}"));
+        let agreed = accept_answer(&offered, &answer, &capabilities).ok();
+        assert_eq!(
+            agreed.map(|it| it.remote_crypto.is_some()),
+            is_encrypted,
+            "{srtp:?} {profile} {crypto}"
+        );
+    }
 }
 
 // Goal: an offer of ours is answered by our own negotiation, and both sides agree on the same, also for a

@@ -24,6 +24,15 @@ impl Transport {
         self != Self::Udp
     }
 
+    /// The name in a URI and in settings.
+    pub const fn word(self) -> &'static str {
+        match self {
+            Self::Udp => "udp",
+            Self::Tcp => "tcp",
+            Self::Tls => "tls",
+        }
+    }
+
     /// The name in a Via.
     pub fn via_name(self) -> SipText {
         match self {
