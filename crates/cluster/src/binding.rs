@@ -81,6 +81,12 @@ pub struct Credential {
     pub sealed: Sealed,
 }
 
+/// The context under which a credential is sealed: whose it is.
+#[must_use]
+pub fn credential_context(agent: &str, realm: &str) -> Vec<u8> {
+    format!("tandem/credential/1/{realm}/{agent}").into_bytes()
+}
+
 impl Row for Credential {
     type Key = PhoneId;
     type RowMap<V: Clone + Debug> = Ordered<PhoneId, V>;

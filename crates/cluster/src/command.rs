@@ -162,6 +162,8 @@ pub enum Command {
     Schedule(Box<ScheduleCommand>),
     /// Drills and test calls.
     Drill(Box<DrillCommand>),
+    /// Puts secrets under the cluster key that has replaced another.
+    Reseal(Vec<crate::secrets::Resealed>),
 }
 
 impl Command {

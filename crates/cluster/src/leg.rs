@@ -130,6 +130,19 @@ pub enum Transport {
     Udp,
     /// A connection that one node holds.
     Tcp,
+    /// The same, encrypted.
+    Tls,
+}
+
+impl Transport {
+    #[must_use]
+    pub const fn word(self) -> &'static str {
+        match self {
+            Self::Udp => "udp",
+            Self::Tcp => "tcp",
+            Self::Tls => "tls",
+        }
+    }
 }
 
 /// One of the two ends of a dialog.
@@ -150,13 +163,23 @@ pub enum DialogStage {
     Confirmed,
 }
 
-/// Whether requests of a dialog need secured hops (RFC 3261 section 12.1).
+/// What a new owner must keep protected, besides the transport (invariant E1). Appended to, never reordered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Hops {
-    /// No.
+pub enum Protection {
     Plain,
-    /// Yes: the first request came by TLS to a sips: URI.
-    Secured,
+    /// Requests need secured hops, because the first one came to a sips: URI (RFC 3261 section 12.1).
+    SecuredHops,
+    /// The audio is encrypted, under the profile RTP/SAVP.
+    Srtp,
+    /// The audio is encrypted, although SDP names the plain profile (RFC 8643).
+    OpportunisticSrtp,
+}
+
+impl Protection {
+    #[must_use]
+    pub const fn encrypts_audio(self) -> bool {
+        matches!(self, Self::Srtp | Self::OpportunisticSrtp)
+    }
 }
 
 /// Our o= line without its version: it stays the same whatever node speaks (RFC 3264 section 8).
@@ -186,8 +209,7 @@ pub struct DialogRecord<Text = String> {
     pub initiator: End,
     /// How far it is.
     pub stage: DialogStage,
-    /// Plain or secured.
-    pub hops: Hops,
+    pub protection: Protection,
     pub call_id: Text,
     /// Our URI: To of an incoming call, From of an outgoing one.
     pub local_uri: Text,
@@ -435,7 +457,7 @@ mod tests {
         let dialog = DialogRecord {
             initiator: End::Peer,
             stage: DialogStage::Early,
-            hops: Hops::Secured,
+            protection: Protection::SecuredHops,
             call_id: "a84b4c76e66710".into(),
             local_uri: "sip:100@tandem.example".into(),
             local_tag: "1".into(),

@@ -34,6 +34,7 @@ pub mod records;
 pub mod refounding;
 pub mod schedule;
 pub mod seal;
+pub mod secrets;
 pub mod signalling;
 pub mod test_call;
 pub mod trunk;

@@ -627,6 +627,7 @@ impl Machine {
             }
             Command::History(command) => self.history_command(node, command),
             Command::Schedule(command) => self.schedule_command(command, events),
+            Command::Reseal(all) => self.reseal(all),
             Command::Drill(command) => self.drill_command(proposer, command, events),
         }
         .map(|reply| match reply {

@@ -14,19 +14,34 @@ use serde::{Deserialize, Serialize};
 
 /// The cluster's 32-byte key. Never shown, never logged.
 #[derive(Clone, PartialEq, Eq)]
-pub struct ClusterKey([u8; 32]);
+pub struct ClusterKey {
+    in_use: [u8; 32],
+    /// While a key is replaced, other nodes use the one before or after it. These only open and recognise.
+    others: Vec<[u8; 32]>,
+}
 
 impl ClusterKey {
     /// Takes the bytes of the key file.
     #[must_use]
     pub fn new(bytes: [u8; 32]) -> Self {
-        Self(bytes)
+        Self { in_use: bytes, others: Vec::new() }
+    }
+
+    /// The same, and it also opens what these keys have sealed.
+    #[must_use]
+    pub fn with_others(self, others: Vec<[u8; 32]>) -> Self {
+        Self { others, ..self }
+    }
+
+    /// Each key alone, beginning with the one in use.
+    pub fn each(&self) -> impl Iterator<Item = Self> {
+        [&self.in_use].into_iter().chain(&self.others).map(|bytes| Self::new(*bytes))
     }
 
     /// The raw key, to derive others from.
     #[must_use]
     pub fn expose(&self) -> &[u8; 32] {
-        &self.0
+        &self.in_use
     }
 }
 
@@ -39,7 +54,7 @@ impl fmt::Debug for ClusterKey {
 /// A sealed secret.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sealed {
-    /// Which key; 0 is the first. A rotation adds numbers.
+    /// Always 0. Opening tries every key that a node has.
     pub key: u32,
     /// Drawn at random for each sealing.
     pub nonce: [u8; 24],
@@ -81,12 +96,15 @@ pub fn seal(
 /// # Errors
 /// [`SealError`] for another key, another context, or changed bytes.
 pub fn open(key: &ClusterKey, context: &[u8], sealed: &Sealed) -> Result<Vec<u8>, SealError> {
-    let payload = Payload { msg: &sealed.bytes, aad: context };
-    cipher(key).decrypt(&XNonce::from(sealed.nonce), payload).map_err(|_| SealError)
+    let with = |key: ClusterKey| {
+        let payload = Payload { msg: &sealed.bytes, aad: context };
+        cipher(&key).decrypt(&XNonce::from(sealed.nonce), payload).ok()
+    };
+    key.each().find_map(with).ok_or(SealError)
 }
 
 fn cipher(key: &ClusterKey) -> XChaCha20Poly1305 {
-    XChaCha20Poly1305::new(&key.0.into())
+    XChaCha20Poly1305::new(&key.in_use.into())
 }
 
 #[cfg(test)]
@@ -101,6 +119,10 @@ mod tests {
         assert_eq!(open(&key, b"agent_1", &sealed), Ok(b"secret".to_vec()));
         assert_eq!(open(&key, b"agent_2", &sealed), Err(SealError));
         assert_eq!(open(&other, b"agent_1", &sealed), Err(SealError));
+        assert_eq!(
+            open(&other.with_others(vec![[7; 32]]), b"agent_1", &sealed),
+            Ok(b"secret".to_vec())
+        );
         for i in 0..sealed.bytes.len() {
             let mut changed = sealed.clone();
             changed.bytes[i] ^= 1;

@@ -4,12 +4,13 @@ use tandem_flow::trail::{Mark, Personal};
 use tandem_routing::{
     entity::ContactState,
     name::{CallerNumber, Name},
-    settings::Answering,
+    settings::{self, Answering, Kind},
     time::{ClusterTime, Millis},
+    trunk::Encryption,
 };
 
 use crate::{
-    ids::ContactId,
+    ids::{AgentId, ContactId, PhoneId},
     leg::{DialogStage, End, Leg, LegPhase, LegRole},
     machine::Machine,
     passed::PassedHeader,
@@ -34,6 +35,8 @@ pub struct SipView {
     pub caller_is_unanswered: bool,
     /// Who hears this leg's early media.
     pub listener: Option<Box<Bridge>>,
+    /// For the phones of an agent, while they ring.
+    pub encryption: Option<Encryption>,
 }
 
 /// What an agent learns of a call before they answer it.
@@ -77,8 +80,37 @@ impl Machine {
             is_forwarded: self.rings_for_flow(leg.contact, leg.id).is_some(),
             caller_is_unanswered: caller.is_some_and(Leg::is_unanswered_caller),
             listener: self.listener_of(leg).map(Box::new),
+            encryption: match leg.role {
+                LegRole::Agent { agent, .. } => {
+                    Some(self.encryption_of(Some(agent), self.seats_of(agent)))
+                }
+                LegRole::Caller | LegRole::Outside | LegRole::SecondCall { .. } => None,
+            },
             ..view
         }
+    }
+
+    /// What an agent and the shared phones at which they sit ask for together. `always` outranks `never`.
+    pub fn encryption_of(
+        &self,
+        agent: Option<AgentId>,
+        phones: impl IntoIterator<Item = PhoneId>,
+    ) -> Encryption {
+        let agent = agent.and_then(|agent| self.queue.agents().get(&agent));
+        let of_agent = agent.map(|row| {
+            self.queue.extra(Kind::Agent, row.tenant, &row.name, &settings::agent::ENCRYPTION)
+        });
+        let phones = phones.into_iter().filter_map(|phone| self.queue.phone_by_id(phone));
+        let of_phones = phones.map(|row| {
+            self.queue.extra(Kind::Phone, row.tenant, &row.name, &settings::phone::ENCRYPTION)
+        });
+        let rank =
+            |policy: &Encryption| (*policy == Encryption::Always, *policy == Encryption::Never);
+        of_phones
+            .chain(of_agent)
+            .map(Encryption::of)
+            .max_by_key(rank)
+            .unwrap_or(Encryption::IfOffered)
     }
 
     fn connected(&self, leg: &Leg) -> Option<(CallerNumber, Shown)> {

@@ -8,7 +8,7 @@
 use tandem_routing::{
     MESSAGES_SINCE,
     command::DeclineCause,
-    settings::{FLOWS_SINCE, HISTORY_SINCE},
+    settings::{ENCRYPTION_SINCE, FLOWS_SINCE, HISTORY_SINCE},
 };
 
 use crate::{
@@ -17,6 +17,7 @@ use crate::{
     conversation::{AgentRequest, CONVERSATIONS_SINCE, RequestId, ReturnNews, Target},
     drill::{DRILLS_SINCE, DrillCommand, Kind, Step},
     history::HistoryCommand,
+    leg::{DialogRecord, Protection, Transport},
     node::DUTY_SINCE,
     passed::{LOOPS_SINCE, PassedHeader, PassedName},
     phone::{Code, PHONES_SINCE, PhoneCommand},
@@ -34,7 +35,6 @@ impl Command {
         match self {
             Self::Initialise { .. }
             | Self::AdmitNode(_)
-            | Self::RegisterNode(_)
             | Self::NodeLost { evidence: Evidence::LeaseExpired | Evidence::Witness, .. }
             | Self::StopNode
             | Self::RemoveNode { .. }
@@ -43,15 +43,19 @@ impl Command {
             | Self::ReserveLegIds { .. }
             | Self::ExpireDue
             | Self::ContinueWork
-            | Self::AdmitCall(_)
-            | Self::LegRinging(_)
-            | Self::LegAnswered(_)
-            | Self::LegReport(_)
-            | Self::LegConfirmed(_)
-            | Self::PutBinding(_)
             | Self::RemoveBinding { .. }
             | Self::DeviceAlive { .. }
             | Self::PutCredential { .. } => 1,
+            Self::RegisterNode(node) => {
+                node.sip.iter().map(|sip| sip.transport.since()).fold(1, u16::max)
+            }
+            Self::AdmitCall(call) => call.dialog.since(),
+            Self::LegRinging(ringing) => ringing.fact.dialog.since(),
+            Self::LegAnswered(answered) => answered.fact.dialog.since(),
+            Self::LegReport(report) | Self::LegConfirmed(report) => {
+                report.fact.dialog.as_ref().map_or(1, DialogRecord::since)
+            }
+            Self::PutBinding(put) => put.target.transport.since(),
             Self::LegFailed(failed) => match failed.fact {
                 DeclineCause::NotAnswered
                 | DeclineCause::Refused
@@ -79,7 +83,7 @@ impl Command {
             Self::LegAsks(asks) => match asks.fact.id {
                 RequestId::Key(_) | RequestId::Refer(_) => asks.fact.ask.since(),
             },
-            Self::AdmitSecondCall(call) => call.target.since(),
+            Self::AdmitSecondCall(call) => call.target.since().max(call.dialog.since()),
             Self::Phone(
                 PhoneCommand::PutCredential { .. }
                 | PhoneCommand::PutPin { .. }
@@ -97,10 +101,12 @@ impl Command {
                     | Code::StopListening,
                 ..
             }) => MESSAGES_SINCE,
-            Self::AdmitTrunkCall(admit) => since_of_headers(&admit.passed),
+            Self::AdmitTrunkCall(admit) => {
+                since_of_headers(&admit.passed).max(admit.call.dialog.since())
+            }
             Self::PassHeaders(passes) => since_of_headers(&passes.fact.headers),
-            Self::LegDials(_)
-            | Self::ReportTrunk {
+            Self::LegDials(dials) => dials.fact.invite.transport.since().max(TRUNKS_SINCE),
+            Self::ReportTrunk {
                 health: Health::Unchecked | Health::Reachable | Health::Unreachable,
                 registration:
                     Registration::None
@@ -163,6 +169,7 @@ impl Command {
                 | ScheduleCommand::Turn { .. }
                 | ScheduleCommand::SetObstacle { .. } => HISTORY_SINCE,
             },
+            Self::Reseal(_) => ENCRYPTION_SINCE,
             Self::Drill(command) => match &**command {
                 DrillCommand::Begin { steps, .. } | DrillCommand::PutSchedule { steps, .. } => {
                     steps.iter().map(Step::since).fold(DRILLS_SINCE, u16::max)
@@ -207,6 +214,24 @@ fn since_of_headers(headers: &[PassedHeader]) -> u16 {
         PassedName::MaxForwards => LOOPS_SINCE,
     };
     headers.iter().map(since).fold(TRUNKS_SINCE, u16::max)
+}
+
+impl Transport {
+    fn since(self) -> u16 {
+        match self {
+            Self::Udp | Self::Tcp => 1,
+            Self::Tls => ENCRYPTION_SINCE,
+        }
+    }
+}
+
+impl DialogRecord {
+    fn since(&self) -> u16 {
+        match self.protection {
+            Protection::Plain | Protection::SecuredHops => self.transport.since(),
+            Protection::Srtp | Protection::OpportunisticSrtp => ENCRYPTION_SINCE,
+        }
+    }
 }
 
 impl AgentRequest {

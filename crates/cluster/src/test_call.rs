@@ -27,8 +27,8 @@ use crate::{
     command::{AdmitCall, Answered, Command, Envelope, LegFact, Rejection},
     ids::{LegEpoch, LegId, OfferNumber, TenantId},
     leg::{
-        Codec, DialogRecord, DialogStage, End, Endpoint, Hops, Leg, MediaDirection, MediaRecord,
-        Owner, SdpOrigin, StreamOrigin, Transport,
+        Codec, DialogRecord, DialogStage, End, Endpoint, Leg, MediaDirection, MediaRecord, Owner,
+        Protection, SdpOrigin, StreamOrigin, Transport,
     },
     machine::Machine,
     node::Header,
@@ -539,7 +539,7 @@ fn blank_dialog() -> DialogRecord {
     DialogRecord {
         initiator: End::Peer,
         stage: DialogStage::Confirmed,
-        hops: Hops::Plain,
+        protection: Protection::Plain,
         call_id: String::new(),
         local_uri: String::new(),
         local_tag: String::new(),

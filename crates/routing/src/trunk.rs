@@ -18,6 +18,10 @@ pub struct Trunk {
     pub name: Name,
     pub hosts: Vec<Host>,
     pub transport: Transport,
+    pub encryption: Encryption,
+    /// `None`: any of the hosts, or the domain.
+    pub certificate_name: Option<Host>,
+    pub mutual_tls: bool,
     pub accept_from: Vec<Network>,
     /// Empty: all sites.
     pub sites: Vec<Name>,
@@ -68,7 +72,25 @@ macro_rules! worded {
     };
 }
 
-worded!(Transport { Udp = "udp", Tcp = "tcp", });
+worded!(Transport { Udp = "udp", Tcp = "tcp", Tls = "tls", });
+worded!(
+    /// Whether the audio of a trunk or phone is encrypted. SRTP needs SIP over TLS, which carries its keys.
+    Encryption {
+        IfOffered = "if-offered",
+        Never = "never",
+        Always = "always",
+    }
+);
+
+impl Encryption {
+    /// Reads the setting of a trunk, an agent or a phone.
+    #[must_use]
+    pub fn of(value: Option<&Value>) -> Self {
+        let word = value.and_then(Value::as_text);
+        Self::ALL.iter().find(|(_, known)| Some(*known) == word).map_or(Self::IfOffered, |it| it.0)
+    }
+}
+
 worded!(
     /// How a carrier writes the Berlin number 030 1234.
     NumberFormat {
@@ -107,6 +129,9 @@ impl Trunk {
             name,
             hosts: texts(&trunk::HOSTS).filter_map(Host::parse).collect(),
             transport: chosen(Transport::ALL, &trunk::TRANSPORT, values),
+            encryption: Encryption::of(values.get(trunk::ENCRYPTION.key)),
+            certificate_name: text(&trunk::CERTIFICATE_NAME).and_then(Host::parse),
+            mutual_tls: is_set(&trunk::MUTUAL_TLS),
             accept_from: texts(&trunk::ACCEPT_FROM).filter_map(Network::parse).collect(),
             sites: texts(&trunk::SITES).filter_map(|site| site.parse().ok()).collect(),
             user: text(&trunk::USER).map(str::to_owned),
@@ -127,6 +152,13 @@ impl Trunk {
             pass_private: is_set(&trunk::PASS_PRIVATE),
             returns_by: chosen(ReturnsBy::ALL, &trunk::RETURNS_BY, values),
         }
+    }
+
+    /// The names of which the carrier's certificate must have one. They are never taken from DNS (RFC 5922, section 4).
+    pub fn certificate_names(&self) -> impl Iterator<Item = &HostName> {
+        let usual = if self.certificate_name.is_some() { &[] } else { &self.hosts[..] };
+        let named = self.certificate_name.as_ref().or(self.domain.as_ref());
+        usual.iter().chain(named).map(|host| &host.name)
     }
 
     /// True when the nodes of this site use it.

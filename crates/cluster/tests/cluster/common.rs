@@ -11,8 +11,8 @@ use tandem_cluster::{
     feed::FeedRow,
     ids::{BootId, ClusterId, DiskId, Epoch, GroupId, LegId, NodeId, OfferNumber, TenantId},
     leg::{
-        Codec, DialogRecord, DialogStage, End, Endpoint, Hops, Leg, LegRole, MediaDirection,
-        MediaRecord, Owner, SdpOrigin, StreamOrigin, Transport,
+        Codec, DialogRecord, DialogStage, End, Endpoint, Leg, LegRole, MediaDirection, MediaRecord,
+        Owner, Protection, SdpOrigin, StreamOrigin, Transport,
     },
     machine::{Applied, MACHINE_VERSION, Machine},
     node::RelayRecord,
@@ -358,7 +358,7 @@ pub(crate) fn dialog(call_id: &str) -> DialogRecord {
     DialogRecord {
         initiator: End::Peer,
         stage: DialogStage::Confirmed,
-        hops: Hops::Plain,
+        protection: Protection::Plain,
         call_id: call_id.into(),
         local_uri: "sip:100@tandem".into(),
         local_tag: "ours".into(),

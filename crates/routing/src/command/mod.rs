@@ -290,7 +290,7 @@ impl Command {
             | Self::EnqueueWritten { .. }
             | Self::AnswerWritten { .. }
             | Self::CallBack { .. } => 2,
-            Self::ChangeSettings { spec, .. } => spec.kind.since(),
+            Self::ChangeSettings { spec, .. } => spec.since(),
             Self::RemoveTrunk { .. } | Self::RemovePhone { .. } => TELEPHONY_SINCE,
             Self::RemoveFlow { .. } => crate::settings::FLOWS_SINCE,
             Self::SetWall { .. } => 7,

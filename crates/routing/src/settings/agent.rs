@@ -1,9 +1,10 @@
 //! The settings of an agent. Their phone's password is not a setting, so no file and no export holds it.
 
 use super::{
-    Kind, Opt, Options, Order, Setting, Shape,
+    ENCRYPTION_SINCE, Kind, Opt, Options, Order, Setting, Shape,
     Shape::{List, Map, Name, OneOf, Record, Text, Whole, Written},
     Syntax,
+    trunk::POLICIES,
 };
 use crate::limits::{
     ATTRIBUTES_PER_AGENT_MAX, CAPACITY_MAX, DISPLAY_NAME_LEN_MAX, LEVEL_MAX, QUEUES_PER_AGENT_MAX,
@@ -59,6 +60,10 @@ settings! { AGENT:
     /// The agent's extension. Colleagues dial it, and the agent signs in with it at a shared phone. It is unique within
     /// the tenant.
     NUMBER = Setting::new("number", Written(Syntax::Digits)).option("number").since(6);
+    /// Whether the audio of the agent's calls is encrypted by SRTP, which is possible only over TLS. With `always`, their
+    /// phones cannot register or call in clear.
+    ENCRYPTION = Setting::new("encryption", OneOf(&POLICIES))
+        .default_word("if-offered").option("encryption").since(ENCRYPTION_SINCE);
 }
 
 settings! { TIER_FIELDS:

@@ -44,6 +44,19 @@ pub enum Edit {
 }
 
 impl SettingsSpec {
+    /// The first machine version whose nodes all read it alike. An unknown key is refused by all, but a new word of an old
+    /// setting only by the old ones.
+    #[must_use]
+    pub fn since(&self) -> u16 {
+        let sets_tls = |change: &Change| {
+            let is_tls =
+                |word: &str| word.eq_ignore_ascii_case(crate::trunk::Transport::Tls.word());
+            change.key == super::trunk::TRANSPORT.key
+                && matches!(&change.edit, Edit::Set(value) if value.as_text().is_some_and(is_tls))
+        };
+        if self.changes.iter().any(sets_tls) { super::ENCRYPTION_SINCE } else { self.kind.since() }
+    }
+
     /// How many changes and values it holds.
     #[must_use]
     pub fn size(&self) -> usize {

@@ -64,6 +64,8 @@ pub const TELEPHONY_SINCE: u16 = 6;
 pub const FLOWS_SINCE: u16 = 6;
 /// The machine version that brought figures on disk, contact records, outcomes, erasures and schedules.
 pub const HISTORY_SINCE: u16 = 10;
+/// The machine version that brought SIP over TLS, and SRTP.
+pub const ENCRYPTION_SINCE: u16 = 12;
 
 /// What has settings. Appended to, never reordered: the position is the encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -1,9 +1,10 @@
 //! The settings of a phone. The password is not a setting, so no file and no export holds it.
 
 use super::{
-    Kind, Setting,
-    Shape::{Name, Text},
+    ENCRYPTION_SINCE, Kind, Setting,
+    Shape::{Name, OneOf, Text},
     TELEPHONY_SINCE as SINCE,
+    trunk::POLICIES,
 };
 use crate::limits::DISPLAY_NAME_LEN_MAX;
 
@@ -17,4 +18,8 @@ settings! { PHONE:
         .option("display-name").since(SINCE);
     /// The street address where the phone stands.
     ADDRESS = Setting::new("address", Text(300)).option("address").since(SINCE);
+    /// Whether audio is encrypted by SRTP, which is possible only over TLS. With `always`, the phone cannot register or call
+    /// in clear.
+    ENCRYPTION = Setting::new("encryption", OneOf(&POLICIES))
+        .default_word("if-offered").option("encryption").since(ENCRYPTION_SINCE);
 }

@@ -1,7 +1,7 @@
 //! The settings of a trunk. The password is not a setting, so no file and no export holds it.
 
 use super::{
-    Kind, Order, Setting,
+    ENCRYPTION_SINCE, Kind, Order, Setting,
     Shape::{Flag, List, Millis, Name, OneOf, Text, Whole, Written},
     Syntax, TELEPHONY_SINCE as SINCE, Value, Values,
     definition::words,
@@ -9,10 +9,11 @@ use super::{
 };
 use crate::{
     limits::{SITES_MAX, TRUNK_CHECK_MS_MIN, TRUNK_HOSTS_MAX, TRUNK_NETWORKS_MAX},
-    trunk::{DialledIn, Identity, NumberFormat, ReturnsBy, ShownIn, Transport},
+    trunk::{DialledIn, Encryption, Identity, NumberFormat, ReturnsBy, ShownIn, Transport},
 };
 
 const TRANSPORTS: [&str; Transport::ALL.len()] = words(Transport::ALL);
+pub(super) const POLICIES: [&str; Encryption::ALL.len()] = words(Encryption::ALL);
 const FORMATS: [&str; NumberFormat::ALL.len()] = words(NumberFormat::ALL);
 const PLACES: [&str; DialledIn::ALL.len()] = words(DialledIn::ALL);
 const HEADERS: [&str; ShownIn::ALL.len()] = words(ShownIn::ALL);
@@ -29,6 +30,16 @@ settings! { TRUNK:
     /// The SIP transport to the carrier.
     TRANSPORT = Setting::new("transport", OneOf(&TRANSPORTS))
         .default_word("udp").option("transport").since(SINCE);
+    /// Whether audio is encrypted by SRTP, which is possible only over TLS. With `always`, no call is made or accepted in
+    /// clear.
+    ENCRYPTION = Setting::new("encryption", OneOf(&POLICIES))
+        .default_word("if-offered").option("encryption").since(ENCRYPTION_SINCE);
+    /// The name that the carrier's TLS certificate must have.
+    CERTIFICATE_NAME = Setting::new("certificate_name", Written(Syntax::Host))
+        .unset_means("a host or the domain").option("certificate-name").since(ENCRYPTION_SINCE);
+    /// Takes the carrier's calls only over TLS, and only if it shows its certificate when it connects. A carrier that asks
+    /// for the node's certificate gets it without this setting.
+    MUTUAL_TLS = Setting::new("mutual_tls", Flag).option("mutual-tls").since(ENCRYPTION_SINCE);
     /// Addresses or networks from which the carrier's calls are accepted besides its hosts, as `192.0.2.0/24`.
     ACCEPT_FROM = Setting::new(
         "accept_from", List(&Written(Syntax::Network), Order::Unique, TRUNK_NETWORKS_MAX),
@@ -98,6 +109,22 @@ pub fn check(values: &Values) -> Result<(), String> {
     if !has(&HOSTS) && !has(&ACCEPT_FROM) {
         return Err(
             "the carrier's address is missing; give hosts (--host) or accept_from (--accept-from)"
+                .to_owned(),
+        );
+    }
+    let is =
+        |setting: &Setting, word| values.get(setting.key).and_then(Value::as_text) == Some(word);
+    if !is(&TRANSPORT, Transport::Tls.word()) {
+        if is(&ENCRYPTION, Encryption::Always.word()) {
+            return Err("encryption always needs transport tls, which carries the keys".to_owned());
+        }
+        if has(&MUTUAL_TLS) {
+            return Err("mutual_tls needs transport tls".to_owned());
+        }
+    }
+    if has(&MUTUAL_TLS) && !has(&HOSTS) && !has(&DOMAIN) && !has(&CERTIFICATE_NAME) {
+        return Err(
+            "mutual_tls needs the name in the carrier's certificate; give certificate_name"
                 .to_owned(),
         );
     }

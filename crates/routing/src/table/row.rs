@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 12 } else { 11 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 13 } else { 12 };
 
 /// An entity of the replicated state that is kept as one row.
 ///

@@ -134,6 +134,7 @@ pub(crate) fn label(command: &Command) -> &'static str {
         Command::History(_) => "history",
         Command::Schedule(_) => "schedule",
         Command::Drill(_) => "drill",
+        Command::Reseal(_) => "reseal",
     }
 }
 

@@ -9,6 +9,7 @@ mod access;
 mod commands;
 mod conversations;
 mod drills;
+mod encryption;
 mod history;
 mod prompts;
 mod records;
