@@ -23,6 +23,7 @@ pub enum Room {
     Flows,
     Trunks,
     Drills,
+    Encryption,
 }
 
 /// Switches the bug off when dropped.

@@ -21,7 +21,7 @@ use crate::{
 
 const FOLDER: &str = "tests/planted";
 /// The variants of `Room` in `switch.rs`. Each has a `.bugs` file of the same name in lower case.
-const ROOMS: [&str; 10] = [
+const ROOMS: [&str; 11] = [
     "Routing",
     "Rules",
     "Cluster",
@@ -32,6 +32,7 @@ const ROOMS: [&str; 10] = [
     "Flows",
     "Trunks",
     "Drills",
+    "Encryption",
 ];
 /// The sources that receive the switch.
 const HOST: &str = "crates/routing/src";

@@ -76,6 +76,12 @@ const PACKAGES: &[Package] = &[
         wanted: &[For::Tests, For::Edge],
     },
     Package {
+        name: "kamailio-tls-modules",
+        present: || Path::new("/etc/kamailio/tls.cfg").exists(),
+        why: "let Kamailio play a carrier that demands TLS",
+        wanted: &[For::Tests],
+    },
+    Package {
         name: RTPENGINE,
         present: || program("rtpengine"),
         why: "is measured beside the relay; its own service is not needed and stays off",

@@ -119,7 +119,7 @@ impl CallControl {
                 }
             }
             Input::RelayStays { relay } => self.core.leaving.ends(&relay),
-            Input::RelayRestarted { relay } => {
+            Input::RelayRestarted { relay, incarnation } => {
                 self.core.leaving.ends(&relay);
                 let there = self.legs_at(&relay);
                 if !there.is_empty() {
@@ -128,7 +128,7 @@ impl CallControl {
                 for leg in there {
                     self.with_leg(leg, |core, leg| {
                         leg.give_up_stay();
-                        core.session_lost(now, leg);
+                        core.session_lost(now, leg, incarnation.clone());
                     });
                 }
             }
@@ -137,7 +137,7 @@ impl CallControl {
                 for leg in self.legs_at(&relay) {
                     self.with_leg(leg, |core, leg| {
                         if !leg.is_staying(now) {
-                            core.session_lost(now, leg);
+                            core.session_lost(now, leg, None);
                         }
                     });
                 }

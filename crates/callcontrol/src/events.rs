@@ -1,12 +1,14 @@
 //! Dispatches SIP events to their legs.
 
 use tandem_cluster::{ids::LegId, node::Duty};
-use tandem_routing::entity::SiteState;
+use tandem_routing::{entity::SiteState, settings::ENCRYPTION_SINCE};
 use tandem_sip::{
     dialog::DialogId,
     message::{Message, Method, Request, Response, StatusCode},
     text::SipText,
-    transaction::{ClientTx, Event, Flow, Output as SipOutput, Owner, ServerTx, TransactionId},
+    transaction::{
+        ClientTx, Event, Flow, Output as SipOutput, Owner, ServerTx, TransactionId, Transport,
+    },
 };
 
 use crate::{
@@ -29,6 +31,14 @@ impl CallControl {
             Message::Request(request) if self.is_over_rate(now, source, &request) => {
                 let method = request.method.clone();
                 self.core.note(Note::OverRate { method, from: source.remote });
+                return self.core.sip.refuse_as_busy(source, *request);
+            }
+            // The log could not say that its leg or its phone speaks TLS.
+            Message::Request(request)
+                if source.transport == Transport::Tls
+                    && self.core.trunks.machine_version < ENCRYPTION_SINCE
+                    && request.method != Method::Ack =>
+            {
                 return self.core.sip.refuse_as_busy(source, *request);
             }
             message => message,
@@ -59,9 +69,13 @@ impl CallControl {
             Event::Request { server_tx, request, source, to_tag } => {
                 self.request(now, server_tx, *request, &source, &to_tag);
             }
-            Event::Ack { request, .. } => {
+            Event::Ack { request, source } => {
                 if let Some(leg) = self.core.leg_of_request(&request) {
-                    self.with_leg(leg, |core, leg| core.acknowledged(now, leg, &request));
+                    self.with_leg(leg, |core, leg| {
+                        if !leg.sip.is_in_clear(&source) {
+                            core.acknowledged(now, leg, &request);
+                        }
+                    });
                 }
             }
             Event::Cancel { server_tx, .. } => {
@@ -97,7 +111,7 @@ impl CallControl {
         source: &Flow,
         to_tag: &SipText,
     ) {
-        if let Some(leg) = self.leg_updated_early(&request) {
+        if let Some(leg) = self.leg_updated_early(&request, source) {
             return self
                 .with_leg(leg, |core, leg| core.early_update(now, leg, server_tx, &request));
         }
@@ -136,12 +150,12 @@ impl CallControl {
     }
 
     /// The leg whose unanswered INVITE an UPDATE belongs to. Early dialogs are not among [`Core::dialogs`].
-    fn leg_updated_early(&self, request: &Request) -> Option<LegId> {
+    fn leg_updated_early(&self, request: &Request, source: &Flow) -> Option<LegId> {
         if request.method != Method::Update {
             return None;
         }
         let leg = self.legs.get(&leg_named_in(request.call_id.text().as_bytes())?)?;
-        matches!(leg.stage, Stage::Inviting(_)).then_some(leg.id)
+        (matches!(leg.stage, Stage::Inviting(_)) && !leg.sip.is_in_clear(source)).then_some(leg.id)
     }
 
     /// A response to a request of ours, or its timeout (`None`).

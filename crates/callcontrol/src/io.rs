@@ -29,11 +29,17 @@ use tandem_cluster::{
     view::LegView,
 };
 use tandem_flow::play::{Audio, Play};
-use tandem_routing::{entity::SiteState, name::Name, time::ClusterTime};
+use tandem_routing::{
+    entity::SiteState,
+    name::Name,
+    time::ClusterTime,
+    trunk::{Encryption, HostName},
+};
 use tandem_rtp::network::Network;
 use tandem_sip::{
     auth::WallSeconds,
     message::{Message, Method, ParseFailure},
+    sdp::MasterKey,
     transaction::{ConnectionId, Flow, TransactionId, Transmit},
 };
 
@@ -104,7 +110,11 @@ pub enum Input {
     /// A relay that was about to end stays after all.
     RelayStays { relay: Name },
     /// A relay has ended, or runs anew: all its sessions are gone.
-    RelayRestarted { relay: Name },
+    RelayRestarted {
+        relay: Name,
+        /// The new process, if it has answered.
+        incarnation: Option<Arc<str>>,
+    },
     /// A relay whose node is lost has not answered for a while. It is dead, or cut off with its sessions.
     RelayUnreachable { relay: Name },
     /// The phone that was looked up; `None`: there is no such phone.
@@ -203,6 +213,7 @@ pub struct PhoneAccount {
     /// What it proves itself with; `None`: it cannot register.
     pub credential: Option<Credential>,
     pub bindings: Vec<Binding>,
+    pub encryption: Encryption,
 }
 
 impl PhoneAccount {
@@ -212,10 +223,12 @@ impl PhoneAccount {
         let own = machine.queue().agent_of_user(user).map(|agent| (agent.id.into(), agent.tenant));
         let shared = || machine.queue().phone_of_user(user).map(|phone| (phone.id, phone.tenant));
         let (phone, tenant) = own.or_else(shared)?;
+        let seated = machine.agent_at(phone).map(|agent| agent.id);
         Some(Box::new(Self {
             phone,
             tenant,
-            seated: machine.agent_at(phone).map(|agent| agent.id),
+            seated,
+            encryption: machine.encryption_of(seated, [phone]),
             credential: machine.credentials().get(&phone).cloned(),
             bindings: machine.bindings_at(phone).cloned().collect(),
         }))
@@ -346,6 +359,34 @@ pub struct SessionSpec {
     pub message: Option<ContactId>,
     pub keys: KeySpec,
     pub recorded: RecordedSpec,
+    /// Present for an encrypted leg.
+    pub srtp: Option<Box<SrtpSpec>>,
+}
+
+/// What a relay must know about an encrypted leg.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SrtpSpec {
+    /// The session keeps a key that is not given.
+    pub keys: SrtpKeys,
+    /// The one relay process that may go on with the stream of its predecessor. Any other draws a new one (invariant E2).
+    pub continues_in: Option<Arc<str>>,
+}
+
+/// The keys of a session, seen from the relay.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct SrtpKeys {
+    pub sending: Option<MasterKey>,
+    pub receiving: Option<MasterKey>,
+}
+
+/// Addresses of a carrier, and what its TLS certificate must say.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TlsPeer {
+    pub networks: Arc<[Network]>,
+    /// One of them is enough.
+    pub names: Vec<HostName>,
+    /// True when it must show its certificate also on the connections that it opens.
+    pub is_mutual: bool,
 }
 
 /// What a relay must know about the parts of a leg's recordings.
@@ -424,6 +465,10 @@ pub struct Peer {
 pub enum MediaReply {
     /// Done; this is the session's socket.
     Ready(Endpoint),
+    /// The same for an encrypted session. It tells its keys to an owner that has named none.
+    Encrypted(Endpoint, Box<SrtpKeys>),
+    /// Refused, and the leg has an encrypted session there.
+    IsEncrypted,
     /// Ended.
     Removed,
     /// A higher epoch owns the leg: stop acting for it.

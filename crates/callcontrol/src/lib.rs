@@ -35,5 +35,6 @@ mod turns;
 mod unowned;
 
 pub use control::CallControl;
-pub use registrar::{credential_context, credential_secret};
+pub use registrar::credential_secret;
+pub use tandem_cluster::binding::credential_context;
 pub use unowned::leg_named_in;

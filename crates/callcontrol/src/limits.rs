@@ -281,3 +281,14 @@ pub const RECORDED_PER_REPORT_MAX: usize = tandem_cluster::limits::COMMAND_BYTES
 pub const TRIALS_MAX: usize = 4;
 /// How long the call of `tandem trunk test` may take to ring.
 pub const TRIAL_RINGS_WITHIN: Duration = Duration::from_secs(15);
+
+/// How far the age of an encrypted stream may be off, each way, if a restarted relay is to go on with it. A takeover jumps
+/// further than twice that.
+pub const STREAM_CLOCK_OFF_MAX: Duration = Duration::from_secs(1);
+/// Wrong passwords that one address may send at once. It gets one more for each [`WRONG_PASSWORD_EVERY`].
+/// At the limit: 503, except for phones that are registered from that address.
+pub const WRONG_PASSWORDS_MAX: u32 = 30;
+/// See [`WRONG_PASSWORDS_MAX`].
+pub const WRONG_PASSWORD_EVERY: Duration = Duration::from_secs(5);
+/// How often a phone with several connections is asked to test each, in seconds (RFC 5626 section 4.4).
+pub const FLOW_TIMER_S: u32 = 25;

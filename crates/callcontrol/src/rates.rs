@@ -21,6 +21,7 @@ const SWEEP_EVERY: Duration = Duration::from_secs(1);
 pub(crate) struct Rate {
     /// `None`: no limit.
     period: Option<Duration>,
+    burst: Duration,
     at_rest: BTreeMap<IpAddr, Instant>,
     swept: Option<Instant>,
 }
@@ -28,7 +29,18 @@ pub(crate) struct Rate {
 impl Rate {
     pub(crate) fn per_second(most: Option<NonZeroU32>) -> Self {
         let period = most.map(|most| Duration::from_secs(1) / most.get());
-        Self { period, at_rest: BTreeMap::new(), swept: None }
+        Self { period, burst: RATE_BURST, at_rest: BTreeMap::new(), swept: None }
+    }
+
+    /// So many at once, and then one in each period.
+    pub(crate) fn after(count: u32, period: Duration) -> Self {
+        Self { period: Some(period), burst: period * count, ..Self::per_second(None) }
+    }
+
+    /// Whether the next request would be refused.
+    pub(crate) fn is_used_up(&self, now: Instant, source: IpAddr) -> bool {
+        let next = self.at_rest.get(&source).zip(self.period);
+        next.is_some_and(|(at_rest, period)| *at_rest + period > now + self.burst)
     }
 
     /// Whether one more request is let in. While the table is full, further addresses are: forged ones must lock nobody out.
@@ -43,7 +55,7 @@ impl Rate {
         }
         let at_rest = self.at_rest.entry(source).or_insert(now);
         let next = now.max(*at_rest) + period;
-        let admitted = next <= now + RATE_BURST;
+        let admitted = next <= now + self.burst;
         if admitted {
             *at_rest = next;
         }

@@ -7,8 +7,8 @@ use tandem_cluster::ids::{GroupId, LegId, Ordinal};
 use tandem_sip::{
     dialog::{bad_extension_response, unsupported_options},
     message::{
-        HeaderName, Headers, Host, Method, NameAddr, Request, Response, SipUri, StatusCode, Uri,
-        allow_value,
+        HeaderName, Headers, Host, Method, NameAddr, Request, Response, SipScheme, SipUri,
+        StatusCode, Uri, allow_value,
     },
     sdp::{Origin, RemoteDescription, SdpError, sdp_part},
     text::SipText,
@@ -18,6 +18,7 @@ use tandem_sip::{
 use crate::{
     core::Core,
     io::{Note, Now},
+    leg::{Leg, admission::sip_transport},
     limits::RETRY_AFTER_S,
 };
 
@@ -37,7 +38,7 @@ pub(crate) const METHODS: [Method; 11] = [
 ];
 
 /// Option tags that we understand when they are required.
-pub(crate) const SUPPORTED: [&str; 2] = ["timer", "100rel"];
+pub(crate) const SUPPORTED: [&str; 3] = ["timer", "100rel", "outbound"];
 
 pub(crate) const SDP: SipText = SipText::from_static("application/sdp");
 
@@ -108,8 +109,26 @@ impl Core {
     }
 
     /// Our Contact in the dialog of a leg.
-    pub(crate) fn contact(&self, leg: LegId, transport: Transport) -> NameAddr {
-        self.contact_of(&format!("leg-{}-{}", leg.group.0, leg.ordinal.0), transport)
+    pub(crate) fn contact(&self, leg: &Leg) -> NameAddr {
+        let next_hop = leg.sip.dialog.as_ref().map(|dialog| dialog.next_hop());
+        self.contact_towards(leg.id, sip_transport(leg.sip.transport), next_hop)
+    }
+
+    /// The same for a peer with this URI. One with a `sips:` URI demands the same of us (RFC 3261 sections 8.1.1.8 and 12.1.1).
+    pub(crate) fn contact_towards(
+        &self,
+        leg: LegId,
+        transport: Transport,
+        peer: Option<&Uri>,
+    ) -> NameAddr {
+        let mut contact =
+            self.contact_of(&format!("leg-{}-{}", leg.group.0, leg.ordinal.0), transport);
+        if let (Transport::Tls, Some(true), Uri::Sip(own)) =
+            (transport, peer.map(Uri::is_secure), &mut contact.uri)
+        {
+            own.scheme = SipScheme::Sips;
+        }
+        contact
     }
 
     /// Our Contact with this user part, which must be escaped.
@@ -136,16 +155,14 @@ impl Core {
         peer: SocketAddr,
         connection: Option<tandem_sip::transaction::ConnectionId>,
     ) -> Hop {
-        let local = match (transport, self.settings.tcp) {
-            (Transport::Tcp | Transport::Tls, Some(tcp)) => tcp,
-            _ => self.settings.udp,
-        };
+        let local = self.settings.socket(transport).unwrap_or(self.settings.udp);
         self.hop_by(Flow { transport, local, remote: peer, connection })
     }
 
     /// The same for a known flow. Only the first socket of each transport has a public address.
     pub(crate) fn hop_by(&self, flow: Flow) -> Hop {
-        let is_first = flow.local == self.settings.udp || Some(flow.local) == self.settings.tcp;
+        let is_first = flow.local == self.settings.udp
+            || Some(flow.local) == self.settings.socket(flow.transport);
         let at = if is_first { self.settings.public(flow.transport) } else { flow.local };
         let (sent_by_host, sent_by_port) = (Host::from_address(at.ip()), Some(at.port()));
         Hop { sent_by_host, sent_by_port, ..Hop::from_flow(flow) }
@@ -184,16 +201,23 @@ fn bare_uri(host: Host, port: Option<u16>) -> Uri {
 /// Where a URI leads, if it names an address.
 pub(crate) fn address_of(uri: &Uri) -> Option<SocketAddr> {
     let sip = uri.as_sip()?;
-    Some(SocketAddr::new(sip.host.address()?, sip.port.unwrap_or(5060)))
+    let is_tls = uri.is_secure()
+        || sip
+            .params
+            .value("transport")
+            .is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"tls"));
+    let transport = if is_tls { Transport::Tls } else { Transport::Udp };
+    Some(SocketAddr::new(sip.host.address()?, sip.port.unwrap_or(transport.default_port())))
 }
 
 /// The Contact of a node at this address.
 pub(crate) fn contact_at(user: &str, at: SocketAddr, transport: Transport) -> NameAddr {
     let mut uri = own_uri(Some(user), at);
-    if transport == Transport::Tcp
+    if transport.is_reliable()
         && let Uri::Sip(sip) = &mut uri
     {
-        sip.params.set(SipText::from_static("transport"), Some(SipText::from_static("tcp")));
+        sip.params
+            .set(SipText::from_static("transport"), Some(SipText::from_static(transport.word())));
     }
     NameAddr::from_uri(uri)
 }

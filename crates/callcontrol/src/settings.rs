@@ -24,10 +24,14 @@ pub struct Settings {
     pub udp: SocketAddr,
     /// Our TCP socket.
     pub tcp: Option<SocketAddr>,
+    /// Our socket for SIP over TLS.
+    pub tls: Option<SocketAddr>,
     /// Where peers reach the UDP socket, if that is another address.
     pub public_udp: Option<SocketAddr>,
     /// Where peers reach the TCP socket, if that is another address.
     pub public_tcp: Option<SocketAddr>,
+    /// Where peers reach the TLS socket, if that is another address.
+    pub public_tls: Option<SocketAddr>,
     /// Realm of digest authentication and host of our URIs.
     pub realm: String,
     /// Digest algorithms that phones are offered, strongest first whatever their order here.
@@ -78,9 +82,21 @@ impl Settings {
     /// The address that Via and Contact name.
     #[must_use]
     pub fn public(&self, transport: Transport) -> SocketAddr {
-        match (transport, self.public_tcp.or(self.tcp)) {
-            (Transport::Tcp | Transport::Tls, Some(tcp)) => tcp,
-            _ => self.public_udp.unwrap_or(self.udp),
+        let of_stream = match transport {
+            Transport::Udp => None,
+            Transport::Tcp => self.public_tcp.or(self.tcp),
+            Transport::Tls => self.public_tls.or(self.tls),
+        };
+        of_stream.or(self.public_udp).unwrap_or(self.udp)
+    }
+
+    /// Our first socket of a transport.
+    #[must_use]
+    pub fn socket(&self, transport: Transport) -> Option<SocketAddr> {
+        match transport {
+            Transport::Udp => Some(self.udp),
+            Transport::Tcp => self.tcp,
+            Transport::Tls => self.tls,
         }
     }
 

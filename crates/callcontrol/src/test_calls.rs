@@ -26,6 +26,6 @@ pub(crate) fn number_of(key: &ClusterKey, invite: &Request) -> Option<Name> {
     let shown = invite.headers.first(&HeaderName::Other(SipText::from_static(PROOF_HEADER)))?;
     // Both are hashed again, so that the time of the comparison says nothing about the proof.
     let hashed = |proof: &[u8]| derive::keyed(key, &[b"tandem/test/compare/", proof]);
-    (hashed(shown.as_bytes()) == hashed(secret_of(key, number).as_bytes()))
-        .then(|| number.parse().ok())?
+    let proves = |key| hashed(shown.as_bytes()) == hashed(secret_of(&key, number).as_bytes());
+    key.each().any(proves).then(|| number.parse().ok())?
 }

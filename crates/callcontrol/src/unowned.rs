@@ -11,7 +11,10 @@
 
 use std::{collections::BTreeMap, ops::Bound};
 
-use tandem_cluster::ids::{GroupId, LegId, Ordinal};
+use tandem_cluster::{
+    ids::{GroupId, LegId, Ordinal},
+    seal::ClusterKey,
+};
 use tandem_sip::{
     dialog::{Dialog, DialogId, DialogRole, RequestParts},
     message::{Headers, Method, Request, Response},
@@ -164,19 +167,23 @@ impl Core {
         let call_id = response.call_id.text().to_str()?;
         let leg = leg_named_in(call_id.as_bytes())?;
         let tag = response.from.tag()?.to_str()?;
-        let to_trunk = trunk_branch(&self.settings.cluster_key, leg, cseq.number);
         let branch = response.top_via().and_then(|via| via.branch()?.to_str());
-        let is_first = cseq.number == INVITE_CSEQ || branch == Some(&to_trunk);
-        let is_ours = is_first
-            && call_id == self.call_id_of(leg)
-            && tag == token(&self.settings.cluster_key, leg, Purpose::Tag);
-        is_ours.then_some(leg)
+        let is_ours = |key| {
+            (cseq.number == INVITE_CSEQ || branch == Some(&trunk_branch(&key, leg, cseq.number)))
+                && call_id == self.call_id_with(&key, leg)
+                && tag == token(&key, leg, Purpose::Tag)
+        };
+        self.settings.cluster_key.each().any(is_ours).then_some(leg)
     }
 
     /// The Call-ID of the INVITE for a leg. The leg can be read from it, the rest not be guessed.
     pub(crate) fn call_id_of(&self, leg: LegId) -> String {
-        let Settings { cluster_key, realm, .. } = &self.settings;
-        let token = token(cluster_key, leg, Purpose::CallId);
+        self.call_id_with(&self.settings.cluster_key, leg)
+    }
+
+    fn call_id_with(&self, key: &ClusterKey, leg: LegId) -> String {
+        let Settings { realm, .. } = &self.settings;
+        let token = token(key, leg, Purpose::CallId);
         format!("{:x}.{:x}.{token}@{realm}", leg.group.0, leg.ordinal.0)
     }
 }

@@ -3,7 +3,9 @@
 
 pub use tandem_routing::planted::{Planted, Room};
 
-use crate::plan::{Plan, Report, conversations, drills, flows, run::run_planted, trunks};
+use crate::plan::{
+    Plan, Report, conversations, drills, encryption, flows, run::run_planted, trunks,
+};
 
 /// Runs within which a planted fault must show. The rarest show in about one run of 200, and each change to the
 /// product deals the runs anew.
@@ -26,6 +28,7 @@ pub fn first_catch(planted: Planted, runs_max: u64) -> Option<Catch> {
         Room::Flows => flows::FIRST_SEED,
         Room::Trunks => trunks::FIRST_SEED,
         Room::Drills => drills::FIRST_SEED,
+        Room::Encryption => encryption::FIRST_SEED,
         _ => 0,
     };
     (0..runs_max).find_map(|run| {

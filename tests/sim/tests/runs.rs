@@ -1,7 +1,9 @@
 //! Runs of the simulation: many seeds, kept plans, the same trace twice, and planted bugs, each of which
 //! some judge must catch.
 
-use tandem_sim::plan::{Plan, Report, conversations, drills, flows, run, shrink, trunks};
+use tandem_sim::plan::{
+    Plan, Report, conversations, drills, encryption, flows, run, shrink, trunks,
+};
 
 /// Seeds that every test run plays.
 const SEEDS: u64 = 200;
@@ -22,7 +24,7 @@ const KEPT: &[(&str, &str)] = &[
     ),
 ];
 
-/// A seed of the plain plans. Higher seeds add conversations, flows, trunks and drills, so all runs must stay below those.
+/// A seed of the plain plans. Higher seeds add other features, so all runs must stay below those.
 fn first_seed() -> u64 {
     tandem_seed::seed() % (conversations::FIRST_SEED - SEEDS)
 }
@@ -66,7 +68,14 @@ fn seeds_with_drills() {
     assert!(blows.len() > 30, "{blows:?}");
 }
 
-/// Returns the sums of transfers, steps and blows.
+// Goal: the same with encrypted calls, which never go on in clear (E1) and use no number twice (E2).
+#[test]
+fn seeds_with_encryption() {
+    let (legs, _) = play(encryption::FIRST_SEED + first_seed(), SEEDS / 2).encrypted;
+    assert!(legs > SEEDS, "{legs} legs");
+}
+
+/// Returns the sums of what the tests count.
 fn play(first: u64, count: u64) -> Report {
     let mut sums = Report::default();
     for seed in first..first + count {
@@ -79,6 +88,7 @@ fn play(first: u64, count: u64) -> Report {
         );
         sums.transfers += report.transfers;
         sums.blows.extend(report.blows);
+        sums.encrypted.0 += report.encrypted.0;
         for (step, count) in report.steps {
             *sums.steps.entry(step).or_default() += count;
         }

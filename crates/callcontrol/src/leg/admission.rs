@@ -15,6 +15,7 @@ use tandem_routing::{
     command::Rejection as QueueRejection,
     entity::SiteState,
     name::{CallerNumber, Name},
+    trunk::Encryption,
 };
 use tandem_sip::{
     dialog::{
@@ -24,8 +25,8 @@ use tandem_sip::{
     identity,
     message::{HeaderName, Request, StatusCode},
     sdp::{
-        Direction, LocalDescription, LocalMedia, Negotiated, SdpError, SdpVersionBlock, answer,
-        negotiate, offer,
+        self, Capabilities, CryptoLine, Direction, LocalDescription, LocalMedia, Negotiated,
+        Profile, SdpError, SdpVersionBlock, Srtp, answer, negotiate, offer,
     },
     text::SipText,
     transaction::{Flow, ServerTx, TimerConfig, Transport},
@@ -34,6 +35,7 @@ use tandem_sip::{
 use super::{
     Cancelled, Kind, Leg, MediaSide, OkSent, Ownership, Pending, Reach, SipSide, Stage, TimerKind,
     asks::status_of,
+    encryption::{Socket, allowed},
     facts::Fact,
     passing,
     record::{self, Reserved},
@@ -48,6 +50,8 @@ use crate::{
     test_calls,
     trunks::{incoming::IncomingTrunk, numbers::Dialect},
 };
+
+const ONLY_OVER_TLS: &str = "it must come over TLS";
 
 impl CallControl {
     /// A new INVITE outside of any dialog.
@@ -80,7 +84,13 @@ impl CallControl {
         if !core.may_act(now) || core.site == SiteState::Closed {
             return core.refuse_busy(now, server_tx, "no lease, or the site is closed");
         }
-        let Some(checked) = core.check_invite(now, server_tx, &request, to_tag) else { return };
+        let Some(policy) = core.encryption_for(&incoming, source) else {
+            return core.refuse_call(now, server_tx, StatusCode::FORBIDDEN, ONLY_OVER_TLS);
+        };
+        let Some(checked) = core.check_invite(now, server_tx, &request, to_tag, (policy, source))
+        else {
+            return;
+        };
         let mut called = called(&request, &core.dialect(incoming.configured.as_ref()));
         // Test callers reach only test lines, and nobody else reaches those.
         called.retain(|number| match &test_number {
@@ -160,6 +170,7 @@ fn caller(request: &Request, trust: identity::Trust, plan: &Dialect<'_>) -> Call
 
 /// The validated contents of an INVITE.
 pub(crate) struct Checked {
+    policy: Encryption,
     agreed: Option<Negotiated>,
     timer: Option<session_timer::SessionTimer>,
 }
@@ -172,7 +183,12 @@ impl Core {
         server_tx: ServerTx,
         request: &Request,
         to_tag: &SipText,
+        (policy, source): (Encryption, &Flow),
     ) -> Option<Checked> {
+        let Some(srtp) = allowed(policy, leg_transport(source.transport)) else {
+            self.refuse_call(now, server_tx, StatusCode::FORBIDDEN, ONLY_OVER_TLS);
+            return None;
+        };
         if next_max_forwards(request) == Hops::TooMany {
             self.refuse_call(now, server_tx, StatusCode::TOO_MANY_HOPS, "too many hops");
             return None;
@@ -188,38 +204,11 @@ impl Core {
                 return None;
             }
         };
-        match self.read_offer(request) {
-            Ok(agreed) => Some(Checked { agreed, timer }),
+        match read_offer(request, &Capabilities { srtp, ..self.capabilities.clone() }) {
+            Ok(agreed) => Some(Checked { policy, agreed, timer }),
             Err((status, why)) => {
                 self.refuse_call(now, server_tx, status, &why);
                 None
-            }
-        }
-    }
-
-    /// Negotiates a request's SDP offer. `None` means that it has no offer, so we offer in the 200.
-    pub(crate) fn read_offer(
-        &self,
-        request: &Request,
-    ) -> Result<Option<Negotiated>, (StatusCode, String)> {
-        match described(&request.headers, &request.body) {
-            Described::Nothing => Ok(None),
-            Described::Session(offer) => negotiate(&offer, &self.capabilities, Direction::SendRecv)
-                .map(Some)
-                .map_err(|error| (StatusCode::NOT_ACCEPTABLE_HERE, error.to_string())),
-            Described::Foreign => {
-                Err((StatusCode::UNSUPPORTED_MEDIA_TYPE, "a body that is no SDP".into()))
-            }
-            // The error's text quotes the SDP.
-            Described::Unreadable(error) => {
-                let status = match error {
-                    SdpError::NoStream => StatusCode::NOT_ACCEPTABLE_HERE,
-                    SdpError::TooLong { .. } | SdpError::TooMany { .. } => {
-                        StatusCode::REQUEST_ENTITY_TOO_LARGE
-                    }
-                    SdpError::BadLine { .. } | SdpError::Grammar(_) => StatusCode::BAD_REQUEST,
-                };
-                Err((status, "the session description cannot be used".into()))
             }
         }
     }
@@ -279,8 +268,12 @@ impl Core {
         let relay = self.home_relay();
         let epoch = LegEpoch(1);
         let mut media = MediaSide::new(relay, Codec::Pcmu, now, epoch, &mut self.prng);
-        if let Some(agreed) = &checked.agreed {
-            media.agree(now, epoch, agreed, &mut self.prng);
+        media.encryption.policy = checked.policy;
+        match &checked.agreed {
+            Some(agreed) => media.agree(now, epoch, agreed, &mut self.prng),
+            // The log must know it before the answer to our offer comes.
+            None if checked.policy == Encryption::Always => media.encryption.turn_on(Profile::Savp),
+            None => {}
         }
         sip.agreed = checked.agreed;
         let owner = self.owner_of(id);
@@ -302,7 +295,7 @@ impl Core {
             return self.code_answered(now, leg);
         }
         let call = leg.sip.dialog.as_ref().and_then(|dialog| {
-            let mut dialog = record::dialog(&leg.sip, dialog, Reserved::now(&leg.sip, dialog));
+            let mut dialog = record::dialog(leg, dialog, Reserved::now(&leg.sip, dialog));
             // The stage that it will have once the 200 is sent.
             dialog.stage = DialogStage::Confirmed;
             Some(AdmitCall {
@@ -437,13 +430,13 @@ impl Core {
         request: &Request,
         agreed: Option<&Negotiated>,
     ) -> Option<OkSent> {
-        let local = local_media(leg)?;
+        let local = self.local_media(leg, Socket::Present, agreed)?;
         let (body, offered) = match agreed {
             Some(agreed) if !request.body.is_empty() => {
                 (answer(agreed, &local, &mut leg.sip.description).ok()?, None)
             }
             agreed => {
-                let capabilities = self.capabilities_for(leg.media.codec);
+                let capabilities = self.capabilities_of(leg);
                 let (body, offered) =
                     offer(&capabilities, agreed, &local, &mut leg.sip.description).ok()?;
                 (body, Some(offered))
@@ -452,7 +445,7 @@ impl Core {
         let response = self.sip.response_for(server_tx, StatusCode::OK).ok()?;
         let mut response = Self::describe_us(response).with_body(SDP, body);
         leg.offer_attended_transfer(&mut response.headers);
-        let contact = self.contact(leg.id, sip_transport(leg.sip.transport));
+        let contact = self.contact(leg);
         response.headers.push_address(HeaderName::Contact, &contact);
         if let Some(timer) = &leg.sip.timer {
             session_timer::accept(&mut response, request, timer);
@@ -550,26 +543,70 @@ fn is_ended(leg: &Leg) -> bool {
     leg.view.as_ref().is_some_and(|view| matches!(view.goal, Goal::End { .. }))
 }
 
-/// Our end of the audio, as our SDP states it.
-pub(crate) fn local_media(leg: &Leg) -> Option<LocalMedia> {
-    media_at(leg.media.local.as_ref()?)
+/// Negotiates a request's SDP offer. `None` means that it has no offer, so we offer in the 200.
+pub(crate) fn read_offer(
+    request: &Request,
+    capabilities: &Capabilities,
+) -> Result<Option<Negotiated>, (StatusCode, String)> {
+    match described(&request.headers, &request.body) {
+        Described::Nothing => Ok(None),
+        Described::Session(offer) => negotiate(&offer, capabilities, Direction::SendRecv)
+            .map(Some)
+            .map_err(|error| (StatusCode::NOT_ACCEPTABLE_HERE, error.to_string())),
+        Described::Foreign => {
+            Err((StatusCode::UNSUPPORTED_MEDIA_TYPE, "a body that is no SDP".into()))
+        }
+        // The error's text quotes the SDP.
+        Described::Unreadable(error) => {
+            let status = match error {
+                SdpError::NoStream => StatusCode::NOT_ACCEPTABLE_HERE,
+                SdpError::TooLong { .. } | SdpError::TooMany { .. } => {
+                    StatusCode::REQUEST_ENTITY_TOO_LARGE
+                }
+                SdpError::BadLine { .. } | SdpError::Grammar(_) => StatusCode::BAD_REQUEST,
+            };
+            Err((status, "the session description cannot be used".into()))
+        }
+    }
+}
+
+impl Core {
+    /// What a leg's offers and answers may say.
+    pub(crate) fn capabilities_of(&self, leg: &Leg) -> Capabilities {
+        // A leg that must be encrypted is never moved to a transport in clear. If it were, it would agree on nothing.
+        let srtp = leg.srtp_over(leg.sip.transport).unwrap_or(Srtp::Required(Profile::Other));
+        let mut codecs = self.capabilities.codecs.clone();
+        // With the leg's own codec first, no transcoding is needed.
+        let first = sdp::Codec::new(record::codec_name(leg.media.codec), 8_000);
+        codecs.sort_by_key(|known| !known.codec.is_same(&first));
+        Capabilities { codecs, srtp, ..self.capabilities.clone() }
+    }
+
+    /// Our end of the audio, as our SDP states it.
+    pub(crate) fn local_media(
+        &mut self,
+        leg: &mut Leg,
+        at: Socket,
+        agreed: Option<&Negotiated>,
+    ) -> Option<LocalMedia> {
+        let wanted = leg.srtp_over(leg.sip.transport)?;
+        let local =
+            if at == Socket::Next { leg.media.next_local() } else { leg.media.local.as_ref() };
+        media_at(&local?.clone(), leg.crypto_lines(at, agreed, wanted, &mut self.prng))
+    }
 }
 
 /// A description of our socket.
-pub(crate) fn media_at(local: &Endpoint) -> Option<LocalMedia> {
-    Some(LocalMedia {
-        address: local.address.parse().ok()?,
-        port: local.port,
-        rtcp_port: None,
-        crypto: Vec::new(),
-        direction: Direction::SendRecv,
-    })
+pub(crate) fn media_at(local: &Endpoint, crypto: Vec<CryptoLine>) -> Option<LocalMedia> {
+    let (address, port) = (local.address.parse().ok()?, local.port);
+    Some(LocalMedia { address, port, rtcp_port: None, crypto, direction: Direction::SendRecv })
 }
 
 pub(crate) fn leg_transport(transport: Transport) -> LegTransport {
     match transport {
         Transport::Udp => LegTransport::Udp,
-        Transport::Tcp | Transport::Tls => LegTransport::Tcp,
+        Transport::Tcp => LegTransport::Tcp,
+        Transport::Tls => LegTransport::Tls,
     }
 }
 
@@ -577,6 +614,7 @@ pub(crate) fn sip_transport(transport: LegTransport) -> Transport {
     match transport {
         LegTransport::Udp => Transport::Udp,
         LegTransport::Tcp => Transport::Tcp,
+        LegTransport::Tls => Transport::Tls,
     }
 }
 

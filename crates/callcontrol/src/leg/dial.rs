@@ -295,7 +295,7 @@ impl Core {
         self.dial_next(now, leg, failed)
     }
 
-    /// The INVITE that a 422 (RFC 4028 section 7.3) or a redirect (RFC 3261 section 8.1.3.4) asks for.
+    /// The INVITE that a 422 (RFC 4028 section 7.3), a redirect (RFC 3261 section 8.1.3.4) or a refusal of keys asks for.
     fn corrected_invite(&self, leg: &mut Leg, response: &Response) -> Option<Dials> {
         let mut dials = leg.dials()?.clone();
         dials.invite.cseq = next_cseq(leg)?;
@@ -308,7 +308,7 @@ impl Core {
         } else if matches!(response.status.code(), 300..=302) {
             let (to, at) = self.redirected_to(leg, response)?;
             (dials.invite.to, dials.invite.peer) = (to, record::endpoint(at));
-        } else {
+        } else if !(matches!(response.status.code(), 488 | 606) && leg.may_offer_without_keys()) {
             return None;
         }
         Some(dials)

@@ -12,9 +12,7 @@ use tandem_sip::{
     transaction::{ServerTx, TimerConfig},
 };
 
-use super::{
-    Leg, Pending, Stage, TimerKind, admission::sip_transport, ending::reason, facts::Fact, passing,
-};
+use super::{Leg, Pending, Stage, TimerKind, ending::reason, facts::Fact, passing};
 use crate::{
     core::{Core, NO_OWNER},
     io::{Note, Now},
@@ -57,7 +55,7 @@ impl Core {
             return self.tell(leg, Fact::Ended(LegEnd::Failed));
         };
         let mut progress = Self::describe_us(progress);
-        let contact = self.contact(leg.id, sip_transport(leg.sip.transport));
+        let contact = self.contact(leg);
         progress.headers.push_address(HeaderName::Contact, &contact);
         passing::answer_session_id(&mut progress.headers, &pending.request);
         if has_audio {
@@ -142,7 +140,9 @@ impl Core {
             (Some(offered), body) => {
                 self.answer(now, server_tx, StatusCode::OK);
                 let agreed = match body {
-                    Described::Session(it) => accept_answer(&offered, &it, &self.capabilities).ok(),
+                    Described::Session(it) => {
+                        accept_answer(&offered, &it, &self.capabilities_of(leg)).ok()
+                    }
                     _ => None,
                 };
                 let Some(agreed) = agreed else {

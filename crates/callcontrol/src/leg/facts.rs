@@ -117,7 +117,7 @@ impl Core {
             Fact::Ringing => {
                 let Stage::Inviting(invite) = &leg.stage else { return None };
                 let early = invite.rang.as_ref()?;
-                let dialog = record::dialog(&leg.sip, early, Reserved::now(&leg.sip, early));
+                let dialog = record::dialog(leg, early, Reserved::now(&leg.sip, early));
                 Command::LegRinging(LegFact { leg: id, epoch, fact: Ringing { dialog } })
             }
             Fact::Answered { ring_ms } => {
@@ -294,7 +294,7 @@ impl Core {
 /// Reports the current dialog and media, with these ends of the reserved blocks.
 fn report(leg: &Leg, ahead: Option<Reserved>) -> Report {
     let dialog = leg.sip.dialog.as_ref().zip(ahead);
-    let dialog = dialog.map(|(standing, ahead)| record::dialog(&leg.sip, standing, ahead));
+    let dialog = dialog.map(|(standing, ahead)| record::dialog(leg, standing, ahead));
     Report { dialog, media: record::media(&leg.media) }
 }
 

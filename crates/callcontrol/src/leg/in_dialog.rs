@@ -12,9 +12,7 @@ use tandem_sip::{
 };
 
 use super::{
-    Kind, Leg, Stage, TimerKind,
-    admission::{local_media, sip_transport},
-    facts::Fact,
+    Kind, Leg, Stage, TimerKind, admission::read_offer, encryption::Socket, facts::Fact,
     home::Standing,
 };
 use crate::{
@@ -34,6 +32,9 @@ impl Core {
         source: &Flow,
         to_tag: &SipText,
     ) {
+        if leg.sip.is_in_clear(source) {
+            return self.answer(now, server_tx, StatusCode::FORBIDDEN);
+        }
         self.sip.own_server_transaction(server_tx, leg.owner);
         let in_order = leg.sip.dialog.as_mut().map(|dialog| dialog.receive(request));
         if matches!(in_order, Some(Err(_))) {
@@ -108,7 +109,7 @@ impl Core {
             return;
         }
         let Ok(timer) = self.judge_timer(now, server_tx, request, to_tag) else { return };
-        let agreed = match self.read_offer(request) {
+        let agreed = match read_offer(request, &self.capabilities_of(leg)) {
             Ok(agreed) => agreed,
             Err((status, _)) => return self.answer(now, server_tx, status),
         };
@@ -200,13 +201,13 @@ impl Core {
     ) -> bool {
         let Ok(response) = self.sip.response_for(server_tx, StatusCode::OK) else { return false };
         let mut response = Self::describe_us(response);
-        let contact = self.contact(leg.id, sip_transport(leg.sip.transport));
+        let contact = self.contact(leg);
         response.headers.push_address(HeaderName::Contact, &contact);
         if let Some(timer) = &leg.sip.timer {
             session_timer::accept(&mut response, request, timer);
         }
         if let Some(agreed) = agreed {
-            let local = local_media(leg);
+            let local = self.local_media(leg, Socket::Present, Some(agreed));
             let written =
                 local.and_then(|local| answer(agreed, &local, &mut leg.sip.description).ok());
             let Some(body) = written else { return false };
@@ -226,7 +227,11 @@ impl Core {
         if let Some(offered) = &ok.offered {
             let answered = match described(&ack.headers, &ack.body) {
                 Described::Session(answer) => {
-                    accept_answer(offered, &answer, &self.capabilities).ok()
+                    let answered = accept_answer(offered, &answer, &self.capabilities_of(leg));
+                    if leg.has_left_encryption(answered.as_ref().err()) {
+                        return self.hang_up(now, leg, LegEnd::Failed);
+                    }
+                    answered.ok()
                 }
                 _ => None,
             };

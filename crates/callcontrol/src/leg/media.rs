@@ -6,6 +6,7 @@
 use std::{net::SocketAddr, sync::Arc};
 
 use tandem_cluster::{
+    command::LegEnd,
     hearing::is_deaf,
     ids::LegEpoch,
     leg::{Codec, EndCause, Endpoint, LegPhase, MediaDirection},
@@ -23,6 +24,7 @@ use tandem_sip::{
 
 use super::{
     AudioState, Kind, Leg, MediaSide, Ownership, Stage, TakeoverStep, TimerKind,
+    encryption::Encryption,
     facts::Fact,
     record,
     stream::{StreamState, fresh_origin},
@@ -60,6 +62,7 @@ impl MediaSide {
             direction: MediaDirection::SendReceive,
             origin: fresh_origin(now, epoch, prng),
             stream: StreamState::default(),
+            encryption: Encryption::default(),
             revision: 0,
             told: None,
             asking: None,
@@ -97,6 +100,11 @@ impl MediaSide {
         self.payload_type = agreed.send.payload_type;
         self.dtmf_payload_type = agreed.send_events.as_ref().map(|event| event.payload_type);
         self.turn(now, epoch, record::direction(agreed.direction), prng);
+        if self.encryption.agree(agreed, prng) {
+            // Peers disagree on whether a new key resets the rollover counter. With a new stream, it is zero for all.
+            self.origin = fresh_origin(now, epoch, prng);
+            self.encryption.forget_stream();
+        }
         // A peer that holds with address 0.0.0.0 names no socket, so keep the last one.
         if let Some(remote) = agreed.remote.rtp_address() {
             self.remote = Some(record::endpoint(remote));
@@ -136,7 +144,23 @@ impl Core {
     pub(crate) fn media_answered(&mut self, now: Now, leg: &mut Leg, reply: MediaReply) {
         leg.media.asking = None;
         match reply {
+            MediaReply::Ready(_) if leg.media.told.as_ref().is_some_and(|it| it.srtp.is_some()) => {
+                self.relay_cannot_encrypt(now, leg);
+            }
             MediaReply::Ready(local) => self.media_ready(now, leg, local),
+            MediaReply::Encrypted(local, keys) => {
+                leg.media.encryption.learn(*keys);
+                self.media_ready(now, leg, local);
+            }
+            // The owner before was lost between the peer's key and its report to the log.
+            MediaReply::IsEncrypted if leg.media.encryption.protection().is_none() => {
+                leg.media.encryption.turn_on(tandem_sip::sdp::Profile::Avp);
+                leg.media.told = None;
+                self.sync_media(leg);
+            }
+            MediaReply::IsEncrypted => {
+                self.unexpected(leg.id, "the relay refuses a description as invalid")
+            }
             MediaReply::Removed => {}
             // The relay has seen a higher epoch: another node acts for this leg.
             MediaReply::Fenced => leg.ownership = Ownership::Lost,
@@ -160,6 +184,19 @@ impl Core {
                 }
             }
             MediaReply::Unreachable => self.media_failed(now, leg),
+        }
+    }
+
+    /// A relay of an earlier release has made the session in clear, so the call must end.
+    fn relay_cannot_encrypt(&mut self, now: Now, leg: &mut Leg) {
+        let why = format!("the relay {} cannot encrypt; upgrade it", leg.media.relay.id);
+        self.unexpected(leg.id, &why);
+        self.release_media(leg);
+        match leg.stage {
+            Stage::Allocating(_) => {
+                self.refuse_admission(now, leg, StatusCode::SERVICE_UNAVAILABLE, &why)
+            }
+            _ => self.hang_up(now, leg, LegEnd::Failed),
         }
     }
 
@@ -283,12 +320,15 @@ impl Core {
         leg.media.falls_silent(now);
         leg.media.told = None;
         leg.media.begin_stream(now, leg.epoch, &mut self.prng);
+        let keys = leg.media.encryption.keys_for_move(&mut self.prng);
+        leg.media.encryption.move_with(keys);
         self.hear(leg, VisitEvent::KeysLost, 0);
         from
     }
 
-    /// Recreates a session that the relay has lost, on its old port and with the same stream.
-    pub(crate) fn session_lost(&mut self, now: Now, leg: &mut Leg) {
+    /// Recreates a session that the relay has lost, on its old port and with the same stream. `process` is the relay's
+    /// new one, if that is known.
+    pub(crate) fn session_lost(&mut self, now: Now, leg: &mut Leg, process: Option<Arc<str>>) {
         // A session's first request reaches the relay's current process. An unanswered one may have reached
         // the previous process.
         if leg.media.local.is_none() && leg.media.failures == 0 {
@@ -300,6 +340,7 @@ impl Core {
         leg.media.told = None;
         let logged = leg.logged_stream();
         leg.media.hand_stream_over(now, leg.epoch, logged, &mut self.prng);
+        leg.media.let_continue(now, process);
         self.sync_media(leg);
         self.media_changed(leg);
         self.hear(leg, VisitEvent::KeysLost, 0);
@@ -328,7 +369,7 @@ impl Core {
             }
             MediaEvent::Gone => {
                 leg.media.falls_silent(now);
-                self.session_lost(now, leg);
+                self.session_lost(now, leg, None);
             }
             MediaEvent::Refused { ref from } if is_of_a_rung_phone(leg, from) => {}
             MediaEvent::Refused { ref from } => {
@@ -337,7 +378,10 @@ impl Core {
                     self.set_timer(leg.id, TimerKind::Refused, due);
                 }
             }
+            // Said again. Taking it would forget the takeovers since (invariant E2).
+            MediaEvent::Restarted { ssrc, .. } if ssrc == leg.media.origin.ssrc => {}
             MediaEvent::Restarted { ssrc, first_sequence, first_timestamp } => {
+                leg.media.stream_is_drawn(now);
                 leg.media.stream_restarted(now, leg.epoch, ssrc, first_sequence, first_timestamp);
                 self.media_changed(leg);
             }
@@ -419,6 +463,7 @@ fn wanted(leg: &Leg) -> SessionSpec {
         message: leg.played_message(),
         keys: leg.key_spec(),
         recorded: leg.recorded_spec(),
+        srtp: media.encryption.spec(&media.encryption.ours),
     }
 }
 

@@ -7,7 +7,7 @@ use tandem_cluster::{
     node::RelayRecord,
 };
 
-use super::{stream::StreamState, successor::Successor};
+use super::{encryption::Encryption, stream::StreamState, successor::Successor};
 use crate::io::{Now, SessionSpec, Ticket};
 
 /// The media side.
@@ -22,6 +22,7 @@ pub(crate) struct MediaSide {
     pub(crate) direction: MediaDirection,
     pub(crate) origin: StreamOrigin,
     pub(crate) stream: StreamState,
+    pub(crate) encryption: Encryption,
     pub(crate) revision: u64,
     /// What the relay was last told, without its revision.
     pub(crate) told: Option<SessionSpec>,

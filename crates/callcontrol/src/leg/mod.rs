@@ -7,6 +7,7 @@ pub(crate) mod admission;
 pub(crate) mod asks;
 pub(crate) mod dial;
 pub(crate) mod early;
+pub(crate) mod encryption;
 pub(crate) mod ending;
 pub(crate) mod facts;
 pub(crate) mod home;

@@ -132,7 +132,11 @@ impl CallControl {
                 return core.refuse_call(now, server_tx, StatusCode::NOT_FOUND, why);
             }
         };
-        let Some(checked) = core.check_invite(now, server_tx, &request, &to_tag) else { return };
+        let Some(checked) =
+            core.check_invite(now, server_tx, &request, &to_tag, (account.encryption, &source))
+        else {
+            return;
+        };
         let dialog = match Dialog::uas(&request, &to_tag, Security::Plain) {
             Ok(dialog) => dialog,
             Err(error) => {

@@ -132,7 +132,9 @@ impl Core {
 /// once, so the caller need not hear silence for as long as UDP retransmissions take.
 fn connected_phone_stopped(leg: &Leg) -> Option<Instant> {
     match (leg.kind, leg.sip.transport, leg.media.audio) {
-        (Kind::Agent(_), Transport::Tcp, AudioState::Stopped { since }) => Some(since),
+        (Kind::Agent(_), Transport::Tcp | Transport::Tls, AudioState::Stopped { since }) => {
+            Some(since)
+        }
         _ => None,
     }
 }

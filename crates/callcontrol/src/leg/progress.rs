@@ -13,6 +13,7 @@ use tandem_sip::{
 
 use super::{
     Ending, Kind, Leg, Reach, Stage,
+    admission::read_offer,
     admission::sip_transport,
     facts::Fact,
     ring::{INVITE_CSEQ, cseqs_after},
@@ -144,7 +145,7 @@ impl Core {
         let Some(is_answered) = fork.map(|fork| fork.agreed.is_some()) else {
             return self.answer(now, server_tx, StatusCode::CALL_OR_TRANSACTION_DOES_NOT_EXIST);
         };
-        let agreed = match self.read_offer(update) {
+        let agreed = match read_offer(update, &self.capabilities_of(leg)) {
             // Our own offer still waits for its answer.
             Ok(Some(_)) if !is_answered => {
                 return self.answer(now, server_tx, StatusCode::REQUEST_PENDING);

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use tandem_cluster::{
     leg::{
-        Codec, DialogRecord, DialogStage, End, Endpoint, Hops, MediaDirection, MediaRecord,
+        Codec, DialogRecord, DialogStage, End, Endpoint, MediaDirection, MediaRecord, Protection,
         SdpOrigin, SessionTimer,
     },
     limits::{CSEQ_BLOCK, SDP_VERSION_BLOCK},
@@ -20,8 +20,9 @@ use tandem_sip::{
 use super::{Leg, MediaSide, SipSide};
 
 /// The dialog's record for the log, with these ends of the reserved blocks.
-pub(crate) fn dialog(sip: &SipSide, dialog: &Dialog, reserved: Reserved) -> DialogRecord {
-    let record = dialog.to_record();
+pub(crate) fn dialog(leg: &Leg, dialog: &Dialog, reserved: Reserved) -> DialogRecord {
+    let (sip, record) = (&leg.sip, dialog.to_record());
+    let of_hops = if record.secure { Protection::SecuredHops } else { Protection::Plain };
     let origin = sip.description.origin();
     DialogRecord {
         initiator: match record.role {
@@ -32,7 +33,7 @@ pub(crate) fn dialog(sip: &SipSide, dialog: &Dialog, reserved: Reserved) -> Dial
             SipStage::Early => DialogStage::Early,
             SipStage::Confirmed => DialogStage::Confirmed,
         },
-        hops: if record.secure { Hops::Secured } else { Hops::Plain },
+        protection: leg.media.encryption.protection().unwrap_or(of_hops),
         call_id: record.call_id,
         local_uri: record.local_uri,
         local_tag: record.local_tag,
@@ -107,7 +108,7 @@ pub(crate) fn adopt(record: &DialogRecord) -> Result<(Dialog, LocalDescription),
             DialogStage::Early => SipStage::Early,
             DialogStage::Confirmed => SipStage::Confirmed,
         },
-        secure: record.hops == Hops::Secured,
+        secure: record.protection == Protection::SecuredHops,
     })?;
     dialog.reserve(record.local_cseq_reserved);
     let origin = Origin {
@@ -153,7 +154,7 @@ pub(crate) fn media(media: &MediaSide) -> Option<MediaRecord> {
 /// The record of a leg's dialog with what is reserved now, if it has a dialog.
 pub(crate) fn current_dialog(leg: &Leg) -> Option<DialogRecord> {
     let standing = leg.sip.dialog.as_ref()?;
-    Some(dialog(&leg.sip, standing, Reserved::now(&leg.sip, standing)))
+    Some(dialog(leg, standing, Reserved::now(&leg.sip, standing)))
 }
 
 /// True when the log has the current dialog and media. Reservations and the peer's last CSeq may differ,

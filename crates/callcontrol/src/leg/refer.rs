@@ -129,7 +129,7 @@ impl Core {
         let referral = leg.asks.referral.as_mut()?;
         let (server_tx, cseq) = (referral.unanswered.take()?, referral.cseq);
         let mut response = self.sip.response_for(server_tx, StatusCode::ACCEPTED).ok()?;
-        let contact = self.contact(leg.id, sip_transport(leg.sip.transport));
+        let contact = self.contact(leg);
         response.headers.push_address(HeaderName::Contact, &contact);
         self.respond(now, server_tx, &response);
         Some(cseq)
@@ -149,7 +149,7 @@ impl Core {
         );
         headers.push(HeaderName::SubscriptionState, SipText::from_static(state));
         let line = format!("SIP/2.0 {} {}\r\n", status.code(), status.reason());
-        let contact = Some(self.contact(leg.id, sip_transport(leg.sip.transport)));
+        let contact = Some(self.contact(leg));
         let parts = RequestParts { contact, headers, body: Some((SIPFRAG, Bytes::from(line))) };
         self.send_in_dialog(now, leg, Method::Notify, parts);
     }

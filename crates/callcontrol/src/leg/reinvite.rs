@@ -6,13 +6,14 @@ use tandem_cluster::{command::LegEnd, leg::Transport, node::Duty};
 use tandem_sip::{
     dialog::{Dialog, DialogRole, RequestParts, glare_retry_wait, session_timer},
     message::{HeaderName, Method, Request, Response, StatusCode},
-    sdp::{accept_answer, offer},
+    sdp::{AnswerError, accept_answer, offer},
     transaction::{ClientTx, Flow},
 };
 
 use super::{
     AudioState, ConnectionState, Leg, Reach, Reinvite, ReinviteReason, TakeoverStep, TimerKind,
-    admission::{leg_transport, media_at, sip_transport},
+    admission::leg_transport,
+    encryption::Socket,
     facts::Fact,
     home::Standing,
     ring::{hop_of, listens_at},
@@ -100,15 +101,16 @@ impl Core {
     }
 
     fn send_reinvite(&mut self, now: Now, leg: &mut Leg, why: ReinviteReason) -> Option<Reinvite> {
-        let local = media_at(leg.media.next_local()?)?;
-        let capabilities = self.capabilities_for(leg.media.codec);
-        let agreed = leg.sip.agreed.as_ref();
-        let Ok((body, offered)) = offer(&capabilities, agreed, &local, &mut leg.sip.description)
+        let agreed = leg.sip.agreed.clone();
+        let local = self.local_media(leg, Socket::Next, agreed.as_ref())?;
+        let capabilities = self.capabilities_of(leg);
+        let Ok((body, offered)) =
+            offer(&capabilities, agreed.as_ref(), &local, &mut leg.sip.description)
         else {
             self.reserve_ahead(leg);
             return None;
         };
-        let contact = self.contact(leg.id, sip_transport(leg.sip.transport));
+        let contact = self.contact(leg);
         let mut parts =
             RequestParts { contact: Some(contact), body: Some((SDP, body)), ..Default::default() };
         parts
@@ -179,7 +181,10 @@ impl Core {
         if settled == Settled::Accepted {
             leg.sip.standing = Standing::Known;
             self.peer_took_offer(now, leg);
-            self.take_new_session(now, leg, &reinvite, response);
+            let fault = self.take_new_session(now, leg, &reinvite, response);
+            if leg.has_left_encryption(fault.as_ref()) {
+                return self.hang_up(now, leg, LegEnd::Failed);
+            }
             leg.sip.refreshed = now.instant;
             if let Ok(timer) = session_timer::judge_response(response) {
                 leg.sip.timer = timer.or(leg.sip.timer);
@@ -314,19 +319,23 @@ impl Core {
         leg: &mut Leg,
         reinvite: &Reinvite,
         response: &Response,
-    ) {
+    ) -> Option<AnswerError> {
         if let Some(dialog) = leg.sip.dialog.as_mut() {
             // A Contact that cannot be used leaves the target as it was.
             dialog.answered(response).ok();
             take_peer(leg);
         }
         // An answer that cannot be used leaves the session as it was.
-        if let Described::Session(description) = described(&response.headers, &response.body)
-            && let Ok(agreed) = accept_answer(&reinvite.offered, &description, &self.capabilities)
-        {
-            leg.media.agree(now, leg.epoch, &agreed, &mut self.prng);
-            leg.sip.agreed = Some(agreed);
-        }
+        let Described::Session(description) = described(&response.headers, &response.body) else {
+            return None;
+        };
+        let taken = accept_answer(&reinvite.offered, &description, &self.capabilities_of(leg)).map(
+            |agreed| {
+                leg.media.agree(now, leg.epoch, &agreed, &mut self.prng);
+                leg.sip.agreed = Some(agreed);
+            },
+        );
+        taken.err()
     }
 
     /// Starts what had to wait for the previous exchange.
@@ -373,6 +382,9 @@ impl Core {
         source: &Flow,
         named: Option<SocketAddr>,
     ) {
+        if leg.sip.is_in_clear(source) {
+            return;
+        }
         leg.sip.connection_state = ConnectionState::Open;
         let transport = leg_transport(source.transport);
         let known = || address_of(leg.sip.dialog.as_ref()?.next_hop());

@@ -16,7 +16,7 @@ use tandem_sip::{
     transaction::{ClientTx, ServerTx},
 };
 
-use super::{Leg, Stage, admission::sip_transport, facts::Fact};
+use super::{Leg, Stage, facts::Fact};
 use crate::{
     core::Core,
     io::{Note, Now},
@@ -110,7 +110,7 @@ impl Core {
     }
 
     fn send_refer(&mut self, now: Now, leg: &mut Leg, to: &NameAddr) {
-        let contact = Some(self.contact(leg.id, sip_transport(leg.sip.transport)));
+        let contact = Some(self.contact(leg));
         let mut parts = RequestParts { contact, ..RequestParts::default() };
         parts.headers.push_address(HeaderName::ReferTo, to);
         if let Some(us) = called_party(leg) {

@@ -6,6 +6,7 @@
 
 use std::{net::SocketAddr, time::Duration};
 
+use bytes::Bytes;
 use tandem_cluster::{
     binding::PhoneTarget,
     command::LegEnd,
@@ -19,7 +20,8 @@ use tandem_sip::{
         CallId, HeaderName, Host, Method, NameAddr, Request, Response, StatusCode, Uri, Via,
     },
     sdp::{
-        Capabilities, Codec, LocalDescription, OfferedMedia, SdpVersionBlock, accept_answer, offer,
+        Capabilities, LocalDescription, OfferedMedia, SdpVersionBlock, accept_answer, offer,
+        without_keys,
     },
     text::SipText,
     transaction::{CancelOutcome, Hop},
@@ -27,7 +29,8 @@ use tandem_sip::{
 
 use super::{
     CancelledFor, Ending, Heard, Invite, Kind, Leg, MediaSide, Reach, SipSide, Stage, TimerKind,
-    admission::{local_media, sip_transport},
+    admission::{media_at, sip_transport},
+    encryption::Socket,
     facts::Fact,
     passing, record,
     reinvite::take_peer,
@@ -75,12 +78,18 @@ impl Core {
         if !self.may_invite(now, leg) {
             return;
         }
-        let capabilities = self.capabilities_for(leg.media.codec);
-        let body = local_media(leg)
-            .and_then(|local| offer(&capabilities, None, &local, &mut leg.sip.description).ok());
-        let Some((body, offered)) = body else { return self.cannot_ring(leg) };
+        let of_trunk = self.trunk_state(leg).map(|line| line.trunk.encryption);
+        if let Some(policy) = of_trunk.or_else(|| leg.view.as_ref()?.sip.encryption) {
+            leg.media.encryption.policy = policy;
+        }
+        if leg.srtp_over(leg.sip.transport).is_none() {
+            // It has registered in clear before that was forbidden.
+            return self.phone_failed(leg, None);
+        }
+        let Some((body, offered)) = self.first_offer(leg) else { return self.cannot_ring(leg) };
         let mut request = self.invite_skeleton(leg, &ring.invitation).with_body(SDP, body);
-        let contact = self.contact(leg.id, sip_transport(leg.sip.transport));
+        let contact =
+            self.contact_towards(leg.id, sip_transport(leg.sip.transport), Some(&request.uri));
         request.headers.push_address(HeaderName::Contact, &contact);
         request
             .headers
@@ -90,7 +99,7 @@ impl Core {
         }
         self.describe_call(leg, &mut request);
         let whole = request.clone();
-        passing::fit_into_datagram(&mut request, leg.sip.transport);
+        fit_to_transport(&mut request, leg.sip.transport);
         let hop = hop_of(self, leg);
         match self.sip.send_request(now.instant, request.clone(), &hop, leg.owner) {
             Ok(client_tx) => {
@@ -117,12 +126,15 @@ impl Core {
         }
     }
 
-    /// Both G.711 codecs, with this one first to avoid transcoding.
-    pub(crate) fn capabilities_for(&self, first: tandem_cluster::leg::Codec) -> Capabilities {
-        let mut codecs = self.capabilities.codecs.clone();
-        let first = Codec::new(record::codec_name(first), 8_000);
-        codecs.sort_by_key(|known| !known.codec.is_same(&first));
-        Capabilities { codecs, ..self.capabilities.clone() }
+    /// One offer for all phones of an agent. It has keys if any of them is reached over TLS.
+    fn first_offer(&mut self, leg: &mut Leg) -> Option<(Bytes, OfferedMedia)> {
+        let others = leg.view.iter().flat_map(|view| &view.other_phones);
+        let safest = others.map(|phone| phone.transport).fold(leg.sip.transport, Ord::max);
+        let srtp = leg.srtp_over(safest)?;
+        let crypto = leg.crypto_lines(Socket::Present, None, srtp, &mut self.prng);
+        let local = media_at(leg.media.local.as_ref()?, crypto)?;
+        let capabilities = Capabilities { srtp, ..self.capabilities_of(leg) };
+        offer(&capabilities, None, &local, &mut leg.sip.description).ok()
     }
 
     /// The INVITE without body and Contact: every node makes the same one from the leg's row.
@@ -286,12 +298,18 @@ impl Core {
         let agreed = match described(&response.headers, &response.body) {
             // A provisional response may have brought the answer (RFC 3262 section 5).
             _ if early.is_some() => early,
-            Described::Session(answer) => accept_answer(offered, &answer, &self.capabilities).ok(),
+            Described::Session(answer) => {
+                accept_answer(offered, &answer, &self.capabilities_of(leg)).ok()
+            }
             // Some carriers change the tag between their 183 and their 200.
             Described::Nothing => leg.sip.agreed.clone(),
             Described::Foreign | Described::Unreadable(_) => None,
         };
-        let Some(agreed) = agreed else { return false };
+        // Early audio of another fork may have been encrypted.
+        let is_encrypted = leg.media.encryption.protection().is_some();
+        let Some(agreed) = agreed.filter(|it| it.remote_crypto.is_some() || !is_encrypted) else {
+            return false;
+        };
         leg.media.agree(now, leg.epoch, &agreed, &mut self.prng);
         leg.sip.agreed = Some(agreed);
         true
@@ -412,6 +430,14 @@ impl Core {
     }
 }
 
+/// Takes out of an INVITE what must not, or cannot, travel this way.
+pub(super) fn fit_to_transport(invite: &mut Request, transport: LegTransport) {
+    if transport != LegTransport::Tls {
+        invite.body = without_keys(&invite.body);
+    }
+    passing::fit_into_datagram(invite, transport);
+}
+
 /// True for a leg that we began through a trunk.
 fn is_callers(leg: &Leg) -> bool {
     leg.view
@@ -460,7 +486,7 @@ pub(crate) fn listens_at(
     let is_itself = |named: &SocketAddr| named.ip().to_canonical() == source.ip().to_canonical();
     match transport {
         LegTransport::Udp => named.filter(is_itself).unwrap_or(source),
-        LegTransport::Tcp => source,
+        LegTransport::Tcp | LegTransport::Tls => source,
     }
 }
 
@@ -479,7 +505,7 @@ fn unreachable_call_id() -> CallId {
 /// The route to a leg's phone.
 pub(crate) fn hop_of(core: &Core, leg: &Leg) -> Hop {
     let hop = core.hop(sip_transport(leg.sip.transport), leg.sip.peer, leg.sip.connection);
-    if leg.sip.transport != LegTransport::Tcp {
+    if leg.sip.transport == LegTransport::Udp {
         return hop;
     }
     // A connection dies with its node, and many phones do not reconnect by themselves. They still listen at

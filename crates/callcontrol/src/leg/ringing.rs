@@ -13,7 +13,8 @@ use tandem_sip::{
 
 use super::{
     CancelledFor, Heard, Invite, Leg, OtherPhone, PhoneAt, SipSide, Stage,
-    admission::sip_transport, ring::phone_address,
+    admission::sip_transport,
+    ring::{fit_to_transport, phone_address},
 };
 use crate::{
     core::{Core, NO_OWNER, Orphan},
@@ -81,14 +82,15 @@ impl Core {
         let Some(view) = &leg.view else { return Vec::new() };
         let Some(invitation) = &view.leg.invitation else { return Vec::new() };
         let mut others = Vec::new();
-        for phone in &view.other_phones {
+        for phone in view.other_phones.iter().filter(|it| leg.srtp_over(it.transport).is_some()) {
             let at = PhoneAt::of(phone, self.settings.udp);
             let mut request = self.invite_to(leg, invitation, phone, at.transport);
             (request.headers, request.body) = (first.headers.clone(), first.body.clone());
-            let contact = self.contact(leg.id, sip_transport(at.transport));
+            let contact =
+                self.contact_towards(leg.id, sip_transport(at.transport), Some(&request.uri));
             request.headers.remove(&HeaderName::Contact);
             request.headers.push_address(HeaderName::Contact, &contact);
-            super::passing::fit_into_datagram(&mut request, at.transport);
+            fit_to_transport(&mut request, at.transport);
             let hop = self.hop(sip_transport(at.transport), at.peer, None);
             match self.sip.send_request(now.instant, request.clone(), &hop, leg.owner) {
                 Ok(client_tx) => {

@@ -11,10 +11,10 @@ use tandem_sip::{
     },
     message::Response,
     sdp::{LocalDescription, Negotiated, OfferedMedia},
-    transaction::{ClientTx, ConnectionId, ServerTx, is_behind_nat},
+    transaction::{ClientTx, ConnectionId, Flow, ServerTx, is_behind_nat},
 };
 
-use super::home::Standing;
+use super::{admission::leg_transport, home::Standing};
 use crate::io::Now;
 
 /// Our 2xx to an INVITE, kept until the ACK arrives.
@@ -103,7 +103,7 @@ pub(crate) struct SipSide {
     pub(crate) has_named_caller: bool,
 }
 
-/// Whether the TCP connection to the peer, if there is one, is still open.
+/// Whether the connection to the peer, if there is one, is still open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ConnectionState {
     Open,
@@ -132,6 +132,12 @@ impl Reach {
 }
 
 impl SipSide {
+    /// True for a message in clear to a leg that speaks TLS. The leg must not follow it, or answer it with a key
+    /// (invariant E1).
+    pub(crate) fn is_in_clear(&self, source: &Flow) -> bool {
+        self.transport == Transport::Tls && leg_transport(source.transport) != Transport::Tls
+    }
+
     /// The SIP side of a leg whose dialog begins, with this peer.
     pub(crate) fn new(
         now: Now,

@@ -72,7 +72,7 @@ impl MediaSide {
         let (ours, last_ones) = (origin.told_by == epoch, origin.told_by.0 + 1 == epoch.0);
         if silent || too_soon || unreported || !(ours || last_ones) {
             self.origin = fresh_origin(now, epoch, prng);
-            return;
+            return self.encryption.forget_stream();
         }
         origin.takeovers += if ours { 1 } else { 2 };
         origin.taken_over = now.cluster;
@@ -100,6 +100,7 @@ impl MediaSide {
             let paused_since = self.stream.paused_since.take();
             if over(now, paused_since) {
                 self.origin = fresh_origin(now, epoch, prng);
+                self.encryption.forget_stream();
             }
         }
     }

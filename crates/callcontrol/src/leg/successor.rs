@@ -14,6 +14,7 @@ use tandem_routing::name::Name;
 
 use super::{
     Leg, MediaSide,
+    encryption::OwnKeys,
     media::source,
     stream::{StreamState, fresh_origin},
 };
@@ -30,9 +31,17 @@ use crate::{
 pub(crate) struct Successor {
     relay: RelayRecord,
     origin: StreamOrigin,
+    keys: OwnKeys,
     /// Its socket, once the relay has named it.
     local: Option<Endpoint>,
     asking: Ticket,
+}
+
+impl Successor {
+    /// Its sending keys, once our offers name its socket.
+    pub(super) fn keys_in_offer(&mut self) -> Option<&mut OwnKeys> {
+        self.local.is_some().then_some(&mut self.keys)
+    }
 }
 
 /// The relays that are about to stop, and the others, nearest first.
@@ -92,10 +101,12 @@ impl Core {
         self.removals.spare(leg.id, &relay.id);
         let origin = fresh_origin(now, leg.epoch, &mut self.prng);
         let wanted = self.wanted_session(leg);
+        let keys = leg.media.encryption.keys_for_move(&mut self.prng);
         let spec = SessionSpec {
             local_port: None,
             direction: without_sending(wanted.direction),
             origin,
+            srtp: leg.media.encryption.spec(&keys),
             // A playing would run out there before the caller can hear it.
             source: Some(source(leg, &relay.id))
                 .filter(|it| !matches!(it, Source::Play(_)))
@@ -104,7 +115,8 @@ impl Core {
         };
         let spec = leg.media.next_revision(spec);
         let asking = self.ticket(TicketUse::Successor(leg.id));
-        leg.media.successor = Some(Successor { relay: relay.clone(), origin, local: None, asking });
+        leg.media.successor =
+            Some(Successor { relay: relay.clone(), origin, keys, local: None, asking });
         let what = MediaOperation::Put(Box::new(spec));
         self.output(Output::Media(Box::new(MediaRequest { ticket: asking, relay, what })));
     }
@@ -120,8 +132,11 @@ impl Core {
         let Some(next) = leg.media.successor.as_mut().filter(|next| next.asking == ticket) else {
             return;
         };
-        if let MediaReply::Ready(local) = reply {
-            next.local = Some(local);
+        next.local = match (reply, leg.media.encryption.protection()) {
+            (MediaReply::Ready(local), None) | (MediaReply::Encrypted(local, _), _) => Some(local),
+            _ => None,
+        };
+        if next.local.is_some() {
             return self.next_exchange(now, leg);
         }
         self.drop_successor(leg);
@@ -178,6 +193,7 @@ impl Core {
         let Some(next) = media.successor.take() else { return media.relay.clone() };
         let from = std::mem::replace(&mut media.relay, next.relay);
         (media.local, media.origin) = (next.local, next.origin);
+        media.encryption.move_with(next.keys);
         (media.stream, media.failures, media.told) = (StreamState::default(), 0, None);
         media.successors_refused = 0;
         // This request went to the old relay.

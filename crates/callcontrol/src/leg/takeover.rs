@@ -27,8 +27,8 @@ use tandem_sip::{
 
 use super::{
     AudioState, Cause, Kind, Leg, MediaSide, Reach, ReinviteReason, SipSide, Stage, Takeover,
-    TakeoverStep, TimerKind, facts::Fact, isolation::Stay, record, reinvite::Settled,
-    ring::phone_address,
+    TakeoverStep, TimerKind, encryption::Encryption, facts::Fact, isolation::Stay, record,
+    reinvite::Settled, ring::phone_address,
 };
 use crate::{
     core::Core,
@@ -116,6 +116,10 @@ impl Core {
         let registered = view.home.as_ref().and_then(|home| home.phone.as_ref());
         let registered = registered
             .filter(|phone| phone.edge == row.owner)
+            .filter(|phone| {
+                phone.transport == Transport::Tls
+                    || known.is_none_or(|(_, was)| was != Transport::Tls)
+            })
             .map(|phone| phone_address(phone, self.settings.udp));
         let (peer, transport) =
             registered.or(known).or(invited).unwrap_or((self.settings.udp, Transport::Udp));
@@ -148,6 +152,11 @@ impl Core {
             payload_type: record.payload_type,
             dtmf_payload_type: record.dtmf_payload_type,
             direction: record.direction,
+            encryption: view
+                .leg
+                .dialog()
+                .map(|it| Encryption::adopted(it.protection))
+                .unwrap_or_default(),
             ..fresh
         };
         let since = match view.leg.control {

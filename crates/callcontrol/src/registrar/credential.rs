@@ -2,7 +2,7 @@
 
 use hmac::{Hmac, KeyInit, Mac};
 use tandem_cluster::{
-    binding::Credential,
+    binding::{Credential, credential_context},
     seal::{ClusterKey, open},
 };
 use tandem_routing::name::Name;
@@ -10,12 +10,6 @@ use tandem_sip::auth::{Algorithm, ClusterKey as NonceKey, Ha1};
 
 /// Bytes of the MD5 digest at the beginning of a credential.
 const MD5_BYTES: usize = 16;
-
-/// The context under which a credential is sealed: whose it is.
-#[must_use]
-pub fn credential_context(agent: &str, realm: &str) -> Vec<u8> {
-    format!("tandem/credential/1/{realm}/{agent}").into_bytes()
-}
 
 /// The plain form of a credential before it is sealed: both digests of the password.
 #[must_use]

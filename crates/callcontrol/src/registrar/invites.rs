@@ -1,8 +1,6 @@
 //! INVITEs from phones, which prove themselves as they do for REGISTER. Only an address that the phone has registered from
 //! is challenged, so a stranger learns nothing about users.
 
-use std::net::SocketAddr;
-
 use tandem_routing::name::Name;
 use tandem_sip::{
     message::Request,
@@ -66,15 +64,12 @@ impl Registrar {
         to_tag: SipText,
         account: Option<Box<PhoneAccount>>,
     ) -> Option<PhoneInvite> {
-        let from = open.source.remote.ip();
-        let is_from = |source: &str| source.parse::<SocketAddr>().is_ok_and(|at| at.ip() == from);
-        let account =
-            account.filter(|it| it.bindings.iter().any(|row| is_from(&row.target.source)));
+        let account = account.filter(|it| it.is_registered_from(open.source.remote.ip()));
         let Some(account) = account else {
             core.refuse_stranger(now, open.server_tx);
             return None;
         };
-        self.authentic(core, now, &open, account.credential.as_ref())?;
+        self.authentic(core, now, &open, Some(&account))?;
         let Open { server_tx, request, source, user, .. } = open;
         Some(PhoneInvite { server_tx, request, source, to_tag, user, account })
     }

@@ -13,10 +13,13 @@ mod invites;
 mod plan;
 mod watch;
 
-use std::{collections::BTreeMap, time::Instant};
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, Ipv6Addr, SocketAddr},
+    time::Instant,
+};
 
 use tandem_cluster::{
-    binding::Credential,
     command::{Command, Outcome, Rejection},
     ids::PhoneId,
 };
@@ -34,10 +37,14 @@ use tandem_sip::{
 use crate::{
     core::{Core, TicketUse},
     io::{NoOutcome, Note, Now, Output, PhoneAccount, Ticket},
-    limits::{NONCE_LIFE, NONCES_MAX, REGISTER_WITHIN, REGISTERS_OPEN_MAX},
+    limits::{
+        FLOW_TIMER_S, NONCE_LIFE, NONCES_MAX, REGISTER_WITHIN, REGISTERS_OPEN_MAX,
+        WRONG_PASSWORD_EVERY, WRONG_PASSWORDS_MAX,
+    },
+    rates::Rate,
     settings::Settings,
 };
-pub use credential::{credential_context, credential_secret};
+pub use credential::credential_secret;
 use credential::{nonce_key, unseal};
 pub(crate) use invites::PhoneInvite;
 use plan::{Plan, Refusal};
@@ -48,6 +55,7 @@ use watch::{Phone, Watch, Watched};
 pub(crate) struct Registrar {
     digest: DigestServer,
     counts: NonceCounts,
+    wrong_passwords: Rate,
     open: BTreeMap<u64, Open>,
     next: u64,
     watch: Watch,
@@ -113,6 +121,7 @@ impl Registrar {
                 NONCE_LIFE,
             ),
             counts: NonceCounts::new(NONCES_MAX),
+            wrong_passwords: Rate::after(WRONG_PASSWORDS_MAX, WRONG_PASSWORD_EVERY),
             open: BTreeMap::new(),
             next: 1,
             watch: Watch::default(),
@@ -210,8 +219,7 @@ impl Registrar {
         open: Open,
         account: Option<Box<PhoneAccount>>,
     ) {
-        let credential = account.as_ref().and_then(|account| account.credential.as_ref());
-        let Some(proof) = self.authentic(core, now, &open, credential) else { return };
+        let Some(proof) = self.authentic(core, now, &open, account.as_deref()) else { return };
         // Authentic, so there is such a phone.
         let Some(account) = account else {
             return self.challenge(core, now, open.server_tx, Staleness::NotStale);
@@ -240,9 +248,10 @@ impl Registrar {
         core: &mut Core,
         now: Now,
         open: &Open,
-        credential: Option<&Credential>,
+        account: Option<&PhoneAccount>,
     ) -> Option<Proof> {
-        let server_tx = open.server_tx;
+        let (server_tx, source) = (open.server_tx, source_of(open.source.remote.ip()));
+        let credential = account.and_then(|account| account.credential.as_ref());
         let credentials = match self.digest.credentials(&open.request) {
             Ok(credentials) => credentials,
             Err(NoCredentials::Absent) => {
@@ -254,6 +263,15 @@ impl Registrar {
                 return None;
             }
         };
+        // An office has one address, and its working phones must not suffer for a guesser or a misconfigured phone.
+        let is_registered =
+            account.is_some_and(|it| it.is_registered_from(open.source.remote.ip()));
+        if !is_registered && self.wrong_passwords.is_used_up(now.instant, source) {
+            let why = "too many wrong passwords have come from this address";
+            core.note(open.refused(StatusCode::SERVICE_UNAVAILABLE, why));
+            core.answer_unavailable(now, server_tx);
+            return None;
+        }
         let ha1 = credential.and_then(|credential| {
             let algorithm = credentials.algorithm?;
             unseal(&core.settings.cluster_key, &open.user, credential, algorithm)
@@ -295,6 +313,7 @@ impl Registrar {
                     Some(_) => "the password is wrong",
                     None => "there is no such agent, or they have no password",
                 };
+                self.wrong_passwords.admits(now.instant, source);
                 core.note(open.refused(StatusCode::FORBIDDEN, why));
                 core.answer(now, server_tx, StatusCode::FORBIDDEN);
             }
@@ -363,6 +382,13 @@ impl Registrar {
             self.watch.add(phone, watched);
         }
         let Ok(mut response) = core.sip.response_for(server_tx, StatusCode::OK) else { return };
+        if plan.has_flow {
+            // RFC 5626 section 6. Only then does a phone test its connections, and open its second one.
+            response.headers.push(HeaderName::Require, SipText::from_static("outbound"));
+            response
+                .headers
+                .push(HeaderName::Other(SipText::from_static("Flow-Timer")), FLOW_TIMER_S.into());
+        }
         for (mut contact, expires_s) in plan.granted {
             contact.params.set(SipText::from_static("expires"), Some(expires_s.into()));
             response.headers.push_address(HeaderName::Contact, &contact);
@@ -431,6 +457,22 @@ impl Registrar {
     }
 }
 
+/// Whoever has one IPv6 address has its whole /64.
+fn source_of(address: IpAddr) -> IpAddr {
+    match address.to_canonical() {
+        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
+        v4 => v4,
+    }
+}
+
+impl PhoneAccount {
+    fn is_registered_from(&self, address: IpAddr) -> bool {
+        let is_from =
+            |source: &str| source.parse::<SocketAddr>().is_ok_and(|at| at.ip() == address);
+        self.bindings.iter().any(|row| is_from(&row.target.source))
+    }
+}
+
 /// The user of an address, if it can be a phone's.
 fn user_in(address: &NameAddr) -> Option<Name> {
     let user = address.uri.as_sip().and_then(SipUri::user_decoded)?;
@@ -448,7 +490,7 @@ fn refuse(core: &mut Core, now: Now, open: &Open, refusal: Refusal) {
                 core.respond(now, server_tx, &response.with_header(HeaderName::MinExpires, least));
             }
         }
-        Refusal::Malformed | Refusal::TooMany | Refusal::Older => {
+        Refusal::Malformed | Refusal::TooMany | Refusal::Older | Refusal::InClear => {
             core.answer(now, server_tx, status);
         }
     }

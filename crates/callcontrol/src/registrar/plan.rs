@@ -8,14 +8,16 @@ use tandem_cluster::{
     leg::Owner,
 };
 use tandem_routing::time::Millis;
-use tandem_sip::auth::WallSeconds;
-use tandem_sip::message::{NameAddr, RegisterAction, RequestedBinding, StatusCode, Uri};
+use tandem_sip::message::{
+    HeaderName, NameAddr, RegisterAction, RequestedBinding, StatusCode, Uri,
+};
+use tandem_sip::{auth::WallSeconds, text::SipText};
 
 use super::{Granted, Open, Phone, Proof, Registrar, Watched};
 use crate::{
     core::Core,
     io::{Now, PhoneAccount},
-    leg::admission::leg_transport,
+    leg::{admission::leg_transport, encryption::allowed},
     limits::{
         BINDING_LIFETIME_MS_MIN, CONTACTS_PER_REGISTER_MAX, REGISTRATION_GRACE, REGISTRATIONS_MAX,
         STREAM_REGISTRATION_S_MAX,
@@ -29,6 +31,8 @@ pub(super) struct Plan {
     pub(super) granted: Vec<Granted>,
     pub(super) watch: Vec<(Phone, Watched)>,
     pub(super) unwatch: Vec<Phone>,
+    /// True when the phone has registered one of its connections by RFC 5626.
+    pub(super) has_flow: bool,
 }
 
 /// Why a REGISTER is refused.
@@ -44,13 +48,15 @@ pub(super) enum Refusal {
     Older,
     /// No room, or no quorum.
     Full,
+    /// The phone's calls must be encrypted, and it does not use TLS.
+    InClear,
 }
 
 impl Refusal {
     pub(super) fn status(self) -> StatusCode {
         match self {
             Self::Malformed => StatusCode::BAD_REQUEST,
-            Self::TooMany => StatusCode::FORBIDDEN,
+            Self::TooMany | Self::InClear => StatusCode::FORBIDDEN,
             Self::TooBrief => StatusCode::INTERVAL_TOO_BRIEF,
             Self::Older => StatusCode::SERVER_INTERNAL_ERROR,
             Self::Full => StatusCode::SERVICE_UNAVAILABLE,
@@ -62,6 +68,7 @@ impl Refusal {
         match self {
             Self::Malformed => "its credentials or Contact cannot be read",
             Self::TooMany => "it names too many phones at once",
+            Self::InClear => "its encryption is set to always, so it must register over TLS",
             Self::TooBrief => "it asks for a shorter time than [sip] register_min_s",
             Self::Older => "its CSeq is lower than that of the registration in force",
             Self::Full => {
@@ -122,7 +129,9 @@ impl Registrar {
         wanted: &RequestedBinding,
         plan: &mut Plan,
     ) -> Result<(), Refusal> {
-        let uri = wanted.contact.uri.expose();
+        let flow = flow_of(open, &wanted.contact);
+        plan.has_flow |= flow.is_some();
+        let uri = binding_uri(&wanted.contact.uri, flow);
         let order = self.order(now, open, proof, account, &uri)?;
         let phone = (account.phone, uri.clone());
         if wanted.expires_s == Some(0) {
@@ -131,6 +140,9 @@ impl Registrar {
             }
             plan.unwatch.push(phone);
             return Ok(());
+        }
+        if allowed(account.encryption, leg_transport(open.source.transport)).is_none() {
+            return Err(Refusal::InClear);
         }
         let granted_s = grant_s(core, open, wanted.expires_s).ok_or(Refusal::TooBrief)?;
         // A refresh takes no new row.
@@ -209,6 +221,23 @@ impl Registrar {
         }
         plan.granted.extend(others);
     }
+}
+
+/// Which of its connections a phone registers by RFC 5626. Behind a proxy the connection is not ours to keep.
+fn flow_of(open: &Open, contact: &NameAddr) -> Option<u32> {
+    let is_outbound = open.request.headers.lists(&HeaderName::Supported, "outbound")
+        && open.request.vias.len() == 1
+        && open.source.transport.is_reliable();
+    if is_outbound && contact.instance().is_some() { contact.reg_id() } else { None }
+}
+
+/// Bindings are known by their URI, and a phone may give the same one for all its connections.
+fn binding_uri(contact: &Uri, flow: Option<u32>) -> String {
+    let mut uri = contact.clone();
+    if let (Uri::Sip(sip), Some(flow @ 2..)) = (&mut uri, flow) {
+        sip.params.set(SipText::from_static("reg-id"), Some(flow.into()));
+    }
+    uri.expose()
 }
 
 fn remove(account: &PhoneAccount, contact_uri: String) -> Command {

@@ -82,11 +82,7 @@ impl Core {
             Finding { check: Check::Dns, verdict, text }
         };
         let mut findings: Vec<Finding> = names.map(finding).collect();
-        if line.trunk.transport == Transport::Tcp && self.settings.tcp.is_none() {
-            let text =
-                "the carrier cannot connect to this node; set [sip] tcp in its settings".to_owned();
-            findings.push(Finding::failed(Check::Node, text));
-        }
+        findings.extend(self.lacking_socket(line).map(|text| Finding::failed(Check::Node, text)));
         findings
     }
 }
@@ -102,6 +98,12 @@ pub(super) fn of_check(line: &TrunkState, at: SocketAddr, status: Option<StatusC
             Verdict::Warning,
             format!(
                 "{at} does not answer OPTIONS. The trunk's checks are off, so only a call can tell"
+            ),
+        ),
+        None if line.trunk.transport == Transport::Tls => (
+            Verdict::Failed,
+            format!(
+                "{at} does not answer over TLS. If the handshake has failed, this node's log says why. Otherwise check the port and the firewall"
             ),
         ),
         None => (
@@ -184,7 +186,7 @@ pub(super) fn of_call(line: &TrunkState, at: SocketAddr, response: Option<&Respo
         Some(403) => "the carrier refuses this node's address or the number shown. Set --shown-number to one of the \
                       account's numbers; if it wants the account in From, set --shown-in p-preferred-identity".to_owned(),
         Some(404 | 410 | 484 | 485 | 604) => "the carrier does not know this number; check it, and --numbers-out".to_owned(),
-        Some(415 | 488 | 606) => "the carrier wants other audio than G.711 without encryption; ask it to allow that".to_owned(),
+        Some(415 | 488 | 606) => "the carrier wants other audio. If it wants SRTP, set --transport tls --encryption always. Otherwise ask it to allow G.711".to_owned(),
         Some(500..600) => "the carrier has a fault, or no free channel; try again, or ask it".to_owned(),
         Some(_) => "ask the carrier what this means".to_owned(),
     };

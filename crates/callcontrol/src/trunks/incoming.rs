@@ -2,15 +2,20 @@
 
 use std::net::IpAddr;
 
-use tandem_routing::name::Name;
+use tandem_routing::{name::Name, trunk::Encryption};
 use tandem_sip::{
     identity::Trust,
     message::{Request, StatusCode},
-    transaction::ServerTx,
+    transaction::{Flow, ServerTx, Transport},
 };
 
 use super::{Role, TrunkState};
-use crate::{CallControl, core::Core, io::Now, settings::TrunkId};
+use crate::{
+    CallControl,
+    core::Core,
+    io::{Now, TlsPeer},
+    settings::TrunkId,
+};
 
 /// The trunk of an incoming call.
 #[derive(Debug)]
@@ -23,6 +28,26 @@ pub(crate) struct IncomingTrunk {
 }
 
 impl CallControl {
+    /// The carriers whose certificates the shell checks. They change only by [`crate::io::Input::Trunks`] and
+    /// [`crate::io::Input::Resolved`].
+    #[must_use]
+    pub fn tls_peers(&self) -> Vec<TlsPeer> {
+        let peer = |line: &TrunkState| TlsPeer {
+            networks: line.networks.clone(),
+            names: line.trunk.certificate_names().cloned().collect(),
+            is_mutual: line.trunk.mutual_tls,
+        };
+        self.core
+            .trunks
+            .lines
+            .values()
+            .filter(|line| {
+                line.listing.role != Role::Bystander || line.transport() == Transport::Tls
+            })
+            .map(peer)
+            .collect()
+    }
+
     /// The name of the first trunk that admits calls from this address.
     #[must_use]
     pub fn trunk_at(&self, source: IpAddr) -> Option<&str> {
@@ -32,6 +57,28 @@ impl CallControl {
 }
 
 impl Core {
+    /// Whether a trunk's audio is encrypted; `None` when it takes no call that comes in this way.
+    pub(crate) fn encryption_for(
+        &self,
+        incoming: &IncomingTrunk,
+        source: &Flow,
+    ) -> Option<Encryption> {
+        // A trunk of the node's own file takes a call first, but lifts no demand that is made of the same address.
+        let demanding = || {
+            let lines = self.lines_at(source.remote.ip());
+            lines.max_by_key(|line| {
+                (line.trunk.encryption == Encryption::Always, line.trunk.mutual_tls)
+            })
+        };
+        let Some(line) =
+            incoming.configured.as_ref().and_then(|name| self.trunks.get(name)).or_else(demanding)
+        else {
+            return Some(Encryption::IfOffered);
+        };
+        (source.transport == Transport::Tls || !line.trunk.mutual_tls)
+            .then_some(line.trunk.encryption)
+    }
+
     fn lines_at(&self, source: IpAddr) -> impl Iterator<Item = &TrunkState> {
         self.trunks.lines.values().filter(move |line| {
             line.listing.role != Role::Bystander
@@ -58,7 +105,11 @@ impl Core {
     /// Refuses a call from an unknown address. A carrier tries another node only after a 503, so that is the answer while
     /// the address may still turn out to be a trunk's.
     pub(crate) fn refuse_stranger(&mut self, now: Now, server_tx: ServerTx) {
-        let lacks_addresses = self.trunks.lines.values().any(|line| self.lacks_addresses(line));
+        let lacks_addresses = self
+            .trunks
+            .lines
+            .values()
+            .any(|line| line.listing.role != Role::Bystander && self.lacks_addresses(line));
         if self.incarnation.is_none() || lacks_addresses {
             return self.refuse_busy(now, server_tx, "the trunks are not known yet");
         }

@@ -117,6 +117,7 @@ impl TrunkState {
         match self.trunk.transport {
             TrunkTransport::Udp => Transport::Udp,
             TrunkTransport::Tcp => Transport::Tcp,
+            TrunkTransport::Tls => Transport::Tls,
         }
     }
 
@@ -160,11 +161,6 @@ impl Core {
         }
         for (trunk, listing) in trunks {
             let is_new = known.get(&trunk.name).is_none_or(|old| old.trunk != trunk);
-            let is_tcp = trunk.transport == TrunkTransport::Tcp && listing.role != Role::Bystander;
-            if is_new && is_tcp && self.settings.tcp.is_none() {
-                let what = "the carrier cannot connect to this node: set [sip] tcp";
-                self.trunk_fails(&trunk.name, what.into());
-            }
             let (peers, account, mut held_by, report_after) = match known.remove(&trunk.name) {
                 Some(old) => {
                     let account = if is_new || old.listing.password != listing.password {
@@ -188,9 +184,22 @@ impl Core {
             let networks = Arc::default();
             let line =
                 TrunkState { trunk, listing, peers, networks, account, held_by, report_after };
+            if is_new
+                && line.listing.role != Role::Bystander
+                && let Some(what) = self.lacking_socket(&line)
+            {
+                self.trunk_fails(&line.trunk.name, what);
+            }
             self.trunks.lines.insert(line.trunk.name.clone(), line);
         }
         self.follow_names(now);
+    }
+
+    fn lacking_socket(&self, line: &TrunkState) -> Option<String> {
+        let transport = line.transport();
+        self.settings.socket(transport).is_none().then(|| {
+            format!("the carrier cannot connect to this node: set [sip] {}", transport.word())
+        })
     }
 
     /// Does what is due for all trunks. A node without a lease sends nothing, so it could judge nothing either.

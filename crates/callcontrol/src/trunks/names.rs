@@ -25,6 +25,8 @@ pub struct Query {
     pub port: Option<u16>,
     /// The labels of its SRV records, such as `_sip._udp`.
     pub service: &'static str,
+    /// The port of a host without a port and without SRV records.
+    pub default_port: u16,
     /// The address family of our socket.
     pub family: Family,
 }
@@ -178,7 +180,9 @@ impl Core {
     }
 
     fn queries<'a>(&'a self, line: &'a TrunkState) -> impl Iterator<Item = Query> + 'a {
-        let hosts = if line.listing.role == Role::Bystander { &[] } else { &line.trunk.hosts[..] };
+        // Any node may take over a call, and must then know whose certificate to expect at an address.
+        let is_needed = line.listing.role != Role::Bystander || line.transport() == Transport::Tls;
+        let hosts = if is_needed { &line.trunk.hosts[..] } else { &[] };
         hosts.iter().filter_map(|host| self.query(line, host))
     }
 
@@ -188,7 +192,12 @@ impl Core {
         Some(Query {
             name: name.clone(),
             port: host.port,
-            service: if transport == Transport::Udp { "_sip._udp" } else { "_sip._tcp" },
+            default_port: transport.default_port(),
+            service: match transport {
+                Transport::Udp => "_sip._udp",
+                Transport::Tcp => "_sip._tcp",
+                Transport::Tls => "_sips._tcp",
+            },
             family: if self.settings.public(transport).is_ipv4() { Family::V4 } else { Family::V6 },
         })
     }

@@ -8,7 +8,7 @@ use tandem_cluster::leg::Endpoint;
 use tandem_routing::{name::Name, trunk::ShownIn};
 use tandem_sip::{
     message::{HeaderName, Method, NameAddr, Request, Response, StatusCode, allow_value},
-    sdp::{LocalDescription, SdpVersionBlock, offer},
+    sdp::{Capabilities, LocalDescription, SdpVersionBlock, offer},
     transaction::{ClientTx, Hop},
 };
 
@@ -21,7 +21,10 @@ use super::{
 use crate::{
     core::{Core, Orphan},
     io::{Now, Output},
-    leg::admission::media_at,
+    leg::{
+        admission::{leg_transport, media_at},
+        encryption::{OwnKeys, allowed},
+    },
     limits::{TRIAL_RINGS_WITHIN, TRIALS_MAX, TRUNK_ANSWERS_WITHIN, TRUNK_INVITES_MAX},
     replies::{METHODS, SDP},
 };
@@ -240,9 +243,12 @@ impl Core {
         invite.headers.push_address(HeaderName::Contact, &self.account_contact(line));
         invite.headers.push(HeaderName::Allow, allow_value(&METHODS));
         let address = self.settings.public(line.transport()).ip().to_string();
-        let local = media_at(&Endpoint { address, port: NO_AUDIO_PORT })?;
+        let srtp = allowed(line.trunk.encryption, leg_transport(line.transport()))?;
+        let crypto = OwnKeys::default().offer(srtp, &mut self.prng);
+        let local = media_at(&Endpoint { address, port: NO_AUDIO_PORT }, crypto)?;
+        let capabilities = Capabilities { srtp, ..self.capabilities.clone() };
         let mut description = LocalDescription::new(self.sdp_origin(), SdpVersionBlock::first());
-        let (body, _) = offer(&self.capabilities, None, &local, &mut description).ok()?;
+        let (body, _) = offer(&capabilities, None, &local, &mut description).ok()?;
         Some(invite.with_body(SDP, body))
     }
 

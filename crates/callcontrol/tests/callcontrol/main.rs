@@ -10,6 +10,7 @@ mod changes;
 mod connections;
 mod conversations;
 mod door;
+mod encryption;
 mod facts;
 mod feature_codes;
 mod flows;

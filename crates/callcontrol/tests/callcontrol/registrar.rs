@@ -49,6 +49,7 @@ struct Register {
     user: &'static str,
     password: &'static str,
     algorithm: Algorithm,
+    is_outbound: bool,
 }
 
 impl Register {
@@ -61,6 +62,7 @@ impl Register {
             user: "amy",
             password: PASSWORD,
             algorithm: Algorithm::Sha256,
+            is_outbound: false,
         }
     }
 
@@ -70,6 +72,7 @@ impl Register {
         if !self.contacts.is_empty() {
             headers.push(("Contact", self.contacts.join(", ")));
         }
+        headers.extend(self.is_outbound.then(|| ("Supported", "outbound".into())));
         headers.extend(self.expires.map(|expires| ("Expires", expires.to_string())));
         headers
     }
@@ -462,4 +465,60 @@ fn a_phone_registers_anew_in_a_call() {
         world.run(100_000);
         assert_at_rest(&world);
     }
+}
+
+// Goal: a phone whose calls must be encrypted cannot register in clear.
+#[test]
+fn always_needs_tls() {
+    let mut world = world(30);
+    world.set(tandem_routing::settings::Kind::Agent, "amy", "encryption", "always".into());
+    world.run(20);
+    assert_eq!(register(&mut world, &Register::amy(1)).status(), 403);
+    world.ua("amy").tls = Some("RTP/SAVP");
+    assert_eq!(register(&mut world, &Register::amy(3)).status(), 200);
+}
+
+// Goal: an address that guesses passwords is slowed down, and a phone that is registered from it is not.
+#[test]
+fn guesses_are_slowed_down() {
+    let mut world = world(31);
+    assert_eq!(register(&mut world, &Register::amy(1)).status(), 200);
+    let guess = Register { user: "bob", password: "guess", ..Register::amy(1) };
+    let refused = (0..100).filter(|_| register(&mut world, &guess).status() == 403).count();
+    assert_eq!(refused, 30);
+    assert_eq!(register(&mut world, &Register::amy(3)).status(), 200);
+    world.run(5_000);
+    assert_eq!([(); 2].map(|()| register(&mut world, &guess).status()), [403, 503]);
+}
+
+// Goal: a phone registers one Contact over two connections (RFC 5626). When the node of its call is lost, the call goes on
+// over the other connection.
+#[test]
+fn a_second_connection() {
+    let mut world = world(32);
+    let index = world.uas.iter().position(|ua| ua.name == "amy").unwrap();
+    let connections = [(2, 3), (1, 2)].map(|(flow, node)| {
+        let connection = world.connect(index, node);
+        let contact = format!(
+            "<sip:amy@192.0.2.1:5060;transport=tcp>;+sip.instance=\"<urn:uuid:1>\";reg-id={flow}"
+        );
+        let phone = Register {
+            contacts: vec![contact],
+            call_id: format!("flow-{flow}"),
+            is_outbound: true,
+            ..Register::amy(1)
+        };
+        assert_eq!(register(&mut world, &phone).get("Require"), "outbound");
+        connection
+    });
+    assert_eq!(bindings(&world).len(), 2);
+    world.add_caller("carol", 1);
+    world.ua("carol").invite(NUMBER);
+    world.expect(6_000, "they talk", |w| w.connected() == 1);
+    assert_eq!(world.see("amy").calls.len(), 1);
+    world.crash_node(2, true);
+    world.ua("amy").conn = Some(connections[0]);
+    world.expect(4_000, "a re-INVITE", |w| !w.see("amy").call().requests.is_empty());
+    world.run(1_000);
+    assert_talks(&world);
 }

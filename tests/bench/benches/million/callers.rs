@@ -11,7 +11,7 @@ use tandem_cluster::{
     command::{AdmitCall, AdmitNode, Batch, Command, Envelope, LegEnd, LegFact, RegisterNode},
     ids::{BootId, ClusterId, DiskId, Epoch, GroupId, LegEpoch, LegId, NodeId, Ordinal},
     leg::{
-        Codec, DialogRecord, DialogStage, End, Endpoint, Hops, MediaDirection, MediaRecord,
+        Codec, DialogRecord, DialogStage, End, Endpoint, MediaDirection, MediaRecord, Protection,
         SdpOrigin, SessionTimer, StreamOrigin, Transport,
     },
     limits::{BATCH_COMMANDS_MAX, LEG_IDS_PER_RESERVATION_MAX},
@@ -136,7 +136,7 @@ impl Callers {
         DialogRecord {
             initiator: End::Peer,
             stage: DialogStage::Confirmed,
-            hops: Hops::Plain,
+            protection: Protection::Plain,
             call_id: format!("{}@{trunk}", self.hex(32)),
             local_uri: format!("sip:{called}@198.51.100.10"),
             local_tag: self.hex(32),

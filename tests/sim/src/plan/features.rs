@@ -43,6 +43,9 @@ pub struct Features {
     /// Sites keep the conversations inside them for so long after a takeover, in ms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keep_conversations_ms: Option<u64>,
+    /// Callers and phones speak TLS and SRTP.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub encrypted: bool,
     /// A configured trunk registers at a carrier with these manners, and takes calls in and out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub carrier: Option<Manners>,

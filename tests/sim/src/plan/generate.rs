@@ -138,6 +138,7 @@ fn features(chance: &mut Chance) -> Features {
         behind_nat: false,
         carriers_know_one_site: false,
         keep_conversations_ms: None,
+        encrypted: false,
         carrier: None,
     }
 }

@@ -4,6 +4,7 @@
 pub mod action;
 pub mod conversations;
 pub mod drills;
+pub mod encryption;
 pub mod features;
 pub mod flows;
 mod generate;
@@ -57,7 +58,8 @@ impl Plan {
             conversations::FIRST_SEED..flows::FIRST_SEED => conversations::add_to(plan),
             flows::FIRST_SEED..trunks::FIRST_SEED => flows::add_to(plan),
             trunks::FIRST_SEED..drills::FIRST_SEED => trunks::add_to(plan),
-            drills::FIRST_SEED.. => drills::add_to(plan),
+            drills::FIRST_SEED..encryption::FIRST_SEED => drills::add_to(plan),
+            encryption::FIRST_SEED.. => encryption::add_to(plan),
         }
     }
 

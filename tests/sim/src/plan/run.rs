@@ -46,6 +46,8 @@ pub struct Report {
     pub conversations: u64,
     /// Callers whom an agent passed on.
     pub transfers: u64,
+    /// Legs that were encrypted, and their streams that a restarted relay went on with.
+    pub encrypted: (u64, u64),
     /// How often callers came to each step of a flow.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub steps: BTreeMap<String, u64>,
@@ -139,6 +141,7 @@ fn report(seed: u64, world: &World) -> Report {
         conversations: counts.connected,
         transfers: counts.transferred
             + counts.ended.get(&EndReason::Transferred).copied().unwrap_or(0),
+        encrypted: (world.checks.srtp.legs(), world.checks.srtp.continued),
         steps: flows::steps_entered(world),
         blows: world.drills.dealt.clone(),
         virtual_ms: at,
@@ -190,6 +193,9 @@ fn build(seed: u64, features: &Features) -> World {
         world.add_caller(caller, 1 + at as u64 % NODES);
         let carrier = world.ua(caller);
         carrier.behind = features.carriers_know_one_site.then_some(carrier.proxy);
+    }
+    if features.encrypted {
+        super::encryption::build(&mut world, features);
     }
     if features.conversations {
         for (at, agent) in AGENTS.iter().enumerate().take(features.agents) {

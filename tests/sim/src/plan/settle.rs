@@ -5,7 +5,7 @@ use tandem_cluster::{
     binding::PhoneTarget,
     command::{Command, DutySpec, PutBinding, Rejection},
     ids::NodeId,
-    leg::{Control, Leg, LegPhase, LegRole, Owner, Transport},
+    leg::{Control, Leg, LegPhase, LegRole, Owner},
 };
 use tandem_routing::{
     command::{Command as QueueCommand, Readiness},
@@ -161,7 +161,7 @@ fn register(world: &mut World, agent: &str) -> bool {
     let edge = edge.and_then(|node| Some((node.id, node.process.as_ref()?.epoch?)));
     let Some((node, epoch)) = edge else { return false };
     let edge = Owner { node: NodeId(node), epoch };
-    let target = PhoneTarget { contact_uri, transport: Transport::Udp, source, edge };
+    let target = PhoneTarget { contact_uri, transport: phone.transport(), source, edge };
     let put = Command::PutBinding(PutBinding {
         tenant: TENANT,
         phone: world.agent_id(agent).into(),

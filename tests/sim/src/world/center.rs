@@ -7,7 +7,7 @@ use tandem_cluster::{
     binding::PhoneTarget,
     command::Command,
     ids::{AgentId, NodeId},
-    leg::{Endpoint, Leg, LegRole, Owner, Transport},
+    leg::{Endpoint, Leg, LegRole, Owner},
 };
 use tandem_routing::{
     command::{AgentSpec, Command as QueueCommand, NumberSpec, QueueSpec, Readiness},
@@ -108,7 +108,7 @@ impl World {
         let (contact_uri, source) = (phone.contact(), phone.addr.to_string());
         let row = self.log.machine.nodes().get(&NodeId(node)).expect("an admitted node");
         let edge = Owner { node: row.id, epoch: row.epoch };
-        let transport = if phone.tcp { Transport::Tcp } else { Transport::Udp };
+        let transport = phone.transport();
         let target = PhoneTarget { contact_uri, transport, source, edge };
         let put = binding(self.agent_id(agent), target);
         let envelope = self.log.envelope(node, edge.epoch, put);

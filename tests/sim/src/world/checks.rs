@@ -15,6 +15,7 @@
 //! | nobody is alone or with the wrong person after a transfer (S3) | [`conversations`] |
 //! | call flows lose nobody and no key, and end in time (F1) | [`visits`] |
 //! | a drill's fault is over by its deadline (G1) | [`super::drills`] |
+//! | an encrypted leg never goes on in clear (E1), and repeats no numbers under one key (E2) | [`super::srtp`] |
 //! | all is released when all is over | [`at_rest`] |
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -51,6 +52,8 @@ pub struct Checks {
     pub judge: Judge,
     /// The judges of call flows.
     pub visits: Visits,
+    /// The judges of encryption.
+    pub srtp: super::srtp::Judge,
     /// What broke, in the words of its check.
     pub violations: Vec<String>,
     /// Until when each life may originate.
@@ -349,6 +352,9 @@ fn bridged(world: &World, leg: &Leg, other: &Leg) -> Result<(), String> {
     let told = call.peer_sdp.as_ref().map(super::text::Sdp::socket);
     if told != Some(at) {
         return Err(format!("{id}: {} sends to {told:?}, the session is at {at}", ua.name));
+    }
+    if !super::srtp::have_same_keys(session, call) {
+        return Err(format!("{id}: {} and the relay have different keys", ua.name));
     }
     let remote = session.spec.remote.as_ref().map(|at| (at.address.clone(), at.port));
     let says = Some((call.my_sdp.address.clone(), call.my_sdp.port));

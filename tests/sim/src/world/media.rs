@@ -31,7 +31,28 @@ impl World {
         }
         let (reply, stream) = relay.carry_out(now, (node, process), &request.what);
         let (name, incarnation) = (relay.record.id.to_string(), relay.incarnation);
-        let leaving = relay.leaving;
+        let (leaving, mut drawn) = (relay.leaving, None);
+        if let MediaOperation::Put(spec) = &request.what
+            && matches!(reply, MediaReply::Ready(_) | MediaReply::Encrypted(..))
+        {
+            let session = relay.sessions.get_mut(&spec.leg);
+            self.checks.violations.extend(self.checks.srtp.described(
+                spec,
+                session.as_deref(),
+                &name,
+                incarnation,
+            ));
+            if let Some(own) = session.and_then(|it| it.encrypted.as_mut())
+                && std::mem::take(&mut own.is_news)
+            {
+                let event = MediaEvent::Restarted {
+                    ssrc: own.stream.0,
+                    first_sequence: 0,
+                    first_timestamp: 0,
+                };
+                drawn = Some(Input::MediaEvent { leg: spec.leg, epoch: spec.epoch, event });
+            }
+        }
         if let (Some(used), MediaOperation::Put(spec)) = (stream, &request.what) {
             let judged = knows == Some(incarnation);
             let process = (name.as_str(), incarnation);
@@ -45,6 +66,10 @@ impl World {
         let input =
             NodeInput::Media { relay: name, incarnation, input: Input::Media { ticket, reply } };
         self.at(after, Ev::Node { node, process, input });
+        if let Some(drawn) = drawn {
+            let after = self.chance.between(1, 20) + slow;
+            self.at(after, Ev::Node { node, process, input: NodeInput::Plain(drawn) });
+        }
         if let MediaOperation::Put(spec) = &request.what {
             self.report_kept(index, spec.leg);
         }

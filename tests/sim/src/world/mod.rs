@@ -23,6 +23,7 @@ pub mod playing;
 pub mod relays;
 pub mod replica;
 mod shell;
+pub mod srtp;
 pub mod text;
 pub mod trace;
 pub mod ua;

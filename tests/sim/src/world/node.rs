@@ -128,6 +128,8 @@ impl Node {
             tcp: Some(udp),
             public_udp: None,
             public_tcp: None,
+            tls: Some(udp),
+            public_tls: None,
             realm: REALM.into(),
             digest: vec![Algorithm::Sha256, Algorithm::Md5],
             cluster_key: ClusterKey::new(KEY),
@@ -194,7 +196,13 @@ impl Process {
                 if anew {
                     self.duties.relay_restarted(&relay);
                 }
-                anew.then_some(Input::RelayRestarted { relay }).into_iter().chain([input]).collect()
+                anew.then_some(Input::RelayRestarted {
+                    relay,
+                    incarnation: Some(incarnation.to_string().into()),
+                })
+                .into_iter()
+                .chain([input])
+                .collect()
             }
         }
     }

@@ -13,7 +13,10 @@ use tandem_cluster::{
     node::RelayRecord,
 };
 
-use super::playing::{Began, Player};
+use super::{
+    playing::{Began, Player},
+    srtp::Encrypted,
+};
 
 /// Silence after which `Stopped` is said.
 const STOPPED_AFTER: u64 = 2_000;
@@ -46,6 +49,8 @@ pub struct Relay {
     pub began: BTreeMap<LegId, Vec<Began>>,
     fences: BTreeMap<LegId, LegEpoch>,
     next_port: u16,
+    /// The last SSRC that it has drawn.
+    drawn: u32,
 }
 
 /// One leg of media.
@@ -57,6 +62,7 @@ pub struct Session {
     pub at: Endpoint,
     /// The node that described it last, and which start of it.
     pub owner: (u64, u64),
+    pub encrypted: Option<Encrypted>,
     /// Presses that the owner is not done with, and their numbers.
     pub keys: Vec<(u64, char)>,
     numbered: u64,
@@ -130,6 +136,7 @@ impl Relay {
             began: BTreeMap::new(),
             fences: BTreeMap::new(),
             next_port: 20_000,
+            drawn: 0,
         }
     }
 
@@ -167,7 +174,17 @@ impl Relay {
         what: &MediaOperation,
     ) -> (MediaReply, Option<StreamUse>) {
         match what {
-            MediaOperation::Put(spec) => self.put(now, node, spec),
+            MediaOperation::Put(spec) => {
+                let (reply, stream) = self.put(now, node, spec);
+                let session = self.sessions.get_mut(&spec.leg).filter(|it| it.spec.srtp.is_some());
+                let (MediaReply::Ready(at), Some(session)) = (&reply, session) else {
+                    return (reply, stream);
+                };
+                self.drawn += 1;
+                session.follow_keys(self.incarnation, self.drawn);
+                let keys = session.encrypted.as_ref().map(|it| it.keys.clone()).unwrap_or_default();
+                (MediaReply::Encrypted(at.clone(), Box::new(keys)), None)
+            }
             MediaOperation::Remove { leg, epoch } => {
                 let higher = self.sessions.get(leg).is_some_and(|s| s.spec.epoch > *epoch);
                 self.note(*leg, *epoch);
@@ -231,6 +248,7 @@ impl Relay {
             spec: spec.clone(),
             at: at.clone(),
             owner: node,
+            encrypted: None,
             keys: Vec::new(),
             numbered: 0,
             signalled: 0,

@@ -175,6 +175,9 @@ pub fn compose(start: &str, headers: &[(&str, String)], body: &str) -> Vec<u8> {
     text.into_bytes()
 }
 
+/// The one suite of SRTP that user agents have.
+pub const SUITE: &str = "AES_CM_128_HMAC_SHA1_80";
+
 /// A session description with one audio stream.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sdp {
@@ -196,6 +199,10 @@ pub struct Sdp {
     pub direction: String,
     /// How many `m=` lines there are.
     pub streams: usize,
+    /// `RTP/AVP` or `RTP/SAVP`.
+    pub profile: String,
+    /// The key of its line for [`SUITE`], in base64.
+    pub key: Option<String>,
 }
 
 impl Sdp {
@@ -219,6 +226,8 @@ impl Sdp {
             formats: audio.iter().skip(2).filter_map(|format| format.parse().ok()).collect(),
             direction: (*direction).to_owned(),
             streams: body.lines().filter(|line| line.starts_with("m=")).count(),
+            profile: audio.get(1)?.to_string(),
+            key: line(&format!("a=crypto:1 {SUITE} inline:")).map(str::to_owned),
         })
     }
 
@@ -231,13 +240,14 @@ impl Sdp {
     pub fn compose(&self) -> String {
         let formats: Vec<String> = self.formats.iter().map(u8::to_string).collect();
         let mut text = format!(
-            "v=0\r\no={} {} {} IN IP4 {}\r\ns=-\r\nc=IN IP4 {}\r\nt=0 0\r\nm=audio {} RTP/AVP {}\r\n",
+            "v=0\r\no={} {} {} IN IP4 {}\r\ns=-\r\nc=IN IP4 {}\r\nt=0 0\r\nm=audio {} {} {}\r\n",
             self.username,
             self.session,
             self.version,
             self.origin_address,
             self.address,
             self.port,
+            self.profile,
             formats.join(" "),
         );
         for format in &self.formats {
@@ -248,13 +258,21 @@ impl Sdp {
                 _ => "",
             });
         }
+        text.extend(self.key.iter().map(|key| format!("a=crypto:1 {SUITE} inline:{key}\r\n")));
         text.push_str(&format!("a={}\r\n", self.direction));
         text
     }
 
     /// Everything but the `o=` line.
-    pub fn says(&self) -> (String, u16, Vec<u8>, String, usize) {
+    pub fn says(&self) -> (String, u16, Vec<u8>, String, usize, Option<String>) {
         let formats = self.formats.clone();
-        (self.address.clone(), self.port, formats, self.direction.clone(), self.streams)
+        (
+            self.address.clone(),
+            self.port,
+            formats,
+            self.direction.clone(),
+            self.streams,
+            self.key.clone(),
+        )
     }
 }

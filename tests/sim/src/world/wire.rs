@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use tandem_callcontrol::io::Input;
 use tandem_sip::transaction::{ConnectionId, Flow, TransactionId, Transmit, Transport};
 
-use super::{Conn, Ev, NodeInput, World, carrier, checks, node, ua::Ua};
+use super::{Conn, Ev, NodeInput, World, carrier, checks, net::Net, node, ua::Ua};
 
 impl World {
     /// Sends what user agents want sent.
@@ -38,9 +38,14 @@ impl World {
         }
     }
 
+    fn speaks_tls(&self, at: SocketAddr) -> bool {
+        self.uas.iter().any(|ua| ua.addr == at && ua.tls.is_some())
+    }
+
     /// Puts a datagram on its way, to fare as the network has it.
     pub fn send_datagram(&mut self, from: SocketAddr, to: SocketAddr, bytes: Vec<u8>) {
-        let net = self.net;
+        let net =
+            if self.speaks_tls(from) || self.speaks_tls(to) { Net::clean() } else { self.net };
         if self.chance.per_mille(net.loss) {
             return;
         }
@@ -72,7 +77,8 @@ impl World {
         };
         let (id, local) = (node.id, node.udp);
         let Some(process) = node.process.as_ref().map(|process| process.number) else { return };
-        let source = Flow::udp(local, from);
+        let transport = if self.speaks_tls(from) { Transport::Tls } else { Transport::Udp };
+        let source = Flow { transport, ..Flow::udp(local, from) };
         self.input(id, process, NodeInput::Plain(node::received(source, &bytes)));
     }
 
@@ -134,7 +140,11 @@ impl World {
     pub(super) fn transmit(&mut self, node: u64, transmit: Transmit) -> Option<Input> {
         checks::sent(self, node, &transmit);
         let flow = transmit.flow;
-        if flow.transport == Transport::Udp {
+        let has_key = transmit.bytes.windows(9).any(|part| part == b"a=crypto:");
+        if flow.transport != Transport::Tls && (has_key || self.speaks_tls(flow.remote)) {
+            self.wrong(format!("E1: node {node} sends to {} in clear", flow.remote));
+        }
+        if flow.transport != Transport::Tcp {
             self.send_datagram(flow.local, flow.remote, transmit.bytes.to_vec());
             return None;
         }

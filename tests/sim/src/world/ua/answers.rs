@@ -230,6 +230,7 @@ impl Ua {
         call.remote_cseq = 1;
         call.used_cseq.insert(1, invite.branch());
         call.peer_target = first.peer_target;
+        (call.my_sdp.profile, call.my_sdp.key) = (first.my_sdp.profile, first.my_sdp.key);
         call.peer_sdp = first.peer_sdp;
         call.origin = first.origin;
         call.invite = Some((invite, from));

@@ -10,6 +10,8 @@ use std::{
     net::SocketAddr,
 };
 
+use tandem_cluster::leg::Transport;
+
 use crate::world::text::{Msg, Sdp};
 
 const T1: u64 = 500;
@@ -249,6 +251,9 @@ pub struct Ua {
     pub conn: Option<u64>,
     /// Whether it speaks over a stream.
     pub tcp: bool,
+    /// With a profile, it speaks TLS with any node as a carrier does, and offers a key under that profile. Nothing gets lost
+    /// or out of order on that way.
+    pub tls: Option<&'static str>,
     /// Whether it takes streams that a node opens to its Contact.
     pub listens: bool,
     /// One that is not neither hears nor is heard.
@@ -292,6 +297,7 @@ impl Ua {
             proxy,
             conn: None,
             tcp: false,
+            tls: None,
             listens: false,
             alive: true,
             plan: Plan::default(),
@@ -417,6 +423,8 @@ impl Ua {
                 formats: vec![8, 0, 101],
                 direction: "sendrecv".into(),
                 streams: 1,
+                profile: self.tls.unwrap_or("RTP/AVP").into(),
+                key: self.tls.is_some().then(|| format!("{:/<20}{:020}", self.name, self.next)),
             },
             peer_target: String::new(),
             local_cseq: 0,
@@ -486,17 +494,48 @@ impl Ua {
             call.my_sdp.direction = direction.to_owned();
             call.my_sdp.version += 1;
         }
+        let was_encrypted = call.peer_sdp.is_some() && call.my_sdp.key.is_some();
+        if sdp.key.is_none() && call.my_sdp.key.take().is_some() && was_encrypted {
+            self.violations.push(format!("E1: {name} is asked to go on in clear"));
+        }
+        if call.my_sdp.profile != sdp.profile {
+            call.my_sdp.profile.clone_from(&sdp.profile);
+            call.my_sdp.version += 1;
+        }
         call.peer_sdp = Some(sdp);
+    }
+
+    /// How its registrations come.
+    pub fn transport(&self) -> Transport {
+        if self.tls.is_some() {
+            Transport::Tls
+        } else if self.tcp {
+            Transport::Tcp
+        } else {
+            Transport::Udp
+        }
     }
 
     /// Its Contact URI.
     pub fn contact(&self) -> String {
-        let transport = if self.tcp { ";transport=tcp" } else { "" };
+        let transport = if self.tls.is_some() {
+            ";transport=tls"
+        } else if self.tcp {
+            ";transport=tcp"
+        } else {
+            ""
+        };
         format!("sip:{}@{}{transport}", self.name, self.inner.unwrap_or(self.addr))
     }
 
     fn via(&self, branch: &str) -> String {
-        let transport = if self.tcp { "TCP" } else { "UDP" };
+        let transport = if self.tls.is_some() {
+            "TLS"
+        } else if self.tcp {
+            "TCP"
+        } else {
+            "UDP"
+        };
         format!("SIP/2.0/{transport} {};branch={branch};rport", self.addr)
     }
 
