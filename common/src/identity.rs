@@ -6,7 +6,7 @@
 //! and dates, which TLS does before. Of its own certificate a process looks at the end itself: nobody else would
 //! say in time that it comes.
 
-use std::{fmt, path::PathBuf, time::Duration};
+use std::fmt;
 
 use thiserror::Error;
 use x509_parser::{
@@ -20,7 +20,6 @@ const LOG_TARGET: &str = "tandem_media_relay::identity";
 
 /// How long before its end a certificate is spoken of: a carrier's authority may take weeks.
 const NEAR_END_SECONDS: i64 = 30 * 86_400;
-const A_DAY: Duration = Duration::from_secs(86_400);
 
 /// What a process of the cluster is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -167,17 +166,6 @@ impl PeerIdentity {
             );
         }
         Ok(())
-    }
-
-    /// Says once a day in the log when the certificate of `file` ends soon, or has ended: connections that are open go
-    /// on, and the next restart would be the first to notice.
-    pub async fn watch_end(self, file: PathBuf) {
-        loop {
-            tokio::time::sleep(A_DAY).await;
-            if let Err(error) = self.require_in_force() {
-                tracing::error!(target: LOG_TARGET, cert = %file.display(), %error, "this process cannot connect any more");
-            }
-        }
     }
 
     fn has(&self, name: &str) -> bool {

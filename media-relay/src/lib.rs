@@ -23,7 +23,6 @@ mod serve;
 pub mod sockets;
 pub mod sounds;
 pub mod telemetry;
-pub mod tls;
 pub mod watchdog;
 pub mod witness;
 

@@ -59,7 +59,7 @@ fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let file = arguments.config.as_deref().context("--config is missing")?;
     let settings = config::load(file)?;
     if arguments.check {
-        tandem_media_relay::tls::TlsMaterial::load(&settings.tls, &settings.relay.relay_id()?)?;
+        settings.tls.of_relay(settings.relay.relay_id()?.as_str())?;
         let file = file.display();
         writeln!(std::io::stdout(), "{file}: the settings and certificates can be used")?;
         return Ok(());

@@ -14,6 +14,7 @@ use std::{
     time::Duration,
 };
 
+use tandem_common::tls::{Callers, Credentials, FileError, install_provider};
 use tandem_rtp::{ids::RelayId, session::SessionTimes};
 use thiserror::Error;
 use tokio::{
@@ -44,7 +45,6 @@ use crate::{
     sounds::SoundStore,
     stubs::relay_server::RelayServer,
     telemetry::Probe,
-    tls::{TlsError, TlsMaterial},
     witness::Witness,
 };
 use tandem_common::telemetry;
@@ -63,8 +63,7 @@ pub struct Vitals {
     pub media_address: IpAddr,
     /// Most sessions.
     pub sessions_max: u32,
-    /// The end of its certificate, as Unix time.
-    pub certificate_ends_s: i64,
+    pub credentials: Credentials,
     incarnation: u64,
     /// Microseconds on the clock of the last call of a node.
     last_call_us: AtomicU64,
@@ -95,7 +94,7 @@ pub enum StartError {
     DataDir(#[from] DataDirError),
     /// Certificates or keys.
     #[error(transparent)]
-    Tls(#[from] TlsError),
+    Tls(#[from] FileError),
     /// Links.
     #[error(transparent)]
     Links(#[from] LinkStartError),
@@ -162,8 +161,8 @@ impl Relay {
         config.check()?;
         let relay = config.relay_id()?;
         allow_open_files(config)?;
-        let tls = TlsMaterial::load(&settings.tls, &relay)?;
-        tls.install_provider();
+        let tls = settings.tls.of_relay(relay.as_str())?;
+        install_provider();
         let data_dir = DataDir::acquire(&config.data_dir)?;
         let incarnation = random_incarnation()?;
         let clock = RelayClock::start();
@@ -195,13 +194,17 @@ impl Relay {
         })?;
         let cluster = config.cluster.clone();
         let (links, link_thread) = Links::start(LinkSetup {
-            identity: LinkIdentity { relay: relay.clone(), cluster, incarnation },
+            identity: LinkIdentity {
+                relay: relay.clone(),
+                cluster,
+                incarnation,
+                credentials: tls.clone(),
+            },
             address: config.link,
             flows_max: config.link_flows_max,
             clock,
             counters: Arc::clone(&counters),
             plane: &plane,
-            tls: &tls,
         })?;
         plane.set_links(Arc::clone(&links));
         let vitals = Arc::new(Vitals {
@@ -212,26 +215,26 @@ impl Relay {
             links,
             media_address: config.media_address,
             sessions_max: config.sessions_max,
-            certificate_ends_s: tls.ends_s(),
+            credentials: tls.clone(),
             incarnation,
             last_call_us: AtomicU64::new(clock.now().as_micros()),
             woken: Notify::new(),
         });
         let (stop, phase) = watch::channel(Phase::Running);
         let (end, ended) = watch::channel(None);
-        let witness = Witness::new(relay, tls.node_client(), runtime.handle().clone());
+        let witness = Witness::new(relay, tls.clone(), runtime.handle().clone());
         let sounds = Arc::new(SoundStore::new(SOUNDS_BYTES_MAX));
         let service =
             Control { vitals: Arc::clone(&vitals), plane: Arc::clone(&plane), sounds, witness };
-        let server = build_server(&tls, service, Arc::clone(&vitals))?;
-        runtime.handle().spawn(serve(server, listener, phase.clone(), end.clone()));
+        let server = build_server(service, Arc::clone(&vitals));
+        runtime.handle().spawn(serve(server, listener, tls.clone(), phase.clone(), end.clone()));
         let exit_watch = ExitWatch {
             vitals: Arc::clone(&vitals),
             plane: Arc::clone(&plane),
             orphan_exit: Duration::from_millis(config.orphan_exit_ms),
         };
         runtime.handle().spawn(exit_watch.watch(phase, end));
-        runtime.handle().spawn(tls.watch_end());
+        runtime.handle().spawn(tls.keep());
         data_dir.write_pid_file(&vitals.incarnation(), control, vitals.links.address())?;
         tracing::info!(
             relay = %vitals.relay,
@@ -423,34 +426,30 @@ const MAX_LOOK: Duration = Duration::from_secs(1);
 
 type ControlService = InterceptedService<RelayServer<Control>, NodesOnly>;
 
-fn build_server(
-    tls: &TlsMaterial,
-    service: Control,
-    vitals: Arc<Vitals>,
-) -> Result<(Server, ControlService), StartError> {
+fn build_server(service: Control, vitals: Arc<Vitals>) -> (Server, ControlService) {
     let service = RelayServer::new(service)
         .max_decoding_message_size(CALL_BYTES_MAX)
         .max_encoding_message_size(CALL_BYTES_MAX);
     let service = InterceptedService::new(service, NodesOnly::new(vitals));
     let server = Server::builder()
-        .tls_config(tls.control_server())
-        .map_err(|error| io::Error::other(error.to_string()))?
         .timeout(CALL_TIMEOUT)
         .concurrency_limit_per_connection(CALLS_PER_CONNECTION_MAX as usize)
         .max_concurrent_streams(CALLS_PER_CONNECTION_MAX)
         .http2_keepalive_interval(Some(Duration::from_secs(5)))
         .http2_keepalive_timeout(Some(Duration::from_secs(5)));
-    Ok((server, service))
+    (server, service)
 }
 
 async fn serve(
     (server, service): (Server, ControlService),
     listener: TcpListener,
+    credentials: Credentials,
     mut phase: watch::Receiver<Phase>,
     end: watch::Sender<Option<EndReason>>,
 ) {
     // An answer waits for no acknowledgement of the one before.
     let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
+    let incoming = credentials.accept(Callers::WithCertificate, incoming);
     let stopping = async move {
         // An error means that the relay is gone, which is a stop as well.
         if phase.wait_for(|phase| *phase == Phase::Stopping).await.is_err() {

@@ -166,7 +166,7 @@ impl Source for Probe {
     fn read(&self, page: &mut Page) {
         let (vitals, mut memory) = (&self.vitals, self.memory.lock());
         let counters = &vitals.counters;
-        page.set(&CERTIFICATE_EXPIRY, &[], vitals.certificate_ends_s as f64);
+        page.set(&CERTIFICATE_EXPIRY, &[], vitals.credentials.ends_s() as f64);
         page.flag(&READY, &[], self.ready().is_ok());
         page.number(&SESSIONS, &[], self.plane.session_count() as u64);
         page.number(&SESSIONS_MAX, &[], vitals.sessions_max.into());

@@ -6,6 +6,7 @@
 
 use std::{io, sync::Arc, thread, time::Duration};
 
+use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use rustix::{
     event::{PollFd, PollFlags, poll},
@@ -13,6 +14,7 @@ use rustix::{
     io::Errno,
     process::{Pid, PidfdFlags, pidfd_open},
 };
+use tandem_common::{identity::Role, tls::Credentials};
 use tandem_proto::{
     cluster::v1::NodeExitedRequest,
     relay::v1::{WitnessReply, WitnessRequest},
@@ -23,7 +25,8 @@ use tokio::{
     task::AbortHandle,
     time::{Instant, sleep, timeout},
 };
-use tonic::transport::{Channel, ClientTlsConfig, Endpoint};
+use tonic::transport::{Channel, Endpoint};
+use tower::service_fn;
 
 use crate::{
     control::convert::endpoint_from,
@@ -35,7 +38,7 @@ use crate::{
 /// The watch over at most one node; the newest request replaces the earlier ones.
 pub struct Witness {
     relay: RelayId,
-    tls: ClientTlsConfig,
+    tls: Credentials,
     runtime: runtime::Handle,
     watch: Mutex<Option<Watch>>,
 }
@@ -61,7 +64,7 @@ struct Attestation {
 
 impl Witness {
     /// A witness that watches nobody yet; its work runs on `runtime`.
-    pub fn new(relay: RelayId, tls: ClientTlsConfig, runtime: runtime::Handle) -> Arc<Self> {
+    pub fn new(relay: RelayId, tls: Credentials, runtime: runtime::Handle) -> Arc<Self> {
         Arc::new(Self { relay, tls, runtime, watch: Mutex::new(None) })
     }
 
@@ -125,12 +128,19 @@ impl Witness {
         let mut to = Vec::new();
         for endpoint in &request.attest_to {
             let address = endpoint_from("attest_to", endpoint)?;
-            let channel = Endpoint::from_shared(format!("https://{address}"))
-                .and_then(|endpoint| endpoint.tls_config(self.tls.clone()))
+            let channel = Endpoint::from_shared(format!("http://{address}"))
                 .map_err(|error| format!("attest_to: {error}"))?;
             let channel = channel.connect_timeout(ATTEST_TIMEOUT).timeout(ATTEST_TIMEOUT);
             let _inside = self.runtime.enter();
-            to.push(channel.connect_lazy());
+            let tls = self.tls.clone();
+            to.push(channel.connect_with_connector_lazy(service_fn(move |_| {
+                let tls = tls.clone();
+                async move {
+                    let stream = tokio::net::TcpStream::connect(address).await?;
+                    stream.set_nodelay(true)?;
+                    tls.connect(Role::Node, stream).await.map(TokioIo::new)
+                }
+            })));
         }
         let request = NodeExitedRequest {
             node: request.node,

@@ -20,7 +20,10 @@ use crate::{
     limits::{LINK_HANDSHAKE_TIMEOUT, LINK_PING_INTERVAL},
     media::GROUP,
 };
-use tandem_common::identity::{IdentityError, PeerIdentity, Role};
+use tandem_common::{
+    identity::{IdentityError, PeerIdentity, Role},
+    tls::Peer,
+};
 
 /// Nothing is wrong.
 pub(super) const CLOSE_DONE: VarInt = VarInt::from_u32(0);
@@ -52,6 +55,8 @@ pub(super) struct Control {
     receive: RecvStream,
     /// Bytes that came and are not read yet.
     pending: Vec<u8>,
+    /// Whose certificate must stay trusted.
+    shown: Peer,
 }
 
 /// Why two relays do not link.
@@ -60,6 +65,9 @@ pub(super) enum LinkRefused {
     /// The certificate is not a relay's, or another relay's.
     #[error(transparent)]
     Identity(#[from] IdentityError),
+    /// Its certificate was revoked, or its authority dropped.
+    #[error("the relay's certificate is no longer trusted: {0}")]
+    Distrusted(#[from] rustls::Error),
     /// Another cluster.
     #[error(
         "the relay belongs to cluster {theirs:?} and this one to {ours:?}; correct [relay] cluster"
@@ -134,7 +142,11 @@ impl LinkRefused {
             Self::Connection(quinn::ConnectionError::ApplicationClosed(closed)) => {
                 closed.error_code == CLOSE_REFUSED
             }
-            Self::Connection(_) | Self::Stream(_) | Self::Dial(_) | Self::Timeout => false,
+            Self::Distrusted(_)
+            | Self::Connection(_)
+            | Self::Stream(_)
+            | Self::Dial(_)
+            | Self::Timeout => false,
         }
     }
 }
@@ -182,7 +194,12 @@ async fn greet(
     own: &LinkIdentity,
     check_name: impl Fn(&RelayId) -> Result<(), LinkRefused>,
 ) -> Result<Established, LinkRefused> {
-    let mut control = Control { send, receive, pending: Vec::new() };
+    let chain = connection
+        .peer_identity()
+        .and_then(|identity| identity.downcast::<Vec<CertificateDer<'static>>>().ok())
+        .ok_or(IdentityError::Missing)?;
+    let shown = own.credentials.peer(chain.to_vec());
+    let mut control = Control { send, receive, pending: Vec::new(), shown };
     let theirs = match control.exchange_hellos(own).await {
         Ok(theirs) => theirs,
         // Why the other side closed says more than that the stream broke.
@@ -191,7 +208,7 @@ async fn greet(
         }
         Err(refused) => return Err(refuse(&connection, refused)),
     };
-    let judged = judge(&connection, own, &theirs);
+    let judged = judge(&chain, own, &theirs);
     let judged = judged.and_then(|who| check_name(&who.relay).map(|()| who));
     match judged {
         Ok(who) => Ok(Established { connection, who, control }),
@@ -223,12 +240,12 @@ impl Control {
 }
 
 /// Checks a hello against our own cluster and against the certificate that was shown.
-fn judge(connection: &Connection, own: &LinkIdentity, theirs: &Hello) -> Result<Who, LinkRefused> {
-    let chain = connection
-        .peer_identity()
-        .and_then(|identity| identity.downcast::<Vec<CertificateDer<'static>>>().ok())
-        .ok_or(IdentityError::Missing)?;
-    PeerIdentity::from_chain(&chain)?.require_name(Role::Relay, theirs.relay.as_str())?;
+fn judge(
+    chain: &[CertificateDer<'_>],
+    own: &LinkIdentity,
+    theirs: &Hello,
+) -> Result<Who, LinkRefused> {
+    PeerIdentity::from_chain(chain)?.require_name(Role::Relay, theirs.relay.as_str())?;
     if theirs.cluster != own.cluster {
         let (theirs, ours) = (theirs.cluster.clone(), own.cluster.clone());
         return Err(LinkRefused::Cluster { theirs, ours });
@@ -258,7 +275,7 @@ pub(super) async fn converse(
     peer: &Arc<LinkPeer>,
     links: &Links,
 ) -> LinkRefused {
-    let Control { mut send, mut receive, mut pending } = control;
+    let Control { mut send, mut receive, mut pending, mut shown } = control;
     let mut ping = interval(LINK_PING_INTERVAL);
     ping.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (mut asked, mut answered) = (0, 0);
@@ -266,6 +283,9 @@ pub(super) async fn converse(
         let mut replies = Vec::new();
         tokio::select! {
             _ = ping.tick() => {
+                if let Err(error) = shown.check() {
+                    return error.into();
+                }
                 peer.is_doubted.store(answered < asked, Ordering::Release);
                 asked += 1;
                 replies.push(ControlMessage::Ping(asked));

@@ -6,6 +6,7 @@ use hmac::{Hmac, KeyInit, Mac};
 use quinn::{
     ClientConfig, Connecting, ConnectionId, ConnectionIdGenerator, Endpoint, EndpointConfig,
     IdleTimeout, Incoming, Runtime, ServerConfig, TokioRuntime, TransportConfig, VarInt,
+    crypto::rustls::{QuicClientConfig, QuicServerConfig},
     crypto::{CryptoError, HmacKey},
 };
 use sha2::Sha256;
@@ -17,9 +18,12 @@ use crate::{
         LINK_SEND_BUFFER, LINK_SOCKET_BUFFER,
     },
     sockets::bind_link,
-    tls::TlsMaterial,
 };
-use tandem_common::identity::Role;
+use tandem_common::{
+    identity::Role,
+    tls::{Callers, Credentials},
+};
+use tandem_rtp::link::ALPN;
 
 /// The port.
 pub(super) struct LinkEndpoint {
@@ -34,13 +38,14 @@ impl LinkEndpoint {
     pub(super) fn open(
         address: SocketAddr,
         flows_max: u32,
-        tls: &TlsMaterial,
+        tls: &Credentials,
         incarnation: u64,
     ) -> Result<Self, LinkStartError> {
         let transport = Arc::new(transport(flows_max));
-        let mut server = ServerConfig::with_crypto(Arc::new(tls.link_server()?));
+        let server = QuicServerConfig::try_from(tls.server(Callers::WithCertificate, ALPN))?;
+        let mut server = ServerConfig::with_crypto(Arc::new(server));
         server.transport_config(Arc::clone(&transport)).max_incoming(LINK_HANDSHAKES_MAX);
-        let mut client = ClientConfig::new(Arc::new(tls.link_client()?));
+        let mut client = ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls.client(ALPN))?));
         client.transport_config(transport);
         let port = |error| LinkStartError::Port { address, error };
         let socket = bind_link(address, LINK_SOCKET_BUFFER).map_err(port)?;
@@ -94,9 +99,9 @@ fn transport(flows_max: u32) -> TransportConfig {
 /// Any connection id is looked at and the reset key outlives the process, so that a relay that was
 /// restarted answers the packets of its previous run with a reset (RFC 9000 section 10.3), and the
 /// other side dials again at once instead of after the idle timeout.
-fn endpoint_config(tls: &TlsMaterial, incarnation: u64) -> EndpointConfig {
-    let mut config = EndpointConfig::new(Arc::new(ResetKey::derive(tls.stable_secret())));
-    let ids = RandomIds::new(tls.stable_secret(), incarnation);
+fn endpoint_config(tls: &Credentials, incarnation: u64) -> EndpointConfig {
+    let mut config = EndpointConfig::new(Arc::new(ResetKey::derive(&tls.stable_secret())));
+    let ids = RandomIds::new(&tls.stable_secret(), incarnation);
     config.cid_generator(move || Box::new(ids.clone()));
     config
 }

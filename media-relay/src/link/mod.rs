@@ -30,6 +30,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use tandem_common::tls::Credentials;
 use tandem_proto::relay::v1::{Endpoint as EndpointProto, LinkStatus};
 use tandem_rtp::{
     ids::{LegId, RelayId},
@@ -51,7 +52,6 @@ use crate::{
         LINK_LINGER, LINKS_MAX, REFUSAL_TOLD_EVERY,
     },
     media::{GROUP, MediaPlane},
-    tls::{TlsError, TlsMaterial},
 };
 
 use connection::{Established, LinkRefused};
@@ -67,6 +67,7 @@ pub struct LinkIdentity {
     pub cluster: String,
     /// This run of its process.
     pub incarnation: u64,
+    pub credentials: Credentials,
 }
 
 /// All links of a relay.
@@ -125,9 +126,9 @@ pub enum LinkStartError {
         /// What the system said.
         error: io::Error,
     },
-    /// Certificates or keys.
-    #[error(transparent)]
-    Tls(#[from] TlsError),
+    /// QUIC needs a cipher suite that TLS lacks.
+    #[error("TLS has no cipher suite for QUIC: {0}; this build is broken")]
+    Tls(#[from] quinn::crypto::rustls::NoInitialCipherSuite),
     /// The thread cannot start.
     #[error("the thread for links cannot start: {0}")]
     Thread(io::Error),
@@ -153,7 +154,6 @@ pub struct LinkSetup<'a> {
     pub counters: Arc<Counters>,
     /// Where datagrams go.
     pub plane: &'a Arc<MediaPlane>,
-    pub tls: &'a TlsMaterial,
 }
 
 impl Links {
@@ -169,7 +169,7 @@ impl Links {
             LinkEndpoint::open(
                 setup.address,
                 setup.flows_max,
-                setup.tls,
+                &setup.identity.credentials,
                 setup.identity.incarnation,
             )?
         };

@@ -1,6 +1,10 @@
 //! Reading certificates, and checking that the cluster's authority has signed them. What a certificate
 //! allows is in [`crate::identity`].
 
+mod authorities;
+mod credentials;
+mod streams;
+
 use std::{
     io,
     path::{Path, PathBuf},
@@ -9,12 +13,19 @@ use std::{
 };
 
 use rustls::{
-    RootCertStore,
     crypto::CryptoProvider,
-    pki_types::{CertificateDer, UnixTime, pem::PemObject},
-    server::{VerifierBuilderError, WebPkiClientVerifier},
+    pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
+    server::VerifierBuilderError,
+    sign::CertifiedKey,
 };
 use thiserror::Error;
+
+pub use self::{
+    authorities::Authorities,
+    credentials::{Callers, Credentials, Peer},
+    streams::Guarded,
+};
+use crate::identity::IdentityError;
 
 /// Time for a TLS handshake of a caller.
 pub const TLS_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -38,9 +49,17 @@ pub enum FileError {
         /// What the parser said.
         error: String,
     },
+    /// The certificate is for something else, or its time is over.
+    #[error("{path}: {error}")]
+    NotFit {
+        /// The certificate's file.
+        path: PathBuf,
+        /// What it lacks.
+        error: IdentityError,
+    },
     /// Nobody of the cluster would take it.
     #[error(
-        "{path} is not signed by the authority in {ca} ({error}): the other nodes and relays would refuse this \
+        "{path} is not signed by the authority in {ca}, or is revoked there ({error}): the other nodes and relays would refuse this \
          process; issue it with `tandem cluster certs`, or correct [tls]"
     )]
     NotSigned {
@@ -62,27 +81,40 @@ pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }
 
-/// The authorities in the PEM text of the file `ca`.
-pub fn roots(ca: &Path, pem: &[u8]) -> Result<Arc<RootCertStore>, FileError> {
-    let mut roots = RootCertStore::empty();
-    for root in certificates(ca, pem)? {
-        roots.add(root).map_err(|error| unusable(ca, "authority", error))?;
+/// Makes ring the provider of this process, for libraries that ask for a default.
+pub fn install_provider() {
+    if CryptoProvider::get_default().is_none() {
+        // Another thread may be first; then its ring is as good as ours.
+        drop(provider().as_ref().clone().install_default());
     }
-    Ok(Arc::new(roots))
 }
 
-/// Refuses a certificate that the authority has not signed. The error names both files.
+/// Refuses a certificate that the authority has not signed, or has revoked. The error names both files.
 pub fn check_signature(ca: &Path, cert: &Path) -> Result<(), FileError> {
-    let roots = roots(ca, &read(ca)?)?;
-    let chain = certificates(cert, &read(cert)?)?;
-    let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider()).build()?;
-    let (own, others) = chain.split_first().expect("a file without certificates was refused");
-    let checked = verifier.verify_client_cert(own, others, UnixTime::now());
-    checked.map(drop).map_err(|error| FileError::NotSigned {
+    let checked = Authorities::parse(ca, &read(ca)?)?.check(&certificates(cert, &read(cert)?)?);
+    checked.map_err(|error| FileError::NotSigned {
         path: cert.to_owned(),
         ca: ca.to_owned(),
         error,
     })
+}
+
+/// A certificate with the key that belongs to it.
+pub fn certified_key(cert: &Path, key: &Path) -> Result<CertifiedKey, FileError> {
+    with_key(certificates(cert, &read(cert)?)?, key, &read(key)?)
+}
+
+fn with_key(
+    chain: Vec<CertificateDer<'static>>,
+    path: &Path,
+    pem: &[u8],
+) -> Result<CertifiedKey, FileError> {
+    CertifiedKey::from_der(chain, private_key(path, pem)?, &provider())
+        .map_err(|error| unusable(path, "key of this certificate", error))
+}
+
+fn private_key(path: &Path, pem: &[u8]) -> Result<PrivateKeyDer<'static>, FileError> {
+    PrivateKeyDer::from_pem_slice(pem).map_err(|error| unusable(path, "private key", error))
 }
 
 /// Reads a file of certificates or a key.
