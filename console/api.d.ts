@@ -25,6 +25,8 @@ export interface DrainRequest { node: number; duty: ("DUTY_UNSPECIFIED" | "DUTY_
 export interface DrainReply { node: number; duty: ("DUTY_UNSPECIFIED" | "DUTY_SERVING" | "DUTY_DRAINING"); legs: number; sessions?: number; }
 export interface TransferLeaderRequest { to: number; }
 export interface TransferLeaderReply { leader: number; }
+export interface ResealRequest { key_check: string; }
+export interface ResealReply { resealed: number; unchanged: number; unreadable: number; }
 export interface BackupRequest { name: string; }
 export interface BackupReply { node: number; directory: string; index: number; rows: number; behind: boolean; }
 export interface WatchCenterRequest { tenant: string; all_queues: boolean; }
@@ -138,7 +140,7 @@ export interface ThirdPartyRequest { id: string; agent?: string; queue?: string;
 export interface ConversationRequest { id: string; idempotency_key: string; tenant: string; }
 export interface ConversationReply { }
 export interface Callback { to: string; asked_ago_ms: number; tries: number; next_in_ms: number; }
-export interface Leg { id: string; role: string; owner: number; epoch: number; phase: string; control: string; relay: string; codec: string; }
+export interface Leg { id: string; role: string; owner: number; epoch: number; phase: string; control: string; relay: string; codec: string; transport: string; is_audio_encrypted: boolean; }
 export interface ShowContactRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); id: string; tenant: string; }
 export interface ExplainRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); id: string; agent: string; limit: number; tenant: string; with_note: boolean; }
 export interface Explanation { as_of?: AsOf; contact?: Contact; ahead: number; decision?: Decision; failed_offers: FailedOffer[]; agents: AgentReason[]; more_agents: boolean; story: Event[]; story_is_cut: boolean; trail: TrailMark[]; outcome: string; note: string; }
@@ -368,6 +370,7 @@ export interface Calls {
   "Cluster.Join": [JoinRequest, JoinReply];
   "Cluster.Links": [LinksRequest, LinksReply];
   "Cluster.Remove": [RemoveNodeRequest, RemoveNodeReply];
+  "Cluster.Reseal": [ResealRequest, ResealReply];
   "Cluster.SetRole": [SetRoleRequest, SetRoleReply];
   "Cluster.Status": [StatusRequest, StatusReply];
   "Cluster.TransferLeader": [TransferLeaderRequest, TransferLeaderReply];

@@ -1,6 +1,6 @@
 // All texts of the console. A translation replaces this file. What a node says, such as a refusal, stays English.
 
-/** @import { ConfigFlowImpact, ConfigImpact, Decision, MembershipChange, Quorum } from "../api" */
+/** @import { ConfigFlowImpact, ConfigImpact, Decision, Leg, MembershipChange, Quorum } from "../api" */
 
 /** @type {(amount: number, one: string, many?: string) => string} */
 const some = (amount, one, many = `${one}s`) => `${amount.toLocaleString()} ${amount === 1 ? one : many}`;
@@ -258,6 +258,12 @@ const story = {
   /** @type {Amount} */ allEvents: (amount) => `All ${some(amount, "event")}`,
   asksFor: "Asks for",
   cameIn: "Came in at",
+  encryption: "Encryption",
+  /** @type {(leg: Leg) => string} */
+  legEncryption: ({ role, transport, is_audio_encrypted }) => {
+    const signalling = transport === "tls" ? "signalling only" : "none";
+    return `${role}: ${is_audio_encrypted ? "signalling and audio" : signalling}`;
+  },
   /** @type {(decision: Decision, idle: string) => string} */
   decision: ({ agent, site, choice, strategy, next_agent }, idle) => {
     const why = {

@@ -281,11 +281,12 @@ groups:
           summary: Node {{ $labels.node }} has made no backup for two of its intervals.
           runbook: docs/alerts/TandemBackupOverdue.md
 
-      # The second is the certificate of [web] listen.
+      # The others are the certificates of [web] listen and [sip] tls.
       - alert: TandemCertificateEndsSoon
         expr: |
           max by (job, instance, site) (tandem_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
           or max by (job, instance, site) (tandem_web_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+          or max by (job, instance, site) (tandem_sip_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
         for: 15m
         labels:
           severity: warning

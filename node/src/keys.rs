@@ -9,7 +9,11 @@ use crate::exit::Exit;
 /// Bits that would let other users read the key.
 const OTHERS: u32 = 0o077;
 
-/// Reads the key file: 64 hexadecimal digits.
+/// Keys in the file of the cluster key.
+/// At the limit: the file is refused.
+pub const KEYS_MAX: usize = 8;
+
+/// Reads the key file: 64 hexadecimal digits on each line. The first key is in use, and the others only open.
 ///
 /// # Errors
 /// [`Exit::Security`] when it cannot be read, is no key, or others can read it too.
@@ -28,9 +32,27 @@ pub fn read(path: &Path) -> Result<ClusterKey, Exit> {
             mode & 0o777
         )));
     }
-    parse(text.trim()).ok_or_else(|| {
-        refuse("holds no key: 64 hexadecimal digits are expected, the same on every node".into())
-    })
+    let keys: Option<Vec<_>> = text.split_whitespace().take(KEYS_MAX + 1).map(parse).collect();
+    match keys.as_deref() {
+        Some([first, others @ ..]) if others.len() < KEYS_MAX => {
+            Ok(ClusterKey::new(*first).with_others(others.to_vec()))
+        }
+        _ => Err(refuse(format!(
+            "holds no key: 64 hexadecimal digits are expected, the same on every node, on each of 1 to {KEYS_MAX} lines"
+        ))),
+    }
+}
+
+/// Tells whether two files have the same key in use, and nothing about that key.
+#[must_use]
+pub fn check_of(key: &ClusterKey) -> String {
+    tandem_callcontrol::test_calls::secret_of(key, "key check")
+}
+
+/// A key as a line of its file.
+#[must_use]
+pub fn line(key: &[u8; 32]) -> String {
+    key.iter().map(|byte| format!("{byte:02x}")).chain(["\n".to_owned()]).collect()
 }
 
 /// Writes a new random key for its owner only.
@@ -38,13 +60,12 @@ pub fn read(path: &Path) -> Result<ClusterKey, Exit> {
 /// # Errors
 /// When the file exists already or cannot be written.
 pub fn create(path: &Path) -> std::io::Result<()> {
-    let key: [u8; 32] = crate::entropy::random_bytes();
-    let digits: String = key.iter().map(|byte| format!("{byte:02x}")).collect();
     let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
-    writeln!(file, "{digits}")
+    file.write_all(line(&crate::entropy::random_bytes()).as_bytes())?;
+    file.sync_all()
 }
 
-fn parse(text: &str) -> Option<ClusterKey> {
+fn parse(text: &str) -> Option<[u8; 32]> {
     if text.len() != 64 || !text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
         return None;
     }
@@ -52,7 +73,7 @@ fn parse(text: &str) -> Option<ClusterKey> {
     for (byte, pair) in key.iter_mut().zip(text.as_bytes().chunks(2)) {
         *byte = u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok()?;
     }
-    Some(ClusterKey::new(key))
+    Some(key)
 }
 
 #[cfg(test)]
@@ -71,7 +92,9 @@ mod tests {
         assert_ne!(key.expose(), &[0; 32]);
 
         let text = fs::read_to_string(&path).expect("text");
-        assert_eq!(parse(text.trim()).expect("a key"), key);
+        assert_eq!(&parse(text.trim()).expect("a key"), key.expose());
+        fs::write(&path, format!("{text}\r\n{}", line(&[7; 32]))).expect("written");
+        assert_eq!(read(&path).expect("two keys"), key.with_others(vec![[7; 32]]));
         for bad in ["", "12", &"x".repeat(64), &"é".repeat(32), &format!("{}+1", &text[..62])] {
             assert!(parse(bad).is_none(), "{bad}");
         }

@@ -9,6 +9,7 @@ mod background;
 mod backups;
 pub mod calendar;
 pub mod center_config;
+mod certificate;
 pub mod cluster;
 mod drills;
 pub mod edge;

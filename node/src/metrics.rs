@@ -131,6 +131,7 @@ declare!(API, "The API", Process {
     EVENT_READERS: Gauge "tandem_event_readers" [] "Streams of events that this node serves.";
     WEBHOOK_REQUESTS: Counter "tandem_webhook_requests_total" [outcome] "Requests that this node sent to webhooks: acknowledged, or failed.";
     WEB_CERTIFICATE_EXPIRY: Gauge "tandem_web_certificate_expiry_timestamp_seconds" [] "When the certificate of [web] listen ends, as Unix time; absent without that port.";
+    SIP_CERTIFICATE_EXPIRY: Gauge "tandem_sip_certificate_expiry_timestamp_seconds" [] "When the certificate of [sip] tls ends, as Unix time; absent without that port.";
 });
 
 declare!(CONSENSUS, "Consensus", Process {

@@ -7,6 +7,7 @@ use std::{
     error::Error,
     io,
     net::{IpAddr, SocketAddr},
+    path::Path,
     sync::Arc,
     time::Duration,
 };
@@ -75,6 +76,29 @@ impl Failure {
     }
 }
 
+/// The system's certificate authorities, and those of a table's `ca_file`.
+pub(crate) fn authorities(table: &str, ca_file: Option<&Path>) -> Result<RootCertStore, Exit> {
+    let mut authorities = RootCertStore::empty();
+    // A machine without a store of authorities can still reach the peers that `ca_file` covers.
+    authorities.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    if let Some(file) = ca_file {
+        let unusable = |why: String| {
+            Exit::Security(format!(
+                "[{table}] ca_file {} cannot be used: {why}; name a PEM file with the certificates of authorities",
+                file.display()
+            ))
+        };
+        let read =
+            CertificateDer::pem_file_iter(file).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+        let (added, _) =
+            authorities.add_parsable_certificates(read.map_err(|it| unusable(it.to_string()))?);
+        if added == 0 {
+            return Err(unusable("it holds no certificate".to_owned()));
+        }
+    }
+    Ok(authorities)
+}
+
 /// Makes connections as `[ask]` says.
 #[derive(Clone)]
 pub struct Client {
@@ -93,24 +117,7 @@ impl Client {
     /// # Errors
     /// [`Exit::Security`] when `[ask] ca_file` holds no certificates.
     pub fn new(config: &Config) -> Result<Self, Exit> {
-        let mut authorities = RootCertStore::empty();
-        // A machine without a store of authorities can still ask programs that `ca_file` covers.
-        authorities.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        if let Some(file) = &config.ask.ca_file {
-            let unusable = |why: String| {
-                Exit::Security(format!(
-                    "[ask] ca_file {} cannot be used: {why}; name a PEM file with the certificates of authorities",
-                    file.display()
-                ))
-            };
-            let read = CertificateDer::pem_file_iter(file)
-                .and_then(Iterator::collect::<Result<Vec<_>, _>>);
-            let (added, _) =
-                authorities.add_parsable_certificates(read.map_err(|it| unusable(it.to_string()))?);
-            if added == 0 {
-                return Err(unusable("it holds no certificate".to_owned()));
-            }
-        }
+        let authorities = authorities("ask", config.ask.ca_file.as_deref())?;
         if authorities.is_empty() {
             tracing::warn!(
                 "this machine trusts no authority, so ask steps, webhooks and sign-on will fail: install ca-certificates, or set [ask] ca_file"

@@ -11,18 +11,17 @@ use std::{
 use socket2::SockRef;
 use tandem_callcontrol::settings::{Network, Rates, Settings, Trunk};
 use tandem_cluster::{leg::Endpoint, node::RelayRecord, seal::ClusterKey};
-use tandem_common::identity::Role;
-use tandem_media_relay::tls::TlsMaterial;
+use tandem_common::{
+    identity::Role,
+    tls::{Callers, Credentials, FileError},
+};
 use tandem_sip::{auth::Algorithm, dialog::session_timer::SessionTimerPolicy, identity::Trust};
 use tokio::{
     net::TcpListener,
     signal::unix::{SignalKind, signal},
     sync::watch,
 };
-use tonic::{
-    service::interceptor::InterceptedService,
-    transport::{Server, ServerTlsConfig},
-};
+use tonic::{service::interceptor::InterceptedService, transport::Server};
 use tower::ServiceExt;
 
 use crate::{
@@ -47,7 +46,7 @@ use crate::{
     supervisor,
     telemetry::{self, Probe, otlp},
     ticks,
-    tls::{Only, Tls},
+    tls::Only,
     web,
 };
 
@@ -88,15 +87,13 @@ where
 /// The [`Exit`] that the node would end with.
 pub fn check(file: &Path) -> Result<(), Exit> {
     let config = node_config::load(file).map_err(|error| Exit::Config(error.to_string()))?;
-    let tls = Tls::of_node(&config.tls, &config.node.name)
-        .map_err(|error| Exit::Security(error.to_string()))?;
-    server(tls.server())?;
+    config.tls.of_node(&config.node.name).map_err(security)?;
     web::check(&config)?;
+    crate::edge::SipTls::new(&config)?;
     outbound::Client::new(&config)?;
     if config.node.start_relay == StartRelay::Node {
         let relay = config.relay.relay_id().map_err(|error| Exit::Config(error.to_string()))?;
-        TlsMaterial::load(&config.tls, &relay)
-            .map_err(|error| Exit::Security(error.to_string()))?;
+        config.tls.of_relay(relay.as_str()).map_err(security)?;
     }
     telemetry::log::filter(&config.log)?;
     let key = keys::read(&config.security.cluster_key)?;
@@ -113,16 +110,16 @@ where
 {
     let mut stop = Stop::listen()?;
     tokio::spawn(tandem_common::repeats::tell());
-    let security = |error: crate::tls::TlsError| Exit::Security(error.to_string());
-    let tls = Tls::of_node(&config.tls, &config.node.name).map_err(security)?;
-    tokio::spawn(tls.clone().watch_end(config.tls.cert.clone()));
+    tandem_common::tls::install_provider();
+    let tls = config.tls.of_node(&config.node.name).map_err(security)?;
+    tokio::spawn(tls.clone().keep());
     let key = keys::read(&config.security.cluster_key)?;
     let cluster = listen("[cluster] listen", config.cluster.listen)?;
     let api = listen("[api] listen", config.api.listen)?;
     let outbound = outbound::Client::new(&config)?;
     let sockets = Sockets::bind(&config, Asker::new(&config, outbound.clone(), key.clone()))?;
     let settings = settings(&config, &key)?;
-    let probe = Probe::start(&config, tls.ends_s(&config.tls.cert).map_err(security)?)?;
+    let probe = Probe::start(&config, tls.clone())?;
     let web = web::Server::bind(&config)?;
 
     let peers = Peers::new(tls.clone());
@@ -131,9 +128,9 @@ where
     let membership = Membership::begin(Arc::clone(&config), peers).await?;
     let failed = watch::Sender::new(None);
     let drills = Drills::start(Arc::clone(&membership), key, suffered);
-    serve_peers(&membership, &drills, &tls, cluster, &failed)?;
+    serve_peers(&membership, &drills, &tls, cluster, &failed);
     let gate = Gate::start(Arc::clone(&membership), drills, &settings, outbound);
-    serve_operators(Arc::clone(&gate), &tls, api, &failed)?;
+    serve_operators(Arc::clone(&gate), &tls, api, &failed);
     if let Some(web) = web {
         web.serve(gate);
     }
@@ -200,14 +197,13 @@ async fn serve_calls(
 fn serve_peers(
     membership: &Arc<Membership>,
     drills: &Arc<Drills>,
-    tls: &Tls,
+    tls: &Credentials,
     listener: TcpListener,
     failed: &watch::Sender<Option<Exit>>,
-) -> Result<(), Exit> {
+) {
     let raft = RaftService::new(Arc::clone(membership));
     let peer = PeerService::new(Arc::clone(membership));
-    let mut server = server(tls.server())?;
-    let server = server
+    let server = server()
         .add_service(InterceptedService::new(
             RaftServer::new(raft)
                 .max_decoding_message_size(MESSAGE_BYTES_MAX)
@@ -226,21 +222,20 @@ fn serve_peers(
         ))
         .add_service(AttestationServer::new(peer));
     let failed = failed.clone();
+    let incoming = tls.accept(Callers::WithCertificate, incoming("[cluster] listen", listener));
     tokio::spawn(async move {
-        if let Err(error) = server.serve_with_incoming(incoming("[cluster] listen", listener)).await
-        {
+        if let Err(error) = server.serve_with_incoming(incoming).await {
             failed.send_replace(Some(Exit::Port(format!("[cluster] listen broke: {error}"))));
         }
     });
-    Ok(())
 }
 
 fn serve_operators(
     gate: Arc<Gate>,
-    tls: &Tls,
+    tls: &Credentials,
     listener: TcpListener,
     failed: &watch::Sender<Option<Exit>>,
-) -> Result<(), Exit> {
+) {
     let (health, health_service) = tonic_health::server::health_reporter();
     tokio::spawn(keep_health(Arc::clone(&gate.membership), health));
     let calls = tower::service_fn(move |request: hyper::Request<tonic::body::Body>| {
@@ -253,17 +248,13 @@ fn serve_operators(
             Ok(grpc::answer(gate, request).await)
         }
     });
-    // A caller without a certificate shows a token.
-    let server = server(tls.server().client_auth_optional(true))?;
+    let incoming = tls.accept(Callers::Anybody, visitors("[api] listen", listener));
     let failed = failed.clone();
     tokio::spawn(async move {
-        if let Err(error) =
-            server.serve_with_incoming(calls, visitors("[api] listen", listener)).await
-        {
+        if let Err(error) = server().serve_with_incoming(calls, incoming).await {
             failed.send_replace(Some(Exit::Port(format!("[api] listen broke: {error}"))));
         }
     });
-    Ok(())
 }
 
 /// Says SERVING while this node holds a lease: the standard health service, for load balancers.
@@ -284,22 +275,16 @@ async fn keep_health(membership: Arc<Membership>, health: tonic_health::server::
     }
 }
 
-fn server(tls: ServerTlsConfig) -> Result<Server, Exit> {
+fn server() -> Server {
     Server::builder()
-        .tls_config(tls)
-        .map(|server| {
-            server
-                .http2_keepalive_interval(Some(KEEP_ALIVE))
-                .http2_keepalive_timeout(Some(KEEP_ALIVE))
-                .initial_stream_window_size(8 * 1024 * 1024)
-                .initial_connection_window_size(16 * 1024 * 1024)
-        })
-        .map_err(|error| {
-            Exit::Security(format!(
-                "[tls]: the certificate and the key cannot be used together ({error}); they must \
-                 belong to each other and be PEM"
-            ))
-        })
+        .http2_keepalive_interval(Some(KEEP_ALIVE))
+        .http2_keepalive_timeout(Some(KEEP_ALIVE))
+        .initial_stream_window_size(8 * 1024 * 1024)
+        .initial_connection_window_size(16 * 1024 * 1024)
+}
+
+fn security(error: FileError) -> Exit {
+    Exit::Security(error.to_string())
 }
 
 fn listen(setting: &str, at: SocketAddr) -> Result<TcpListener, Exit> {
@@ -355,6 +340,8 @@ fn settings(config: &Config, key: &ClusterKey) -> Result<Settings, Exit> {
         tcp: sip.tcp.first().copied(),
         public_udp: sip.public_udp,
         public_tcp: sip.public_tcp,
+        tls: sip.tls.first().copied(),
+        public_tls: sip.public_tls,
         realm: sip.realm.clone(),
         digest: sip.digest.iter().map(algorithm).collect(),
         cluster_key: key.clone(),

@@ -37,6 +37,7 @@ pub(super) struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Command {
     Certs(certs::Arguments),
+    Key(certs::key::Arguments),
     /// Create a new cluster on a running node whose data directory is new.
     #[command(
         after_help = "Example:\n  tandem cluster init --node 192.0.2.10:7200\n\nRun this once per cluster. Add further nodes with `join`: `init` on another node would create a second cluster."
@@ -130,6 +131,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     let form = connection.output;
     match &arguments.command {
         Command::Certs(arguments) => return certs::run(arguments),
+        Command::Key(arguments) => return certs::key::run(arguments, &connection),
         Command::Inspect(arguments) => return offline::inspect(arguments, form),
         Command::Recover(arguments) => return offline::recover(arguments, form),
         Command::Restore(arguments) => return offline::restore(arguments, form),
@@ -141,9 +143,11 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     }
     block_on(async {
         match arguments.command {
-            Command::Certs(_) | Command::Inspect(_) | Command::Recover(_) | Command::Restore(_) => {
-                Ok(())
-            }
+            Command::Certs(_)
+            | Command::Key(_)
+            | Command::Inspect(_)
+            | Command::Recover(_)
+            | Command::Restore(_) => Ok(()),
             Command::Init => {
                 refuse_second_cluster(&session).await?;
                 let reply = session.change_once(&InitRequest {}, ClusterClient::init).await?;

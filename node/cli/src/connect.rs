@@ -7,10 +7,7 @@ use std::{
 };
 
 use prost::Message;
-use tandem_common::{
-    identity::Role,
-    tls::{FileError, check_signature},
-};
+use tandem_common::tls::{FileError, check_signature};
 use tonic::{
     Request, Response, Status,
     service::{Interceptor, interceptor::InterceptedService},
@@ -26,9 +23,10 @@ use super::{
         is_unreachable, may_have_ended, needs_a_person, no_node, not_connected, not_taken,
         of_status,
     },
+    tls::Tls,
 };
 use tandem_cluster::ids::TenantId;
-use tandem_node::{rpc::sessions_client::SessionsClient, tls::Tls};
+use tandem_node::rpc::sessions_client::SessionsClient;
 use tandem_proto::api::v1::WhoAmIRequest;
 
 /// How long one connection may take to be made.
@@ -98,7 +96,7 @@ impl Session {
     pub(super) fn by_certificate(connection: &Connection) -> Result<Self, CliError> {
         let session = Self::anonymous(connection)?;
         let file = |name: &str| connection.certs.join(name);
-        let tls = Tls::read(&file("ca.pem"), &file("operator.pem"), &file("operator.key"));
+        let tls = session.tls.clone().showing(&file("operator.pem"), &file("operator.key"));
         Ok(Self { tls: tls.map_err(|error| CliError::Security(certificates(&error)))?, ..session })
     }
 
@@ -408,7 +406,7 @@ impl Session {
             let text = format!("{node} is no address of a node: {}", chain(&error));
             Failed::ForGood(CliError::Local(text))
         })?;
-        let endpoint = endpoint.tls_config(self.tls.client(Role::Node)).map_err(|error| {
+        let endpoint = self.tls.secure(endpoint).map_err(|error| {
             let text = format!(
                 "the operator's certificate and key cannot be used: {}; operator.key must belong to \
                  operator.pem",

@@ -408,9 +408,16 @@ fn show(contact: &Contact) -> String {
                 leg.epoch.to_string(),
                 or_dash(&leg.relay),
                 or_dash(&leg.codec),
+                match (leg.transport == "tls", leg.is_audio_encrypted) {
+                    (_, true) => "TLS, SRTP",
+                    (true, false) => "TLS",
+                    (false, false) => "no",
+                }
+                .to_owned(),
             ]
         });
-        let head = ["leg", "role", "phase", "signalling", "owner", "epoch", "relay", "codec"];
+        let head =
+            ["leg", "role", "phase", "signalling", "owner", "epoch", "relay", "codec", "encrypted"];
         text = format!("{text}\n\n{}", output::table(head, legs));
     }
     text

@@ -9,10 +9,10 @@ use std::{
 };
 
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
-use tandem_node::tls::Tls;
 use tonic::metadata::{Ascii, MetadataValue};
 
 use super::CliError;
+use super::tls::Tls;
 
 /// A line that somebody types or pastes, in bytes.
 const LINE_BYTES_MAX: u64 = 16 * 1024;
@@ -49,7 +49,7 @@ impl SessionFile {
             |name| env::var_os(name).map(PathBuf::from).filter(|folder| folder.is_absolute());
         let state =
             folder("XDG_STATE_HOME").or_else(|| Some(folder("HOME")?.join(".local/state")))?;
-        Some(Self(state.join("tandem").join(format!("session-{}", authority.authority_id()))))
+        Some(Self(state.join("tandem").join(format!("session-{}", authority.authority_id))))
     }
 
     pub(super) fn read(&self) -> Result<Option<String>, CliError> {

@@ -1,6 +1,7 @@
 //! Why a command has failed, in words for whoever typed it, and what another try may do about it.
 
-use tandem_node::{cluster::server::NO_MEMBER, tls::TlsError};
+use tandem_common::tls::FileError;
+use tandem_node::cluster::server::NO_MEMBER;
 use tonic::{Code, Status};
 
 /// What tonic says of a call whose time is over.
@@ -98,9 +99,9 @@ pub(super) fn no_node() -> CliError {
 }
 
 /// Why the operator's files cannot be used, in the words of who typed the command.
-pub(super) fn certificates(error: &TlsError) -> String {
+pub(super) fn certificates(error: &FileError) -> String {
     match error {
-        TlsError::Unreadable { path, .. }
+        FileError::Unreadable { path, .. }
             if !path.exists() && path.with_file_name("ca.pem").exists() =>
         {
             format!(
@@ -109,7 +110,7 @@ pub(super) fn certificates(error: &TlsError) -> String {
                 path.display()
             )
         }
-        TlsError::Unreadable { path, error } => format!(
+        FileError::Unreadable { path, error } => format!(
             "{} cannot be read: {error}; --certs (or TANDEM_CERTS) names the folder with ca.pem, \
              operator.pem and operator.key; with `tandem login` or TANDEM_TOKEN, ca.pem is enough",
             path.display()
@@ -125,6 +126,11 @@ pub(super) fn not_connected(node: &str, cause: &str) -> Failed {
         return Failed::NotDone(format!(
             "the certificate of {node} has expired: issue it anew (see \"Renew certificates\" in the \
              manual), or correct this machine's clock ({cause})"
+        ));
+    }
+    if cause.contains("Revoked") {
+        return Failed::NotDone(format!(
+            "the certificate of {node} is revoked: give it a new one (see \"Renew certificates\" in the manual)"
         ));
     }
     if cause.contains("invalid peer certificate") {
@@ -153,6 +159,11 @@ pub(super) fn is_too_early(error: &rustls::Error) -> bool {
 }
 
 pub(super) fn not_taken(node: &str, cause: &str) -> String {
+    if cause.contains("Revoked") {
+        return format!(
+            "{node} does not take this operator's certificate, because it is revoked: ask for the new one"
+        );
+    }
     format!(
         "{node} does not take this operator's certificate ({cause}): give the folder of its cluster's \
          certificates with --certs"

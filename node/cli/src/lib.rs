@@ -50,6 +50,7 @@ mod site;
 mod skill;
 mod stats;
 mod tenant;
+mod tls;
 mod token;
 mod top;
 mod trace;

@@ -320,7 +320,7 @@ impl View<'_> {
 
     fn legs(&self, contact: ContactId) -> Vec<api::Leg> {
         let leg = |leg: &tandem_cluster::leg::Leg| {
-            let media = leg.media();
+            let (media, dialog) = (leg.media(), leg.dialog());
             api::Leg {
                 id: leg.id.to_string(),
                 role: match leg.role {
@@ -353,6 +353,8 @@ impl View<'_> {
                     .unwrap_or_default()
                     .to_owned(),
                 relay: media.map(|media| media.relay.to_string()).unwrap_or_default(),
+                transport: dialog.as_ref().map_or("", |dialog| dialog.transport.word()).to_owned(),
+                is_audio_encrypted: dialog.is_some_and(|dialog| dialog.protection.encrypts_audio()),
             }
         };
         self.machine.legs_of(contact).map(leg).collect()

@@ -27,7 +27,7 @@ use tandem_cluster::{
 };
 use tokio::sync::{Mutex, watch};
 
-pub(crate) use self::suffering::Suffered;
+pub(crate) use self::{peers::inspect, suffering::Suffered};
 use crate::{
     cluster::{consensus::Core, server::Membership},
     node_config::Config,

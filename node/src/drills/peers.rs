@@ -98,7 +98,7 @@ fn to<T>(
 }
 
 /// What these nodes say of themselves, of those that answer.
-pub(super) async fn inspect(core: &Core, nodes: &[NodeId]) -> BTreeMap<NodeId, wire::InspectReply> {
+pub(crate) async fn inspect(core: &Core, nodes: &[NodeId]) -> BTreeMap<NodeId, wire::InspectReply> {
     let ask = |node: NodeId| async move {
         let (mut client, request) = to(core, node, wire::InspectRequest {}).ok()?;
         Some((

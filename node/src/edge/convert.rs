@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use tandem_callcontrol::io::{
-    MediaEvent, MediaReply, Peer, SessionSpec, SignalledKey, Source, Tone,
+    MediaEvent, MediaReply, Peer, SessionSpec, SignalledKey, Source, SrtpKeys, Tone,
 };
 use tandem_cluster::{
     ids::{GroupId, LegEpoch, LegId, Ordinal},
@@ -13,6 +13,7 @@ use tandem_cluster::{
 use tandem_flow::play::{Audio, Piece, Play, SoundId, Start, Then};
 use tandem_proto::relay::v1 as wire;
 use tandem_routing::time::ClusterTime;
+use tandem_sip::sdp::{MasterKey, Suite};
 
 /// The CNAME of every stream (RFC 3550 section 6.5.1). It is the same in the whole cluster, so it stays when a stream
 /// moves to another relay, and it identifies nobody.
@@ -74,7 +75,32 @@ pub(super) fn session(spec: &SessionSpec, now: ClusterTime) -> wire::Session {
         },
         recorded_done: spec.recorded.done,
         recorded_numbered: spec.recorded.numbered,
+        srtp: spec.srtp.as_ref().map(|srtp| wire::Srtp {
+            sending: srtp.keys.sending.as_ref().map(srtp_key),
+            receiving: srtp.keys.receiving.as_ref().map(srtp_key),
+            continues_in: srtp.continues_in.as_deref().unwrap_or_default().to_owned(),
+        }),
     }
+}
+
+const fn suite(suite: Suite) -> wire::SrtpSuite {
+    match suite {
+        Suite::AesCm128Sha80 => wire::SrtpSuite::AesCm128HmacSha180,
+        Suite::AesCm128Sha32 => wire::SrtpSuite::AesCm128HmacSha132,
+        Suite::AesCm256Sha80 => wire::SrtpSuite::Aes256CmHmacSha180,
+        Suite::AesCm256Sha32 => wire::SrtpSuite::Aes256CmHmacSha132,
+        Suite::Aes128Gcm => wire::SrtpSuite::AeadAes128Gcm,
+        Suite::Aes256Gcm => wire::SrtpSuite::AeadAes256Gcm,
+    }
+}
+
+fn srtp_key(key: &MasterKey) -> wire::SrtpKey {
+    wire::SrtpKey { suite: suite(key.suite).into(), key: key.bytes.clone(), mki: key.mki.clone() }
+}
+
+fn srtp_key_from(key: wire::SrtpKey) -> Option<MasterKey> {
+    let suite = Suite::ALL.into_iter().find(|ours| suite(*ours) == key.suite())?;
+    Some(MasterKey { suite, bytes: key.key, mki: key.mki })
 }
 
 fn play(play: &Play) -> wire::Play {
@@ -162,9 +188,18 @@ pub(super) fn put_reply(result: wire::PutResult) -> MediaReply {
     let outcome = result.outcome();
     match outcome {
         PutOutcome::Done => match result.local_rtp.and_then(endpoint_from) {
+            Some(local) if result.is_encrypted => {
+                let wire::Srtp { sending, receiving, .. } = result.srtp.unwrap_or_default();
+                let keys = SrtpKeys {
+                    sending: sending.and_then(srtp_key_from),
+                    receiving: receiving.and_then(srtp_key_from),
+                };
+                MediaReply::Encrypted(local, Box::new(keys))
+            }
             Some(local) => MediaReply::Ready(local),
             None => MediaReply::Refused("the relay named no socket".to_owned()),
         },
+        PutOutcome::Invalid if result.is_encrypted => MediaReply::IsEncrypted,
         PutOutcome::RefusedEpoch => MediaReply::Fenced,
         PutOutcome::StaleRevision => MediaReply::Stale,
         PutOutcome::PortTaken
@@ -246,6 +281,7 @@ pub(super) mod tests {
                 told_by: epoch,
             },
             source: Source::Silence,
+            srtp: None,
             message: None,
             keys: Default::default(),
             recorded: Default::default(),

@@ -22,7 +22,6 @@ use tokio::{
 };
 
 const RESOLV_CONF: &str = "/etc/resolv.conf";
-const SIP_PORT: u16 = 5060;
 /// Time for one server's answer.
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 /// How often each server is asked.
@@ -90,7 +89,7 @@ pub(super) async fn resolve(
     };
     // Also after a failure: some name servers fail on all SRV questions.
     if srv.services.is_empty() {
-        let (target, port) = (query.name.clone(), query.port.unwrap_or(SIP_PORT));
+        let (target, port) = (query.name.clone(), query.port.unwrap_or(query.default_port));
         srv.services.push(Service { target, port, priority: 0, weight: 0 });
     }
     // The target "." says that there is no such service (RFC 2782).
@@ -300,7 +299,13 @@ mod tests {
     async fn hosts_are_found_as_rfc_3263_says() {
         let (servers, memory) = ([server().await], Memory::default());
         let find = async |name: &str, port| {
-            let query = Query { name: name.into(), port, service: "_sip._udp", family: Family::V4 };
+            let query = Query {
+                name: name.into(),
+                port,
+                default_port: 5060,
+                service: "_sip._udp",
+                family: Family::V4,
+            };
             let Resolved { found, ttl, failure } = resolve(&servers, &memory, &query).await?;
             let found: Vec<_> =
                 found.iter().map(|it| format!("{} {}", it.at, it.priority)).collect();

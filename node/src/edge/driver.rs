@@ -165,7 +165,7 @@ impl Driver {
     fn notice_relay(&mut self, input: &Input) -> bool {
         let (relay, others) = match input {
             Input::RelayLeaves { relay, others } => (relay, others.len()),
-            Input::RelayRestarted { relay } | Input::RelayUnreachable { relay } => (relay, 0),
+            Input::RelayRestarted { relay, .. } | Input::RelayUnreachable { relay } => (relay, 0),
             _ => return false,
         };
         if *relay == self.relay {
@@ -189,7 +189,11 @@ impl Driver {
         let mut inputs = VecDeque::from([input]);
         while let Some(input) = inputs.pop_front() {
             self.meter.input(&input);
+            let moves_carriers = matches!(input, Input::Trunks(_) | Input::Resolved { .. });
             self.control.handle(self.now(), input);
+            if moves_carriers {
+                self.sockets.tcp.set_carriers(self.control.tls_peers());
+            }
             while let Some(output) = self.control.poll_output() {
                 self.meter.output(&output, &self.control);
                 inputs.extend(self.carry_out(output));
@@ -337,13 +341,9 @@ impl Driver {
                 let sent = self.sockets.udp.send(&transmit.flow, &transmit.bytes);
                 sent.map_err(|error| tracing::debug!(%error, "a datagram was not sent"))
             }
-            Transport::Tcp => {
+            Transport::Tcp | Transport::Tls => {
                 let sent = self.sockets.tcp.send(transmit, &self.inbox);
-                sent.map_err(|_| tracing::debug!("a message was not sent over TCP"))
-            }
-            Transport::Tls => {
-                tracing::debug!("a message was not sent: SIP over TLS is not served");
-                Err(())
+                sent.map_err(|_| tracing::debug!("a message was not sent over a connection"))
             }
         };
         sent.err().and(transaction).map(Input::TransmitFailed)

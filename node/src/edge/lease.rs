@@ -220,6 +220,8 @@ mod tests {
             tcp: None,
             public_udp: None,
             public_tcp: None,
+            tls: None,
+            public_tls: None,
             realm: "tandem".into(),
             digest: Vec::new(),
             cluster_key: ClusterKey::new([1; 32]),

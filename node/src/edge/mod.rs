@@ -19,6 +19,7 @@ mod notes;
 mod relays;
 mod repeated;
 mod tcp;
+mod tls;
 mod udp;
 mod uploads;
 
@@ -27,6 +28,7 @@ use tokio::sync::mpsc;
 
 pub use driver::Driver;
 pub use tcp::TcpEdge;
+pub use tls::SipTls;
 pub use udp::UdpEdge;
 
 /// Inputs that may wait for call control. Datagrams beyond it are dropped, as a network would;
@@ -59,7 +61,7 @@ impl Sockets {
         Ok(Self {
             asker,
             udp: UdpEdge::bind(&config.sip.udp)?,
-            tcp: TcpEdge::bind(&config.sip.tcp)?,
+            tcp: TcpEdge::bind(&config.sip, SipTls::new(config)?)?,
             name_servers: config.sip.name_servers.clone(),
             names: dns::Memory::default(),
         })

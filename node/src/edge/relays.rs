@@ -194,7 +194,11 @@ impl Shared {
         let before = self.incarnation.lock().replace(incarnation.clone());
         if before.is_some_and(|before| before != incarnation) {
             tracing::info!(relay = %self.relay, "a relay has started again");
-            self.tell(Input::RelayRestarted { relay: self.relay.clone() }).await;
+            self.tell(Input::RelayRestarted {
+                relay: self.relay.clone(),
+                incarnation: Some(incarnation.into()),
+            })
+            .await;
         }
     }
 
@@ -487,7 +491,7 @@ async fn listen(shared: Shared) {
                     }
                     let relay = shared.relay.clone();
                     let input = match silence {
-                        Silence::Refused => Input::RelayRestarted { relay },
+                        Silence::Refused => Input::RelayRestarted { relay, incarnation: None },
                         Silence::Unexplained => Input::RelayUnreachable { relay },
                     };
                     shared.tell(input).await;

@@ -1,4 +1,4 @@
-//! SIP over TCP: connections of peers and to peers.
+//! SIP over TCP and TLS: connections of peers and to peers.
 
 use std::{
     collections::HashMap,
@@ -15,27 +15,28 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use socket2::{SockRef, TcpKeepalive};
-use tandem_callcontrol::io::Input;
+use tandem_callcontrol::io::{Input, TlsPeer};
 use tandem_sip::{
     message::{KeepAliveRole, StreamFramer, StreamItem},
     transaction::{ConnectionId, Flow, TransactionId, Transmit, Transport},
 };
 use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    net::{TcpListener, TcpSocket, TcpStream, tcp::OwnedReadHalf, tcp::OwnedWriteHalf},
-    sync::mpsc,
+    io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
+    net::{TcpListener, TcpSocket, TcpStream},
+    sync::{Notify, mpsc},
     time::Instant,
 };
 
-use super::Inbox;
+use super::{Inbox, SipTls, tls::Names};
 use crate::{
     exit::{Exit, port_error},
     incoming::Port,
+    node_config::SipConfig,
 };
 
 /// SIP connections, if the limit of open files allows so many. One address may have half of them.
 /// At the limit: further ones are closed.
-const CONNECTIONS_MAX: usize = 10_000;
+const CONNECTIONS_MAX: usize = 30_000;
 /// Open files that SIP connections leave to the store, the cluster, the API and probes; at most half of all.
 const FILES_RESERVED: usize = 2_048;
 /// Messages that may wait for a slow peer; its connection is closed beyond that.
@@ -54,18 +55,20 @@ const REST_WITHIN: Duration = Duration::from_secs(30);
 const IDLE_MAX: Duration = Duration::from_secs(2 * 86_400);
 /// How long one write may take.
 const WRITE_WITHIN: Duration = Duration::from_secs(10);
-const READ_BYTES: usize = 16 * 1024;
+/// Every idle phone holds so much.
+const READ_BYTES: usize = 2 * 1024;
 
 /// Our TCP sockets and connections.
 #[derive(Debug, Clone)]
 pub struct TcpEdge {
-    listeners: Arc<Mutex<Vec<TcpListener>>>,
+    listeners: Arc<Mutex<Vec<(Transport, TcpListener)>>>,
     table: Arc<Table>,
 }
 
 #[derive(Debug)]
 struct Table {
     connections_max: usize,
+    tls: Option<SipTls>,
     open: Mutex<Open>,
     last: AtomicU64,
 }
@@ -73,12 +76,14 @@ struct Table {
 #[derive(Debug, Default)]
 struct Open {
     by_id: HashMap<ConnectionId, Connection>,
-    by_remote: HashMap<SocketAddr, ConnectionId>,
+    by_remote: HashMap<(Transport, SocketAddr), ConnectionId>,
 }
 
 #[derive(Debug)]
 struct Connection {
-    remote: SocketAddr,
+    route: Route,
+    /// What its peer's certificate was checked for.
+    names: Names,
     outbox: mpsc::Sender<Outgoing>,
 }
 
@@ -94,25 +99,49 @@ impl TcpEdge {
     ///
     /// # Errors
     /// [`Exit::Port`].
-    pub fn bind(addresses: &[SocketAddr]) -> Result<Self, Exit> {
-        let open =
-            |at: &SocketAddr| listen(*at).map_err(|error| port_error("[sip] tcp", *at, &error));
-        let listeners = addresses.iter().map(open).collect::<Result<_, _>>()?;
+    pub fn bind(sip: &SipConfig, tls: Option<SipTls>) -> Result<Self, Exit> {
+        let mut listeners = Vec::new();
+        for (transport, addresses) in [(Transport::Tcp, &sip.tcp), (Transport::Tls, &sip.tls)] {
+            for at in addresses {
+                let listener =
+                    listen(*at).map_err(|error| port_error(setting(transport), *at, &error))?;
+                listeners.push((transport, listener));
+            }
+        }
         let connections_max = connections_within(allow_open_files());
-        if connections_max < CONNECTIONS_MAX && !addresses.is_empty() {
+        if connections_max < CONNECTIONS_MAX && !listeners.is_empty() {
             tracing::warn!(
                 connections_max,
                 "the limit of open files leaves room for fewer SIP connections than usual; raise its hard limit"
             );
         }
-        let table = Table { connections_max, open: Mutex::default(), last: AtomicU64::new(0) };
+        let table = Table { connections_max, tls, open: Mutex::default(), last: AtomicU64::new(0) };
         Ok(Self { listeners: Arc::new(Mutex::new(listeners)), table: Arc::new(table) })
     }
 
     /// Begins to accept connections.
     pub fn start(&self, inbox: &Inbox) {
-        for listener in self.listeners.lock().drain(..) {
-            tokio::spawn(accept(listener, Arc::clone(&self.table), inbox.clone()));
+        self.table.tls.iter().for_each(SipTls::start);
+        for (transport, listener) in self.listeners.lock().drain(..) {
+            tokio::spawn(accept(transport, listener, Arc::clone(&self.table), inbox.clone()));
+        }
+    }
+
+    /// Takes what is asked of carriers' certificates, and closes the connections that have not proved it.
+    pub fn set_carriers(&self, carriers: Vec<TlsPeer>) {
+        let Some(tls) = &self.table.tls else { return };
+        let mut open = self.table.open.lock();
+        if tls.set_carriers(carriers) {
+            let is_unproven = |connection: &&Connection| {
+                let asked = self.table.names_for(connection.route);
+                let is_covered = !connection.names.is_empty()
+                    && connection.names.iter().all(|name| asked.contains(name));
+                !asked.is_empty() && !is_covered
+            };
+            let unproven: Vec<_> =
+                open.by_id.values().filter(is_unproven).map(|it| it.route.id).collect();
+            // A connection ends with its outbox.
+            unproven.into_iter().for_each(|id| open.remove(id));
         }
     }
 
@@ -126,9 +155,9 @@ impl TcpEdge {
         let remote = transmit.reconnect.unwrap_or(flow.remote);
         let id = flow
             .connection
-            .filter(|id| open.by_id.contains_key(id))
-            .or_else(|| open.by_remote.get(&flow.remote).copied())
-            .or_else(|| open.by_remote.get(&remote).copied());
+            .filter(|id| open.by_id.get(id).is_some_and(|it| it.route.transport == flow.transport))
+            .or_else(|| open.by_remote.get(&(flow.transport, flow.remote)).copied())
+            .or_else(|| open.by_remote.get(&(flow.transport, remote)).copied());
         let outgoing = (transmit.bytes, transmit.transaction);
         if let Some(connection) = id.and_then(|id| open.by_id.get(&id)) {
             return connection.outbox.try_send(outgoing).map_err(|_| NotSent);
@@ -137,15 +166,19 @@ impl TcpEdge {
         if flow.connection.is_some() && transmit.reconnect.is_none() {
             return Err(NotSent);
         }
-        if open.by_id.len() >= self.table.connections_max {
+        let is_served = flow.transport != Transport::Tls || self.table.tls.is_some();
+        if !is_served || open.by_id.len() >= self.table.connections_max {
             return Err(NotSent);
         }
-        let (id, outbox, waiting) = self.table.add(&mut open, remote);
+        let (opening, outbox) = self.table.add(&mut open, Flow { remote, ..flow }, Opener::Us);
         drop(open);
         // An empty queue takes one message.
         outbox.try_send(outgoing).map_err(|_| NotSent)?;
-        let route = Route { id, local: flow.local, remote };
-        tokio::spawn(connect(route, waiting, Arc::clone(&self.table), inbox.clone()));
+        let (table, inbox) = (Arc::clone(&self.table), inbox.clone());
+        tokio::spawn(async move {
+            let made = tokio::time::timeout(CONNECT_WITHIN, open_to(opening.route)).await;
+            serve(made.ok().and_then(Result::ok), opening, &table, &inbox).await;
+        });
         Ok(())
     }
 }
@@ -154,21 +187,38 @@ impl Table {
     fn add(
         &self,
         open: &mut Open,
-        remote: SocketAddr,
-    ) -> (ConnectionId, mpsc::Sender<Outgoing>, mpsc::Receiver<Outgoing>) {
+        flow: Flow,
+        opener: Opener,
+    ) -> (Opening, mpsc::Sender<Outgoing>) {
         let id = ConnectionId(self.last.fetch_add(1, Ordering::Relaxed) + 1);
-        let (outbox, waiting) = mpsc::channel(OUTBOX_MAX);
-        open.by_id.insert(id, Connection { remote, outbox: outbox.clone() });
-        open.by_remote.insert(remote, id);
-        (id, outbox, waiting)
+        let Flow { transport, local, remote, .. } = flow;
+        let route = Route { id, transport, local, remote, opener };
+        let (names, (outbox, waiting)) = (self.names_for(route), mpsc::channel(OUTBOX_MAX));
+        open.by_id.insert(id, Connection { route, names: names.clone(), outbox: outbox.clone() });
+        // Whoever connects from a carrier's address has not proved to be it, and must not get its calls (RFC 5923).
+        let is_unproved = |tls: &SipTls| {
+            transport == Transport::Tls && names.is_empty() && tls.is_carrier(remote.ip())
+        };
+        if !self.tls.as_ref().is_some_and(is_unproved) {
+            open.by_remote.insert((transport, remote), id);
+        }
+        (Opening { route, names, waiting }, outbox)
     }
 
-    fn remove(&self, id: ConnectionId) {
-        let mut open = self.open.lock();
-        if let Some(connection) = open.by_id.remove(&id)
-            && open.by_remote.get(&connection.remote) == Some(&id)
-        {
-            open.by_remote.remove(&connection.remote);
+    fn names_for(&self, route: Route) -> Names {
+        match (&self.tls, route.transport, route.opener) {
+            (Some(tls), Transport::Tls, Opener::Us) => tls.asked_of_server(route.remote.ip()),
+            (Some(tls), Transport::Tls, Opener::Peer) => tls.asked_of_client(route.remote.ip()),
+            _ => Names::new(),
+        }
+    }
+}
+
+impl Open {
+    fn remove(&mut self, id: ConnectionId) {
+        let Some(Connection { route, .. }) = self.by_id.remove(&id) else { return };
+        if self.by_remote.get(&(route.transport, route.remote)) == Some(&id) {
+            self.by_remote.remove(&(route.transport, route.remote));
         }
     }
 }
@@ -176,15 +226,34 @@ impl Table {
 #[derive(Debug, Clone, Copy)]
 struct Route {
     id: ConnectionId,
+    transport: Transport,
     local: SocketAddr,
     remote: SocketAddr,
+    opener: Opener,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Opener {
+    Us,
+    Peer,
 }
 
 impl Route {
     fn flow(self) -> Flow {
-        let connection = Some(self.id);
-        Flow { transport: Transport::Tcp, local: self.local, remote: self.remote, connection }
+        let Self { id, transport, local, remote, .. } = self;
+        Flow { transport, local, remote, connection: Some(id) }
     }
+}
+
+/// A connection that is in the table, and not served yet.
+struct Opening {
+    route: Route,
+    names: Names,
+    waiting: mpsc::Receiver<Outgoing>,
+}
+
+const fn setting(transport: Transport) -> &'static str {
+    if matches!(transport, Transport::Tls) { "[sip] tls" } else { "[sip] tcp" }
 }
 
 /// Raises the limit of open files as far as the system allows, and returns it. Containers may begin with 1,024.
@@ -210,10 +279,10 @@ fn listen(at: SocketAddr) -> io::Result<TcpListener> {
     socket.listen(1_024)
 }
 
-async fn accept(listener: TcpListener, table: Arc<Table>, inbox: Inbox) {
+async fn accept(transport: Transport, listener: TcpListener, table: Arc<Table>, inbox: Inbox) {
     let Ok(local) = listener.local_addr() else { return };
     // All phones of a large office may have one address.
-    let mut port = Port::new("[sip] tcp", listener, table.connections_max / 2);
+    let mut port = Port::new(setting(transport), listener, table.connections_max / 2);
     loop {
         let (stream, remote, place) = port.next().await;
         let mut open = table.open.lock();
@@ -221,32 +290,14 @@ async fn accept(listener: TcpListener, table: Arc<Table>, inbox: Inbox) {
             port.say("all SIP connections are in use: no more are taken");
             continue;
         }
-        let (id, _, waiting) = table.add(&mut open, remote);
+        let (opening, _) =
+            table.add(&mut open, Flow { transport, local, remote, connection: None }, Opener::Peer);
         drop(open);
-        let route = Route { id, local, remote };
-        let running = run(stream, route, waiting, Arc::clone(&table), inbox.clone());
+        let (table, inbox) = (Arc::clone(&table), inbox.clone());
         tokio::spawn(async move {
-            running.await;
+            serve(Some(stream), opening, &table, &inbox).await;
             drop(place);
         });
-    }
-}
-
-async fn connect(
-    route: Route,
-    mut waiting: mpsc::Receiver<Outgoing>,
-    table: Arc<Table>,
-    inbox: Inbox,
-) {
-    let made = tokio::time::timeout(CONNECT_WITHIN, open_to(route)).await;
-    match made {
-        Ok(Ok(stream)) => run(stream, route, waiting, table, inbox).await,
-        Ok(Err(_)) | Err(_) => {
-            table.remove(route.id);
-            waiting.close();
-            fail(&mut waiting, None, &inbox).await;
-            inbox.send(Input::ConnectionClosed(route.id)).await.ok();
-        }
     }
 }
 
@@ -257,42 +308,86 @@ async fn open_to(route: Route) -> io::Result<TcpStream> {
     socket.connect(route.remote).await
 }
 
-/// Tells call control about messages that were not sent.
-async fn fail(
-    waiting: &mut mpsc::Receiver<Outgoing>,
-    current: Option<TransactionId>,
-    inbox: &Inbox,
-) {
-    let mut lost: Vec<TransactionId> = current.into_iter().collect();
-    while let Ok((_, transaction)) = waiting.try_recv() {
-        lost.extend(transaction);
+/// Serves a connection until it ends, and then tells call control what was not sent. Without a stream it was never made.
+async fn serve(stream: Option<TcpStream>, opening: Opening, table: &Table, inbox: &Inbox) {
+    let Opening { route, names, mut waiting } = opening;
+    let mut sending = None;
+    if let Some(stream) = stream {
+        let keepalive = TcpKeepalive::new()
+            .with_time(Duration::from_secs(60))
+            .with_interval(Duration::from_secs(10));
+        // Best effort: without keep-alives a dead peer is noticed later.
+        SockRef::from(&stream).set_tcp_keepalive(&keepalive).ok();
+        stream.set_nodelay(true).ok();
+        let talk = Talk { route, inbox, waiting: &mut waiting, sending: &mut sending };
+        match (route.transport, &table.tls) {
+            (Transport::Udp | Transport::Tcp, _) => drop(talk.over(stream).await),
+            (Transport::Tls, None) => {}
+            (Transport::Tls, Some(tls)) => {
+                // On the heap, so that an idle connection does not keep the room that its handshake took.
+                let secured = match route.opener {
+                    Opener::Us => {
+                        Box::pin(tls.connect(stream, route.remote, names)).await.map(Box::new)
+                    }
+                    Opener::Peer => {
+                        Box::pin(tls.accept(stream, route.remote, names)).await.map(Box::new)
+                    }
+                };
+                // In TLS 1.3 a server refuses our certificate only after our handshake is over.
+                if let Some(secured) = secured
+                    && let Err(error) = talk.over(secured).await
+                {
+                    tls.note_failure(route.remote, &error);
+                }
+            }
+        }
     }
-    for transaction in lost {
+    table.open.lock().remove(route.id);
+    waiting.close();
+    let unsent =
+        std::iter::from_fn(|| waiting.try_recv().ok()).filter_map(|(_, transaction)| transaction);
+    for transaction in sending.into_iter().chain(unsent).collect::<Vec<_>>() {
         inbox.send(Input::TransmitFailed(transaction)).await.ok();
     }
+    inbox.send(Input::ConnectionClosed(route.id)).await.ok();
 }
 
-async fn run(
-    stream: TcpStream,
+/// Both directions of a connection.
+struct Talk<'a> {
     route: Route,
-    waiting: mpsc::Receiver<Outgoing>,
-    table: Arc<Table>,
-    inbox: Inbox,
-) {
-    let keepalive = TcpKeepalive::new()
-        .with_time(Duration::from_secs(60))
-        .with_interval(Duration::from_secs(10));
-    // Best effort: without keep-alives a dead peer is noticed later.
-    SockRef::from(&stream).set_tcp_keepalive(&keepalive).ok();
-    stream.set_nodelay(true).ok();
-    let (reading, writing) = stream.into_split();
-    let (pongs, pong) = mpsc::channel(1);
-    tokio::select! {
-        () = read(reading, route, &inbox, pongs) => {}
-        () = write(writing, waiting, pong, &inbox) => {}
+    inbox: &'a Inbox,
+    waiting: &'a mut mpsc::Receiver<Outgoing>,
+    /// The transaction of the message that is being written.
+    sending: &'a mut Option<TransactionId>,
+}
+
+impl Talk<'_> {
+    async fn over(self, stream: impl AsyncRead + AsyncWrite) -> io::Result<()> {
+        let (reading, mut writing) = tokio::io::split(stream);
+        let ping = Notify::new();
+        let write = async {
+            loop {
+                let bytes = tokio::select! {
+                    outgoing = self.waiting.recv() => {
+                        let Some((bytes, transaction)) = outgoing else { return Ok(()) };
+                        *self.sending = transaction;
+                        bytes
+                    }
+                    () = ping.notified() => Bytes::from_static(b"\r\n"),
+                };
+                let sent = async {
+                    writing.write_all(&bytes).await?;
+                    writing.flush().await
+                };
+                tokio::time::timeout(WRITE_WITHIN, sent).await??;
+                *self.sending = None;
+            }
+        };
+        tokio::select! {
+            ended = read(reading, self.route, self.inbox, &ping) => ended,
+            ended = write => ended,
+        }
     }
-    table.remove(route.id);
-    inbox.send(Input::ConnectionClosed(route.id)).await.ok();
 }
 
 /// The deadline for a peer's next bytes. Keep-alives do not count as messages.
@@ -328,16 +423,21 @@ impl ReadDeadline {
 }
 
 /// Reads until the connection or its framing ends.
-async fn read(mut stream: OwnedReadHalf, route: Route, inbox: &Inbox, pongs: mpsc::Sender<()>) {
+async fn read(
+    mut stream: impl AsyncRead + Unpin,
+    route: Route,
+    inbox: &Inbox,
+    ping: &Notify,
+) -> io::Result<()> {
     let mut framer = StreamFramer::new(KeepAliveRole::AnswersPings);
     let mut buffer = vec![0; READ_BYTES];
     let mut deadline = ReadDeadline { messages: 0, begun: Instant::now() };
     loop {
         let ends = deadline.ends(Instant::now(), framer.pending_bytes());
-        let len = match tokio::time::timeout_at(ends, stream.read(&mut buffer)).await {
-            Ok(Ok(len)) if len > 0 => len,
-            _ => return,
-        };
+        let len = tokio::time::timeout_at(ends, stream.read(&mut buffer)).await??;
+        if len == 0 {
+            return Ok(());
+        }
         deadline.heard(Instant::now(), framer.pending_bytes());
         framer.push(buffer.get(..len).unwrap_or_default());
         loop {
@@ -353,7 +453,7 @@ async fn read(mut stream: OwnedReadHalf, route: Route, inbox: &Inbox, pongs: mps
                 }
                 Ok(Some(StreamItem::Ping)) => {
                     // One pending pong is enough.
-                    pongs.try_send(()).ok();
+                    ping.notify_one();
                     continue;
                 }
                 Ok(Some(StreamItem::Pong)) => continue,
@@ -362,36 +462,12 @@ async fn read(mut stream: OwnedReadHalf, route: Route, inbox: &Inbox, pongs: mps
                 }
             };
             if inbox.send(input).await.is_err() {
-                return;
+                return Ok(());
             }
             if !goes_on {
                 // The refusal gets a moment to leave before the connection is closed.
                 tokio::time::sleep(Duration::from_millis(100)).await;
-                return;
-            }
-        }
-    }
-}
-
-async fn write(
-    mut stream: OwnedWriteHalf,
-    mut waiting: mpsc::Receiver<Outgoing>,
-    mut pong: mpsc::Receiver<()>,
-    inbox: &Inbox,
-) {
-    loop {
-        let (bytes, transaction) = tokio::select! {
-            outgoing = waiting.recv() => match outgoing {
-                Some(outgoing) => outgoing,
-                None => return,
-            },
-            Some(()) = pong.recv() => (Bytes::from_static(b"\r\n"), None),
-        };
-        match tokio::time::timeout(WRITE_WITHIN, stream.write_all(&bytes)).await {
-            Ok(Ok(())) => {}
-            Ok(Err(_)) | Err(_) => {
-                waiting.close();
-                return fail(&mut waiting, transaction, inbox).await;
+                return Ok(());
             }
         }
     }
@@ -404,7 +480,7 @@ mod tests {
     // Goal: whatever the limit of open files is, SIP connections cannot use it up.
     #[test]
     fn connections_leave_files_to_the_rest() {
-        let room = [1_024, 8_192, 12_048, usize::MAX].map(connections_within);
+        let room = [1_024, 8_192, 32_048, usize::MAX].map(connections_within);
         assert_eq!(room, [512, 6_144, CONNECTIONS_MAX, CONNECTIONS_MAX]);
     }
 

@@ -49,8 +49,13 @@ pub const TABLES: &[(&str, &[&str])] = &[
         &[
             "udp",
             "tcp",
+            "tls",
+            "cert",
+            "key",
+            "ca_file",
             "public_udp",
             "public_tcp",
+            "public_tls",
             "name_servers",
             "realm",
             "digest",
@@ -130,6 +135,9 @@ pub fn load(path: &Path) -> Result<Config, ConfigError> {
         &mut config.tls.relay_key,
         &mut config.node.backup_dir,
         &mut config.ask.ca_file,
+        &mut config.sip.cert,
+        &mut config.sip.key,
+        &mut config.sip.ca_file,
         &mut config.web.cert,
         &mut config.web.key,
     ];
@@ -223,6 +231,11 @@ udp = ["127.0.1.1:5060"]
 tcp = ["127.0.1.1:5060"]
 public_udp = "192.0.2.10:5060"
 public_tcp = "192.0.2.10:5060"
+tls = ["127.0.1.1:5061"]
+public_tls = "192.0.2.10:5061"
+cert = "sip.pem"
+key = "sip.key"
+ca_file = "carriers.pem"
 realm = "tandem"
 digest = ["sha-256", "md5"]
 register_min_s = 30
@@ -335,8 +348,8 @@ key = "web.key"
         for (from, to, parts) in [
             ("lease_ms =", "leese_ms =", ["line 18", "[cluster]", "nearest is \"lease_ms\""]),
             ("[api]", "[apy]", ["line 24", "apy", "nearest is \"api\""]),
-            ("calls_max", "call_max", ["line 41", "[sip.trunk]", "nearest is \"calls_max\""]),
-            ("workers =", "wokers =", ["line 62", "[relay]", "nearest is \"workers\""]),
+            ("calls_max", "call_max", ["line 46", "[sip.trunk]", "nearest is \"calls_max\""]),
+            ("workers =", "wokers =", ["line 67", "[relay]", "nearest is \"workers\""]),
         ] {
             let message = error(&FULL.replacen(from, to, 1));
             for part in parts {

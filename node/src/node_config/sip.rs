@@ -1,6 +1,6 @@
 //! The table `[sip]` and its trunks.
 
-use std::net::SocketAddr;
+use std::{net::SocketAddr, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
 use tandem_callcontrol::settings::Network;
@@ -16,12 +16,26 @@ pub struct SipConfig {
     /// TCP sockets.
     #[serde(default)]
     pub tcp: Vec<SocketAddr>,
+    /// Sockets for SIP over TLS.
+    #[serde(default)]
+    pub tls: Vec<SocketAddr>,
+    /// Their certificate with its chain, as PEM; without it, the node's own.
+    #[serde(default)]
+    pub cert: Option<PathBuf>,
+    #[serde(default)]
+    pub key: Option<PathBuf>,
+    /// Authorities of carriers' certificates, besides the system's, as PEM.
+    #[serde(default)]
+    pub ca_file: Option<PathBuf>,
     /// Where phones and trunks reach the first UDP socket, behind NAT or port forwarding.
     #[serde(default)]
     pub public_udp: Option<SocketAddr>,
     /// The same for the first TCP socket.
     #[serde(default)]
     pub public_tcp: Option<SocketAddr>,
+    /// The same for the first TLS socket.
+    #[serde(default)]
+    pub public_tls: Option<SocketAddr>,
     /// DNS servers for the hosts of configured trunks; empty: those of `/etc/resolv.conf`.
     #[serde(default)]
     pub name_servers: Vec<SocketAddr>,
@@ -131,12 +145,30 @@ impl SipConfig {
         for at in &self.tcp {
             reachable("sip", "tcp", *at)?;
         }
+        for at in &self.tls {
+            reachable("sip", "tls", *at)?;
+        }
+        if self.cert.is_some() != self.key.is_some() {
+            return invalid(
+                "cert",
+                "cert and key belong together, and one is missing".into(),
+                "set both, or none",
+            );
+        }
+        if self.tls.is_empty() && (self.cert.is_some() || self.ca_file.is_some()) {
+            return invalid(
+                "tls",
+                "it is missing, so no certificate would be used".into(),
+                "write it as [\"192.0.2.10:5061\"]",
+            );
+        }
         for at in &self.name_servers {
             reachable("sip", "name_servers", *at)?;
         }
         for (key, public, socket) in [
             ("public_udp", self.public_udp, self.udp.first()),
             ("public_tcp", self.public_tcp, self.tcp.first()),
+            ("public_tls", self.public_tls, self.tls.first()),
         ] {
             let Some(public) = public else { continue };
             reachable("sip", key, public)?;

@@ -53,7 +53,7 @@ pub(crate) struct Probe(Arc<Shared>);
 #[derive(Debug)]
 struct Shared {
     runtime: Handle,
-    certificate_ends_s: i64,
+    credentials: tandem_common::tls::Credentials,
     /// Empty while the store is being opened, which may take a minute.
     membership: OnceLock<Arc<Membership>>,
     center: Mutex<Center>,
@@ -61,13 +61,16 @@ struct Shared {
 
 impl Probe {
     /// Begins to answer as `[telemetry]` says; `None` when that is nowhere.
-    pub(crate) fn start(config: &Config, certificate_ends_s: i64) -> Result<Option<Self>, Exit> {
+    pub(crate) fn start(
+        config: &Config,
+        credentials: tandem_common::tls::Credentials,
+    ) -> Result<Option<Self>, Exit> {
         let exit = |error: StartError| Exit::Port(error.to_string());
         let port = Port::open("listen", config.telemetry.listen, TelemetryConfig::NODE_DEFAULT);
         let Some(port) = port.map_err(exit)? else { return Ok(None) };
         let probe = Self(Arc::new(Shared {
             runtime: Handle::current(),
-            certificate_ends_s,
+            credentials,
             membership: OnceLock::new(),
             center: Mutex::new(Center::new(&config.telemetry)),
         }));
@@ -112,7 +115,7 @@ impl Probe {
 
 impl Source for Probe {
     fn read(&self, page: &mut Page) {
-        page.set(&CERTIFICATE_EXPIRY, &[], self.0.certificate_ends_s as f64);
+        page.set(&CERTIFICATE_EXPIRY, &[], self.0.credentials.ends_s() as f64);
         let takes_calls = self.takes_calls();
         page.flag(&metrics::ACCEPTS_CALLS, &[], takes_calls.takes == Takes::Yes);
         for (reason, _) in REFUSALS {

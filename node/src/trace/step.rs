@@ -48,6 +48,7 @@ pub(crate) struct Session {
     codec: Codec,
     direction: MediaDirection,
     remote: Option<Endpoint>,
+    is_encrypted: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -70,6 +71,7 @@ impl What {
             codec: spec.codec,
             direction: spec.direction,
             remote: spec.remote.clone(),
+            is_encrypted: spec.srtp.is_some(),
         }))
     }
 
@@ -193,6 +195,7 @@ impl Session {
             MediaDirection::ReceiveOnly => "recvonly",
             MediaDirection::Inactive => "inactive",
         };
-        format!("relay {} {what} ({codec}, {direction})", self.relay)
+        let encrypted = if self.is_encrypted { ", SRTP" } else { "" };
+        format!("relay {} {what} ({codec}, {direction}{encrypted})", self.relay)
     }
 }

@@ -1,6 +1,5 @@
 //! The port `[web] listen`: HTTPS with HTTP/1.1 and HTTP/2, on the threads that give way to calls.
 
-mod certificate;
 mod console;
 mod json;
 mod openapi;
@@ -26,10 +25,11 @@ use tandem_common::tls::{TLS_HANDSHAKE_TIMEOUT, provider};
 use tokio::{net::TcpStream, sync::watch};
 use tokio_rustls::TlsAcceptor;
 
-use self::{certificate::Certificate, routes::Site};
+use self::routes::Site;
 use crate::{
     api::gate::Gate,
     background,
+    certificate::{self, Certificate},
     exit::{Exit, port_error},
     incoming::Port,
     node_config::Config,
@@ -51,7 +51,10 @@ const KEEP_ALIVE: Duration = Duration::from_secs(20);
 
 /// Checks the port's certificate without opening anything.
 pub(crate) fn check(config: &Config) -> Result<(), Exit> {
-    config.web.listen.map_or(Ok(()), |_| Certificate::load(config).map(drop))
+    config
+        .web
+        .listen
+        .map_or(Ok(()), |_| Certificate::load(config, certificate::Port::Web).map(drop))
 }
 
 /// The port, opened but not served yet.
@@ -65,7 +68,7 @@ impl Server {
     /// `None` when the settings ask for no port.
     pub(crate) fn bind(config: &Config) -> Result<Option<Self>, Exit> {
         let Some(at) = config.web.listen else { return Ok(None) };
-        let certificate = Arc::new(Certificate::load(config)?);
+        let certificate = Arc::new(Certificate::load(config, certificate::Port::Web)?);
         let mut tls = rustls::ServerConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()
             .map_err(|error| Exit::Security(error.to_string()))?

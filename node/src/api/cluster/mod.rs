@@ -1,6 +1,7 @@
 //! `Cluster`: founding, joining, who is there, who leads.
 
 pub mod quorum;
+mod reseal;
 
 use std::{
     collections::BTreeMap,
@@ -196,6 +197,13 @@ impl Cluster for Api {
         Ok(Response::new(TransferLeaderReply { leader }))
     }
 
+    async fn reseal(
+        &self,
+        request: Request<api::ResealRequest>,
+    ) -> Result<Response<api::ResealReply>, Status> {
+        self.reseal_all(&request.get_ref().key_check).await.map(Response::new)
+    }
+
     async fn drain(
         &self,
         request: Request<api::DrainRequest>,
@@ -311,6 +319,7 @@ pub(super) fn nodes(machine: &Machine) -> Vec<Node> {
             .map(|sip| match sip.transport {
                 Transport::Udp => format!("udp {}", sip.at),
                 Transport::Tcp => format!("tcp {}", sip.at),
+                Transport::Tls => format!("tls {}", sip.at),
             })
             .collect(),
         relay: row.relay.as_ref().map(|relay| relay.id.to_string()).unwrap_or_default(),

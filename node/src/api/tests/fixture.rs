@@ -7,7 +7,7 @@ use tandem_cluster::{
     },
     ids::{BootId, ClusterId, DiskId, Epoch, GroupId, LegEpoch, LegId, NodeId, TenantId},
     leg::{
-        Codec, DialogRecord, DialogStage, End, Endpoint, Hops, MediaDirection, MediaRecord,
+        Codec, DialogRecord, DialogStage, End, Endpoint, MediaDirection, MediaRecord, Protection,
         SdpOrigin, StreamOrigin, Transport,
     },
     machine::{MACHINE_VERSION, Machine},
@@ -110,7 +110,7 @@ impl Log {
         let dialog = DialogRecord {
             initiator: End::Peer,
             stage: DialogStage::Confirmed,
-            hops: Hops::Plain,
+            protection: Protection::Plain,
             call_id: leg.to_string(),
             local_uri: format!("sip:{number}@tandem"),
             local_tag: "ours".into(),

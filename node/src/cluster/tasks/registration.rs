@@ -15,6 +15,7 @@ use tandem_cluster::{
 };
 use tandem_common::journal;
 use tandem_proto::cluster::v1::LeaseRequest;
+use tandem_routing::settings::ENCRYPTION_SINCE;
 use tokio::{sync::watch, task::JoinHandle};
 
 use super::leader::BEHIND_MS;
@@ -211,9 +212,18 @@ fn register_command(core: &Core, config: &Config, boot: BootId) -> RegisterNode 
         |at: &std::net::SocketAddr| Endpoint { address: at.ip().to_string(), port: at.port() };
     // Other nodes put the first address into the Via of a CANCEL, so it must be the one of our Via.
     let sip = &config.sip;
-    let udp = sip.public_udp.iter().chain(sip.udp.iter().skip(sip.public_udp.iter().len()));
-    let tcp = sip.public_tcp.iter().chain(sip.tcp.iter().skip(sip.public_tcp.iter().len()));
-    let (udp, tcp) = (udp.map(|at| (Transport::Udp, at)), tcp.map(|at| (Transport::Tcp, at)));
+    let mut sockets = vec![
+        (Transport::Udp, sip.public_udp, &sip.udp),
+        (Transport::Tcp, sip.public_tcp, &sip.tcp),
+    ];
+    // Nodes of earlier releases could not read it. The next start names it.
+    if core.store.read(|replica, _| replica.0.header().machine_version) >= ENCRYPTION_SINCE {
+        sockets.push((Transport::Tls, sip.public_tls, &sip.tls));
+    }
+    let sip = sockets.into_iter().flat_map(|(transport, public, own)| {
+        let all = public.into_iter().chain(own.iter().copied().skip(public.iter().len()));
+        all.map(move |at| SipEndpoint { transport, at: endpoint(&at) })
+    });
     let relay = config.relay.id.parse().ok().map(|id| RelayRecord {
         id,
         control: endpoint(&config.relay.control),
@@ -226,10 +236,7 @@ fn register_command(core: &Core, config: &Config, boot: BootId) -> RegisterNode 
         supports: MACHINE_VERSION,
         cluster_address: endpoint(&config.cluster.listen),
         api_address: endpoint(&config.api.listen),
-        sip: udp
-            .chain(tcp)
-            .map(|(transport, at)| SipEndpoint { transport, at: endpoint(at) })
-            .collect(),
+        sip: sip.collect(),
         relay,
         leg_ids: LEG_IDS,
     }

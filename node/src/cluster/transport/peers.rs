@@ -7,13 +7,12 @@ use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use socket2::SockRef;
 use tandem_cluster::ids::NodeId;
-use tandem_common::identity::Role;
+use tandem_common::{identity::Role, tls::Credentials};
 use tokio::net::TcpStream;
 use tonic::transport::{Channel, Endpoint, Error, Uri};
 use tower::service_fn;
 
 use super::cut::{Cut, Cuttable};
-use crate::tls::Tls;
 
 /// Connections that are kept at a time; beyond that the oldest are dropped.
 const CONNECTIONS_MAX: usize = 1_024;
@@ -48,7 +47,7 @@ pub enum Purpose {
 /// The pool.
 #[derive(Clone)]
 pub struct Peers {
-    tls: Tls,
+    tls: Credentials,
     pub(crate) cut: Cut,
     channels: Arc<Mutex<BTreeMap<(String, Purpose), Channel>>>,
     /// The members' current addresses. Raft does not recreate its connections when a member moves.
@@ -64,7 +63,7 @@ impl std::fmt::Debug for Peers {
 impl Peers {
     /// A pool that presents this certificate.
     #[must_use]
-    pub fn new(tls: Tls) -> Self {
+    pub fn new(tls: Credentials) -> Self {
         Self { tls, cut: Cut::default(), channels: Arc::default(), addresses: Arc::default() }
     }
 
@@ -95,16 +94,20 @@ impl Peers {
             Role::Node
         };
         let cut = if purpose == Purpose::Drill { Cut::default() } else { self.cut.clone() };
-        let named = address.to_owned();
-        let channel = Endpoint::from_shared(format!("https://{address}"))?
-            .tls_config(self.tls.client(role).timeout(TLS_WITHIN))?
+        let (named, tls) = (address.to_owned(), self.tls.clone());
+        // With `https` the endpoint would add a TLS of its own, whose certificate cannot change.
+        let channel = Endpoint::from_shared(format!("http://{address}"))?
             .http2_keep_alive_interval(Duration::from_secs(2))
             .keep_alive_timeout(Duration::from_secs(4))
             .keep_alive_while_idle(true)
             .initial_stream_window_size(8 * 1024 * 1024)
             .initial_connection_window_size(16 * 1024 * 1024)
             .connect_with_connector_lazy(service_fn(move |to| {
-                connect(to, cut.clone(), named.clone())
+                let (connecting, tls) = (connect(to, cut.clone(), named.clone()), tls.clone());
+                async move {
+                    let shaking = tls.connect(role, connecting.await?);
+                    tokio::time::timeout(TLS_WITHIN, shaking).await?.map(TokioIo::new)
+                }
             }));
         let mut channels = self.channels.lock();
         if channels.len() >= CONNECTIONS_MAX {
@@ -115,9 +118,9 @@ impl Peers {
     }
 }
 
-/// Connects TCP; the endpoint adds TLS. The timeout is here because the endpoint's own would hide that no connection
+/// Connects TCP. The timeout is here because the endpoint's own would hide that no connection
 /// was made, and so that nothing was done (`identity::never_connected`).
-async fn connect(to: Uri, cut: Cut, address: String) -> io::Result<TokioIo<Cuttable>> {
+async fn connect(to: Uri, cut: Cut, address: String) -> io::Result<Cuttable> {
     let (host, port) = (to.host().unwrap_or_default(), to.port_u16().unwrap_or_default());
     let host = host.trim_start_matches('[').trim_end_matches(']');
     let connecting = async {
@@ -129,5 +132,5 @@ async fn connect(to: Uri, cut: Cut, address: String) -> io::Result<TokioIo<Cutta
     let socket = SockRef::from(&stream);
     socket.set_tcp_thin_linear_timeouts(true)?;
     socket.set_tcp_user_timeout(Some(UNACKNOWLEDGED_MAX))?;
-    Ok(TokioIo::new(Cuttable::new(stream, cut, address)))
+    Ok(Cuttable::new(stream, cut, address))
 }

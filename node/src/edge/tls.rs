@@ -1,0 +1,295 @@
+//! TLS on SIP connections: the handshakes, and whose certificates are accepted.
+
+use std::{
+    io,
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use parking_lot::{Mutex, RwLock};
+use rustls::{
+    AlertDescription, CertificateError, ClientConfig, DigitallySignedStruct, DistinguishedName,
+    Error, RootCertStore, ServerConfig, SignatureScheme,
+    client::{
+        Resumption,
+        danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
+        verify_server_cert_signed_by_trust_anchor, verify_server_name,
+    },
+    crypto::WebPkiSupportedAlgorithms,
+    pki_types::{CertificateDer, ServerName, UnixTime},
+    server::{
+        NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier,
+        danger::{ClientCertVerified, ClientCertVerifier},
+    },
+};
+use tandem_callcontrol::io::TlsPeer;
+use tandem_common::tls::provider;
+use tandem_routing::trunk::HostName;
+use tokio::{net::TcpStream, time::timeout};
+use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
+
+use super::repeated::Repeated;
+use crate::{
+    certificate::{Certificate, Port},
+    exit::Exit,
+    node_config::Config,
+    outbound,
+};
+
+/// Time for the TLS handshake of a SIP connection. Desk phones have slow processors.
+/// At the limit: it is closed.
+const HANDSHAKE_WITHIN: Duration = Duration::from_secs(10);
+
+/// What a peer's certificate must say: one of these names. Without any, it is not asked for one.
+pub(super) type Names = Vec<ServerName<'static>>;
+
+/// Makes and takes the handshakes of `[sip] tls`.
+#[derive(Debug)]
+pub struct SipTls {
+    certificate: Arc<Certificate>,
+    authorities: Arc<RootCertStore>,
+    carriers: RwLock<Vec<TlsPeer>>,
+    failures: Mutex<Repeated>,
+}
+
+impl SipTls {
+    /// `None` when the settings ask for no such port.
+    ///
+    /// # Errors
+    /// [`Exit::Security`] names the file that cannot be used.
+    pub fn new(config: &Config) -> Result<Option<Self>, Exit> {
+        if config.sip.tls.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(Self {
+            certificate: Certificate::load(config, Port::Sip)?.into(),
+            authorities: outbound::authorities("sip", config.sip.ca_file.as_deref())?.into(),
+            carriers: RwLock::default(),
+            failures: Mutex::default(),
+        }))
+    }
+
+    pub(super) fn start(&self) {
+        tokio::spawn(Arc::clone(&self.certificate).keep());
+    }
+
+    /// True when they differ from those before.
+    pub(super) fn set_carriers(&self, carriers: Vec<TlsPeer>) -> bool {
+        let mut known = self.carriers.write();
+        let before = std::mem::replace(&mut *known, carriers);
+        before != *known
+    }
+
+    fn names(&self, address: IpAddr, counts: impl Fn(&TlsPeer) -> bool) -> Names {
+        let carriers = self.carriers.read();
+        let there = carriers
+            .iter()
+            .filter(|it| counts(it) && it.networks.iter().any(|it| it.contains(address)));
+        let name = |name: &HostName| match name {
+            HostName::Address(address) => Some(ServerName::from(*address)),
+            HostName::Dns(name) => name.clone().try_into().ok(),
+        };
+        there.flat_map(|carrier| &carrier.names).filter_map(name).collect()
+    }
+
+    pub(super) fn is_carrier(&self, address: IpAddr) -> bool {
+        !self.names(address, |_| true).is_empty()
+    }
+
+    /// What is asked of whoever connects from this address.
+    pub(super) fn asked_of_client(&self, address: IpAddr) -> Names {
+        self.names(address, |carrier| carrier.is_mutual)
+    }
+
+    /// What is asked of the server at this address. One that is no carrier must have its address in its certificate.
+    pub(super) fn asked_of_server(&self, address: IpAddr) -> Names {
+        let names = self.names(address, |_| true);
+        if names.is_empty() { vec![address.into()] } else { names }
+    }
+
+    fn verifier(&self, names: Names) -> Arc<Verifier> {
+        let (authorities, algorithms) =
+            (Arc::clone(&self.authorities), provider().signature_verification_algorithms);
+        Arc::new(Verifier { authorities, names, algorithms })
+    }
+
+    pub(super) async fn accept(
+        &self,
+        stream: TcpStream,
+        from: SocketAddr,
+        names: Names,
+    ) -> Option<TlsStream<TcpStream>> {
+        let handshake = async {
+            let builder = ServerConfig::builder_with_provider(provider())
+                .with_safe_default_protocol_versions();
+            let builder = builder.map_err(io::Error::other)?;
+            let builder = if names.is_empty() {
+                builder.with_no_client_auth()
+            } else {
+                builder.with_client_cert_verifier(self.verifier(names))
+            };
+            let mut config =
+                builder.with_cert_resolver(Arc::<Certificate>::clone(&self.certificate));
+            // Connections last for days, so resuming them would save nothing.
+            (config.session_storage, config.send_tls13_tickets) =
+                (Arc::new(NoServerSessionStorage {}), 0);
+            TlsAcceptor::from(Arc::new(config)).accept(stream).await.map(TlsStream::from)
+        };
+        self.finish(from, handshake).await
+    }
+
+    pub(super) async fn connect(
+        &self,
+        stream: TcpStream,
+        to: SocketAddr,
+        names: Names,
+    ) -> Option<TlsStream<TcpStream>> {
+        let handshake = async {
+            let dns_name = names.iter().find(|name| matches!(name, ServerName::DnsName(_)));
+            let asked_for = dns_name.cloned().unwrap_or_else(|| to.ip().into());
+            let mut config = ClientConfig::builder_with_provider(provider())
+                .with_safe_default_protocol_versions()
+                .map_err(io::Error::other)?
+                .dangerous()
+                .with_custom_certificate_verifier(self.verifier(names))
+                .with_client_cert_resolver(Arc::<Certificate>::clone(&self.certificate));
+            config.resumption = Resumption::disabled();
+            TlsConnector::from(Arc::new(config))
+                .connect(asked_for, stream)
+                .await
+                .map(TlsStream::from)
+        };
+        self.finish(to, handshake).await
+    }
+
+    async fn finish<T>(
+        &self,
+        peer: SocketAddr,
+        handshake: impl Future<Output = io::Result<T>>,
+    ) -> Option<T> {
+        let done = timeout(HANDSHAKE_WITHIN, handshake).await;
+        let done =
+            done.unwrap_or_else(|_| Err(io::Error::other("the peer has not finished it in time")));
+        done.map_err(|error| self.note_failure(peer, &error)).ok()
+    }
+
+    /// Logs why TLS has failed, once for each address and cause. A closed connection alone says nothing: load balancers
+    /// test ports that way.
+    pub(super) fn note_failure(&self, peer: SocketAddr, error: &io::Error) {
+        let cause = match error.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
+            Some(error) => format!("{error}{}", advice(error)),
+            None if error.kind() == io::ErrorKind::Other => error.to_string(),
+            None => return,
+        };
+        // Some causes name the present time.
+        let kind: String = cause.chars().filter(|letter| !letter.is_ascii_digit()).collect();
+        if let Some(repeated) =
+            self.failures.lock().is_due(Instant::now(), format!("{} {kind}", peer.ip()))
+        {
+            tracing::warn!(%peer, cause, repeated, "a TLS handshake for SIP has failed");
+        }
+    }
+}
+
+fn advice(error: &Error) -> &'static str {
+    use AlertDescription::{
+        BadCertificate, CertificateExpired, CertificateRequired, CertificateUnknown, UnknownCA,
+    };
+    match error {
+        Error::PeerIncompatible(_) => {
+            "; the peer needs TLS 1.2 or 1.3, with ECDHE and AES-GCM or ChaCha20"
+        }
+        Error::InvalidMessage(_) => "; the peer may speak SIP without TLS on this port",
+        Error::NoCertificatesPresented => {
+            "; the trunk has mutual_tls, so its carrier must show one"
+        }
+        Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
+            "; add its authority to [sip] ca_file"
+        }
+        Error::InvalidCertificate(
+            CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
+        ) => "; set the trunk's --certificate-name",
+        Error::AlertReceived(
+            BadCertificate | CertificateExpired | CertificateRequired | CertificateUnknown
+            | UnknownCA,
+        ) => "; the peer does not accept [sip] cert",
+        _ => "",
+    }
+}
+
+/// Accepts a certificate of a trusted authority that has one of several names.
+#[derive(Debug)]
+struct Verifier {
+    authorities: Arc<RootCertStore>,
+    names: Names,
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl Verifier {
+    fn signed_for_servers(
+        &self,
+        shown: &CertificateDer<'_>,
+        chain: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        let parsed = ParsedCertificate::try_from(shown)?;
+        verify_server_cert_signed_by_trust_anchor(
+            &parsed,
+            &self.authorities,
+            chain,
+            now,
+            self.algorithms.all,
+        )
+    }
+
+    fn named(&self, shown: &CertificateDer<'_>) -> Result<(), Error> {
+        let parsed = ParsedCertificate::try_from(shown)?;
+        let results = self.names.iter().map(|name| verify_server_name(&parsed, name));
+        results
+            .reduce(|first, next| first.or_else(|error| next.or(Err(error))))
+            .unwrap_or(Err(CertificateError::NotValidForName.into()))
+    }
+}
+
+impl ServerCertVerifier for Verifier {
+    fn verify_server_cert(
+        &self,
+        shown: &CertificateDer<'_>,
+        chain: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        self.signed_for_servers(shown, chain, now)?;
+        self.named(shown).map(|()| ServerCertVerified::assertion())
+    }
+
+    tandem_common::verify_signatures!();
+}
+
+impl ClientCertVerifier for Verifier {
+    /// The names of all public authorities would not fit into the handshake of some carriers.
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        &[]
+    }
+
+    /// Public authorities no longer issue certificates for clients, so carriers show that of their server.
+    fn verify_client_cert(
+        &self,
+        shown: &CertificateDer<'_>,
+        chain: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        if let Err(error) = self.signed_for_servers(shown, chain, now) {
+            let for_clients = WebPkiClientVerifier::builder_with_provider(
+                Arc::clone(&self.authorities),
+                provider(),
+            );
+            for_clients.build().map_err(|_| error)?.verify_client_cert(shown, chain, now)?;
+        }
+        self.named(shown).map(|()| ClientCertVerified::assertion())
+    }
+
+    tandem_common::verify_signatures!();
+}
