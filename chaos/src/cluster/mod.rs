@@ -559,7 +559,9 @@ impl LocalCluster {
         self.places.get(index).map(|place| node_name(&place.site)).unwrap_or_default()
     }
 
-    fn address(&self, index: usize) -> IpAddr {
+    /// The address of a site's host.
+    #[must_use]
+    pub fn address(&self, index: usize) -> IpAddr {
         let place = self.places.get(index);
         place.map_or(IpAddr::V4(Ipv4Addr::LOCALHOST), |place| IpAddr::V4(place.site.address))
     }

@@ -62,7 +62,7 @@ fn members(kind: &str) -> Vec<toml::Table> {
         let beside = folder.path().join("relay");
         let relay = tandem_media_relay::config::load(&beside.join("node.toml")).unwrap();
         let id = relay.relay.relay_id().unwrap();
-        tandem_media_relay::tls::TlsMaterial::load(&relay.tls, &id).unwrap();
+        relay.tls.of_relay(id.as_str()).unwrap();
         assert!(relay.relay.data_dir.starts_with("/run/tandem"), "only there it may write");
         assert_eq!(relay.relay.orphan_exit_ms, 0);
         assert!(!beside.join("node.key").exists() && !beside.join("cluster.key").exists());

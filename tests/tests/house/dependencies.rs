@@ -8,8 +8,12 @@ use super::{metadata, purity::PURE_FOLDERS, root};
 
 /// Libraries that `crates/` may use: none of them touches the world.
 const PURE: &[&str] = &[
+    "aes",
+    "aes-gcm",
+    "base64",
     "bytes",
     "chacha20poly1305",
+    "ctr",
     "hmac",
     "md-5",
     "postcard",
@@ -20,10 +24,12 @@ const PURE: &[&str] = &[
     "sdp-types",
     "serde",
     "serde_json",
+    "sha1",
     "sha2",
     "subtle",
     "thiserror",
     "xxhash-rust",
+    "zeroize",
 ];
 
 fn deny() -> toml::Table {

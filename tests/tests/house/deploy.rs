@@ -243,7 +243,7 @@ fn settings_are_accepted() {
         assert_eq!(tandem_node::run::check(&copy), Ok(()), "{}", file.display());
         let relay = tandem_media_relay::config::load(&copy).unwrap();
         let id = relay.relay.relay_id().unwrap();
-        tandem_media_relay::tls::TlsMaterial::load(&relay.tls, &id).unwrap();
+        relay.tls.of_relay(id.as_str()).unwrap();
 
         fs::write(&copy, text.replace("\nname = \"", "\nname = \"x")).unwrap();
         let refused = tandem_node::run::check(&copy).map_err(|exit| exit.code());

@@ -243,7 +243,10 @@ async fn silent_connections_end() {
         assert!(matches!(ended, Ok(_) | Err(ErrorKind::ConnectionReset)), "{ended:?}");
     }
     assert_eq!(
-        lab.log(0).matches("a connection cannot be taken").count(),
+        lab.log(0)
+            .lines()
+            .filter(|it| it.contains("cannot be taken") && it.contains("[api] listen"))
+            .count(),
         1,
         "{}",
         lab.cluster.tail(0)

@@ -17,6 +17,7 @@ mod figures;
 mod flows;
 mod history;
 mod hosts;
+mod keys;
 mod laboratory;
 mod losses;
 mod maintenance;

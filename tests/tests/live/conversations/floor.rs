@@ -80,7 +80,13 @@ pub(super) enum Stand {
 impl Floor {
     /// Three sites with the default times, and a carrier that takes calls.
     pub(super) async fn open() -> Self {
+        Self::open_with(|_| ()).await
+    }
+
+    /// The same, with further settings.
+    pub(super) async fn open_with(set: impl FnOnce(&Lab)) -> Self {
         let mut lab = Lab::prepare_with(Timing::BETWEEN_CITIES);
+        set(&lab);
         lab.set("calls_max", &format!("calls_to = \"{}\"\ncalls_max", carrier(&lab)));
         lab.put("sip", "country = \"44\"");
         lab.cluster.found().await.unwrap();
@@ -173,12 +179,17 @@ impl Floor {
 
     /// They call a number through this address, and are answered.
     pub(super) async fn call_through(&self, caller: &Person, called: &str, at: SocketAddr) -> Call {
+        caller.places(self.dial(caller, called, at).await).await
+    }
+
+    /// The same without waiting for an answer.
+    pub(super) async fn dial(&self, caller: &Person, called: &str, at: SocketAddr) -> Call {
         let plan = CallPlan {
             sent: Some(SentAudio::Tone { hz: caller.voice_hz }),
             nodes: Some(vec![Server::udp(at)]),
             ..CallPlan::to(called).from(&caller.name)
         };
-        caller.places(self.trunk.call(plan).await.unwrap()).await
+        self.trunk.call(plan).await.unwrap()
     }
 
     /// The sites of the caller, Amy and Bob.

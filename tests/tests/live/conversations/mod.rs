@@ -4,10 +4,12 @@
 //! test run side by side in one cluster, each with its own agents and queues.
 
 mod ears;
+mod encrypted;
 mod floor;
 mod kills;
 mod operations;
 mod peers;
+mod programs;
 mod shifts;
 mod transfer_key;
 

@@ -110,11 +110,12 @@ fn replace_a_node() {
     Page::open("replace-a-node.md", &[]).follow_to_the_end(&mut center);
 }
 
-// Goal: a host gets new certificates, and is a part of the cluster with them.
+// Goal: certificates are renewed and revoked, the authority and the cluster key are replaced, and the cluster stays whole.
 #[test]
 fn certificates() {
     let mut center = founded();
     Page::open("certificates.md", &[]).follow_to_the_end(&mut center);
+    Page::open("cluster-key.md", &[]).follow_to_the_end(&mut center);
 }
 
 // Goal: a fourth host in another city becomes a part of the cluster, by two pages.
