@@ -162,7 +162,13 @@ export function Story({ id }) {
         [t.common.queue, [...contact.visited, contact.queue].join(" → ")],
         [t.common.agent, contact.agent],
         [t.story.cameIn, contact.ingress_site],
-        [t.story.encryption, contact.legs.filter((leg) => leg.transport).map(t.story.legEncryption).join("; ")],
+        [
+          t.story.encryption,
+          contact.legs
+            .filter((leg) => leg.transport)
+            .map(t.story.legEncryption)
+            .join("; "),
+        ],
         [t.story.asksFor, contact.requirement],
         ...Object.entries(contact.visit?.attributes ?? {}),
         [
