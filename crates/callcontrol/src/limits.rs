@@ -234,6 +234,8 @@ pub const LOOKUP_KEPT_MAX: Duration = Duration::from_secs(3_600);
 
 /// Silence after which a stream begins anew instead of going on under its SSRC.
 pub const STREAM_SILENCE_MAX: Duration = Duration::from_secs(6);
+/// The same for an encrypted stream on hold. baresip decrypts only eight SSRCs in a call.
+pub const ENCRYPTED_PAUSE_MAX: Duration = Duration::from_secs(9 * 60);
 /// How long the loss of a node may have gone unnoticed before its legs were handed over.
 pub const LOSS_NOTICED_WITHIN: Duration = Duration::from_secs(2);
 /// A stream goes over to another relay process at most this often, in milliseconds, and begins anew
@@ -290,5 +292,10 @@ pub const STREAM_CLOCK_OFF_MAX: Duration = Duration::from_secs(1);
 pub const WRONG_PASSWORDS_MAX: u32 = 30;
 /// See [`WRONG_PASSWORDS_MAX`].
 pub const WRONG_PASSWORD_EVERY: Duration = Duration::from_secs(5);
+/// Wrong passwords that one address may send at once for one name. It gets one more for each [`WRONG_FOR_NAME_EVERY`].
+/// At the limit: 503 for that name, unless it is registered from that address.
+pub const WRONG_FOR_NAME_MAX: u32 = 10;
+/// See [`WRONG_FOR_NAME_MAX`].
+pub const WRONG_FOR_NAME_EVERY: Duration = Duration::from_secs(60);
 /// How often a phone with several connections is asked to test each, in seconds (RFC 5626 section 4.4).
 pub const FLOW_TIMER_S: u32 = 25;

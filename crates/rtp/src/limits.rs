@@ -57,6 +57,9 @@ pub const TAKEOVERS_MAX: u64 = 2;
 pub const TAKEOVERS_WINDOW_MS: u64 = 40_000;
 /// Largest forward step that a stream makes by itself under one SSRC; beyond it a new one begins.
 pub const SEQUENCE_SKIP_MAX: u64 = 2_900;
+/// The same for an encrypted stream (10 minutes), because some phones decrypt only a few SSRCs in a call. A receiver
+/// follows a step of up to 2^15 (RFC 3711 section 3.3.1).
+pub const ENCRYPTED_SKIP_MAX: u64 = 30_000;
 /// How far a peer's audio may be ahead of elapsed time, in samples (300 ms): the most delay that a
 /// burst after a stall can leave behind.
 pub const TIMESTAMP_AHEAD_MAX: i64 = 300 * SAMPLES_PER_MS as i64;
@@ -211,6 +214,9 @@ const _: () = assert!(
     "takeovers leave the 31 bits of the SRTCP index room for more than a year"
 );
 const _: () = assert!(SEQUENCE_SKIP_MAX < MAX_DROPOUT);
+const _: () = assert!(
+    ENCRYPTED_SKIP_MAX + TAKEOVERS_MAX * (TAKEOVER_JUMP + 2 * TAKEOVER_SILENCE_MAX) < 1 << 15
+);
 const _: () = assert!(REORDER_WINDOW <= 64, "the window is one u64 of bits");
 const _: () = assert!(REORDER_WINDOW <= MAX_MISORDER);
 const _: () = assert!(

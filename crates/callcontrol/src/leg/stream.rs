@@ -18,7 +18,9 @@ use tandem_sip::prng::Prng;
 use super::MediaSide;
 use crate::{
     io::Now,
-    limits::{LOSS_NOTICED_WITHIN, STREAM_SILENCE_MAX, STREAM_TAKEOVER_EVERY_MS_MIN},
+    limits::{
+        ENCRYPTED_PAUSE_MAX, LOSS_NOTICED_WITHIN, STREAM_SILENCE_MAX, STREAM_TAKEOVER_EVERY_MS_MIN,
+    },
 };
 
 /// What this owner knows about a stream apart from its origin.
@@ -39,7 +41,7 @@ impl MediaSide {
         self.stream.silent_since = Some(ago(known + LOSS_NOTICED_WITHIN));
         if !sends(self.direction) {
             // The length of the pause is unknown.
-            self.stream.paused_since = Some(ago(STREAM_SILENCE_MAX * 2));
+            self.stream.paused_since = Some(ago(ENCRYPTED_PAUSE_MAX * 2));
         }
     }
 
@@ -64,7 +66,7 @@ impl MediaSide {
         prng: &mut Prng,
     ) {
         self.stream_is_silent(now);
-        let silent = over(now, self.stream.silent_since);
+        let silent = over(now, self.stream.silent_since, STREAM_SILENCE_MAX);
         let unreported = self.origin.takeovers > 0 && logged != Some(self.origin);
         let origin = &mut self.origin;
         let since_last_ms = now.cluster.since(origin.taken_over).0;
@@ -98,7 +100,9 @@ impl MediaSide {
             self.stream.paused_since.get_or_insert(now.instant);
         } else {
             let paused_since = self.stream.paused_since.take();
-            if over(now, paused_since) {
+            let is_encrypted = self.encryption.protection().is_some();
+            let limit = if is_encrypted { ENCRYPTED_PAUSE_MAX } else { STREAM_SILENCE_MAX };
+            if over(now, paused_since, limit) {
                 self.origin = fresh_origin(now, epoch, prng);
                 self.encryption.forget_stream();
             }
@@ -128,9 +132,9 @@ impl MediaSide {
     }
 }
 
-/// True when `since` is longer ago than a stream may be silent.
-fn over(now: Now, since: Option<Instant>) -> bool {
-    since.is_some_and(|at| now.instant.saturating_duration_since(at) > STREAM_SILENCE_MAX)
+/// True when `since` is longer ago than `limit`.
+fn over(now: Now, since: Option<Instant>, limit: Duration) -> bool {
+    since.is_some_and(|at| now.instant.saturating_duration_since(at) > limit)
 }
 
 /// A stream that nobody has sent yet. RFC 3550 section 5.1: SSRC, first sequence number and timestamp
@@ -221,13 +225,22 @@ mod tests {
         }
     }
 
-    // Goal: a pause of more than 6 s by hold begins a new stream when it ends; a shorter one does not.
+    // Goal: a pause of more than 6 s by hold begins a new stream when it ends; a shorter one does not. An encrypted
+    // stream lasts through nine minutes.
     #[test]
     #[expect(clippy::disallowed_methods, reason = "an Instant has no other beginning")]
     fn a_long_hold_begins_a_new_stream() {
-        for (paused, same) in [(6_000, true), (6_001, false)] {
+        for (paused, is_encrypted, same) in [
+            (6_000, false, true),
+            (6_001, false, false),
+            (540_000, true, true),
+            (540_001, true, false),
+        ] {
             let (start, mut prng, epoch) = (Instant::now(), Prng::from_number(1), LegEpoch(1));
             let mut media = MediaSide::new(relay(), Codec::Pcmu, at(start, 0), epoch, &mut prng);
+            if is_encrypted {
+                media.encryption.turn_on(tandem_sip::sdp::Profile::Savp);
+            }
             let ssrc = media.origin.ssrc;
             media.turn(at(start, 0), epoch, MediaDirection::ReceiveOnly, &mut prng);
             media.turn(at(start, 10), epoch, MediaDirection::Inactive, &mut prng);

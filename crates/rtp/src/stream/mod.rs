@@ -283,7 +283,7 @@ impl OutgoingStream {
         let unsent_pieces = self.unsent_pieces;
         let packing = self.packing.take().map(|packing| Box::new(packing.anew()));
         let restarted = Some(identity);
-        *self = Self { restarted, unsent_pieces, packing, sealing, ..Self::new(now, &origin) };
+        *self = Self { restarted, unsent_pieces, packing, ..Self::sealed(now, &origin, sealing) };
     }
 
     fn send_audio(

@@ -75,12 +75,21 @@ pub(super) struct Numbering {
     open_from: u64,
     /// Where the line was when this relay began to send the stream.
     line_at_start: u64,
+    /// The largest step forward.
+    pub(super) skip_max: u64,
 }
 
 impl Numbering {
     pub(super) fn new(line: Timeline) -> Self {
         let line_at_start = line.index(line.start);
-        Self { line, highest: None, used: 0, open_from: 0, line_at_start }
+        Self {
+            line,
+            highest: None,
+            used: 0,
+            open_from: 0,
+            line_at_start,
+            skip_max: SEQUENCE_SKIP_MAX,
+        }
     }
 
     pub(super) fn line(&self) -> &Timeline {
@@ -125,7 +134,7 @@ impl Numbering {
         };
         let lowest = line.saturating_sub(SEQUENCE_BEHIND_MAX);
         let next = lowest.max(highest + 1).max(self.open_from);
-        if next - highest > SEQUENCE_SKIP_MAX || next > line + SEQUENCE_AHEAD_MAX {
+        if next - highest > self.skip_max || next > line + SEQUENCE_AHEAD_MAX {
             return Err(NumberRefused::OffTheLine);
         }
         Ok(next)
@@ -166,7 +175,7 @@ impl Numbering {
         index: u64,
     ) -> Result<(), NumberRefused> {
         let step = highest.map_or(1, |highest| index - highest);
-        if step > SEQUENCE_SKIP_MAX || index > self.line.index(now) + SEQUENCE_AHEAD_MAX {
+        if step > self.skip_max || index > self.line.index(now) + SEQUENCE_AHEAD_MAX {
             return Err(NumberRefused::OffTheLine);
         }
         let shifted = u32::try_from(step).ok().and_then(|step| self.used.checked_shl(step));

@@ -13,7 +13,7 @@ use crate::{
     ids::{LegId, Ssrc},
     limits::{
         CONTINUED_TAKEOVERS_MAX, DRAWN_SEQUENCE_END, DRAWN_SSRCS_KNOWN_MAX, ELAPSED_OFF_US_MAX,
-        FRAME_SAMPLES, FRAME_US, JOINABLE_FRAMES_MAX, SEQUENCE_AHEAD_MAX,
+        ENCRYPTED_SKIP_MAX, FRAME_SAMPLES, FRAME_US, JOINABLE_FRAMES_MAX, SEQUENCE_AHEAD_MAX,
     },
     srtp::{Ciphers, MasterKey, Protocol},
     time::{MonotonicTime, RtpTime},
@@ -70,6 +70,18 @@ impl Sealing {
 }
 
 impl OutgoingStream {
+    pub(super) fn sealed(
+        now: MonotonicTime,
+        origin: &StreamOrigin,
+        sealing: Option<Box<Sealing>>,
+    ) -> Self {
+        let mut stream = Self { sealing, ..Self::new(now, origin) };
+        if stream.sealing.is_some() {
+            stream.numbering.skip_max = ENCRYPTED_SKIP_MAX;
+        }
+        stream
+    }
+
     /// Seals every packet from now on, under an SSRC of its own.
     pub(crate) fn encrypt(
         &mut self,
@@ -96,7 +108,7 @@ impl OutgoingStream {
         (sealing.ssrc, sealing.drawn) = (origin.ssrc.0, 0);
         let (sealing, packing) = (self.sealing.take(), self.packing.take());
         let origin = StreamOrigin { elapsed_us, ..*origin };
-        *self = Self { sealing, packing, ..Self::new(now, &origin) };
+        *self = Self { packing, ..Self::sealed(now, &origin, sealing) };
     }
 
     pub(crate) fn key(&self) -> Option<&MasterKey> {

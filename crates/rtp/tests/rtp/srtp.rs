@@ -240,6 +240,20 @@ fn streams_are_drawn_for_a_cause() {
     assert!(all.iter().all(|ssrc| all.iter().filter(|other| *other == ssrc).count() == 1));
 }
 
+// Goal: a stream keeps its SSRC through a pause of up to ten minutes. baresip decrypts only eight SSRCs in a call.
+#[test]
+fn a_stream_outlasts_a_hold() {
+    for (pause_ms, is_kept) in [(590_000, true), (610_000, false)] {
+        let mut one = session(ms(0), encrypted(SUITE));
+        assert_eq!(tick(&mut one, 0).rtp.len(), 1);
+        let held = SessionDescription { direction: Direction::ReceiveOnly, ..encrypted(SUITE) };
+        one.describe(ms(10), held).expect("taken");
+        one.describe(ms(pause_ms), encrypted(SUITE)).expect("taken");
+        let record = tick(&mut one, pause_ms);
+        assert_eq!((record.rtp.is_empty(), reported(&record).is_none()), (false, is_kept));
+    }
+}
+
 // Goal: whoever hears a stream for the first time, late or with a new key of their own, meets rollover counter 0.
 #[test]
 fn a_new_listener_meets_counter_zero() {
