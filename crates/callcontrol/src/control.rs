@@ -199,6 +199,7 @@ impl CallControl {
     /// A phone that registers from elsewhere is reached there, also in the call that it is in.
     fn follow_phones(&mut self, now: Now) {
         for (agent, contact_uri, source) in std::mem::take(&mut self.core.moved_phones) {
+            self.core.repeat_bye(now, agent, &contact_uri, source);
             // It may have been invited at another port, that of its connection then.
             let is_its = |leg: &&Leg| {
                 leg.phone_of(agent).is_some_and(|invited| {

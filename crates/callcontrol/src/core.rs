@@ -25,6 +25,7 @@ use crate::{
     former::Former,
     incarnation::Incarnation,
     io::{Note, Output, Ticket},
+    leg::missed_bye::MissedBye,
     leg::{Leg, Stage, TimerKind, home::AwaitingLeg, phone_calls::WrongPins, successor::Leaving},
     limits::DEPARTED_MAX,
     phone_checks::PhoneChecks,
@@ -72,6 +73,7 @@ pub(crate) struct Core {
     pub(crate) leaving: Leaving,
     /// Phones that have just registered from elsewhere than before, and where: calls that they are in follow them.
     pub(crate) moved_phones: Vec<(AgentId, String, Flow)>,
+    pub(crate) missed_byes: BTreeMap<AgentId, MissedBye>,
     pub(crate) wrong_pins: WrongPins,
     pub(crate) timers: Timers<(LegId, TimerKind)>,
     pub(crate) tickets: BTreeMap<Ticket, TicketUse>,
@@ -156,6 +158,7 @@ impl Core {
             removals: Removals::default(),
             leaving: Leaving::default(),
             moved_phones: Vec::new(),
+            missed_byes: BTreeMap::new(),
             wrong_pins: WrongPins::default(),
             timers: Timers::default(),
             tickets: BTreeMap::new(),

@@ -18,15 +18,15 @@ const SWEEP_EVERY: Duration = Duration::from_secs(1);
 
 /// One limit, for each source apart.
 #[derive(Debug)]
-pub(crate) struct Rate {
+pub(crate) struct Rate<Source = IpAddr> {
     /// `None`: no limit.
     period: Option<Duration>,
     burst: Duration,
-    at_rest: BTreeMap<IpAddr, Instant>,
+    at_rest: BTreeMap<Source, Instant>,
     swept: Option<Instant>,
 }
 
-impl Rate {
+impl<Source: Ord> Rate<Source> {
     pub(crate) fn per_second(most: Option<NonZeroU32>) -> Self {
         let period = most.map(|most| Duration::from_secs(1) / most.get());
         Self { period, burst: RATE_BURST, at_rest: BTreeMap::new(), swept: None }
@@ -38,13 +38,13 @@ impl Rate {
     }
 
     /// Whether the next request would be refused.
-    pub(crate) fn is_used_up(&self, now: Instant, source: IpAddr) -> bool {
-        let next = self.at_rest.get(&source).zip(self.period);
+    pub(crate) fn is_used_up(&self, now: Instant, source: &Source) -> bool {
+        let next = self.at_rest.get(source).zip(self.period);
         next.is_some_and(|(at_rest, period)| *at_rest + period > now + self.burst)
     }
 
     /// Whether one more request is let in. While the table is full, further addresses are: forged ones must lock nobody out.
-    pub(crate) fn admits(&mut self, now: Instant, source: IpAddr) -> bool {
+    pub(crate) fn admits(&mut self, now: Instant, source: Source) -> bool {
         let Some(period) = self.period else { return true };
         if self.swept.is_none_or(|swept| now >= swept + SWEEP_EVERY) {
             self.swept = Some(now);
@@ -91,7 +91,7 @@ mod tests {
         assert_eq!(rate.at_rest.len(), RATE_SOURCES_MAX);
         assert!(rate.admits(start + Duration::from_secs(4_000), source(1)));
         assert_eq!(rate.at_rest.len(), 1);
-        let mut none = Rate::per_second(None);
+        let mut none = <Rate>::per_second(None);
         assert!((0..1_000).all(|_| none.admits(start, source(1))));
     }
 }

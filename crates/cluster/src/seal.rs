@@ -72,7 +72,8 @@ impl fmt::Debug for Sealed {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "a sealed secret cannot be opened: this node's cluster key is not the one it was sealed with, \
-     or it was sealed for something else; every node needs the same key file ([security] cluster_key)"
+     or it was sealed for something else; every node needs the same key file ([security] cluster_key), \
+     and an older backup also needs the lines of cluster.former.key in it"
 )]
 pub struct SealError;
 

@@ -34,6 +34,8 @@ pub struct LegView {
     pub relay: Option<RelayRecord>,
     /// Where the first inviter of this leg speaks SIP, for a leg that we began.
     pub inviter: Option<Endpoint>,
+    /// The same for SIP over TLS.
+    pub inviter_tls: Option<Endpoint>,
     /// The key by which this caller asks to be called back; `None`: nothing is offered to them.
     pub callback_key: Option<char>,
     /// Where else this agent can be reached by the leg's owner: all of their phones ring.
@@ -120,8 +122,8 @@ impl Machine {
             }),
         };
         let relay = leg.media().and_then(|media| self.relay_record(&media.relay));
-        let inviter =
-            leg.invitation.as_ref().and_then(|invitation| self.udp_of(invitation.by.node));
+        let [inviter, inviter_tls] = [Transport::Udp, Transport::Tls]
+            .map(|transport| self.sip_of(leg.invitation.as_ref()?.by.node, transport));
         let callback_key = self.callback_key(leg);
         let other_phones = self.other_phones(leg);
         let done = self.conversations.get(&leg.contact).map(|row| row.done);
@@ -132,6 +134,7 @@ impl Machine {
             goal,
             relay,
             inviter,
+            inviter_tls,
             callback_key,
             other_phones,
             done,
@@ -226,9 +229,9 @@ impl Machine {
         Some(Bridge { leg: other.id, media, relay })
     }
 
-    fn udp_of(&self, node: NodeId) -> Option<Endpoint> {
+    fn sip_of(&self, node: NodeId, transport: Transport) -> Option<Endpoint> {
         let endpoints = &self.nodes.get(&node)?.sip;
-        endpoints.iter().find(|sip| sip.transport == Transport::Udp).map(|sip| sip.at.clone())
+        endpoints.iter().find(|sip| sip.transport == transport).map(|sip| sip.at.clone())
     }
 
     pub(crate) fn relay_record(&self, relay: &Name) -> Option<RelayRecord> {

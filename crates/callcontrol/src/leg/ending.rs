@@ -77,6 +77,9 @@ impl Core {
         if leg.is_established() && !leg.is_given_away() {
             // Report to the log at once, without waiting for the response to this BYE.
             self.send_in_dialog(now, leg, Method::Bye, RequestParts::default());
+            if how == LegEnd::PeerSilent {
+                self.keep_bye(leg);
+            }
             self.ended(leg, how);
         }
     }
@@ -156,6 +159,9 @@ impl Core {
             _ => false,
         };
         if over {
+            if response.is_none() && matches!(leg.stage, Stage::Ending(Ending::Bye(_))) {
+                self.keep_bye(leg);
+            }
             self.ended(leg, LegEnd::Done);
         }
     }

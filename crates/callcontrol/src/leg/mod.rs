@@ -17,6 +17,7 @@ pub(crate) mod keys;
 pub(crate) mod listening;
 pub(crate) mod media;
 mod media_side;
+pub(crate) mod missed_bye;
 pub(crate) mod passing;
 pub(crate) mod phone_calls;
 pub(crate) mod probe;

@@ -16,7 +16,7 @@ use tandem_sip::{
     transaction::ServerTx,
 };
 
-use super::{Kind, Leg, TakeoverStep, admission::sip_transport};
+use super::{Kind, Leg, TakeoverStep};
 use crate::{core::Core, io::Now, limits::TRANSFER_FORGOTTEN_AFTER};
 
 const SIPFRAG: SipText = SipText::from_static("message/sipfrag");

@@ -163,7 +163,10 @@ impl Core {
         let call_id = CallId::parse(&text(&self.call_id_of(leg.id)))
             .unwrap_or_else(|_| unreachable_call_id());
         let mut request = Request::new(Method::Invite, target, from, to, call_id, INVITE_CSEQ);
-        let inviter = leg.view.as_ref().and_then(|view| view.inviter.as_ref());
+        let inviter = leg.view.as_ref().and_then(|view| {
+            let secure = view.inviter_tls.as_ref().filter(|_| transport == LegTransport::Tls);
+            secure.or(view.inviter.as_ref())
+        });
         let at = inviter.and_then(record::socket).unwrap_or(self.settings.udp);
         let branch = if phone.contact_uri == invitation.target.contact_uri {
             token(Purpose::Branch)
@@ -508,10 +511,16 @@ pub(crate) fn hop_of(core: &Core, leg: &Leg) -> Hop {
     if leg.sip.transport == LegTransport::Udp {
         return hop;
     }
+    let invited = leg.view.as_ref().and_then(|view| view.leg.invitation.as_ref());
+    if let (Kind::Caller(_), None, Some(dialog)) = (&leg.kind, invited, &leg.sip.dialog) {
+        // Where a carrier names itself by a host name or a private address, we know only the port that it has called from.
+        let named = dialog.next_hop().as_sip().and_then(|uri| uri.port);
+        let port = named.unwrap_or(sip_transport(leg.sip.transport).default_port());
+        return Hop { reconnect: Some(SocketAddr::new(leg.sip.peer.ip(), port)), ..hop };
+    }
     // A connection dies with its node, and many phones do not reconnect by themselves. They still listen at
     // their registered Contact, unless a NAT is in the way. The dialog's Contact may name the dead
     // connection's port.
-    let invited = leg.view.as_ref().and_then(|view| view.leg.invitation.as_ref());
     let registered = leg.sip.other_contact.as_ref().or(invited.map(|it| &it.target.contact_uri));
     let contact = registered.and_then(|uri| address_of(&Uri::parse(uri).ok()?));
     let is_itself = |at: &SocketAddr| at.ip().to_canonical() == leg.sip.peer.ip().to_canonical();

@@ -39,7 +39,7 @@ use crate::{
     io::{NoOutcome, Note, Now, Output, PhoneAccount, Ticket},
     limits::{
         FLOW_TIMER_S, NONCE_LIFE, NONCES_MAX, REGISTER_WITHIN, REGISTERS_OPEN_MAX,
-        WRONG_PASSWORD_EVERY, WRONG_PASSWORDS_MAX,
+        WRONG_FOR_NAME_EVERY, WRONG_FOR_NAME_MAX, WRONG_PASSWORD_EVERY, WRONG_PASSWORDS_MAX,
     },
     rates::Rate,
     settings::Settings,
@@ -56,6 +56,8 @@ pub(crate) struct Registrar {
     digest: DigestServer,
     counts: NonceCounts,
     wrong_passwords: Rate,
+    /// Keeps a few misconfigured phones from using up what their whole office may send.
+    wrong_for_name: Rate<(IpAddr, Name)>,
     open: BTreeMap<u64, Open>,
     next: u64,
     watch: Watch,
@@ -122,6 +124,7 @@ impl Registrar {
             ),
             counts: NonceCounts::new(NONCES_MAX),
             wrong_passwords: Rate::after(WRONG_PASSWORDS_MAX, WRONG_PASSWORD_EVERY),
+            wrong_for_name: Rate::after(WRONG_FOR_NAME_MAX, WRONG_FOR_NAME_EVERY),
             open: BTreeMap::new(),
             next: 1,
             watch: Watch::default(),
@@ -266,7 +269,10 @@ impl Registrar {
         // An office has one address, and its working phones must not suffer for a guesser or a misconfigured phone.
         let is_registered =
             account.is_some_and(|it| it.is_registered_from(open.source.remote.ip()));
-        if !is_registered && self.wrong_passwords.is_used_up(now.instant, source) {
+        let named = (source, open.user.clone());
+        let is_slowed = self.wrong_passwords.is_used_up(now.instant, &source)
+            || self.wrong_for_name.is_used_up(now.instant, &named);
+        if is_slowed && !is_registered {
             let why = "too many wrong passwords have come from this address";
             core.note(open.refused(StatusCode::SERVICE_UNAVAILABLE, why));
             core.answer_unavailable(now, server_tx);
@@ -308,12 +314,14 @@ impl Registrar {
                         "the password was set under another [sip] realm than this node has"
                     }
                     Some(_) if ha1.is_none() => {
-                        "the password cannot be unsealed: this node has another cluster.key than the one that took it"
+                        "the password cannot be unsealed: this node has another cluster.key than the one that took it (an older backup needs cluster.former.key)"
                     }
                     Some(_) => "the password is wrong",
                     None => "there is no such agent, or they have no password",
                 };
-                self.wrong_passwords.admits(now.instant, source);
+                if self.wrong_for_name.admits(now.instant, named) {
+                    self.wrong_passwords.admits(now.instant, source);
+                }
                 core.note(open.refused(StatusCode::FORBIDDEN, why));
                 core.answer(now, server_tx, StatusCode::FORBIDDEN);
             }

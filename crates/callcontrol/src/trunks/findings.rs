@@ -103,7 +103,7 @@ pub(super) fn of_check(line: &TrunkState, at: SocketAddr, status: Option<StatusC
         None if line.trunk.transport == Transport::Tls => (
             Verdict::Failed,
             format!(
-                "{at} does not answer over TLS. If the handshake has failed, this node's log says why. Otherwise check the port and the firewall"
+                "{at} does not answer over TLS. Check the firewall, and that this is the carrier's port for TLS"
             ),
         ),
         None => (

@@ -107,6 +107,27 @@ fn a_phone_that_listens_is_connected_to() {
     }
 }
 
+// Goal: a carrier whose Contact is no address that can be reached is connected to where it has called from, at the port
+// of its Contact.
+#[test]
+fn a_carrier_is_connected_to_at_the_port_that_it_names() {
+    let mut world = World::center(5, Net::clean());
+    world.add_caller("carol", 1);
+    world.add_agent("amy", 2);
+    let carrier = world.uas.iter().position(|ua| ua.name == "carol").unwrap();
+    let listens_at = world.see("carol").addr;
+    world.ua("carol").inner = Some(([10, 9, 9, 9], listens_at.port()).into());
+    world.ua("carol").addr.set_port(48_698);
+    world.connect(carrier, 1);
+    world.ua("carol").invite(NUMBER);
+    world.expect(10_000, "they talk", |w| w.connected() == 1 && w.see("carol").is_up());
+    (world.ua("carol").addr, world.ua("carol").listens) = (listens_at, true);
+    world.crash_node(1, true);
+    world.expect(2_000, "the carrier is asked", |w| {
+        w.see("carol").call().requests.iter().any(|(_, method, _)| method == "INVITE")
+    });
+}
+
 // Goal: the caller of a phone that has neither a connection nor audio is back in line within 16 s, also when its node has
 // died before; the log says so. One that only sends no audio keeps the call.
 #[test]

@@ -484,11 +484,49 @@ fn guesses_are_slowed_down() {
     let mut world = world(31);
     assert_eq!(register(&mut world, &Register::amy(1)).status(), 200);
     let guess = Register { user: "bob", password: "guess", ..Register::amy(1) };
-    let refused = (0..100).filter(|_| register(&mut world, &guess).status() == 403).count();
-    assert_eq!(refused, 30);
+    let mut tried = |user| {
+        let guess = Register { user, password: "guess", ..Register::amy(1) };
+        (0..15).filter(|_| register(&mut world, &guess).status() == 403).count()
+    };
+    assert_eq!(["cid", "dan", "eve", "fay"].map(&mut tried), [10, 10, 10, 0]);
     assert_eq!(register(&mut world, &Register::amy(3)).status(), 200);
     world.run(5_000);
     assert_eq!([(); 2].map(|()| register(&mut world, &guess).status()), [403, 503]);
+}
+
+// Goal: a phone that had no connection when its caller hung up gets the BYE when it registers again, also after its node
+// has restarted.
+#[test]
+fn a_missed_bye_is_repeated() {
+    for restarts in [false, true] {
+        let mut world = world(33);
+        let index = world.uas.iter().position(|ua| ua.name == "amy").unwrap();
+        let registers = |world: &mut World, cseq| {
+            let connection = world.connect(index, 2);
+            let contacts = vec![format!("<{}>", world.see("amy").contact())];
+            let phone = Register { contacts, ..Register::amy(cseq) };
+            assert_eq!(register(world, &phone).status(), 200);
+            connection
+        };
+        let connection = registers(&mut world, 1);
+        world.add_caller("carol", 1);
+        world.ua("carol").invite(NUMBER);
+        world.expect(6_000, "they talk", |w| w.connected() == 1);
+        world.run(1_000);
+        if restarts {
+            world.crash_node(2, true);
+            world.run(3_000);
+            world.start_node(2);
+        } else {
+            world.disconnect(connection);
+        }
+        world.run(10_000);
+        world.ua("carol").hang_up();
+        world.run(10_000);
+        assert!(!world.see("amy").call().ended_by_peer);
+        registers(&mut world, 3);
+        world.expect(500, "the phone is told", |w| w.see("amy").call().ended_by_peer);
+    }
 }
 
 // Goal: a phone registers one Contact over two connections (RFC 5626). When the node of its call is lost, the call goes on
