@@ -116,8 +116,16 @@ impl Credentials {
     /// force, but does not hold up the revocations of others.
     pub fn read_again(&self) -> Result<bool, FileError> {
         let texts = self.0.source.texts()?;
-        if texts == self.current().texts {
-            return Ok(false);
+        let current = self.current();
+        if texts == current.texts {
+            // The authorities may have been taken alone, and have revoked this very certificate.
+            let [ca, path, _] = self.0.source.files.clone();
+            let checked = current.authorities.check_at(&current.own.cert, current.since);
+            return checked.map(|()| false).map_err(|error| FileError::NotSigned {
+                path,
+                ca,
+                error,
+            });
         }
         let ca_pem = texts[0].clone();
         let loaded = self.0.source.parse(texts).inspect_err(|_| self.take_authorities(ca_pem))?;

@@ -34,7 +34,7 @@ pub const TLS_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug, Error)]
 pub enum FileError {
     /// A file cannot be read.
-    #[error("{path} cannot be read: {error}; check [tls] and the file's permissions")]
+    #[error("{path} cannot be read: {error}; check its path and its permissions")]
     Unreadable {
         path: PathBuf,
         /// What the system said.
@@ -49,6 +49,9 @@ pub enum FileError {
         /// What the parser said.
         error: String,
     },
+    /// A key is not the certificate's.
+    #[error("{0} is the key of another certificate; give the key that belongs to this one")]
+    OtherKey(PathBuf),
     /// The certificate is for something else, or its time is over.
     #[error("{path}: {error}")]
     NotFit {
@@ -109,8 +112,11 @@ fn with_key(
     path: &Path,
     pem: &[u8],
 ) -> Result<CertifiedKey, FileError> {
-    CertifiedKey::from_der(chain, private_key(path, pem)?, &provider())
-        .map_err(|error| unusable(path, "key of this certificate", error))
+    CertifiedKey::from_der(chain, private_key(path, pem)?, &provider()).map_err(|error| match error
+    {
+        rustls::Error::InconsistentKeys(_) => FileError::OtherKey(path.to_owned()),
+        _ => unusable(path, "key of this certificate", error),
+    })
 }
 
 fn private_key(path: &Path, pem: &[u8]) -> Result<PrivateKeyDer<'static>, FileError> {

@@ -136,7 +136,7 @@ pub(super) fn not_connected(node: &str, cause: &str) -> Failed {
     if cause.contains("invalid peer certificate") {
         let text = format!(
             "{node} is not of this operator's cluster ({cause}): give the folder of its certificates \
-             with --certs"
+             with --certs, or get the new ca.pem if the authority was replaced"
         );
         return Failed::ForGood(CliError::Security(text));
     }

@@ -147,6 +147,13 @@ impl SipConfig {
         }
         for at in &self.tls {
             reachable("sip", "tls", *at)?;
+            if at.port() != 0 && self.tcp.contains(at) {
+                return invalid(
+                    "tls",
+                    format!("{at} is in tcp too"),
+                    "give TLS a port of its own, usually 5061",
+                );
+            }
         }
         if self.cert.is_some() != self.key.is_some() {
             return invalid(

@@ -105,11 +105,9 @@ async fn the_cluster_key_changes_under_calls() {
     in_folder(&center.lab, "cluster key add");
     restart_in_turn(&mut center).await;
     in_folder(&center.lab, "cluster key switch");
-    for (site, cause) in [
-        (0, "does not use the first key"),
-        (1, "fra-1, mil-1 uses another"),
-        (2, "mil-1 uses another"),
-    ] {
+    for (site, cause) in
+        [(0, "does not use the first key"), (1, "than fra-1, mil-1:"), (2, "than mil-1:")]
+    {
         let said = try_in_folder(&center.lab, "cluster key retire").unwrap_err();
         assert!(said.contains(cause), "{said}");
         center.stop(site).await;

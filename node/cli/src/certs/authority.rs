@@ -40,6 +40,10 @@ impl Authority {
     pub(super) fn create(dir: &Path) -> Result<Self> {
         let file = dir.join("ca.pem");
         let former = if file.exists() { read(&file)? } else { String::new() };
+        ensure!(
+            former.matches(CERTIFICATE_END).count() < 2 || Self::open(dir).is_err(),
+            "ca.pem has a new authority already: go on with --renew, and then --drop-former-authority"
+        );
         // Lists of revoked certificates find their authority by its name.
         let name = format!("Tandem authority {:08x}", tandem_node::entropy::random_u128() as u32);
         let mut params = lasting(CertificateParams::default(), &name, AUTHORITY_DAYS);

@@ -10,7 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use serde::Serialize;
 use tandem_common::identity::Role;
@@ -125,7 +125,14 @@ fn make(arguments: &Arguments) -> Result<Made> {
     let authority = authority(arguments, &mut made)?;
     let (named, mut nodes) = (arguments.nodes(), arguments.nodes());
     if *renew {
-        nodes.extend(nodes_in(dir)?);
+        let known = nodes_in(dir)?;
+        if let Some(unknown) = named.difference(&known).next() {
+            bail!(
+                "{} has no certificates of {unknown} to renew: correct the name, or add the node without --renew",
+                dir.display()
+            );
+        }
+        nodes.extend(known);
     }
     let revoked: Vec<_> =
         arguments.revoke.iter().map(fs::canonicalize).collect::<Result<_, _>>()?;
@@ -309,6 +316,7 @@ mod tests {
         let running = folder.load("lon-1", Role::Node, "lon-1").expect("a node's");
         let days_left = || (running.ends_s() - jiff::Timestamp::now().as_second() + 600) / 86_400;
         assert_eq!(days_left(), 730);
+        assert!(folder.run("--renew --node lon-l").expect_err("a typo").contains("lon-l"));
         folder.copy("lon-1.key", "old.key");
         folder.run("--renew --days 90").expect("renewed");
         folder.copy("lon-1.key", "new.key");
@@ -318,6 +326,10 @@ mod tests {
         folder.copy("new.key", "lon-1.key");
         assert!(running.read_again().expect("they fit"));
         assert_eq!(days_left(), 90);
+        folder.run("--revoke DIR/lon-1.pem").expect("revoked");
+        for _ in 0..2 {
+            assert!(running.read_again().expect_err("its own").to_string().contains("revoked"));
+        }
     }
 
     // Goal: nothing is signed with a key that is not the authority's, and no second cluster key is made.
@@ -346,6 +358,7 @@ mod tests {
             || ["first.pem", "second.pem", "third.pem", "lon-1.pem"].map(|it| folder.trusts(it));
         assert_eq!(trusted(), [false, false, true, true]);
         folder.run("--new-authority").expect("made");
+        folder.run("--new-authority").expect_err("the first change is not finished");
         assert!(folder.run("--drop-former-authority").expect_err("too early").contains("--renew"));
         folder.run("--renew").expect("renewed");
         folder.run("--revoke DIR/operator.pem").expect("revoked");

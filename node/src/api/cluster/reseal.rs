@@ -76,7 +76,7 @@ async fn require_one_key(core: &Core) -> Result<(), Status> {
     }
     named(&|key| key != own).map_or(Ok(()), |others| {
         Err(Status::failed_precondition(format!(
-            "nothing was changed, because {others} uses another cluster key or SIP realm than the node that was asked: \
+            "nothing was changed, because the node that was asked has another cluster key or SIP realm than {others}: \
              give every node the same cluster.key, restart it, and try again"
         )))
     })
