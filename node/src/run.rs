@@ -18,6 +18,7 @@ use tandem_common::{
 use tandem_sip::{auth::Algorithm, dialog::session_timer::SessionTimerPolicy, identity::Trust};
 use tokio::{
     net::TcpListener,
+    runtime::{Builder, Handle},
     signal::unix::{SignalKind, signal},
     sync::watch,
 };
@@ -71,12 +72,17 @@ where
 {
     let config = node_config::load(file).map_err(|error| Exit::Config(error.to_string()))?;
     telemetry::log::start(&config.log)?;
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .enable_all()
-        .build()
-        .map_err(|error| Exit::Config(format!("threads cannot be started: {error}")))?;
-    let ended = runtime.block_on(serve(Arc::new(config), file.to_owned(), beside));
+    let start = |builder: &mut Builder| {
+        let started = builder.enable_all().build();
+        started.map_err(|error| Exit::Config(format!("threads cannot be started: {error}")))
+    };
+    let runtime = start(&mut Builder::new_multi_thread())?;
+    // The tasks of calls hand each message to each other. On one thread, that wakes no other.
+    let calls = start(Builder::new_multi_thread().worker_threads(1).thread_name("calls"))?;
+    let ended =
+        runtime.block_on(serve(Arc::new(config), file.to_owned(), calls.handle().clone(), beside));
     // Whatever still waits for a network must not hold the process.
+    calls.shutdown_timeout(Duration::from_secs(1));
     runtime.shutdown_timeout(Duration::from_secs(1));
     ended
 }
@@ -103,6 +109,7 @@ pub fn check(file: &Path) -> Result<(), Exit> {
 async fn serve<F>(
     config: Arc<Config>,
     file: PathBuf,
+    thread: Handle,
     beside: impl FnOnce(Arc<Membership>) -> F,
 ) -> Result<(), Exit>
 where
@@ -117,7 +124,8 @@ where
     let cluster = listen("[cluster] listen", config.cluster.listen)?;
     let api = listen("[api] listen", config.api.listen)?;
     let outbound = outbound::Client::new(&config)?;
-    let sockets = Sockets::bind(&config, Asker::new(&config, outbound.clone(), key.clone()))?;
+    let sockets =
+        Sockets::bind(&config, &thread, Asker::new(&config, outbound.clone(), key.clone()))?;
     let settings = settings(&config, &key)?;
     let probe = Probe::start(&config, tls.clone())?;
     let web = web::Server::bind(&config)?;
@@ -140,7 +148,8 @@ where
         api = %config.api.listen,
         "the node runs"
     );
-    let calls = serve_calls(Arc::clone(&membership), Arc::clone(&config), settings, sockets);
+    let calls =
+        serve_calls(Arc::clone(&membership), Arc::clone(&config), settings, sockets, thread);
     membership.run_vital("the part that serves calls", calls);
     tokio::spawn(supervisor::tell(Arc::clone(&membership)));
     tokio::spawn(backups::keep(Arc::clone(&membership)));
@@ -184,6 +193,7 @@ async fn serve_calls(
     config: Arc<Config>,
     settings: Settings,
     sockets: Sockets,
+    thread: Handle,
 ) {
     let core = membership.until_member().await;
     let trunk = config.sip.trunk.iter().find_map(|trunk| trunk.calls_to);
@@ -191,7 +201,12 @@ async fn serve_calls(
     tokio::spawn(web_address::keep(Arc::clone(&core), config.web.origin()));
     let witness = relay::keep_witness(Arc::clone(&core), config, membership.registrations());
     tokio::spawn(witness);
-    Driver::new(core, settings, sockets).run(membership.registrations()).await;
+    let driver = Driver::new(core, settings, sockets);
+    if let Err(error) = thread.spawn(driver.run(membership.registrations())).await
+        && let Ok(panic) = error.try_into_panic()
+    {
+        std::panic::resume_unwind(panic);
+    }
 }
 
 fn serve_peers(

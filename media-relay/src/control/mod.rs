@@ -16,15 +16,16 @@ use std::{
 };
 
 use tandem_proto::relay::v1::{
-    CrashReply, CrashRequest, CutLinksReply, CutLinksRequest, DescribeReply, DescribeRequest,
-    EventsRequest, PutOutcome, PutResult, PutSessionsReply, PutSessionsRequest, PutSoundReply,
-    PutSoundRequest, RelayEvent, RemoveResult, RemoveSessionsReply, RemoveSessionsRequest,
-    RetireReply, RetireRequest, Session, SessionStatisticsReply, SessionStatisticsRequest,
-    SetNeighboursReply, SetNeighboursRequest, WitnessReply, WitnessRequest,
+    ChangeReply, ChangeRequest, CrashReply, CrashRequest, CutLinksReply, CutLinksRequest,
+    DescribeReply, DescribeRequest, EventsRequest, PutOutcome, PutResult, PutSessionsReply,
+    PutSessionsRequest, PutSoundReply, PutSoundRequest, RelayEvent, RemoveResult,
+    RemoveSessionsReply, RemoveSessionsRequest, RetireReply, RetireRequest, Session,
+    SessionStatisticsReply, SessionStatisticsRequest, SetNeighboursReply, SetNeighboursRequest,
+    WitnessReply, WitnessRequest, change_request::Change,
 };
 use tandem_rtp::{ids::NodeId, session::Owner};
-use tokio_stream::Stream;
-use tonic::{Request, Response, Status, service::Interceptor};
+use tokio_stream::{Stream, StreamExt};
+use tonic::{Request, Response, Status, Streaming, service::Interceptor};
 
 use crate::{
     limits::{CUT_MAX, LINKS_MAX, SESSIONS_PER_CALL_MAX},
@@ -66,6 +67,7 @@ impl Interceptor for NodesOnly {
 }
 
 /// The service.
+#[derive(Clone)]
 pub struct Control {
     /// What the relay is.
     pub vitals: Arc<Vitals>,
@@ -75,6 +77,53 @@ pub struct Control {
     pub sounds: Arc<SoundStore>,
     /// The watch over a node.
     pub witness: Arc<Witness>,
+}
+
+impl Control {
+    async fn change(&self, request: ChangeRequest) -> Result<ChangeReply, Status> {
+        self.vitals.note_call();
+        let mut reply = ChangeReply { number: request.number, ..ChangeReply::default() };
+        match request.change {
+            Some(Change::Put(put)) => reply.put = Some(self.put(put).await?),
+            Some(Change::Remove(remove)) => reply.remove = Some(self.remove(remove).await?),
+            None => return Err(Status::invalid_argument("this relay does not know that change")),
+        }
+        Ok(reply)
+    }
+
+    async fn put(&self, request: PutSessionsRequest) -> Result<PutSessionsReply, Status> {
+        let sessions = request.sessions;
+        check_count(sessions.len())?;
+        let (plane, vitals) = (Arc::clone(&self.plane), Arc::clone(&self.vitals));
+        let sounds = Arc::clone(&self.sounds);
+        let results = on_thread(move || {
+            sessions.into_iter().map(|session| put(&plane, &sounds, &vitals, session)).collect()
+        });
+        let incarnation = self.vitals.incarnation();
+        Ok(PutSessionsReply { incarnation, results: results.await? })
+    }
+
+    async fn remove(&self, request: RemoveSessionsRequest) -> Result<RemoveSessionsReply, Status> {
+        let sessions = request.sessions;
+        check_count(sessions.len())?;
+        let mut legs = Vec::with_capacity(sessions.len());
+        for session in sessions {
+            let leg = leg_from(session.leg).map_err(Status::invalid_argument)?;
+            legs.push((leg, convert::epoch(session.leg_epoch)));
+        }
+        let plane = Arc::clone(&self.plane);
+        let results = on_thread(move || {
+            let remove = |(leg, epoch)| {
+                let (removed, statistics) = match plane.remove(leg, epoch) {
+                    Removed::Done(statistics) => (true, statistics.map(convert::statistics)),
+                    Removed::Fenced => (false, None),
+                };
+                RemoveResult { leg: Some(leg_to(leg)), removed, statistics }
+            };
+            legs.into_iter().map(remove).collect()
+        });
+        Ok(RemoveSessionsReply { results: results.await? })
+    }
 }
 
 #[tonic::async_trait]
@@ -104,15 +153,7 @@ impl Relay for Control {
         &self,
         request: Request<PutSessionsRequest>,
     ) -> Result<Response<PutSessionsReply>, Status> {
-        let sessions = request.into_inner().sessions;
-        check_count(sessions.len())?;
-        let (plane, vitals) = (Arc::clone(&self.plane), Arc::clone(&self.vitals));
-        let sounds = Arc::clone(&self.sounds);
-        let results = on_thread(move || {
-            sessions.into_iter().map(|session| put(&plane, &sounds, &vitals, session)).collect()
-        });
-        let incarnation = self.vitals.incarnation();
-        Ok(Response::new(PutSessionsReply { incarnation, results: results.await? }))
+        self.put(request.into_inner()).await.map(Response::new)
     }
 
     async fn put_sound(
@@ -135,25 +176,21 @@ impl Relay for Control {
         &self,
         request: Request<RemoveSessionsRequest>,
     ) -> Result<Response<RemoveSessionsReply>, Status> {
-        let sessions = request.into_inner().sessions;
-        check_count(sessions.len())?;
-        let mut legs = Vec::with_capacity(sessions.len());
-        for session in sessions {
-            let leg = leg_from(session.leg).map_err(Status::invalid_argument)?;
-            legs.push((leg, convert::epoch(session.leg_epoch)));
-        }
-        let plane = Arc::clone(&self.plane);
-        let results = on_thread(move || {
-            let remove = |(leg, epoch)| {
-                let (removed, statistics) = match plane.remove(leg, epoch) {
-                    Removed::Done(statistics) => (true, statistics.map(convert::statistics)),
-                    Removed::Fenced => (false, None),
-                };
-                RemoveResult { leg: Some(leg_to(leg)), removed, statistics }
-            };
-            legs.into_iter().map(remove).collect()
-        });
-        Ok(Response::new(RemoveSessionsReply { results: results.await? }))
+        self.remove(request.into_inner()).await.map(Response::new)
+    }
+
+    type ChangeSessionsStream = Pin<Box<dyn Stream<Item = Result<ChangeReply, Status>> + Send>>;
+
+    async fn change_sessions(
+        &self,
+        request: Request<Streaming<ChangeRequest>>,
+    ) -> Result<Response<Self::ChangeSessionsStream>, Status> {
+        let control = self.clone();
+        let change = move |request: Result<_, Status>| {
+            let control = control.clone();
+            async move { control.change(request?).await }
+        };
+        Ok(Response::new(Box::pin(request.into_inner().then(change))))
     }
 
     async fn session_statistics(

@@ -23,7 +23,10 @@ use tandem_sip::{
     prng::Prng,
     transaction::{Transmit, Transport},
 };
-use tokio::sync::{mpsc, oneshot};
+use tokio::{
+    runtime::Handle,
+    sync::{mpsc, oneshot},
+};
 
 use super::{INBOX_MAX, Inbox, Sockets, dns, lease, meter::Meter, notes::Notes, relays::Relays};
 use crate::{
@@ -62,8 +65,10 @@ pub struct Driver {
     notes: Notes,
     meter: Meter,
     sleeps: SleepDetector,
-    /// Who waits for the findings of each test of a trunk.
-    trials: BTreeMap<TrialId, oneshot::Sender<Vec<Finding>>>,
+    /// Who waits for the findings of each test of a trunk, and since when.
+    trials: BTreeMap<TrialId, (oneshot::Sender<Vec<Finding>>, Instant)>,
+    /// The node's usual threads, for requests to other programs.
+    usual: Handle,
 }
 
 impl Driver {
@@ -90,6 +95,7 @@ impl Driver {
             duties: Duties::default(),
             sleeps: SleepDetector::after(Moment::now()),
             trials: BTreeMap::new(),
+            usual: Handle::current(),
         }
     }
 
@@ -128,7 +134,7 @@ impl Driver {
                 Some((test, findings)) = &mut next_test => {
                     next_test.set(core.trunk_tests.next());
                     let id = TrialId(self.trials.last_key_value().map_or(0, |(last, _)| last.0 + 1));
-                    self.trials.insert(id, findings);
+                    self.trials.insert(id, (findings, Instant::now()));
                     self.feed(Input::TestTrunk { id, test });
                 }
                 () = sleep_until(wake) => self.feed(Input::Timeout),
@@ -308,7 +314,7 @@ impl Driver {
             Output::Resolve(query) => {
                 let (servers, inbox) = (self.sockets.name_servers.clone(), self.inbox.clone());
                 let memory = self.sockets.names.clone();
-                tokio::spawn(async move {
+                self.usual.spawn(async move {
                     let answer = dns::resolve(&servers, &memory, &query).await;
                     inbox.send(Input::Resolved { query, answer }).await.ok();
                 });
@@ -316,15 +322,17 @@ impl Driver {
             }
             Output::Ask { ticket, question, secrets } => {
                 let (asker, inbox) = (self.sockets.asker.clone(), self.inbox.clone());
-                tokio::spawn(async move {
+                self.usual.spawn(async move {
                     let answer = asker.ask(&question, &secrets).await;
                     inbox.send(Input::Answered { ticket, answer }).await.ok();
                 });
                 None
             }
-            Output::TrunkTested { id, findings } => {
+            Output::TrunkTested { id, mut findings } => {
+                let (operator, since) = self.trials.remove(&id)?;
+                self.sockets.tcp.explain(&mut findings, since);
                 // The operator may have stopped waiting.
-                self.trials.remove(&id)?.send(findings).ok();
+                operator.send(findings).ok();
                 None
             }
             Output::Note(note) => {

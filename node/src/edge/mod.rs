@@ -50,17 +50,23 @@ pub struct Sockets {
 }
 
 impl Sockets {
-    /// Opens the sockets of `[sip]`.
+    /// Opens the sockets of `[sip]`. Datagrams are read on the `thread` of calls. Connections stay on the present
+    /// runtime, where their handshakes delay no call.
     ///
     /// # Errors
     /// The error names the setting.
     pub fn bind(
         config: &crate::node_config::Config,
+        thread: &tokio::runtime::Handle,
         asker: ask::Asker,
     ) -> Result<Self, crate::exit::Exit> {
+        let udp = {
+            let _there = thread.enter();
+            UdpEdge::bind(&config.sip.udp)?
+        };
         Ok(Self {
             asker,
-            udp: UdpEdge::bind(&config.sip.udp)?,
+            udp,
             tcp: TcpEdge::bind(&config.sip, SipTls::new(config)?)?,
             name_servers: config.sip.name_servers.clone(),
             names: dns::Memory::default(),

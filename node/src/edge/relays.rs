@@ -17,7 +17,7 @@ use tandem_cluster::{
     node::Node,
 };
 use tandem_flow::play::SoundId;
-use tandem_proto::relay::v1 as wire;
+use tandem_proto::relay::v1::{self as wire, change_request::Change};
 use tandem_raft_store::StoreHandle;
 use tandem_routing::name::Name;
 use tokio::{
@@ -34,7 +34,7 @@ use crate::{
     cluster::{
         consensus::Core,
         replica::{Clock, Observed, Replica},
-        transport::{Peers, Purpose, RoundTrips},
+        transport::{Exchange, Numbered, Peers, Purpose, RoundTrips},
     },
     rpc::relay_client::RelayClient,
     trace::What,
@@ -121,7 +121,7 @@ impl Relays {
 
     fn client(&self, id: &Name, control: &Endpoint) -> Option<Client> {
         let channel = |purpose| self.peers.channel(&control.to_string(), purpose);
-        let (channel, sounds) = match (channel(Purpose::Relay), channel(Purpose::Sounds)) {
+        let (channel, sounds) = match (channel(Purpose::Sessions), channel(Purpose::Sounds)) {
             (Ok(channel), Ok(sounds)) => (channel, sounds),
             (Err(error), _) | (_, Err(error)) => {
                 tracing::error!(relay = %id, %error, "the relay's address is invalid");
@@ -138,6 +138,7 @@ impl Relays {
             process: self.process,
             relay: id.clone(),
             channel,
+            changes: Exchange::default(),
             sounds,
             first_call_within: first_call_within(round_trip),
             clock: Arc::clone(&self.clock),
@@ -157,6 +158,7 @@ struct Shared {
     process: u64,
     relay: Name,
     channel: Channel,
+    changes: Exchange<wire::ChangeRequest, wire::ChangeReply>,
     /// A connection of its own, so that a long upload delays no request.
     sounds: Channel,
     first_call_within: Duration,
@@ -177,14 +179,33 @@ impl Shared {
         self.store.read(|replica, _| replica.0.node_of_relay(&self.relay).is_some_and(Node::is_up))
     }
 
-    async fn within<T>(
-        &self,
-        call: impl Future<Output = Result<tonic::Response<T>, Status>>,
-    ) -> Result<T, Status> {
+    async fn change(&self, change: Change) -> Result<wire::ChangeReply, Status> {
+        let open = |requests| {
+            let mut client = self.client();
+            async move { client.change_sessions(requests).await }
+        };
+        let once = |request: wire::ChangeRequest| async {
+            let (mut client, mut reply) = (self.client(), wire::ChangeReply::default());
+            match request.change {
+                Some(Change::Put(put)) => {
+                    reply.put = Some(client.put_sessions(put).await?.into_inner())
+                }
+                Some(Change::Remove(remove)) => {
+                    reply.remove = Some(client.remove_sessions(remove).await?.into_inner())
+                }
+                None => {}
+            }
+            Ok(reply)
+        };
+        let request = wire::ChangeRequest { number: 0, change: Some(change) };
+        self.within(self.changes.ask(request, open, once)).await
+    }
+
+    async fn within<T>(&self, call: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
         let is_first = self.incarnation.lock().is_none();
         let limit = if is_first { self.first_call_within } else { CALL_WITHIN };
         match tokio::time::timeout(limit, call).await {
-            Ok(reply) => reply.map(tonic::Response::into_inner),
+            Ok(reply) => reply,
             Err(_) => Err(Status::deadline_exceeded("the relay did not answer in time")),
         }
     }
@@ -216,6 +237,18 @@ impl Shared {
 
     async fn reply(&self, ticket: Ticket, reply: MediaReply) {
         self.tell(Input::Media { ticket, reply }).await;
+    }
+}
+
+impl Numbered for wire::ChangeRequest {
+    fn number(&mut self) -> &mut u64 {
+        &mut self.number
+    }
+}
+
+impl Numbered for wire::ChangeReply {
+    fn number(&mut self) -> &mut u64 {
+        &mut self.number
     }
 }
 
@@ -373,8 +406,8 @@ async fn call_put(shared: &Shared, puts: &[Put]) -> Result<Vec<wire::PutResult>,
         ..convert::session(spec, now)
     };
     let sessions = puts.iter().map(session).collect();
-    let mut client = shared.client();
-    let reply = shared.within(client.put_sessions(wire::PutSessionsRequest { sessions })).await?;
+    let reply = shared.change(Change::Put(wire::PutSessionsRequest { sessions })).await?;
+    let reply = reply.put.ok_or_else(|| Status::internal("the relay answered another request"))?;
     shared.saw(reply.incarnation).await;
     if reply.results.len() != puts.len() {
         return Err(Status::internal("the relay answered for another number of sessions"));
@@ -393,12 +426,10 @@ async fn remove(shared: &Shared, removals: Vec<(Ticket, LegId, LegEpoch)>) {
             leg_epoch: epoch.0,
         })
         .collect();
-    let mut client = shared.client();
-    let result =
-        shared.within(client.remove_sessions(wire::RemoveSessionsRequest { sessions })).await;
+    let result = shared.change(Change::Remove(wire::RemoveSessionsRequest { sessions })).await;
     // A session that could not be removed ends by itself once no audio arrives.
     let reply = if result.is_ok() { MediaReply::Removed } else { MediaReply::Unreachable };
-    let mut results = result.unwrap_or_default().results.into_iter();
+    let mut results = result.unwrap_or_default().remove.unwrap_or_default().results.into_iter();
     for (ticket, leg, _) in removals {
         if let Some(figures) = results.next().and_then(|result| result.statistics) {
             shared
@@ -464,7 +495,8 @@ async fn listen(shared: Shared) {
     let mut outage = Outage::default();
     loop {
         let request = wire::EventsRequest { node: shared.node.0, process: shared.process };
-        match shared.within(shared.client().events(request)).await {
+        match shared.within(shared.client().events(request)).await.map(tonic::Response::into_inner)
+        {
             Ok(mut events) => {
                 outage.ends();
                 while let Ok(Some(event)) = events.message().await {

@@ -15,7 +15,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use socket2::{SockRef, TcpKeepalive};
-use tandem_callcontrol::io::{Input, TlsPeer};
+use tandem_callcontrol::io::{Finding, Input, TlsPeer, Verdict};
 use tandem_sip::{
     message::{KeepAliveRole, StreamFramer, StreamItem},
     transaction::{ConnectionId, Flow, TransactionId, Transmit, Transport},
@@ -23,6 +23,7 @@ use tandem_sip::{
 use tokio::{
     io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
     net::{TcpListener, TcpSocket, TcpStream},
+    runtime::Handle,
     sync::{Notify, mpsc},
     time::Instant,
 };
@@ -71,6 +72,8 @@ struct Table {
     tls: Option<SipTls>,
     open: Mutex<Open>,
     last: AtomicU64,
+    /// Where connections are served.
+    runtime: Handle,
 }
 
 #[derive(Debug, Default)]
@@ -115,12 +118,19 @@ impl TcpEdge {
                 "the limit of open files leaves room for fewer SIP connections than usual; raise its hard limit"
             );
         }
-        let table = Table { connections_max, tls, open: Mutex::default(), last: AtomicU64::new(0) };
+        let table = Table {
+            connections_max,
+            tls,
+            open: Mutex::default(),
+            last: AtomicU64::new(0),
+            runtime: Handle::current(),
+        };
         Ok(Self { listeners: Arc::new(Mutex::new(listeners)), table: Arc::new(table) })
     }
 
     /// Begins to accept connections.
     pub fn start(&self, inbox: &Inbox) {
+        let _there = self.table.runtime.enter();
         self.table.tls.iter().for_each(SipTls::start);
         for (transport, listener) in self.listeners.lock().drain(..) {
             tokio::spawn(accept(transport, listener, Arc::clone(&self.table), inbox.clone()));
@@ -142,6 +152,20 @@ impl TcpEdge {
                 open.by_id.values().filter(is_unproven).map(|it| it.route.id).collect();
             // A connection ends with its outbox.
             unproven.into_iter().for_each(|id| open.remove(id));
+        }
+    }
+
+    /// Adds to each failed finding why a handshake with the address that it begins with has failed since then.
+    pub fn explain(&self, findings: &mut [Finding], since: std::time::Instant) {
+        let Some(tls) = &self.table.tls else { return };
+        for Finding { text, .. } in findings.iter_mut().filter(|it| it.verdict == Verdict::Failed) {
+            let is_named = |peer| text.starts_with(&format!("{peer} "));
+            if let Some(cause) = tls.failure(is_named, since) {
+                *text = format!(
+                    "{}. The handshake has failed: {cause}",
+                    text.split(". ").next().unwrap_or(text)
+                );
+            }
         }
     }
 
@@ -175,7 +199,7 @@ impl TcpEdge {
         // An empty queue takes one message.
         outbox.try_send(outgoing).map_err(|_| NotSent)?;
         let (table, inbox) = (Arc::clone(&self.table), inbox.clone());
-        tokio::spawn(async move {
+        self.table.runtime.spawn(async move {
             let made = tokio::time::timeout(CONNECT_WITHIN, open_to(opening.route)).await;
             serve(made.ok().and_then(Result::ok), opening, &table, &inbox).await;
         });

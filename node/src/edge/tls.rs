@@ -1,6 +1,7 @@
 //! TLS on SIP connections: the handshakes, and whose certificates are accepted.
 
 use std::{
+    collections::VecDeque,
     io,
     net::{IpAddr, SocketAddr},
     sync::Arc,
@@ -41,6 +42,9 @@ use crate::{
 /// At the limit: it is closed.
 const HANDSHAKE_WITHIN: Duration = Duration::from_secs(10);
 
+/// Failed handshakes that are remembered.
+const FAILURES_KEPT: usize = 64;
+
 /// What a peer's certificate must say: one of these names. Without any, it is not asked for one.
 pub(super) type Names = Vec<ServerName<'static>>;
 
@@ -51,6 +55,8 @@ pub struct SipTls {
     authorities: Arc<RootCertStore>,
     carriers: RwLock<Vec<TlsPeer>>,
     failures: Mutex<Repeated>,
+    /// For tests of trunks.
+    latest_failures: Mutex<VecDeque<(Instant, SocketAddr, String)>>,
 }
 
 impl SipTls {
@@ -67,6 +73,7 @@ impl SipTls {
             authorities: outbound::authorities("sip", config.sip.ca_file.as_deref())?.into(),
             carriers: RwLock::default(),
             failures: Mutex::default(),
+            latest_failures: Mutex::default(),
         }))
     }
 
@@ -174,6 +181,17 @@ impl SipTls {
         done.map_err(|error| self.note_failure(peer, &error)).ok()
     }
 
+    /// Why the latest handshake with a peer that is meant has failed, if that was after `since`.
+    pub(super) fn failure(
+        &self,
+        is_meant: impl Fn(SocketAddr) -> bool,
+        since: Instant,
+    ) -> Option<String> {
+        let failures = self.latest_failures.lock();
+        let found = failures.iter().find(|(at, peer, _)| *at >= since && is_meant(*peer));
+        found.map(|(.., cause)| cause.clone())
+    }
+
     /// Logs why TLS has failed, once for each address and cause. A closed connection alone says nothing: load balancers
     /// test ports that way.
     pub(super) fn note_failure(&self, peer: SocketAddr, error: &io::Error) {
@@ -182,6 +200,10 @@ impl SipTls {
             None if error.kind() == io::ErrorKind::Other => error.to_string(),
             None => return,
         };
+        let mut latest = self.latest_failures.lock();
+        latest.truncate(FAILURES_KEPT - 1);
+        latest.push_front((Instant::now(), peer, cause.clone()));
+        drop(latest);
         // Some causes name the present time.
         let kind: String = cause.chars().filter(|letter| !letter.is_ascii_digit()).collect();
         if let Some(repeated) =

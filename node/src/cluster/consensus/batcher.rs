@@ -21,7 +21,7 @@ use tokio::{
     time::Instant,
 };
 
-use super::pace::{Pace, may_wait};
+use super::pace::{Pace, SHARE, may_wait};
 use crate::cluster::{
     liveness::LeaseTable,
     replica::{Clock, Raft, Replica},
@@ -143,7 +143,7 @@ struct EntryWriter {
 
 impl EntryWriter {
     async fn run(self, mut waiting: mpsc::Receiver<Waiting>, urgent: Arc<Notify>) {
-        let mut pace = Pace::new(Instant::now());
+        let mut pace = Pace::new(Instant::now(), SHARE);
         let in_flight = Arc::new(Semaphore::new(ENTRIES_IN_FLIGHT as usize));
         let mut left = None;
         loop {
@@ -151,11 +151,7 @@ impl EntryWriter {
                 Some(first) => first,
                 None => {
                     let Some(first) = waiting.recv().await else { return };
-                    let wait = pace.wait(Instant::now());
-                    if !wait.is_zero() {
-                        // Either end of the wait is as good as the other.
-                        tokio::time::timeout(wait, urgent.notified()).await.ok();
-                    }
+                    pace.linger(&urgent).await;
                     first
                 }
             };
@@ -163,7 +159,7 @@ impl EntryWriter {
             others_write(&waiting).await;
             let (groups, over) = gather(first, &mut waiting);
             left = over;
-            pace.count_entry(Instant::now());
+            pace.count(Instant::now());
             match room {
                 Ok(permit) => self.propose(groups, permit).await,
                 Err(error) => refuse(groups, error),

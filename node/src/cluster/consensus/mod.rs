@@ -5,6 +5,7 @@ mod attempt;
 mod batcher;
 mod core;
 mod elections;
+mod forward;
 mod pace;
 mod propose_error;
 mod proposer;

@@ -18,27 +18,24 @@ use tandem_cluster::{
     ids::{Epoch, NodeId},
     limits::WINDOW_MAX,
 };
-use tandem_proto::cluster::v1 as wire;
 use tandem_raft_store::StoreHandle;
 use tandem_routing::time::Millis;
 use tokio::{
     sync::{Notify, oneshot, watch},
     time::Instant,
 };
-use tonic::{Code, Request};
 
 use super::{
     attempt::{Lost, Stage},
     batcher::{Batcher, GROUP_MAX, NotCommitted},
+    forward::Forwarder,
+    pace::{Pace, SHARE_MESSAGE, may_wait},
     propose_error::ProposeError,
     timing::Timing,
 };
-use crate::{
-    cluster::{
-        replica::{Raft, Replica},
-        transport::{MESSAGE_BYTES_MAX, Member, Peers, Purpose, named_leader, never_connected},
-    },
-    rpc::peer_client::PeerClient,
+use crate::cluster::{
+    replica::{Raft, Replica},
+    transport::{Member, Peers},
 };
 
 /// Commands of one epoch that may be pending at a time; more are refused.
@@ -77,9 +74,11 @@ struct Inner {
     raft: Raft,
     batcher: Batcher,
     store: StoreHandle<Replica>,
-    peers: Peers,
+    forwarder: Forwarder,
     state: Mutex<State>,
     work: Notify,
+    /// Ends the wait for company.
+    urgent: Notify,
     /// The epoch that the log refused, for the task that registers again.
     fenced: watch::Sender<Option<Epoch>>,
 }
@@ -140,9 +139,10 @@ impl Proposer {
             raft,
             batcher,
             store,
-            peers,
+            forwarder: Forwarder::new(member, peers),
             state: Mutex::default(),
             work: Notify::new(),
+            urgent: Notify::new(),
             fenced: watch::Sender::new(None),
         });
         tokio::spawn(Arc::clone(&inner).run());
@@ -195,12 +195,15 @@ impl Proposer {
         if let Err(rejection) = self.check_version(&command)? {
             return Ok(Err(rejection));
         }
-        let timing = Timing::begin(&command);
+        let (timing, is_urgent) = (Timing::begin(&command), !may_wait(&command));
         let (reply, outcome) = oneshot::channel();
         let sequence = self.enqueue(command, idempotency, within, then, reply);
         let sequence = sequence.inspect_err(|error| timing.end(Some(error)))?;
         let asked = Asked { proposer: self, sequence };
         self.inner.work.notify_one();
+        if is_urgent {
+            self.inner.urgent.notify_one();
+        }
         let result = match tokio::time::timeout(within, outcome).await {
             Ok(result) => result.unwrap_or(Err(ProposeError::Unknown)),
             Err(_) => Err(asked.give_up()),
@@ -292,18 +295,20 @@ impl Proposer {
             idempotency: None,
             command,
         };
-        let deadline = Instant::now() + within;
+        let (deadline, mut failure) = (Instant::now() + within, ProposeError::NotDone);
         loop {
             let sent = tokio::time::timeout_at(deadline, self.inner.send(vec![envelope.clone()]));
             match sent.await {
                 Ok(Ok(outcomes)) => {
                     return outcomes.into_iter().next().ok_or(ProposeError::Unknown);
                 }
-                Ok(Err(Lost::NotDone | Lost::Unknown)) => tokio::time::sleep(RETRY_PAUSE).await,
+                Ok(Err(Lost::NotDone)) => {}
+                Ok(Err(Lost::Unknown)) => failure = ProposeError::Unknown,
                 Err(_) => return Err(ProposeError::Unknown),
             }
+            tokio::time::sleep(RETRY_PAUSE).await;
             if Instant::now() >= deadline {
-                return Err(ProposeError::NotDone);
+                return Err(failure);
             }
         }
     }
@@ -330,11 +335,14 @@ impl Drop for Asked<'_> {
 
 impl Inner {
     async fn run(self: Arc<Self>) {
+        let mut pace = Pace::new(Instant::now(), SHARE_MESSAGE);
         loop {
             self.work.notified().await;
+            pace.linger(&self.urgent).await;
             // Let other ready tasks propose first, so that their commands share the group.
             tokio::task::yield_now().await;
             while let Some((epoch, envelopes)) = self.take() {
+                pace.count(Instant::now());
                 let inner = Arc::clone(&self);
                 tokio::spawn(async move { inner.try_once(epoch, envelopes).await });
             }
@@ -387,9 +395,10 @@ impl Inner {
             Err(lost) => {
                 self.lose(epoch, &sequences, lost);
                 tokio::time::sleep(RETRY_PAUSE).await;
+                self.work.notify_one();
+                self.urgent.notify_one();
             }
         }
-        self.work.notify_one();
     }
 
     /// Records a try that ended without outcomes, and schedules the retry.
@@ -448,37 +457,20 @@ impl Inner {
     }
 
     async fn send_to(&self, leader: NodeId, envelopes: Vec<Envelope>) -> Result<Vec<Bytes>, Lost> {
-        if leader == self.member.node {
-            return self.batcher.commit(envelopes).await.map_err(|error| match error {
-                NotCommitted::NotLeader(hint) => {
-                    self.hint(hint.filter(|hint| *hint != self.member.node));
-                    Lost::NotDone
-                }
-                NotCommitted::NoQuorum | NotCommitted::Overloaded => Lost::NotDone,
-                NotCommitted::Unknown | NotCommitted::Stopped => Lost::Unknown,
-            });
-        }
-        let (address, disk) = self.member_record(leader).ok_or(Lost::NotDone)?;
-        let channel = self.peers.channel(&address, Purpose::Command).map_err(|_| Lost::NotDone)?;
-        let mut client = PeerClient::new(channel)
-            .max_decoding_message_size(MESSAGE_BYTES_MAX)
-            .max_encoding_message_size(MESSAGE_BYTES_MAX);
-        let envelopes = envelopes.iter().map(|envelope| envelope.encode().into()).collect();
-        let mut request = Request::new(wire::ProposeRequest { envelopes });
-        self.member.sign(leader, disk, request.metadata_mut());
-        match client.propose(request).await {
-            Ok(reply) => Ok(reply.into_inner().outcomes),
-            Err(status) => {
-                let named = named_leader(&status);
-                self.hint(named.flatten());
-                tracing::debug!(%leader, %status, "commands did not reach the leader");
-                // In the first two cases the peer refused the commands before writing them.
-                let kept_out = named.is_some()
-                    || status.code() == Code::ResourceExhausted
-                    || never_connected(&status);
-                Err(if kept_out { Lost::NotDone } else { Lost::Unknown })
+        let committed = if leader == self.member.node {
+            self.batcher.commit(envelopes).await
+        } else {
+            let (address, disk) = self.member_record(leader).ok_or(Lost::NotDone)?;
+            self.forwarder.commit((leader, &address, disk), &envelopes).await
+        };
+        committed.map_err(|error| match error {
+            NotCommitted::NotLeader(hint) => {
+                self.hint(hint.filter(|hint| *hint != leader));
+                Lost::NotDone
             }
-        }
+            NotCommitted::NoQuorum | NotCommitted::Overloaded => Lost::NotDone,
+            NotCommitted::Unknown | NotCommitted::Stopped => Lost::Unknown,
+        })
     }
 
     fn hint(&self, named: Option<NodeId>) {

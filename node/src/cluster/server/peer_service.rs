@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use bytes::Bytes;
+use futures_util::{StreamExt, stream::BoxStream};
 use parking_lot::Mutex;
 use tandem_cluster::{
     command::{Command, Envelope, Evidence},
@@ -12,7 +14,7 @@ use tandem_proto::api::v1::{LinksReply, LinksRequest, TestTrunkReply, TestTrunkR
 use tandem_proto::cluster::v1 as wire;
 use tandem_raft_store::format::records::decode_node;
 use tandem_routing::time::{ClusterTime, UtcMillis};
-use tonic::{Request, Response, Status};
+use tonic::{Request, Response, Status, Streaming};
 
 use super::{member::Membership, raft_service::check_caller};
 use crate::{
@@ -31,6 +33,9 @@ use crate::{
 
 /// How long a witness's report may take to enter the log.
 const ATTEST_WITHIN: Duration = Duration::from_secs(2);
+
+/// Requests of one call that may wait for the log. Further ones are not read meanwhile.
+const PROPOSALS_MAX: usize = 4_096;
 
 /// Answers peers and witnesses.
 #[derive(Debug, Clone)]
@@ -57,6 +62,46 @@ impl PeerService {
     }
 }
 
+fn envelopes_of(from: NodeId, request: wire::ProposeRequest) -> Result<Vec<Envelope>, Status> {
+    let encoded = request.envelopes;
+    if encoded.len() > GROUP_MAX {
+        return Err(Status::invalid_argument(format!(
+            "{} commands in one message, at most {GROUP_MAX} are taken",
+            encoded.len()
+        )));
+    }
+    let envelopes: Vec<Envelope> = encoded
+        .iter()
+        .map(|bytes| Envelope::decode(bytes))
+        .collect::<Result<_, _>>()
+        .map_err(codec::malformed)?;
+    if let Some(foreign) = envelopes.iter().find(|envelope| envelope.node != from) {
+        return Err(Status::permission_denied(format!(
+            "{from} proposes in the name of {}",
+            foreign.node
+        )));
+    }
+    Ok(envelopes)
+}
+
+fn reply_with(number: u64, committed: Result<Vec<Bytes>, NotCommitted>) -> wire::ProposeReply {
+    let mut reply = wire::ProposeReply { number, ..<_>::default() };
+    match committed {
+        Ok(outcomes) => reply.outcomes = outcomes,
+        Err(NotCommitted::NotLeader(leader)) => {
+            reply.leader = leader.map_or(0, |leader| leader.0);
+            reply.set_refusal(wire::Refusal::NotLeader);
+        }
+        Err(NotCommitted::Overloaded | NotCommitted::NoQuorum) => {
+            reply.set_refusal(wire::Refusal::NotDone)
+        }
+        Err(NotCommitted::Unknown | NotCommitted::Stopped) => {
+            reply.set_refusal(wire::Refusal::Unknown)
+        }
+    }
+    reply
+}
+
 #[tonic::async_trait]
 impl Peer for PeerService {
     async fn propose(
@@ -65,32 +110,34 @@ impl Peer for PeerService {
     ) -> Result<Response<wire::ProposeReply>, Status> {
         let core = self.core(&request)?;
         let from = Claim::read(request.metadata())?.from;
-        let encoded = request.into_inner().envelopes;
-        if encoded.len() > GROUP_MAX {
-            return Err(Status::invalid_argument(format!(
-                "{} commands in one message, at most {GROUP_MAX} are taken",
-                encoded.len()
-            )));
-        }
-        let envelopes: Vec<Envelope> = encoded
-            .iter()
-            .map(|bytes| Envelope::decode(bytes))
-            .collect::<Result<_, _>>()
-            .map_err(codec::malformed)?;
-        if let Some(foreign) = envelopes.iter().find(|envelope| envelope.node != from) {
-            return Err(Status::permission_denied(format!(
-                "{from} proposes in the name of {}",
-                foreign.node
-            )));
-        }
+        let envelopes = envelopes_of(from, request.into_inner())?;
         match core.batcher.commit(envelopes).await {
-            Ok(outcomes) => Ok(Response::new(wire::ProposeReply { outcomes })),
+            Ok(outcomes) => Ok(Response::new(wire::ProposeReply { outcomes, ..<_>::default() })),
             Err(NotCommitted::NotLeader(leader)) => Err(not_leader(leader)),
             Err(error @ (NotCommitted::Overloaded | NotCommitted::NoQuorum)) => {
                 Err(Status::resource_exhausted(error.to_string()))
             }
             Err(error) => Err(Status::unknown(error.to_string())),
         }
+    }
+
+    type ProposeEachStream = BoxStream<'static, Result<wire::ProposeReply, Status>>;
+
+    async fn propose_each(
+        &self,
+        request: Request<Streaming<wire::ProposeRequest>>,
+    ) -> Result<Response<Self::ProposeEachStream>, Status> {
+        let batcher = self.core(&request)?.batcher.clone();
+        let from = Claim::read(request.metadata())?.from;
+        let answer = move |request: Result<wire::ProposeRequest, Status>| {
+            let batcher = batcher.clone();
+            async move {
+                let request = request?;
+                let number = request.number;
+                Ok(reply_with(number, batcher.commit(envelopes_of(from, request)?).await))
+            }
+        };
+        Ok(Response::new(request.into_inner().map(answer).buffer_unordered(PROPOSALS_MAX).boxed()))
     }
 
     async fn lease(

@@ -6,6 +6,7 @@
 pub(super) mod acknowledged;
 pub(super) mod codec;
 pub(crate) mod cut;
+mod exchange;
 mod heartbeat_stream;
 mod identity;
 mod network;
@@ -14,7 +15,12 @@ pub(super) mod raft_state;
 mod round_trips;
 mod snapshot_transfers;
 
-pub(crate) use self::{identity::from_leader, network::MESSAGE_BYTES_MAX, round_trips::micros};
+pub(crate) use self::{
+    exchange::{Exchange, Numbered},
+    identity::from_leader,
+    network::MESSAGE_BYTES_MAX,
+    round_trips::micros,
+};
 pub(super) use self::{identity::never_connected, round_trips::round_trip};
 pub use self::{
     identity::{Claim, Member, named_leader, not_leader, set_back, wrong_disk},

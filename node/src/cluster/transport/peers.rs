@@ -36,8 +36,10 @@ pub enum Purpose {
     Snapshot,
     /// Forwarded commands, leases, joining.
     Command,
-    /// Control of relays.
+    /// Questions to relays, apart from calls.
     Relay,
+    /// The sessions of calls at relays.
+    Sessions,
     /// Prompts and music for relays.
     Sounds,
     /// What nodes ask each other for drills. No drill cuts these.
@@ -88,7 +90,7 @@ impl Peers {
         if let Some(channel) = self.channels.lock().get(&key) {
             return Ok(channel.clone());
         }
-        let role = if matches!(purpose, Purpose::Relay | Purpose::Sounds) {
+        let role = if matches!(purpose, Purpose::Relay | Purpose::Sessions | Purpose::Sounds) {
             Role::Relay
         } else {
             Role::Node
