@@ -84,8 +84,8 @@ const PACKAGES: &[Package] = &[
     Package {
         name: RTPENGINE,
         present: || program("rtpengine"),
-        why: "is measured beside the relay; its own service is not needed and stays off",
-        wanted: &[For::Edge],
+        why: "encrypts a carrier's audio in tests, and is measured beside the relay; its own service is not needed and stays off",
+        wanted: &[For::Tests, For::Edge],
     },
     Package {
         name: "libsrtp2-1",

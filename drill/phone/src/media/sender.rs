@@ -86,6 +86,10 @@ struct Digit {
 }
 
 impl RtpSender {
+    pub(crate) fn numbered_from(self, first: Option<u16>) -> Self {
+        Self { sequence: first.map_or(self.sequence, |first| first.wrapping_sub(1)), ..self }
+    }
+
     pub(crate) fn new(dice: &mut Dice, tag: SenderTag, audio: SentAudio) -> Self {
         Self {
             ssrc: dice.u32(),

@@ -130,6 +130,8 @@ pub struct AudioConfig {
     pub source_check: SourceCheck,
     /// Offer RTP and RTCP on one port (RFC 5761). Accepted in answers anyway.
     pub rtcp: RtcpOffer,
+    /// The sequence number of the first packet. `None`: a random one.
+    pub first_sequence: Option<u16>,
 }
 
 impl Default for AudioConfig {
@@ -139,6 +141,7 @@ impl Default for AudioConfig {
             codecs: vec![RtpCodec::Pcmu, RtpCodec::Pcma],
             source_check: SourceCheck::SignalledOnly,
             rtcp: RtcpOffer::NextPort,
+            first_sequence: None,
         }
     }
 }

@@ -413,7 +413,8 @@ impl Core {
             cname: format!("{tag}@{ip}"),
             ntp_start: self.ntp_start,
             opened: self.now,
-            sender: StreamOptions::sender(&mut self.dice, tag, audio.sent),
+            sender: StreamOptions::sender(&mut self.dice, tag, audio.sent)
+                .numbered_from(audio.first_sequence),
         };
         self.media.add(id, options);
         Ok((id, port))

@@ -34,7 +34,7 @@ fn file(lab: &Lab, name: &str) -> PathBuf {
 }
 
 /// One authority signs for the nodes, for the carrier and for a stranger.
-fn listen_for_tls(lab: &Lab) {
+pub(super) fn listen_for_tls(lab: &Lab) {
     let mut params = CertificateParams::default();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     params.distinguished_name.push(DnType::CommonName, "authority");
@@ -59,14 +59,20 @@ fn listen_for_tls(lab: &Lab) {
 }
 
 /// A trunk that demands the carrier's certificate, and a Kamailio at its address that shows this one and demands ours.
-fn mutual_trunk(floor: &Floor, host: u8, owner: &str) -> (SocketAddr, Program) {
+pub(super) fn mutual_trunk(
+    floor: &Floor,
+    host: u8,
+    owner: &str,
+    more: &str,
+) -> (SocketAddr, Program) {
     let proxy = floor.address(8, host, 5060);
     let secure = SocketAddr::new(proxy.ip(), TLS_PORT);
     let [cert, key, ca] = [&format!("{owner}.pem"), &format!("{owner}.key"), "sip-ca.pem"]
         .map(|name| file(&floor.lab, name).display().to_string());
     let source = proxy.ip();
     let settings = format!(
-        r#"enable_tls=yes
+        r#"{more}
+enable_tls=yes
 tcp_children=1
 tcp_source_ipv4={source}
 listen=tls:{secure}
@@ -93,7 +99,7 @@ async fn refused(floor: &Floor, called: &str, at: SocketAddr) -> Option<EndCause
 }
 
 async fn carrier(floor: &Floor) {
-    let (proxy, _kamailio) = mutual_trunk(floor, 40, "carrier");
+    let (proxy, _kamailio) = mutual_trunk(floor, 40, "carrier", "");
     let team = floor.team([1, 2, 0]).await;
     team.connect_through(floor, proxy).await;
     let shown =
@@ -114,7 +120,7 @@ async fn carrier(floor: &Floor) {
 }
 
 async fn stranger(floor: &Floor) {
-    let (proxy, _kamailio) = mutual_trunk(floor, 41, "stranger");
+    let (proxy, _kamailio) = mutual_trunk(floor, 41, "stranger", "");
     let desk = floor.desk("amy", 0).await;
     for _ in 0..2 {
         floor.dial(&floor.caller(), &desk.called, proxy).await;
@@ -128,6 +134,9 @@ async fn stranger(floor: &Floor) {
     until("the node names the cause", async || (failures() > 0).then_some(())).await;
     assert!(floor.contact(&desk.called).await.is_none());
     assert_eq!(failures(), 1);
+    let tested = floor.lab.tandem(&[1], &["trunk", "test", "stranger"]);
+    let said = String::from_utf8(tested.stdout).unwrap();
+    assert!(said.contains("--certificate-name"), "{said}");
 }
 
 async fn losses(floor: &mut Floor) {

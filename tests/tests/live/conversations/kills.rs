@@ -17,16 +17,43 @@ use super::{
 use crate::support::PATIENCE_MS;
 
 /// The site where things die.
-const SITE: usize = 1;
+pub(super) const SITE: usize = 1;
 const PARTIES: [Party; 3] = [Party::Caller, Party::Agent, Party::Colleague];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Victim {
+pub(super) enum Victim {
     Node,
     Leader,
     Relay,
     /// Node and relay at once.
     Host,
+}
+
+impl Victim {
+    pub(super) const ALL: [Self; 4] = [Self::Node, Self::Leader, Self::Relay, Self::Host];
+
+    /// The site that must lead before the kill.
+    pub(super) fn leader(self) -> usize {
+        if self == Self::Leader { SITE } else { 0 }
+    }
+
+    pub(super) fn dies(self, floor: &mut Floor) {
+        let cluster = &mut floor.lab.cluster;
+        match self {
+            Self::Node | Self::Leader => cluster.kill_node(SITE),
+            Self::Relay => cluster.kill_relay(SITE),
+            Self::Host => cluster.kill_site(SITE),
+        }
+        .unwrap();
+    }
+
+    pub(super) async fn returns(self, floor: &mut Floor) {
+        if self != Self::Relay {
+            floor.lab.cluster.start_node(SITE).unwrap();
+            floor.lab.cluster.until_answers(SITE).await.unwrap();
+            floor.lab.cluster.until_up(&[0, 1, 2]).await.unwrap();
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -139,7 +166,7 @@ async fn play(moments: &[(Moment, &[Party])]) {
             cases.push(Case { moment, party, team });
         }
     }
-    for victim in [Victim::Node, Victim::Leader, Victim::Relay, Victim::Host] {
+    for victim in Victim::ALL {
         round(&mut floor, &cases, victim).await;
     }
     floor.close().await;
@@ -147,15 +174,9 @@ async fn play(moments: &[(Moment, &[Party])]) {
 
 async fn round(floor: &mut Floor, cases: &[Case], victim: Victim) {
     let calls = each(cases, victim, |_, case| case.prepare(floor).boxed_local()).await;
-    floor.lab.lead_at(if victim == Victim::Leader { SITE } else { 0 }).await;
+    floor.lab.lead_at(victim.leader()).await;
     let killed = floor.world.now();
-    let cluster = &mut floor.lab.cluster;
-    match victim {
-        Victim::Node | Victim::Leader => cluster.kill_node(SITE),
-        Victim::Relay => cluster.kill_relay(SITE),
-        Victim::Host => cluster.kill_site(SITE),
-    }
-    .unwrap();
+    victim.dies(floor);
     let silences = each(cases, victim, |index, case| {
         case.recovers(floor, &calls[index].contact, victim, killed).boxed_local()
     })
@@ -165,11 +186,7 @@ async fn round(floor: &mut Floor, cases: &[Case], victim: Victim) {
     }
     each(cases, victim, |index, case| case.goes_on(floor, &calls[index], victim).boxed_local())
         .await;
-    if victim != Victim::Relay {
-        floor.lab.cluster.start_node(SITE).unwrap();
-        floor.lab.cluster.until_answers(SITE).await.unwrap();
-        floor.lab.cluster.until_up(&[0, 1, 2]).await.unwrap();
-    }
+    victim.returns(floor).await;
 }
 
 async fn each<'a, T>(

@@ -5,6 +5,7 @@
 
 mod ears;
 mod encrypted;
+mod encrypted_kills;
 mod floor;
 mod kills;
 mod operations;

@@ -28,7 +28,8 @@ impl Program {
         Self(process.expect("`cargo xtask test` installs it"))
     }
 
-    /// A carrier's edge that stays in the path of every request, and sends new calls to this URI.
+    /// A carrier's edge that stays in the path of every request, and sends new calls to this URI. If the settings define
+    /// `RTPENGINE`, that relays the audio, and the nodes are offered `PROFILE` for the calls from `CALLERS`.
     pub(super) fn kamailio(floor: &Floor, own: SocketAddr, settings: &str, next: &str) -> Self {
         let dir = floor.lab.cluster.plan().dir.join(format!("kamailio-{}", own.ip()));
         fs::create_dir(&dir).unwrap();
@@ -42,7 +43,18 @@ loadmodule "sl.so"
 loadmodule "rr.so"
 loadmodule "pv.so"
 loadmodule "siputils.so"
+#!ifdef RTPENGINE
+loadmodule "textops.so"
+loadmodule "rtpengine.so"
+modparam("rtpengine", "rtpengine_sock", RTPENGINE)
+reply_route {{ if (has_body("application/sdp")) {{ rtpengine_answer(); }} }}
+#!endif
 request_route {{
+#!ifdef RTPENGINE
+  if (has_body("application/sdp")) {{
+    if ($si == CALLERS) {{ rtpengine_offer(PROFILE); }} else {{ rtpengine_offer("RTP/AVP SDES-off"); }}
+  }}
+#!endif
   if (has_totag()) {{
     if (loose_route() || t_check_trans()) {{ t_relay(); }} else {{ sl_send_reply("404", "No route"); }}
     exit;
