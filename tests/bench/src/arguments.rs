@@ -49,8 +49,11 @@ pub const TELEMETRY: Parts = &[
 /// What packets and calls cost.
 pub const EDGE: Parts = &[
     ("packet", "processor time and delay of a relayed packet, beside rtpengine"),
+    ("srtp", "the same with SRTP on both sides"),
     ("leg", "memory of a relayed leg, beside rtpengine"),
     ("call", "processor time of a call without audio, beside Kamailio"),
+    ("soak", "400 calls a second without audio for ten minutes, and the nodes' memory"),
+    ("phones", "memory of 15,000 idle phones on TLS at one node"),
     ("dialogs", "2,000 calls without audio at once, and the memory of a dialog"),
     ("audio", "500 calls with audio at once"),
 ];

@@ -82,6 +82,8 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
             "tandem-chaos",
             "tandem-phone",
             "tandem-cluster",
+            "tandem-common",
+            "tandem-rtp",
             "tandem-lab",
             "tandem-node",
             "tandem-proto",

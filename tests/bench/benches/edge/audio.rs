@@ -45,7 +45,7 @@ pub(crate) async fn at_once(report: &mut Report, setup: &Setup) -> Result<()> {
     for site in 0..SITES {
         trunks.push(trunk(&center.cluster, &world, site).await?);
     }
-    let mut pace = interval(Duration::from_secs(1) / setup.calls_per_second() as u32);
+    let mut pace = interval(Duration::from_secs(1) / setup.rate(crate::CALLS_PER_SECOND) as u32);
     for (n, trunk) in trunks.iter().cycle().take(calls).enumerate() {
         pace.tick().await;
         legs.push(trunk.call(CallPlan::to(NUMBER).from(&format!("+44163296{n:04}"))).await?);

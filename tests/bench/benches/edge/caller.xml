@@ -6,7 +6,7 @@
     <![CDATA[
       INVITE sip:[service]@[remote_ip]:[remote_port] SIP/2.0
       Via: SIP/2.0/UDP [local_ip]:[local_port];branch=[branch]
-      From: <sip:+4416[local_port][call_number]@carrier.example>;tag=[pid]c[call_number]
+      From: <sip:[field0]@carrier.example>;tag=[pid]c[call_number]
       To: <sip:[service]@[remote_ip]>
       Call-ID: [call_id]
       CSeq: 1 INVITE
@@ -32,7 +32,7 @@
       ACK [next_url] SIP/2.0
       Via: SIP/2.0/UDP [local_ip]:[local_port];branch=[branch]
       [routes]
-      From: <sip:+4416[local_port][call_number]@carrier.example>;tag=[pid]c[call_number]
+      From: <sip:[field0]@carrier.example>;tag=[pid]c[call_number]
       To: <sip:[service]@[remote_ip]>[peer_tag_param]
       Call-ID: [call_id]
       CSeq: 1 ACK
@@ -47,7 +47,7 @@
       BYE [next_url] SIP/2.0
       Via: SIP/2.0/UDP [local_ip]:[local_port];branch=[branch]
       [routes]
-      From: <sip:+4416[local_port][call_number]@carrier.example>;tag=[pid]c[call_number]
+      From: <sip:[field0]@carrier.example>;tag=[pid]c[call_number]
       To: <sip:[service]@[remote_ip]>[peer_tag_param]
       Call-ID: [call_id]
       CSeq: 2 BYE

@@ -2,7 +2,7 @@
 
 use std::{
     io::{Read, Write},
-    net::TcpStream,
+    net::{SocketAddr, TcpStream},
     path::Path,
 };
 
@@ -16,6 +16,7 @@ use tandem_chaos::{
 use crate::Setup;
 
 pub(crate) const SITES: usize = 3;
+pub(crate) const TLS_PORT: u16 = 5_061;
 pub(crate) const NUMBER: &str = "8000";
 /// Agents are made by this many clients at once.
 const CLIENTS: usize = 32;
@@ -26,6 +27,8 @@ pub(crate) fn prepare(dir: &Path, setup: &Setup) -> Result<LocalCluster> {
     let cluster = LocalCluster::prepare(Plan { timing: Timing::BETWEEN_CITIES, ..plan })?;
     for site in 0..SITES {
         cluster.put_settings(site, "relay", "sessions_max = 4000")?;
+        let tls = SocketAddr::new(cluster.address(site), TLS_PORT);
+        cluster.put_settings(site, "sip", &format!("tls = ['{tls}']"))?;
     }
     Ok(cluster)
 }

@@ -8,10 +8,12 @@ mod audio;
 mod call;
 mod center;
 mod packet;
+mod phones;
 mod process;
 mod relays;
 mod signaling;
 mod sipp;
+mod srtp;
 
 use std::{path::PathBuf, process::ExitCode};
 
@@ -20,6 +22,8 @@ use tandem_bench::{
     arguments::{Arguments, EDGE},
     report::{Report, machine},
 };
+
+use crate::relays::Phones;
 
 const CALLS_PER_SECOND: usize = 60;
 
@@ -38,8 +42,8 @@ impl Setup {
     }
 
     /// The same number for each site.
-    fn calls_per_second(&self) -> usize {
-        self.share_of(CALLS_PER_SECOND).next_multiple_of(center::SITES)
+    fn rate(&self, calls_per_second: usize) -> usize {
+        self.share_of(calls_per_second).next_multiple_of(center::SITES)
     }
 }
 
@@ -93,13 +97,22 @@ fn measure(arguments: &Arguments, percent: usize) -> Result<()> {
     report.say(&format!("Programs from {}; {percent} % of the calls.", programs.display()));
     let setup = Setup { programs, percent };
     if arguments.wants("packet") {
-        runtime.block_on(packet::cost(&mut report, &setup)).context("packet")?;
+        runtime.block_on(packet::cost(&mut report, &setup, Phones::Listen)).context("packet")?;
+    }
+    if arguments.wants("srtp") {
+        runtime.block_on(packet::cost(&mut report, &setup, Phones::Encrypt)).context("srtp")?;
     }
     if arguments.wants("leg") {
         runtime.block_on(packet::memory(&mut report, &setup)).context("leg")?;
     }
     if arguments.wants("call") {
         runtime.block_on(signaling::cost(&mut report, &setup)).context("call")?;
+    }
+    if arguments.wants("soak") {
+        runtime.block_on(signaling::soak(&mut report, &setup)).context("soak")?;
+    }
+    if arguments.wants("phones") {
+        runtime.block_on(phones::idle(&mut report, &setup)).context("phones")?;
     }
     if arguments.wants("dialogs") {
         runtime.block_on(signaling::at_once(&mut report, &setup)).context("dialogs")?;

@@ -4,8 +4,9 @@
 //! the way without a relay.
 
 use std::{
+    collections::BTreeMap,
     io::ErrorKind,
-    net::{SocketAddr, UdpSocket},
+    net::UdpSocket,
     sync::atomic::{AtomicBool, Ordering::Relaxed},
     thread,
     time::{Duration, Instant},
@@ -17,7 +18,7 @@ use tandem_bench::report::{Bound, Report, count, number};
 use crate::{
     Setup,
     process::{self, Used},
-    relays::{Make, Phones, Relay},
+    relays::{Leg, Make, Phones, Relay},
 };
 
 const CALLS: usize = 200;
@@ -28,6 +29,7 @@ const ROUNDS: u32 = 300;
 const WARM_ROUNDS: u32 = 25;
 const ROUND: Duration = Duration::from_millis(20);
 const SHARE_MAX: f64 = 0.6;
+const SHARE_WITH_SRTP_MAX: f64 = 0.7;
 /// Calls before the first reading of memory, and between the two.
 const MEMORY_CALLS: [usize; 2] = [200, 1_000];
 const LEG_BYTES_MAX: f64 = 4_000.0;
@@ -43,17 +45,24 @@ struct Carried {
     lost: usize,
 }
 
-pub(crate) async fn cost(report: &mut Report, setup: &Setup) -> Result<()> {
+pub(crate) async fn cost(report: &mut Report, setup: &Setup, phones: Phones) -> Result<()> {
     let calls = setup.share_of(CALLS);
-    report.heading(&format!("A relayed packet, at {} a second", count(calls * 100)));
+    let (packet, share_max) = if phones == Phones::Encrypt {
+        ("packet with SRTP", SHARE_WITH_SRTP_MAX)
+    } else {
+        ("packet", SHARE_MAX)
+    };
+    report.heading(&format!("A relayed {packet}, at {} a second", count(calls * 100)));
     let (mut direct, mut relayed) = (Vec::new(), [Vec::new(), Vec::new()]);
     for _ in 0..TURNS {
         let phone = phone()?;
-        direct.push(carry(&phone, &vec![phone.local_addr()?; 2 * calls], &[])?);
+        let relay = phone.local_addr()?;
+        let legs: Vec<_> = (0..2 * calls).map(|_| Leg { relay, keys: None }).collect();
+        direct.push(carry(&phone, &legs, &[])?);
         for (make, turns) in Make::BOTH.into_iter().zip(&mut relayed) {
             let dir = tempfile::tempdir()?;
             let mut relay = Relay::start(make, dir.path(), setup).await?;
-            let legs = bridge(&mut relay, &phone, calls, Phones::Listen).await?;
+            let legs = bridge(&mut relay, &phone, calls, phones).await?;
             turns.push(carry(&phone, &legs, &[relay.pid()]).with_context(|| make.name())?);
         }
     }
@@ -71,9 +80,15 @@ pub(crate) async fn cost(report: &mut Report, setup: &Setup) -> Result<()> {
         ],
     );
     let share = own.each.all_us / peer.each.all_us;
-    report.judge("processor time of a packet", share, Bound::AtMost, SHARE_MAX, "of rtpengine's");
+    report.judge(
+        &format!("processor time of a {packet}"),
+        share,
+        Bound::AtMost,
+        share_max,
+        "of rtpengine's",
+    );
     // The way without a relay is in both, so the same comparison holds for what each adds.
-    report.judge("p99 delay of a packet", own.p99_us, Bound::AtMost, peer.p99_us, "µs");
+    report.judge(&format!("p99 delay of a {packet}"), own.p99_us, Bound::AtMost, peer.p99_us, "µs");
     Ok(())
 }
 
@@ -113,7 +128,7 @@ async fn bridge(
     phone: &UdpSocket,
     calls: usize,
     phones: Phones,
-) -> Result<Vec<SocketAddr>> {
+) -> Result<Vec<Leg>> {
     let mut legs = Vec::new();
     for _ in 0..calls {
         legs.extend(relay.bridge(phone.local_addr()?, phones).await?);
@@ -122,10 +137,10 @@ async fn bridge(
 }
 
 /// Lets a phone speak to each of `legs`; `pids` carry the packets.
-fn carry(phone: &UdpSocket, legs: &[SocketAddr], pids: &[i32]) -> Result<Carried> {
+fn carry(phone: &UdpSocket, legs: &[Leg], pids: &[i32]) -> Result<Carried> {
     let (origin, over) = (Instant::now(), AtomicBool::new(false));
     let (used, delays) = thread::scope(|scope| {
-        let listener = scope.spawn(|| listen(phone, origin, &over));
+        let listener = scope.spawn(|| listen(phone, legs, origin, &over));
         let used = speak(phone, legs, 0..WARM_ROUNDS, origin).and_then(|()| {
             let before = Used::by(pids)?;
             speak(phone, legs, WARM_ROUNDS..WARM_ROUNDS + ROUNDS, origin)?;
@@ -150,12 +165,12 @@ fn carry(phone: &UdpSocket, legs: &[SocketAddr], pids: &[i32]) -> Result<Carried
 /// Sends 20 ms of mu-law to each leg in each round, evenly spread.
 fn speak(
     phone: &UdpSocket,
-    legs: &[SocketAddr],
+    legs: &[Leg],
     rounds: std::ops::Range<u32>,
     origin: Instant,
 ) -> Result<()> {
     let (mut due, step) = (Instant::now(), ROUND / u32::try_from(legs.len())?);
-    let mut packet = [0x55; 172];
+    let (mut packet, mut sealed) = ([0x55; 172], [0; 256]);
     packet[..2].copy_from_slice(&[0x80, 0]);
     packet[12..16].copy_from_slice(MARK);
     for round in rounds {
@@ -167,19 +182,35 @@ fn speak(
             packet[8..12].copy_from_slice(&ssrc.to_be_bytes());
             packet[16] = u8::from(round >= WARM_ROUNDS);
             packet[17..25].copy_from_slice(&(origin.elapsed().as_nanos() as u64).to_be_bytes());
-            phone.send_to(&packet, leg)?;
+            let bytes = match &leg.keys {
+                Some(keys) => keys.seal(round, &packet, &mut sealed)?,
+                None => &packet,
+            };
+            phone.send_to(bytes, leg.relay)?;
         }
     }
     Ok(())
 }
 
 /// The delay of every packet that counts, until the speaking is over and the socket is quiet.
-fn listen(phone: &UdpSocket, origin: Instant, over: &AtomicBool) -> Result<Vec<Duration>> {
-    let (mut delays, mut packet) = (Vec::new(), [0; 2_048]);
+fn listen(
+    phone: &UdpSocket,
+    legs: &[Leg],
+    origin: Instant,
+    over: &AtomicBool,
+) -> Result<Vec<Duration>> {
+    let (mut delays, mut datagram, mut opened) = (Vec::new(), [0; 2_048], [0; 2_048]);
+    let opener = |leg: &Leg| Some((leg.relay, leg.keys.as_ref()?.opener()));
+    let mut openers: BTreeMap<_, _> = legs.iter().filter_map(opener).collect();
     let mut heard_at = Duration::ZERO;
     loop {
-        match phone.recv(&mut packet) {
-            Ok(172) if packet[12..16] == *MARK => {
+        let packet =
+            phone.recv_from(&mut datagram).map(|(len, from)| match openers.get_mut(&from) {
+                Some(opener) => opener.open(&datagram[..len], &mut opened),
+                None => &datagram[..len],
+            });
+        match packet {
+            Ok(packet) if packet.len() == 172 && packet[12..16] == *MARK => {
                 heard_at = origin.elapsed();
                 let sent_at = Duration::from_nanos(u64::from_be_bytes(packet[17..25].try_into()?));
                 delays.extend((packet[16] == 1).then(|| heard_at.saturating_sub(sent_at)));

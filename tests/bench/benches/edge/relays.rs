@@ -15,6 +15,7 @@ use crate::{
     call::{Credentials, channel, text, unary},
     center,
     process::{PATIENCE, Running},
+    srtp::{Keys, RELAYS_KEY, SIDES, Side},
 };
 
 const NG_PORT: u16 = 2_223;
@@ -29,7 +30,26 @@ pub(crate) enum Make {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Phones {
     Listen,
+    /// They listen, and use SRTP.
+    Encrypt,
     OnlySpeak,
+}
+
+/// One phone's end of a call.
+pub(crate) struct Leg {
+    /// Where it sends, and where its audio comes from.
+    pub(crate) relay: SocketAddr,
+    pub(crate) keys: Option<Keys>,
+}
+
+impl Leg {
+    fn new(
+        relay: SocketAddr,
+        side: Option<Side>,
+        relays_key: impl FnOnce(Side) -> Result<Vec<u8>>,
+    ) -> Result<Self> {
+        Ok(Self { relay, keys: side.map(|side| side.phone(&relays_key(side)?)).transpose()? })
+    }
 }
 
 pub(crate) struct Relay {
@@ -73,32 +93,43 @@ impl Relay {
         self.running.pid()
     }
 
-    /// Bridges two phones that are both at `phone`; returns where each sends.
-    pub(crate) async fn bridge(
-        &mut self,
-        phone: SocketAddr,
-        phones: Phones,
-    ) -> Result<[SocketAddr; 2]> {
+    /// Bridges two phones that are both at `phone`.
+    pub(crate) async fn bridge(&mut self, phone: SocketAddr, phones: Phones) -> Result<[Leg; 2]> {
         self.calls += 1;
         let call = self.calls;
+        let sides = SIDES.map(|side| (phones == Phones::Encrypt).then_some(side));
         match &self.control {
-            Control::Ng(socket) => Ok([
-                negotiate(socket, "offer", call, phone, phones)?,
-                negotiate(socket, "answer", call, phone, phones)?,
-            ]),
+            Control::Ng(socket) => {
+                let [first, second] = sides;
+                let offered = first.map(|side| side.crypto_line("1"));
+                let (to_second, offer) = negotiate(socket, "offer", call, phone, phones, offered)?;
+                let answered =
+                    second.map(|side| anyhow::Ok(side.crypto_line(&side.read(&offer)?.0)));
+                let (to_first, answer) =
+                    negotiate(socket, "answer", call, phone, phones, answered.transpose()?)?;
+                Ok([
+                    Leg::new(to_first, first, |side| Ok(side.read(&answer)?.1))?,
+                    Leg::new(to_second, second, |side| Ok(side.read(&offer)?.1))?,
+                ])
+            }
             Control::Grpc { channel, .. } => {
                 let (one, other) = (2 * call, 2 * call + 1);
-                let sessions =
-                    vec![session(one, other, phone, phones), session(other, one, phone, phones)];
+                let both = [session(one, other, phone, phones), session(other, one, phone, phones)];
+                let keyed = |(session, side): (_, Option<Side>)| wire::Session {
+                    srtp: side.map(Side::keys),
+                    ..session
+                };
+                let sessions = both.into_iter().zip(sides).map(keyed).collect();
                 let request = wire::PutSessionsRequest { sessions };
                 let reply: wire::PutSessionsReply =
                     unary(channel.clone(), "/tandem.relay.v1.Relay/PutSessions", request).await?;
-                let address = |at: usize| {
+                let leg = |at: usize| {
                     let result = reply.results.get(at).context("a result for each session")?;
                     let local = result.local_rtp.as_ref().with_context(|| result.detail.clone())?;
-                    anyhow::Ok(SocketAddr::new(local.address.parse()?, local.port.try_into()?))
+                    let relay = SocketAddr::new(local.address.parse()?, local.port.try_into()?);
+                    Leg::new(relay, sides[at], |_| Ok(RELAYS_KEY.to_vec()))
                 };
-                Ok([address(0)?, address(1)?])
+                Ok([leg(0)?, leg(1)?])
             }
         }
     }
@@ -126,7 +157,7 @@ async fn start_tandem(dir: &Path, setup: &Setup) -> Result<(Running, Control)> {
 fn session(leg: u64, peer: u64, phone: SocketAddr, phones: Phones) -> wire::Session {
     let named = |ordinal| Some(wire::LegRef { group: 0, ordinal });
     let direction = match phones {
-        Phones::Listen => wire::Direction::SendReceive,
+        Phones::Listen | Phones::Encrypt => wire::Direction::SendReceive,
         Phones::OnlySpeak => wire::Direction::ReceiveOnly,
     };
     wire::Session {
@@ -164,19 +195,21 @@ async fn start_rtpengine(dir: &Path) -> Result<(Running, Control)> {
     Ok((running, Control::Ng(socket)))
 }
 
-/// Hands rtpengine one phone's SDP; returns the address that it gives the other.
+/// Hands rtpengine one phone's SDP; returns the address and the SDP that it gives the other.
 fn negotiate(
     socket: &UdpSocket,
     command: &str,
     call: u64,
     phone: SocketAddr,
     phones: Phones,
-) -> Result<SocketAddr> {
+    crypto_line: Option<String>,
+) -> Result<(SocketAddr, String)> {
     let (ip, port) = (phone.ip(), phone.port());
-    let direction = if phones == Phones::Listen { "sendrecv" } else { "sendonly" };
+    let direction = if phones == Phones::OnlySpeak { "sendonly" } else { "sendrecv" };
+    let (profile, crypto) = crypto_line.map_or(("AVP", String::new()), |line| ("SAVP", line));
     let sdp = format!(
-        "v=0\r\no=- 1 1 IN IP4 {ip}\r\ns=-\r\nc=IN IP4 {ip}\r\nt=0 0\r\nm=audio {port} RTP/AVP 0 101\r\n\
-         a=rtpmap:101 telephone-event/8000\r\na={direction}\r\n"
+        "v=0\r\no=- 1 1 IN IP4 {ip}\r\ns=-\r\nc=IN IP4 {ip}\r\nt=0 0\r\nm=audio {port} RTP/{profile} 0 101\r\n\
+         a=rtpmap:101 telephone-event/8000\r\na={direction}\r\n{crypto}"
     );
     let id = call.to_string();
     let mut words = vec!["call-id", &id, "command", command, "from-tag", "a", "sdp", &sdp];
@@ -190,5 +223,6 @@ fn negotiate(
     let reply = String::from_utf8_lossy(&reply[..len]);
     ensure!(reply.contains("6:result2:ok"), "rtpengine refuses a call: {reply}");
     let port = reply.split_once("m=audio ").and_then(|(_, rest)| rest.split(' ').next());
-    Ok(SocketAddr::new(socket.peer_addr()?.ip(), port.context("a port in its SDP")?.parse()?))
+    let port = port.context("a port in its SDP")?.parse()?;
+    Ok((SocketAddr::new(socket.peer_addr()?.ip(), port), reply.into_owned()))
 }

@@ -6,7 +6,6 @@ use anyhow::Result;
 use tandem_chaos::center::PASSWORD;
 
 use crate::{
-    Setup,
     center::{Center, NUMBER, SITES},
     process::Running,
 };
@@ -14,16 +13,18 @@ use crate::{
 /// Where all agents' phones are.
 pub(crate) const AGENTS_ADDRESS: &str = "127.93.1.100";
 pub(crate) const AGENTS_PORT: u16 = 6_100;
+/// Callers have so many numbers, and then repeat them.
+const NUMBERS: usize = 10_000;
 const REGISTRATIONS_PER_SECOND: usize = 100;
 
 /// Calls under way.
 pub(crate) struct Calls(Vec<Running>);
 
 impl Calls {
-    /// Begins `each` calls to each of `servers`, which last `length`.
+    /// Begins `each` calls to each of `servers`, which last `length`. `rate` counts all of them, in a second.
     pub(crate) async fn start(
         dir: &Path,
-        setup: &Setup,
+        rate: usize,
         servers: [SocketAddr; SITES],
         each: usize,
         length: Duration,
@@ -31,11 +32,17 @@ impl Calls {
         let options = format!("-i {AGENTS_ADDRESS} -p {AGENTS_PORT} -m {} -aa", each * SITES);
         let agents = sipp(dir, "agents", include_str!("agent.xml"), &options)?;
         agents.until_bound(AGENTS_PORT).await?;
+        let numbers = dir.join("numbers.csv");
+        let lines: Vec<_> = (0..NUMBERS).map(|n| format!("+441632{n:06}\n")).collect();
         let mut all = Vec::new();
         for (n, server) in (1..).zip(servers) {
-            let (rate, length_ms) = (setup.calls_per_second() / SITES, length.as_millis());
+            let (rate, length_ms) = (rate / SITES, length.as_millis());
+            let (list, own) =
+                (numbers.with_extension(n.to_string()), lines.iter().skip(n - 1).step_by(SITES));
+            fs::write(&list, own.fold("SEQUENTIAL\n".to_owned(), |all, line| all + line))?;
             let options = format!(
-                "{server} -s {NUMBER} -i 127.93.9.{n} -p 507{n} -m {each} -l {each} -r {rate} -d {length_ms} -aa"
+                "{server} -s {NUMBER} -i 127.93.9.{n} -p 507{n} -m {each} -l {each} -r {rate} -d {length_ms} -aa -inf {}",
+                list.display()
             );
             all.push(sipp(dir, &format!("callers{n}"), include_str!("caller.xml"), &options)?);
         }
@@ -68,7 +75,9 @@ pub(crate) async fn register(dir: &Path, center: &Center) -> Result<()> {
             list.display(),
             lines.len()
         );
-        let scenario = include_str!("../../../tests/live/sipp/register.xml");
+        // Nobody renews the registrations, so they must outlast the longest part.
+        let scenario = &include_str!("../../../tests/live/sipp/register.xml")
+            .replace("Expires: 600", "Expires: 3600");
         sipp(dir, "register", scenario, &options)?.until_done().await?;
     }
     Ok(())
