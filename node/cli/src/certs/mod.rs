@@ -71,7 +71,7 @@ impl Arguments {
     }
 
     /// Without a `--node` of this command, clap puts in the addresses of the option that all other commands have.
-    fn nodes(&self) -> BTreeSet<String> {
+    fn nodes(&self) -> Vec<String> {
         self.node.iter().filter(|node| no_address(node).is_ok()).cloned().collect()
     }
 }
@@ -126,7 +126,7 @@ fn make(arguments: &Arguments) -> Result<Made> {
     let (named, mut nodes) = (arguments.nodes(), arguments.nodes());
     if *renew {
         let known = nodes_in(dir)?;
-        if let Some(unknown) = named.difference(&known).next() {
+        if let Some(unknown) = named.iter().find(|name| !known.contains(name)) {
             bail!(
                 "{} has no certificates of {unknown} to renew: correct the name, or add the node without --renew",
                 dir.display()
@@ -134,12 +134,15 @@ fn make(arguments: &Arguments) -> Result<Made> {
         }
         nodes.extend(known);
     }
+    // The result lists them in the order in which they were given.
+    let mut seen = BTreeSet::new();
+    nodes.retain(|node| seen.insert(node.clone()));
     let revoked: Vec<_> =
         arguments.revoke.iter().map(fs::canonicalize).collect::<Result<_, _>>()?;
     for (cert, role, name) in certificates(dir, &nodes) {
         let key = cert.with_extension("key");
         let is_meant = (named.is_empty() && revoked.is_empty())
-            || (role != Role::Operator && named.contains(name))
+            || (role != Role::Operator && named.iter().any(|it| it == name))
             || fs::canonicalize(&cert).is_ok_and(|cert| revoked.contains(&cert));
         let is_new = (*renew && is_meant) || !cert.exists() || !key.exists();
         if is_new {
@@ -206,7 +209,7 @@ fn authority(arguments: &Arguments, made: &mut Made) -> Result<Authority> {
 /// File, role and name of the operator's certificate, and of those of these nodes and their relays.
 fn certificates<'a>(
     dir: &'a Path,
-    nodes: &'a BTreeSet<String>,
+    nodes: &'a [String],
 ) -> impl Iterator<Item = (PathBuf, Role, &'a str)> {
     let of_host = |node: &'a String| {
         [("pem", Role::Node), ("relay.pem", Role::Relay)]
@@ -216,14 +219,14 @@ fn certificates<'a>(
     [operator].into_iter().chain(nodes.iter().flat_map(of_host))
 }
 
-fn nodes_in(dir: &Path) -> Result<BTreeSet<String>> {
+fn nodes_in(dir: &Path) -> Result<Vec<String>> {
     let mut nodes = BTreeSet::new();
     for entry in fs::read_dir(dir).with_context(|| format!("{} cannot be read", dir.display()))? {
         let file = entry?.file_name();
         let node = file.to_str().and_then(|file| file.strip_suffix(".relay.pem"));
         nodes.extend(node.filter(|node| check_name(node).is_ok()).map(str::to_owned));
     }
-    Ok(nodes)
+    Ok(nodes.into_iter().collect())
 }
 
 /// Names stand in DNS names of certificates (RFC 1035 section 2.3.1).
