@@ -70,6 +70,9 @@ async fn figures_last() {
     let mut lab = prepare();
     lab.keep_little();
     lab.put("node", "history_days = 100");
+    // The certificates must still be valid in the year to which the clock is set.
+    let webs = [0, 1, 2].map(|site| format!("--web {}", lab.cluster.address(site))).join(" ");
+    crate::keys::in_folder(&lab, &format!("cluster certs --dir . --renew --days 5000 {webs}"));
     let clock = Clock::start(lab.cluster.plan().dir.join("clock")).unwrap();
     let set_clock = |utc: &str| {
         let offset_ms = utc.parse::<jiff::Timestamp>().unwrap().as_millisecond()

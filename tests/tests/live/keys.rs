@@ -17,7 +17,7 @@ fn try_in_folder(lab: &Lab, words: &str) -> Result<String, String> {
     if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }
 }
 
-fn in_folder(lab: &Lab, words: &str) -> String {
+pub(crate) fn in_folder(lab: &Lab, words: &str) -> String {
     try_in_folder(lab, words).unwrap()
 }
 

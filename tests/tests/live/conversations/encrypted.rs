@@ -34,7 +34,7 @@ fn file(lab: &Lab, name: &str) -> PathBuf {
 }
 
 /// One authority signs for the nodes, for the carrier and for a stranger.
-pub(super) fn listen_for_tls(lab: &Lab) {
+pub(crate) fn listen_for_tls(lab: &Lab) {
     let mut params = CertificateParams::default();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     params.distinguished_name.push(DnType::CommonName, "authority");

@@ -4,7 +4,7 @@
 //! test run side by side in one cluster, each with its own agents and queues.
 
 mod ears;
-mod encrypted;
+pub(crate) mod encrypted;
 mod encrypted_kills;
 mod floor;
 mod kills;

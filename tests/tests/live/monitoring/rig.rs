@@ -25,6 +25,7 @@ use tokio::task::{JoinSet, block_in_place};
 use super::{Run, SHOWN_BY, prometheus::Prometheus};
 use crate::{
     configuration::json,
+    conversations::encrypted::listen_for_tls,
     hosts::Hosts,
     support::{Block, Lab, NUMBER, PATIENCE_MS, QUEUE, agents, programs},
 };
@@ -70,6 +71,7 @@ impl Rig {
             Plan { timing: Timing::BETWEEN_CITIES, ..plan.with_web() }
         });
         lab.put("sip", "register_rate_max = 10");
+        listen_for_tls(&lab);
         lab.cluster.put_settings(BACKS_UP, "node", "backup_dir = \"backups\"").unwrap();
         lab.cluster.put_settings(BACKS_UP, "backup", "every_hours = 0.002\nkeep = 1").unwrap();
         lab.cluster.found().await.unwrap();
