@@ -118,8 +118,8 @@ pub fn check(values: &Values) -> Result<(), String> {
         if is(&ENCRYPTION, Encryption::Always.word()) {
             return Err("encryption always needs transport tls, which carries the keys".to_owned());
         }
-        if has(&MUTUAL_TLS) {
-            return Err("mutual_tls needs transport tls".to_owned());
+        if let Some(setting) = [&MUTUAL_TLS, &CERTIFICATE_NAME].into_iter().find(|it| has(it)) {
+            return Err(format!("{} needs transport tls", setting.key));
         }
     }
     if has(&MUTUAL_TLS) && !has(&HOSTS) && !has(&DOMAIN) && !has(&CERTIFICATE_NAME) {
