@@ -64,10 +64,10 @@ pub(crate) fn read(request: &TestTrunkRequest) -> Result<TrunkTest, Status> {
 
 /// The finding for a node that has given none.
 pub(crate) fn failure(text: String) -> TrunkFinding {
-    shown(Finding { check: Check::Node, verdict: Verdict::Failed, text })
+    shown(Finding::failed(Check::Node, text))
 }
 
-fn shown(Finding { check, verdict, text }: Finding) -> TrunkFinding {
+fn shown(Finding { check, verdict, text, .. }: Finding) -> TrunkFinding {
     let check = match check {
         Check::Node => "node",
         Check::Dns => "dns",

@@ -15,7 +15,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use socket2::{SockRef, TcpKeepalive};
-use tandem_callcontrol::io::{Finding, Input, TlsPeer, Verdict};
+use tandem_callcontrol::io::{Finding, Input, TlsPeer};
 use tandem_sip::{
     message::{KeepAliveRole, StreamFramer, StreamItem},
     transaction::{ConnectionId, Flow, TransactionId, Transmit, Transport},
@@ -155,16 +155,15 @@ impl TcpEdge {
         }
     }
 
-    /// Adds to each failed finding why a handshake with the address that it begins with has failed since then.
+    /// Where an address gave no answer because a handshake with it has failed since then, the finding says so instead.
     pub fn explain(&self, findings: &mut [Finding], since: std::time::Instant) {
         let Some(tls) = &self.table.tls else { return };
-        for Finding { text, .. } in findings.iter_mut().filter(|it| it.verdict == Verdict::Failed) {
-            let is_named = |peer| text.starts_with(&format!("{peer} "));
-            if let Some(cause) = tls.failure(is_named, since) {
-                *text = format!(
-                    "{}. The handshake has failed: {cause}",
-                    text.split(". ").next().unwrap_or(text)
-                );
+        for finding in findings {
+            if let Some(peer) = finding.silent_at
+                && let Some(cause) = tls.failure(peer, since)
+            {
+                finding.text =
+                    format!("{peer} does not answer over TLS. The handshake has failed: {cause}");
             }
         }
     }

@@ -181,14 +181,10 @@ impl SipTls {
         done.map_err(|error| self.note_failure(peer, &error)).ok()
     }
 
-    /// Why the latest handshake with a peer that is meant has failed, if that was after `since`.
-    pub(super) fn failure(
-        &self,
-        is_meant: impl Fn(SocketAddr) -> bool,
-        since: Instant,
-    ) -> Option<String> {
+    /// Why the latest handshake with a peer has failed, if that was after `since`.
+    pub(super) fn failure(&self, peer: SocketAddr, since: Instant) -> Option<String> {
         let failures = self.latest_failures.lock();
-        let found = failures.iter().find(|(at, peer, _)| *at >= since && is_meant(*peer));
+        let found = failures.iter().find(|(at, with, _)| *at >= since && *with == peer);
         found.map(|(.., cause)| cause.clone())
     }
 

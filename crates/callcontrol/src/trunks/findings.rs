@@ -17,6 +17,8 @@ pub struct Finding {
     pub check: Check,
     pub verdict: Verdict,
     pub text: String,
+    /// The address that gave no answer. The node may know that a TLS handshake with it has failed.
+    pub silent_at: Option<SocketAddr>,
 }
 
 /// What was checked.
@@ -41,12 +43,17 @@ pub enum Verdict {
 }
 
 impl Finding {
-    pub(super) fn failed(check: Check, text: String) -> Self {
-        Self { check, verdict: Verdict::Failed, text }
+    fn new(check: Check, verdict: Verdict, text: String) -> Self {
+        Self { check, verdict, text, silent_at: None }
+    }
+
+    #[must_use]
+    pub fn failed(check: Check, text: String) -> Self {
+        Self::new(check, Verdict::Failed, text)
     }
 
     pub(super) fn skipped(check: Check, text: String) -> Self {
-        Self { check, verdict: Verdict::Skipped, text }
+        Self::new(check, Verdict::Skipped, text)
     }
 }
 
@@ -79,7 +86,7 @@ impl Core {
                 ),
                 (found, None) => (Verdict::Passed, format!("{host} leads to {found}")),
             };
-            Finding { check: Check::Dns, verdict, text }
+            Finding::new(Check::Dns, verdict, text)
         };
         let mut findings: Vec<Finding> = names.map(finding).collect();
         findings.extend(self.lacking_socket(line).map(|text| Finding::failed(Check::Node, text)));
@@ -114,7 +121,7 @@ pub(super) fn of_check(line: &TrunkState, at: SocketAddr, status: Option<StatusC
             ),
         ),
     };
-    Finding { check: Check::Reach, verdict, text }
+    Finding { check: Check::Reach, verdict, text, silent_at: status.is_none().then_some(at) }
 }
 
 pub(super) fn of_registration(line: &TrunkState) -> Option<Finding> {
@@ -146,7 +153,7 @@ pub(super) fn of_registration(line: &TrunkState) -> Option<Finding> {
             (Verdict::Failed, format!("the carrier refuses REGISTER with {status}: {advice}"))
         }
     };
-    Some(Finding { check: Check::Registration, verdict, text })
+    Some(Finding::new(Check::Registration, verdict, text))
 }
 
 fn credentials_advice(line: &TrunkState) -> String {
@@ -215,5 +222,5 @@ pub(super) fn of_call(line: &TrunkState, at: SocketAddr, response: Option<&Respo
         verdict = Verdict::Warning;
         text.push_str(". Callbacks and transfers use this trunk only with --outbound");
     }
-    Finding { check: Check::Call, verdict, text }
+    Finding::new(Check::Call, verdict, text)
 }
