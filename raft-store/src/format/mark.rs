@@ -74,8 +74,7 @@ pub fn decode_mark(slot: &[u8]) -> Result<(DiskId, u64, MarkValue), FormatError>
     if decoder.bytes8()? != MAGIC {
         return Err(decoder.invalid("beginning"));
     }
-    let version = decoder.u16()?;
-    decoder.check_version(version, VERSION)?;
+    read_version(WHAT, slot, &mut decoder, VERSION)?;
     let disk = DiskId(decoder.u128()?);
     let sequence = decoder.u64()?;
     let last = decoder
@@ -105,14 +104,30 @@ pub fn decode_manifest_mark(slot: &[u8]) -> Result<(DiskId, u64, ManifestPoint),
     if decoder.bytes8()? != MANIFEST_MAGIC {
         return Err(decoder.invalid("beginning"));
     }
-    let version = decoder.u16()?;
-    decoder.check_version(version, MANIFEST_VERSION)?;
+    read_version(MANIFEST_WHAT, slot, &mut decoder, MANIFEST_VERSION)?;
     let disk = DiskId(decoder.u128()?);
     let sequence = decoder.u64()?;
     let point =
         ManifestPoint { number: decoder.u64()?, bytes: decoder.u64()?, crc: decoder.u32()? };
     check_padded_seal(MANIFEST_WHAT, slot, decoder)?;
     Ok((disk, sequence, point))
+}
+
+/// Rot can look like a newer version, so that is believed only of a slot whose seal holds.
+fn read_version(
+    what: &'static str,
+    slot: &[u8],
+    decoder: &mut Decoder<'_>,
+    known: u16,
+) -> Result<(), FormatError> {
+    let version = decoder.u16()?;
+    // Nobody knows the fields of a newer version. Its seal stands before the padding, and may end in zeroes itself.
+    let end = slot.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
+    let mut candidates = (end..=end + size_of::<u32>()).filter_map(|used| slot.get(..used));
+    if version > known && !candidates.any(|sealed| Decoder::check_seal(what, sealed).is_ok()) {
+        return Err(decoder.invalid("version"));
+    }
+    decoder.check_version(version, known)
 }
 
 /// Checks the seal behind what `decoder` has read of the slot, and that nothing but padding follows.

@@ -183,6 +183,10 @@ fn directory() {
     assert_eq!(decode_mark(&slot), Ok((DiskId(5), 12, value)));
     let mut newer = slot.clone();
     newer[8] += 1;
+    assert!(matches!(decode_mark(&newer), Err(FormatError::Invalid { .. })), "rot is no version");
+    newer.truncate(20);
+    newer.extend(crc32c::crc32c(&newer).to_le_bytes());
+    newer.resize(SLOT_BYTES, 0);
     assert!(matches!(decode_mark(&newer), Err(FormatError::Newer { .. })));
     for position in 0..slot.len() {
         let mut damaged = slot.clone();
