@@ -7,6 +7,7 @@ use std::{
 };
 
 use serde_json::Value;
+use tandem_chaos::cluster::Timing;
 
 use crate::{
     configuration::json,
@@ -95,7 +96,8 @@ async fn until_plan(lab: &Lab, plan: u64, state: &str) {
 // reason why they do not have a caller who waits.
 #[tokio::test]
 async fn a_plan_does_what_its_preview_says() {
-    let lab = Lab::start().await;
+    // A compiler runs beside this test. With a short lease, one stall of the machine would refuse a caller.
+    let lab = Lab::start_with(Timing::BETWEEN_CITIES).await;
     let sites: Vec<String> =
         lab.cluster.plan().sites.iter().map(|site| site.name.clone()).collect();
     let queue = ["--site-choice", "weighted", "--widen-after", "3600", "--length-max", "1000"];
