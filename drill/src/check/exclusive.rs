@@ -1,7 +1,7 @@
 //! One caller, one agent, and the right one.
 
 use serde::Serialize;
-use tandem_phone::RunTime;
+use tandem_phone::{EndCause, RunTime};
 
 use super::{AgentLeg, Conversation, Evidence, Problem, evidence::taken_over_us};
 use crate::faults::FaultKind;
@@ -10,6 +10,8 @@ use crate::faults::FaultKind;
 const TRAVELS_MS: u64 = 200;
 /// So long after a fault an answer may find that its node has nobody to tell, milliseconds.
 const IN_VAIN_MS: u64 = 10_000;
+/// SIP repeats a BYE every 4 s at least (RFC 3261, T2), and the answer to it travels; milliseconds.
+const REPEATED_WITHIN_MS: u64 = 5_000;
 
 /// A caller who was given to a second agent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -92,7 +94,9 @@ pub fn agents_with_two_calls(evidence: &Evidence) -> Vec<Problem> {
             }
             let is_first = one.report.answered_us <= other.report.answered_us;
             let first = if is_first { one } else { other };
-            if let Some(at_us) = overlap(one, other).filter(|_| !answered_in_vain(evidence, first))
+            if let Some(at_us) = overlap(one, other)
+                && !answered_in_vain(evidence, first)
+                && ![one, other].iter().any(|leg| is_left_over(evidence, leg, at_us))
             {
                 problems.push(Problem::AgentWithTwoCalls { agent: one.agent.clone(), at_us });
             }
@@ -113,6 +117,20 @@ fn answered_in_vain(evidence: &Evidence, leg: &AgentLeg) -> bool {
             let worked_by = fault.made_us <= answered.plus_ms(TRAVELS_MS);
             worked_by && answered <= fault.made_us.plus_ms(IN_VAIN_MS)
         })
+}
+
+/// A dead call whose BYE, or whose own INVITE, a cut has held up. After the repair each request comes when it is next
+/// repeated, so a new call can overtake it. Nobody is heard in it any more, and Tandem soon hangs it up.
+fn is_left_over(evidence: &Evidence, leg: &AgentLeg, at_us: RunTime) -> bool {
+    let mut repairs = evidence
+        .faults
+        .iter()
+        .filter(|fault| matches!(fault.kind, FaultKind::Join | FaultKind::Restore));
+    repairs.any(|repair| {
+        repair.made_us <= at_us && at_us <= repair.made_us.plus_ms(REPEATED_WITHIN_MS)
+    }) && leg.report.media.senders.iter().all(|sender| sender.last_us < at_us)
+        && matches!(leg.report.end, Some(EndCause::HungUpThere { .. }))
+        && leg.report.ended_us.is_some_and(|ended| ended <= at_us.plus_ms(REPEATED_WITHIN_MS))
 }
 
 /// When both were answered and neither was over.
@@ -226,6 +244,33 @@ mod tests {
             assert_eq!(agents_with_two_calls(&run.evidence).len(), found, "it cuts nobody off");
             run.evidence.faults.clear();
             assert_eq!(agents_with_two_calls(&run.evidence).len(), 1, "without a fault");
+        }
+    }
+
+    // Goal: just after a repair, a call in which nobody is heard any more, and that Tandem soon hangs up, does not count.
+    #[test]
+    fn a_new_call_may_overtake_a_bye() {
+        for (repair_ms, heard_ms, ended_ms, found) in [
+            (19_000, 12_000, 22_000, 0),
+            (19_000, 20_001, 22_000, 1),
+            (19_000, 12_000, 25_001, 1),
+            (14_999, 12_000, 22_000, 1),
+            (20_001, 12_000, 22_000, 1),
+        ] {
+            let mut run = Run::default();
+            let (one, other) =
+                (run.caller("sales", 1_000, 12_000), run.caller("sales", 1_100, 30_000));
+            let first = run.talk(one, "ann", 2_000, 3_000, ended_ms);
+            run.talk(other, "ann", 19_700, 20_000, 30_000);
+            let report = &mut run.evidence.legs[first].report;
+            report.media.senders[0].last_us = RunTime::from_ms(heard_ms);
+            report.end = Some(EndCause::HungUpThere { reason: None });
+            run.fault(FaultKind::Join, 2, repair_ms);
+            assert_eq!(
+                agents_with_two_calls(&run.evidence).len(),
+                found,
+                "{repair_ms} {heard_ms} {ended_ms}"
+            );
         }
     }
 
