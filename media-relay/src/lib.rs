@@ -9,6 +9,7 @@
 //! (the nodes).
 
 mod background;
+pub mod captures;
 pub mod clock;
 pub mod config;
 pub mod control;

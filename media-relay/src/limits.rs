@@ -146,3 +146,17 @@ const _: () = assert!(LINK_BACKOFF_MIN.as_millis() < LINK_BACKOFF_MAX.as_millis(
 const _: () = assert!(LINK_SEND_BUFFER > 16 * 1_200, "one batch of a busy millisecond fits");
 const _: () = assert!(LINK_CHUNK > 8 * (RTP_PACKET_MAX + DATAGRAM_HEAD_MAX));
 const _: () = assert!(TICK.as_secs() == 0, "the timer is set in nanoseconds");
+
+/// Recorded audio that a relay keeps for one node that has not stored it yet, in bytes.
+/// At the limit: the oldest is dropped, and that node later copies it from the other keeper.
+pub const CAPTURED_BYTES_MAX: usize = 128 * 1024 * 1024;
+
+/// How long a relay keeps recorded audio for a node.
+/// At the limit: it is dropped, and that node later copies it from the other keeper.
+pub const CAPTURED_KEPT: Duration = Duration::from_secs(120);
+
+/// Recorded audio in one answer to a node, in bytes.
+pub const COLLECTED_BYTES_MAX: usize = 1024 * 1024;
+
+/// How long a relay without sessions puts its end off, so that the last pieces of recordings are collected.
+pub const LAST_PIECES_WAIT: Duration = Duration::from_secs(1);

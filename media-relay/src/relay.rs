@@ -191,6 +191,7 @@ impl Relay {
             counters: Arc::clone(&counters),
             events: Arc::clone(&events),
             workers: config.worker_count(),
+            incarnation,
         })?;
         let cluster = config.cluster.clone();
         let (links, link_thread) = Links::start(LinkSetup {
@@ -312,7 +313,7 @@ impl Relay {
                 (fewest, since) = (left, Instant::now());
             }
             if left == 0 {
-                return;
+                return let_keepers_collect(&self.plane).await;
             }
             if since.elapsed() >= LEAVE_QUIET_MAX || begun.elapsed() >= LEAVE_MAX {
                 tracing::warn!(
@@ -396,6 +397,10 @@ impl ExitWatch {
                 _ = phase.wait_for(|phase| *phase == Phase::Stopping) => Some(EndReason::Stopped),
                 _ = timeout(look_every, self.vitals.woken.notified()) => self.reason_to_end(),
             };
+            self.plane.captures.expire(self.vitals.clock.now());
+            if reason == Some(EndReason::Retired) {
+                let_keepers_collect(&self.plane).await;
+            }
             if let Some(reason) = reason {
                 end.send_if_modified(|known| {
                     let first = known.is_none();
@@ -417,6 +422,12 @@ impl ExitWatch {
         let alone = self.vitals.events.listening().is_empty()
             && self.vitals.since_last_call() >= self.orphan_exit;
         (alone && !self.orphan_exit.is_zero()).then_some(EndReason::Orphaned)
+    }
+}
+
+async fn let_keepers_collect(plane: &MediaPlane) {
+    if plane.captures.is_waited_for() {
+        sleep(crate::limits::LAST_PIECES_WAIT).await;
     }
 }
 

@@ -1,6 +1,6 @@
 //! Tells an agent's commands from the keys that are meant for the other party.
 //!
-//! A command is `*0`, `*3`, `*4` or `*7`, or else `*1` or `*2` with all keys up to `#`. The leg's owner reads the same keys
+//! A command is `*0`, `*3`, `*4` or one of `*6` to `*9`, or else `*1` or `*2` with all keys up to `#`. The leg's owner reads the same keys
 //! and acts on them. It would be too late to hold them back, so the relay does that.
 
 use crate::{dtmf::Digit, limits::COMMAND_KEYS_APART_US, time::MonotonicTime};
@@ -35,7 +35,7 @@ impl Commands {
         let before = self.open.map(|(typed, _)| typed);
         let (next, passes) = match (before, digit.as_char()) {
             (_, '*') => (Some(Typed::Star), false),
-            (Some(Typed::Star), '0' | '3' | '4' | '7') | (Some(Typed::Target), '#') => {
+            (Some(Typed::Star), '0' | '3' | '4' | '6'..='9') | (Some(Typed::Target), '#') => {
                 (None, false)
             }
             (Some(Typed::Star), '1' | '2') | (Some(Typed::Target), _) => {

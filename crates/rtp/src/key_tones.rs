@@ -142,6 +142,42 @@ fn key_in(window: &[f32]) -> Option<Digit> {
     if is_key { Digit::from_event(*KEYPAD.get(row)?.get(column)?) } else { None }
 }
 
+/// Silences the key tones in one direction of a recording, piece after piece.
+#[derive(Debug, Default)]
+pub(crate) struct ToneEraser {
+    /// So many samples at the beginning of the next piece belong to a tone.
+    carried: usize,
+}
+
+impl ToneEraser {
+    /// The edges of a tone share their windows with something else, so this much goes on both sides.
+    const MARGIN: usize = 2 * WINDOW;
+
+    /// `audio` is mu-law. It begins with a copy of the piece, and goes on with what has come behind it.
+    pub(crate) fn erase(&mut self, piece: &mut [u8], audio: &[u8]) {
+        let (silence, length) = (Codec::Pcmu.silence(), piece.len());
+        let mut until = self.carried;
+        piece[..until.min(length)].fill(silence);
+        let key_at = |at: usize| {
+            let bytes: &[u8; WINDOW] = audio.get(at..)?.first_chunk()?;
+            key_in(&bytes.map(|byte| f32::from(Codec::Pcmu.decode(byte))))
+        };
+        // A press of 40 ms fills one of every second window, so the others need no look.
+        for at in (0..length + Self::MARGIN).step_by(WINDOW) {
+            let Some(key) = key_at(at) else { continue };
+            // Speech has a key's pair now and then, but hardly in two windows.
+            if [at + STEP, at.wrapping_sub(STEP)]
+                .into_iter()
+                .any(|beside| key_at(beside) == Some(key))
+            {
+                until = at + WINDOW + Self::MARGIN;
+                piece[at.saturating_sub(Self::MARGIN)..until.min(length)].fill(silence);
+            }
+        }
+        self.carried = until.saturating_sub(length);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::f32::consts::TAU;

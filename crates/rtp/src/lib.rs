@@ -12,6 +12,7 @@
 //! - `mixer`: the sum of several peers.
 //! - [`keys`]: presses, numbered and kept for the owner.
 //! - [`play`], `player`, [`recording`]: prompts towards the phone, and its voice for the owner.
+//! - [`capture`]: both directions of a conversation, for its recording.
 //! - [`link`]: framing on the QUIC link between two relays.
 //! - [`fence`]: the ownership epochs that outlive a removed session (invariant S2).
 //!
@@ -22,6 +23,7 @@
 //! is polled afterwards: no packet is copied or stored on its way, and nothing can be forgotten in
 //! a queue.
 
+pub mod capture;
 mod commands;
 pub mod continuity;
 pub mod dtmf;

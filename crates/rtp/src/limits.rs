@@ -238,3 +238,13 @@ const _: () = assert!(SIGNALLED_KEY_MS_MAX * SAMPLES_PER_MS <= u16::MAX as u32, 
 const _: () = assert!(FADE_SAMPLES <= FRAME_SAMPLES, "a fade lies within one frame");
 /// Time between two keys of an agent's command, in microseconds. Past it, a single star goes on to the other party.
 pub const COMMAND_KEYS_APART_US: u64 = 5_000_000;
+
+/// Length of a piece of a conversation's recording, in milliseconds.
+pub const CAPTURE_PIECE_MS: u32 = 500;
+
+/// How long a recording waits for a late packet, in milliseconds.
+/// At the limit: the recording has silence in its place.
+pub const CAPTURE_HOLD_MS: u32 = 400;
+
+/// Nodes that store one recording while it is made.
+pub const KEEPERS_MAX: usize = 8;

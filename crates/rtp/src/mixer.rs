@@ -19,17 +19,16 @@ use crate::{
 };
 
 /// The mix for one listener.
-#[derive(Default)]
-pub(crate) struct Mixer {
-    lanes: Vec<Lane>,
+pub(crate) struct Mixer<Speaker = LegId> {
+    lanes: Vec<Lane<Speaker>>,
     /// Whose telephone-events pass, and when the last one did.
-    keys_from: Option<(LegId, MonotonicTime)>,
+    keys_from: Option<(Speaker, MonotonicTime)>,
     /// Frames whose packet numbers went to telephone-events.
     yielded: u32,
 }
 
-struct Lane {
-    leg: LegId,
+struct Lane<Speaker> {
+    speaker: Speaker,
     ssrc: Ssrc,
     newest_sequence: u16,
     /// The peer's timestamp of the sample at `head`, which is played next.
@@ -42,21 +41,27 @@ struct Lane {
     frames_since_review: u32,
 }
 
-impl Mixer {
+impl<Speaker> Default for Mixer<Speaker> {
+    fn default() -> Self {
+        Self { lanes: Vec::new(), keys_from: None, yielded: 0 }
+    }
+}
+
+impl<Speaker: Copy + PartialEq> Mixer<Speaker> {
     /// Forgets everybody else, with what they said and was not played yet.
-    pub(crate) fn keep_only(&mut self, is_named: impl Fn(LegId) -> bool) {
-        self.lanes.retain(|lane| is_named(lane.leg));
+    pub(crate) fn keep_only(&mut self, is_named: impl Fn(Speaker) -> bool) {
+        self.lanes.retain(|lane| is_named(lane.speaker));
     }
 
     /// Takes audio of a peer that the listener names.
     pub(crate) fn push(
         &mut self,
-        from: LegId,
+        from: Speaker,
         packet: PeerPacket,
         codec: Codec,
         payload: &[u8],
     ) -> Result<(), PushRefused> {
-        if let Some(lane) = self.lanes.iter_mut().find(|lane| lane.leg == from) {
+        if let Some(lane) = self.lanes.iter_mut().find(|lane| lane.speaker == from) {
             return lane.push(packet, codec, payload);
         }
         let mut lane = Lane::new(from, packet);
@@ -67,7 +72,7 @@ impl Mixer {
 
     /// Whether a telephone-event of this peer may pass. A stream carries one press at a time, so whoever presses
     /// first keeps the others out.
-    pub(crate) fn admits_event(&mut self, now: MonotonicTime, from: LegId) -> bool {
+    pub(crate) fn admits_event(&mut self, now: MonotonicTime, from: Speaker) -> bool {
         let is_taken = self
             .keys_from
             .is_some_and(|(leg, at)| leg != from && now.micros_since(at) < SOURCE_SILENT_US);
@@ -92,10 +97,10 @@ impl Mixer {
     }
 }
 
-impl Lane {
-    fn new(leg: LegId, first: PeerPacket) -> Self {
+impl<Speaker> Lane<Speaker> {
+    fn new(speaker: Speaker, first: PeerPacket) -> Self {
         Self {
-            leg,
+            speaker,
             ssrc: first.ssrc,
             newest_sequence: first.sequence,
             next: first.timestamp.wrapping_add(-(MIX_MARGIN_SAMPLES as i64)),

@@ -14,6 +14,7 @@ use tandem_proto::relay::v1::{
     relay_event, session,
 };
 use tandem_rtp::{
+    capture::{CaptureDescription, CaptureState, RecordingId},
     dtmf::Digit,
     g711::Codec,
     ids::{LegEpoch, LegId, NodeId, PayloadType, RelayId, Revision, Ssrc},
@@ -22,8 +23,8 @@ use tandem_rtp::{
     network::Network,
     recording::RecordedDescription,
     session::{
-        Beep, Direction, LegStatistics, MediaFormat, Owner, Peer, RtcpMode, SessionDescription,
-        SessionEvent, Source,
+        Beep, Direction, LegStatistics, MediaFormat, OversightDescription, Owner, Peer, RtcpMode,
+        SessionDescription, SessionEvent, Source,
     },
     sounds::{Music, Tone},
     stream::StreamOrigin,
@@ -60,10 +61,23 @@ pub fn session(own: &RelayId, session: Session) -> Result<WantedSession, String>
         port => Some(u16::try_from(port).map_err(|_| format!("local_port {port} is no port"))?),
     };
     let (cname, origin) = origin(session.origin.ok_or("origin is missing")?)?;
+    let first = match &session.source {
+        Some(session::Source::Peer(first)) => Some(first),
+        _ => None,
+    };
+    let one_way = first.into_iter().chain(&session.also).filter(|named| named.one_way);
+    let one_way = one_way.map(|named| leg_from(named.leg)).collect::<Result<_, _>>()?;
     let mut peer_links = Vec::new();
     let source = source(own, session.source.ok_or("source is missing")?, &mut peer_links)?;
     let also = session.also.into_iter().map(|named| peer("also", own, named, &mut peer_links));
     let also = also.collect::<Result<_, _>>()?;
+    let listeners =
+        session.listeners.into_iter().map(|named| peer("listeners", own, named, &mut peer_links));
+    let oversight = OversightDescription {
+        listeners: listeners.collect::<Result<_, _>>()?,
+        capture: session.capture.map(capture).transpose()?,
+        one_way,
+    };
     let keys = KeysDescription {
         done: session.keys_done,
         numbered: session.keys_numbered,
@@ -93,6 +107,7 @@ pub fn session(own: &RelayId, session: Session) -> Result<WantedSession, String>
         play: None,
         srtp: None,
         keys,
+        oversight,
         recorded: RecordedDescription {
             done: session.recorded_done,
             numbered: session.recorded_numbered,
@@ -248,6 +263,18 @@ fn origin(origin: OriginProto) -> Result<(String, StreamOrigin), String> {
     Ok((origin.cname, stream))
 }
 
+fn capture(wanted: tandem_proto::relay::v1::Capture) -> Result<CaptureDescription, String> {
+    if wanted.elapsed_ms > ELAPSED_MS_MAX {
+        return Err("capture.elapsed_ms is more than a year; it counts milliseconds".to_owned());
+    }
+    Ok(CaptureDescription {
+        recording: RecordingId(wanted.recording),
+        elapsed_ms: wanted.elapsed_ms,
+        state: if wanted.paused { CaptureState::Paused } else { CaptureState::Running },
+        keepers: wanted.keepers.into_iter().map(NodeId).collect(),
+    })
+}
+
 type PeerLinks = Vec<(RelayId, SocketAddr)>;
 
 fn source(own: &RelayId, source: session::Source, links: &mut PeerLinks) -> Result<Source, String> {
@@ -398,6 +425,7 @@ mod tests {
             }),
             ("peer.link", |s| {
                 s.source = Some(session::Source::Peer(PeerProto {
+                    one_way: false,
                     leg: Some(LegRef { group: 0, ordinal: 8 }),
                     relay_id: "other".to_owned(),
                     link: None,
@@ -439,6 +467,7 @@ mod tests {
         for (name, remote) in [("", false), ("own", false), ("other", true)] {
             let mut wanted = good();
             wanted.source = Some(session::Source::Peer(PeerProto {
+                one_way: false,
                 leg: Some(LegRef { group: 0, ordinal: 8 }),
                 relay_id: name.to_owned(),
                 link: endpoint("192.0.2.2", 7_401),

@@ -16,10 +16,10 @@ use std::{
 };
 
 use tandem_proto::relay::v1::{
-    ChangeReply, ChangeRequest, CrashReply, CrashRequest, CutLinksReply, CutLinksRequest,
-    DescribeReply, DescribeRequest, EventsRequest, PutOutcome, PutResult, PutSessionsReply,
-    PutSessionsRequest, PutSoundReply, PutSoundRequest, RelayEvent, RemoveResult,
-    RemoveSessionsReply, RemoveSessionsRequest, RetireReply, RetireRequest, Session,
+    ChangeReply, ChangeRequest, CollectReply, CollectRequest, CrashReply, CrashRequest,
+    CutLinksReply, CutLinksRequest, DescribeReply, DescribeRequest, EventsRequest, PutOutcome,
+    PutResult, PutSessionsReply, PutSessionsRequest, PutSoundReply, PutSoundRequest, RelayEvent,
+    RemoveResult, RemoveSessionsReply, RemoveSessionsRequest, RetireReply, RetireRequest, Session,
     SessionStatisticsReply, SessionStatisticsRequest, SetNeighboursReply, SetNeighboursRequest,
     WitnessReply, WitnessRequest, change_request::Change,
 };
@@ -191,6 +191,17 @@ impl Relay for Control {
             async move { control.change(request?).await }
         };
         Ok(Response::new(Box::pin(request.into_inner().then(change))))
+    }
+
+    async fn collect(
+        &self,
+        request: Request<CollectRequest>,
+    ) -> Result<Response<CollectReply>, Status> {
+        let (asked, incarnation) = (request.into_inner(), self.vitals.incarnation());
+        let (received, synced) =
+            if asked.incarnation == incarnation { (asked.received, asked.synced) } else { (0, 0) };
+        let (pieces, has_more) = self.plane.captures.collect(NodeId(asked.node), received, synced);
+        Ok(Response::new(CollectReply { incarnation, pieces, has_more }))
     }
 
     async fn session_statistics(

@@ -30,8 +30,8 @@ use tandem_rtp::{
 };
 
 use crate::{
-    clock::RelayClock, control::events::EventHub, counters::Counters, limits::RECORDED_BYTES_MAX,
-    link::Links, ports::PortPool,
+    captures::Captures, clock::RelayClock, control::events::EventHub, counters::Counters,
+    limits::RECORDED_BYTES_MAX, link::Links, ports::PortPool,
 };
 
 use ids::IdMap;
@@ -57,6 +57,10 @@ pub struct MediaPlane {
     table: RwLock<IdMap<LegId, Arc<Slot>>>,
     lifecycle: Mutex<Lifecycle>,
     workers: Vec<WorkerHandle>,
+    /// The pieces of recordings that wait for their keepers.
+    pub captures: Captures,
+    /// Differs between processes, so that no two sessions have the same take.
+    first_take: u64,
 }
 
 /// What making and ending sessions needs; one change at a time.
@@ -94,6 +98,8 @@ pub struct PlaneSetup {
     /// Who listens to events.
     pub events: Arc<EventHub>,
     pub workers: usize,
+    /// Drawn at random for each process.
+    pub incarnation: u64,
 }
 
 impl MediaPlane {
@@ -123,6 +129,8 @@ impl MediaPlane {
                 next_key: 0,
             }),
             workers: handles,
+            captures: Captures::default(),
+            first_take: setup.incarnation,
         });
         let workers = Workers::spawn(&plane)?;
         Ok((plane, workers))
@@ -229,6 +237,7 @@ mod tests {
                     [tls]\nca='a'\ncert='b'\nkey='c'\n";
         let config = crate::config::parse(text).expect("good settings").relay;
         let setup = PlaneSetup {
+            incarnation: 1,
             clock: RelayClock::start(),
             address: config.media_address,
             public_address: config.media_address,
@@ -247,7 +256,7 @@ mod tests {
             Codec, Direction, LegRef, Peer, Session, StreamOrigin, session::Source,
         };
         let leg = |ordinal| Some(LegRef { group: 0, ordinal });
-        let peer = Peer { leg: leg(peer), relay_id: String::new(), link: None };
+        let peer = Peer { one_way: false, leg: leg(peer), relay_id: String::new(), link: None };
         let session = Session {
             leg: leg(ordinal),
             codec: Codec::Pcmu.into(),

@@ -3,6 +3,7 @@
 use std::{
     io,
     net::{SocketAddr, UdpSocket},
+    ops::Range,
     sync::OnceLock,
 };
 
@@ -45,35 +46,38 @@ pub(super) enum Activity {
     Ended,
 }
 
-/// Room for one packet on its way to peers on this relay. It is handed over once the sender's lock is free, so that
+/// Room for packets on their way to peers on this relay. They are handed over once the sender's lock is free, so that
 /// no thread holds two.
 pub(super) struct Scratch {
-    legs: Vec<LegId>,
-    packet: Vec<u8>,
+    packets: Vec<(LegId, Range<usize>)>,
+    bytes: Vec<u8>,
 }
 
 impl Scratch {
     pub(super) fn new() -> Self {
-        Self { legs: Vec::with_capacity(PEERS_MAX), packet: Vec::with_capacity(RTP_PACKET_MAX) }
+        Self {
+            packets: Vec::with_capacity(PEERS_MAX),
+            bytes: Vec::with_capacity(PEERS_MAX * RTP_PACKET_MAX),
+        }
     }
 
-    /// The packet that was put here, once for each leg.
+    /// The packets that were put here, each with its leg.
     pub(super) fn take_local(&mut self) -> impl Iterator<Item = (LegId, &[u8])> {
-        let packet = self.packet.as_slice();
-        self.legs.drain(..).map(move |leg| (leg, packet))
+        let bytes = self.bytes.as_slice();
+        self.packets.drain(..).map(move |(leg, range)| (leg, &bytes[range]))
     }
 
     /// Forgets what a session left here when a bug ended it.
     pub(super) fn clear(&mut self) {
-        self.legs.clear();
+        self.packets.clear();
     }
 
     fn put_local(&mut self, leg: LegId, packet: &[u8]) {
-        if self.legs.is_empty() {
-            self.packet.clear();
-            self.packet.extend_from_slice(packet);
+        if self.packets.is_empty() {
+            self.bytes.clear();
         }
-        self.legs.push(leg);
+        self.packets.push((leg, self.bytes.len()..self.bytes.len() + packet.len()));
+        self.bytes.extend_from_slice(packet);
     }
 }
 
@@ -170,6 +174,7 @@ impl Slot {
         };
         let result = handle(session, &mut sink);
         *activity = sink.activity;
+        plane.captures.add(now, plane.first_take.wrapping_add(self.key), session.take_captured());
         for event in sink.events {
             plane.events.publish(owner.node, self.leg, epoch, &event);
         }

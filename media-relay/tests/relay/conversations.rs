@@ -50,6 +50,7 @@ impl Three {
         let mut peers = others.iter().map(|other| {
             let at = self.at[*other];
             Peer {
+                one_way: false,
                 leg: Some(LegRef { group: 0, ordinal: *other as u64 }),
                 relay_id: NAMES[at].to_owned(),
                 link: Some(endpoint(self.relays[at].link_address())),

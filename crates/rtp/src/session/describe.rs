@@ -81,6 +81,7 @@ impl MediaSession {
                 plays_on: None,
             },
             player: None,
+            oversight: None,
             flow: MediaFlow::Unasked,
             refusal: Refusal::Untold,
             receive: ReceiveStatistics::default(),
@@ -111,6 +112,7 @@ impl MediaSession {
             }
         }
         session.ask_for_media(now);
+        session.follow_oversight(now, description.oversight);
         session.describe_keys(now, &description.keys);
         session.follow_play(description.play, description.recorded);
         session
@@ -148,6 +150,7 @@ impl MediaSession {
         self.owner_seen(now);
         self.follow_origin(now, &description.origin);
         self.reports.set_cname(description.cname);
+        self.follow_oversight(now, description.oversight);
         let packet_ms = description.format.packet_ms.or(self.format.packet_ms);
         let format = MediaFormat { packet_ms, ..description.format };
         if self.format != format {

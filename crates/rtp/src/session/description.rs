@@ -4,14 +4,15 @@ use std::{collections::BTreeSet, net::IpAddr};
 
 use thiserror::Error;
 
+use super::OversightDescription;
 use crate::{
     g711::Codec,
     ids::{LegEpoch, LegId, NodeId, PayloadType, RelayId, Revision},
     keys::KeysDescription,
     latch::{Origins, Remote},
     limits::{
-        CNAME_LEN_MAX, KEYS_KEPT_MAX, LEAD_MS_MAX, MUSIC_SOUNDS_MAX, PEERS_MAX, PIECE_MS_MAX,
-        PIECES_MAX,
+        CNAME_LEN_MAX, KEEPERS_MAX, KEYS_KEPT_MAX, LEAD_MS_MAX, MUSIC_SOUNDS_MAX, PEERS_MAX,
+        PIECE_MS_MAX, PIECES_MAX,
     },
     play::{Piece, Play, Then},
     recording::RecordedDescription,
@@ -63,6 +64,7 @@ pub struct SessionDescription {
     pub recorded: RecordedDescription,
     /// Present when the leg is encrypted.
     pub srtp: Option<SrtpDescription>,
+    pub oversight: OversightDescription,
 }
 
 /// Codec and payload types towards one phone.
@@ -167,6 +169,11 @@ pub enum DescriptionInvalid {
          above {PIECE_MS_MAX} ms or a lead above {LEAD_MS_MAX} ms; shorten it"
     )]
     PlayTooLong,
+    /// More than a relay serves for one leg.
+    #[error(
+        "a leg has at most {PEERS_MAX} listeners, and its recording at most {KEEPERS_MAX} keepers; name fewer"
+    )]
+    Oversight,
 }
 
 impl SessionDescription {
@@ -202,6 +209,12 @@ impl SessionDescription {
         }
         if legs.len() > PEERS_MAX || (!legs.is_empty() && legs.len() <= self.also.len()) {
             return Err(DescriptionInvalid::Peers);
+        }
+        let OversightDescription { capture, listeners, .. } = &self.oversight;
+        if listeners.len() > PEERS_MAX
+            || capture.as_ref().is_some_and(|capture| capture.keepers.len() > KEEPERS_MAX)
+        {
+            return Err(DescriptionInvalid::Oversight);
         }
         self.play.as_ref().map_or(Ok(()), |play| self.check_play(play))
     }

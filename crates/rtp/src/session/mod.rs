@@ -13,6 +13,7 @@ mod describe;
 mod description;
 mod encryption;
 mod keying;
+mod oversight;
 mod peers;
 mod playing;
 mod reports;
@@ -20,6 +21,7 @@ mod reports;
 use std::{collections::VecDeque, net::SocketAddr, sync::Arc};
 
 use crate::{
+    capture::Side,
     commands::Commands,
     dtmf::DtmfReceiver,
     g711::Codec,
@@ -47,6 +49,7 @@ pub use description::{
     Source,
 };
 use keying::{Playing, RtpPress, Spoken};
+pub use oversight::OversightDescription;
 pub use peers::Sender;
 use playing::Generator;
 use reports::Reports;
@@ -62,7 +65,7 @@ pub enum Output<'a> {
         /// The whole packet.
         packet: &'a [u8],
     },
-    /// Hand `packet` to a peer leg. One input gives the same packet to all peers, and no second one.
+    /// Hand `packet` to a peer leg, or to a listener.
     ToPeer {
         /// Which leg, on which relay.
         peer: &'a Peer,
@@ -213,6 +216,8 @@ pub struct MediaSession {
     receiver: Option<Box<Receiver>>,
     generator: Generator,
     player: Option<Box<Player>>,
+    /// Once the leg has been recorded or supervised.
+    oversight: Option<Box<oversight::Oversight>>,
     flow: MediaFlow,
     /// Whether the owner was told that audio was refused.
     refusal: Refusal,
@@ -296,6 +301,7 @@ impl MediaSession {
     /// 20 ms; a late call is made up for within a bound.
     pub fn handle_tick(&mut self, now: MonotonicTime, sink: &mut impl Sink) {
         self.play(now, sink);
+        self.tick_oversight(now, sink);
         self.announce_restart(sink);
         self.tick_keys(now, sink);
         self.watch_flow(now, sink);
@@ -304,6 +310,7 @@ impl MediaSession {
 
     /// Ends the session: says goodbye to the phone (RFC 3550 section 6.6).
     pub fn close(&mut self, now: MonotonicTime, sink: &mut impl Sink) {
+        self.follow_oversight(now, OversightDescription::default());
         self.say_goodbye(now, sink);
     }
 
@@ -432,6 +439,9 @@ impl MediaSession {
         if let PayloadKind::Audio(codec) = kind {
             if let Some(player) = &mut self.player {
                 player.recorder.hear(now, codec, &packet);
+            }
+            if let Some(oversight) = &mut self.oversight {
+                oversight.take_packet(now, Side::Said, codec, &packet);
             }
             self.note_tones(now, codec, &packet);
         }

@@ -3,6 +3,7 @@
 
 use super::{Channel, DropReason, MediaSession, Output, PayloadKind, Peer, Sink, Source, Verdict};
 use crate::{
+    capture::Side,
     dtmf::EventPayload,
     g711::Codec,
     ids::{LegId, PayloadType, Ssrc},
@@ -72,7 +73,9 @@ impl MediaSession {
         let mut buffer = [0; RTP_PACKET_MAX];
         let len = packet::write(header, Some(Ssrc(self.leg.tag())), payload, &mut buffer);
         let Some(packet) = len.and_then(|len| buffer.get(..len)) else { return };
-        for peer in self.peers().filter(|peer| hears(peer.leg)) {
+        let is_one_way =
+            |leg| self.oversight.as_ref().is_some_and(|oversight| oversight.is_one_way(leg));
+        for peer in self.peers().filter(|peer| hears(peer.leg) && !is_one_way(peer.leg)) {
             sink.put(Output::ToPeer { peer, packet });
         }
     }
@@ -116,6 +119,9 @@ impl MediaSession {
         }
         if let Some(mixer) = &mut self.mixer {
             return Ok(mixer.push(from, place, codec, packet.payload)?);
+        }
+        if let Some(oversight) = &mut self.oversight {
+            oversight.take_packet(now, Side::Heard, codec, &packet);
         }
         let mut buffer;
         let payload = match codec.table_to(self.format.codec) {

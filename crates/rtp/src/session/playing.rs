@@ -138,6 +138,9 @@ impl MediaSession {
         if let Some(player) = &mut self.player {
             player.fade(codec, &mut frame);
         }
+        if let Some(oversight) = &mut self.oversight {
+            oversight.take_frame(now, codec, &frame);
+        }
         let sent = &mut self.sent;
         self.stream.push_frame(now, self.format.payload_type, &frame, &mut |packet: &[u8]| {
             *sent += 1;

@@ -1,5 +1,6 @@
 //! Tests of media sessions: packets and time go in, and the packets that come out are checked.
 
+mod capture;
 mod continuity;
 mod keys;
 mod mixing;

@@ -191,13 +191,18 @@ pub(crate) fn music() -> Source {
 /// A peer on the same relay.
 pub(crate) fn local_peer(ordinal: u64) -> Source {
     let leg = Some(LegRef { group: 0, ordinal });
-    Source::Peer(Peer { leg, relay_id: String::new(), link: None })
+    Source::Peer(Peer { one_way: false, leg, relay_id: String::new(), link: None })
 }
 
 /// A peer on another relay.
 pub(crate) fn remote_peer(ordinal: u64, relay: &str, link: SocketAddr) -> Source {
     let leg = Some(LegRef { group: 0, ordinal });
-    Source::Peer(Peer { leg, relay_id: relay.to_owned(), link: Some(endpoint(link)) })
+    Source::Peer(Peer {
+        one_way: false,
+        leg,
+        relay_id: relay.to_owned(),
+        link: Some(endpoint(link)),
+    })
 }
 
 /// A relay as a process of its own.

@@ -71,6 +71,7 @@ pub(crate) fn description(ordinal: u64, source: Source) -> SessionDescription {
         keys: KeysDescription::default(),
         recorded: RecordedDescription::default(),
         srtp: None,
+        oversight: Default::default(),
     }
 }
 
