@@ -169,7 +169,13 @@ impl CallControl {
             },
             Input::FailedPhones(failed) => self.core.failed_phones_found(now, &failed),
             Input::Incarnation(grant) => self.new_incarnation(now, grant),
-            Input::Lease { epoch, until } => self.core.renewed(now, epoch, until),
+            Input::Lease { epoch, until } => {
+                let was_held = !self.core.may_act(now);
+                self.core.renewed(now, epoch, until);
+                if was_held && self.core.may_act(now) {
+                    self.end_doubts();
+                }
+            }
             Input::Slept => self.core.slept(now),
             Input::Site(state) => self.core.site = state,
             Input::Duty(duty) => {
@@ -187,6 +193,14 @@ impl CallControl {
             }
             Input::TestTrunk { id, test } => self.core.test_trunk(now, id, test),
             Input::Timeout => self.time_passed(now),
+        }
+    }
+
+    /// The lease is back under the same epoch, so the recordings that were paused for safety go on.
+    fn end_doubts(&mut self) {
+        for leg in self.legs.values_mut().filter(|leg| leg.oversight.is_unsure) {
+            leg.oversight.is_unsure = false;
+            self.core.sync_media(leg);
         }
     }
 
@@ -406,9 +420,10 @@ impl CallControl {
                 // ended before it began: nothing of it is on the wire.
                 let ended = match view.leg.role {
                     LegRole::Caller => LegEnd::TurnedAway,
-                    LegRole::Agent { .. } | LegRole::Outside | LegRole::SecondCall { .. } => {
-                        LegEnd::Done
-                    }
+                    LegRole::Agent { .. }
+                    | LegRole::Outside
+                    | LegRole::SecondCall { .. }
+                    | LegRole::Supervisor { .. } => LegEnd::Done,
                 };
                 let leg = self.core.adopted_leg(now, view);
                 self.insert(leg);
@@ -512,6 +527,7 @@ impl Core {
             TimerKind::Keys => self.keys_due(now, leg),
             TimerKind::Tone => self.tone_due(now, leg),
             TimerKind::Tail => self.tail_is_over(leg),
+            TimerKind::OldSession => self.old_session_is_gone(leg),
             TimerKind::NewSocket => self.stop_awaiting_new_socket(leg),
             TimerKind::Digit => self.typing_is_over(leg),
         }
@@ -528,6 +544,7 @@ impl Core {
                 self.end(now, leg, cause);
             }
             _ => {
+                self.follow_cue(now, leg);
                 self.follow_visit(leg);
                 self.end_stay_if_over(now, leg);
                 self.sync_media(leg);

@@ -361,6 +361,17 @@ pub struct SessionSpec {
     pub recorded: RecordedSpec,
     /// Present for an encrypted leg.
     pub srtp: Option<Box<SrtpSpec>>,
+    pub oversight: Option<Box<OversightSpec>>,
+}
+
+/// Who gets a leg's audio in one direction only.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct OversightSpec {
+    pub capture: Option<tandem_cluster::oversight::Capture>,
+    /// They get the mix of what the peer says and hears.
+    pub listeners: Vec<Peer>,
+    /// The parties among the source's that must not hear this leg.
+    pub one_way: Vec<LegId>,
 }
 
 /// What a relay must know about an encrypted leg.
@@ -438,7 +449,7 @@ pub enum Source {
     Tone(Tone),
     /// Prompts, and what follows them.
     Play(Box<Play>),
-    /// What these parties say, mixed if there are several. They hear this leg too.
+    /// What these parties say, mixed if there are several. They hear this leg too, unless [`OversightSpec::one_way`] names them.
     Peers(Vec<Peer>),
 }
 

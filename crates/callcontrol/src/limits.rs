@@ -299,3 +299,6 @@ pub const WRONG_FOR_NAME_MAX: u32 = 10;
 pub const WRONG_FOR_NAME_EVERY: Duration = Duration::from_secs(60);
 /// How often a phone with several connections is asked to test each, in seconds (RFC 5626 section 4.4).
 pub const FLOW_TIMER_S: u32 = 25;
+
+/// How long an agent hears the beep that confirms a pause, or tells of a supervisor.
+pub const CUE_LASTS: Duration = Duration::from_millis(300);

@@ -10,6 +10,7 @@ use tandem_routing::{
     command::{DeclineCause, Rejection as QueueRejection, Reply as QueueReply},
     digest::Digest,
     name::{CallerNumber, Name},
+    time::ClusterTime,
     time::Millis,
 };
 
@@ -31,9 +32,11 @@ use crate::{
     leg::{DialogRecord, Endpoint, MediaRecord},
     limits::{IDEMPOTENCY_MS, WINDOW_MAX},
     node::{RelayRecord, SipEndpoint},
+    oversight::SupervisorRequest,
     passed::Passes,
     phone::PhoneCommand,
     prompt::{PromptCommand, PromptRejection},
+    recording::RecordingCommand,
     schedule::ScheduleCommand,
     seal::Sealed,
     trunk::{AdmitTrunkCall, Dials, Health, Registration},
@@ -164,6 +167,12 @@ pub enum Command {
     Drill(Box<DrillCommand>),
     /// Puts secrets under the cluster key that has replaced another.
     Reseal(Vec<crate::secrets::Resealed>),
+    /// Copies, holds and erasures of recordings.
+    Recording(Box<RecordingCommand>),
+    /// Lets the supervisor who has this agent's phone into a call.
+    Supervise { contact: ContactId, supervisor: Name, ask: SupervisorRequest },
+    /// A caller's relay has stopped for the pause that began at this time.
+    LegPaused(LegFact<ClusterTime>),
 }
 
 impl Command {
@@ -186,6 +195,12 @@ impl From<AccessCommand> for Command {
 impl From<HistoryCommand> for Command {
     fn from(command: HistoryCommand) -> Self {
         Self::History(Box::new(command))
+    }
+}
+
+impl From<RecordingCommand> for Command {
+    fn from(command: RecordingCommand) -> Self {
+        Self::Recording(Box::new(command))
     }
 }
 
@@ -631,6 +646,10 @@ pub enum Rejection {
     ScheduleMustExist(Name),
     #[error(transparent)]
     Drill(#[from] DrillRejection),
+    #[error(
+        "queue {0} takes only calls that can be recorded, and no node can store them now, or the tenant's quota is used up"
+    )]
+    CallMustBeRecordable(Name),
 }
 
 fn explain_malformed(stored: &str) -> String {

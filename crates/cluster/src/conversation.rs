@@ -192,6 +192,14 @@ pub enum AgentRequest {
     Replace {
         call_id: String,
     },
+    /// Begins the recording, or ends its pause.
+    Record,
+    /// Keeps the audio from the recording and from supervisors.
+    PauseRecording,
+    ResumeRecording,
+    /// Takes the caller through this flow, unheard and unrecorded, while the agent waits.
+    Collect(Name),
+    AskForHelp,
 }
 
 /// Whom an agent calls. Appended to, never reordered.
@@ -283,4 +291,34 @@ pub enum Refusal {
         "this agent of another tenant cannot take a call now; try later, or transfer to a queue"
     )]
     ColleagueAbroadIsUnavailable,
+    #[error(
+        "this call's queue does not record; allow that with `tandem queue set QUEUE --record on-request`"
+    )]
+    QueueDoesNotRecord,
+    #[error("the caller has declined the recording, so this call cannot be recorded")]
+    CallerHasDeclined,
+    #[error(
+        "the tenant's recordings have reached its quota; erase some, or raise it with `tandem tenant set --recording-seconds`"
+    )]
+    RecordingQuotaIsUsed,
+    #[error(
+        "no running node at the tenant's recording sites can store recordings; check those nodes and their disks"
+    )]
+    NoStore,
+    #[error(
+        "the caller hears a notice or types digits; wait for that, or break the typing off with `tandem contact resume`"
+    )]
+    CallerIsAside,
+    #[error("supervisor {0} is in another call; try again when they have hung up")]
+    SupervisorIsBusy(Name),
+    #[error("supervisor {0} is not in this call; begin with `tandem supervise listen`")]
+    SupervisorIsNotInTheCall(Name),
+    #[error("this call has as many supervisors as it can have; wait until one has left")]
+    TooManySupervisors,
+    #[error("another supervisor speaks in this call, and only one may; listen instead")]
+    AnotherSupervisorSpeaks,
+    #[error(
+        "this agent may not listen to colleagues; allow it with `tandem agent set NAME --may-supervise`"
+    )]
+    AgentMayNotSupervise,
 }

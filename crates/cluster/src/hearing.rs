@@ -6,6 +6,8 @@
 //! |third party rings or is waited for|music|ring-back, early media or music||
 //! |consultation|music|third party|agent, or music while held|
 //! |three-way|agent, third party|caller, third party|caller, agent|
+//! |notice of the recording|the notice|ring-back||
+//! |collecting digits|the flow|music||
 //! |outside|third party||caller|
 //! |returning to the carrier|music|ring-back||
 //!
@@ -13,6 +15,7 @@
 //! the phone itself holds or resumes that call.
 
 use crate::{
+    apply::visits::aside::Aside,
     conversation::{Party, Purpose, Stage, ThirdParty},
     ids::{ContactId, LegId},
     leg::{Leg, LegPhase, LegRole, MediaDirection},
@@ -24,6 +27,11 @@ impl Machine {
     /// The goal of an established leg; `None` when its caller and agent simply talk.
     pub(crate) fn conversation_goal(&self, leg: &Leg) -> Option<Goal> {
         let is_caller = leg.role == LegRole::Caller;
+        match self.aside_of(leg.contact) {
+            Some(Aside::Notice) if !is_caller => return Some(Goal::RingBack),
+            Some(_) => return Some(Goal::Treat),
+            None => {}
+        }
         let third = match self.conversations.get(&leg.contact)?.stage {
             Stage::Talking => return None,
             Stage::Holding => return Some(if is_caller { Goal::Treat } else { Goal::Silence }),

@@ -16,8 +16,11 @@ use crate::{
     conversation::{Conversation, Party, Stage},
     ids::{AgentId, ContactId, LegId, NodeId, OfferNumber, PhoneId, TenantId},
     leg::{Control, Leg, LegPhase, LegRole, Owner, Transport},
+    limits::AUDIO_BYTES_PER_S,
     node::{IdempotencyRow, Node},
+    oversight::Oversight,
     prompt::Sound,
+    recording::StoredMessage,
     trunk::TrunkLeg,
     visit::{Announcement, RecordedPart, Visit},
 };
@@ -39,6 +42,8 @@ pub(crate) enum Expiry {
     Visit(ContactId),
     /// Waiting callers have yet to hear the announcement for everybody.
     Announcement(TenantId),
+    /// A pause of the recording ends by itself.
+    Pause(ContactId),
 }
 
 /// Order of takeover.
@@ -91,7 +96,10 @@ impl Index {
         }
         let offer = |leg: &Leg| match leg.role {
             LegRole::Agent { offer, .. } => Some((offer, leg.id)),
-            LegRole::Caller | LegRole::Outside | LegRole::SecondCall { .. } => None,
+            LegRole::Caller
+            | LegRole::Outside
+            | LegRole::SecondCall { .. }
+            | LegRole::Supervisor { .. } => None,
         };
         Self {
             legs_by_owner: by_owner
@@ -173,15 +181,39 @@ impl Index {
     }
 
     pub(crate) fn add_recorded(&mut self, row: &RecordedPart) {
-        if !row.audio.0.is_empty() {
-            *self.recorded_bytes.entry(row.tenant).or_default() += row.audio.0.len();
-        }
+        self.add_voicemail(row.tenant, row.audio.0.len());
     }
 
     pub(crate) fn remove_recorded(&mut self, row: &RecordedPart) {
-        let bytes = self.recorded_bytes.remove(&row.tenant).unwrap_or_default();
-        if bytes > row.audio.0.len() {
-            self.recorded_bytes.insert(row.tenant, bytes - row.audio.0.len());
+        self.remove_voicemail(row.tenant, row.audio.0.len());
+    }
+
+    pub(crate) fn add_stored_message(&mut self, row: &StoredMessage) {
+        self.add_voicemail(row.tenant, bytes_of(row));
+    }
+
+    pub(crate) fn remove_stored_message(&mut self, row: &StoredMessage) {
+        self.remove_voicemail(row.tenant, bytes_of(row));
+    }
+
+    fn add_voicemail(&mut self, tenant: TenantId, bytes: usize) {
+        if bytes > 0 {
+            *self.recorded_bytes.entry(tenant).or_default() += bytes;
+        }
+    }
+
+    fn remove_voicemail(&mut self, tenant: TenantId, bytes: usize) {
+        let before = self.recorded_bytes.remove(&tenant).unwrap_or_default();
+        self.add_voicemail(tenant, before.saturating_sub(bytes));
+    }
+
+    pub(crate) fn add_oversight(&mut self, row: &Oversight) {
+        self.expiries.extend(row.pause.map(|pause| (pause.until, Expiry::Pause(row.contact))));
+    }
+
+    pub(crate) fn remove_oversight(&mut self, row: &Oversight) {
+        if let Some(pause) = row.pause {
+            self.expiries.remove(&(pause.until, Expiry::Pause(row.contact)));
         }
     }
 
@@ -290,6 +322,10 @@ impl Index {
         self.tokens_by_holder.remove(&(token.holder.clone(), token.digest));
         self.sessions_by_end.remove(&(token.expires, token.digest));
     }
+}
+
+fn bytes_of(message: &StoredMessage) -> usize {
+    (message.length.0 * AUDIO_BYTES_PER_S / 1_000) as usize
 }
 
 fn deserted(leg: &Leg) -> Option<(ClusterTime, Expiry)> {

@@ -44,6 +44,8 @@ pub enum LegRole {
     Outside,
     /// The call that an agent's phone makes to consult, beside their call with the caller.
     SecondCall { agent: AgentId },
+    /// A supervisor's, at this agent's phone. We invite it, or it has dialled the feature code.
+    Supervisor { agent: AgentId },
 }
 
 /// How far a leg has come.

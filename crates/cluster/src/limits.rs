@@ -274,3 +274,26 @@ pub const STEP_REPORT_BYTES_MAX: usize = 48 * 1024;
 pub const TEST_AGENTS_MAX: usize = 128;
 const _: () =
     assert!(STEP_REPORT_BYTES_MAX + 1_024 <= COMMAND_BYTES_MAX, "a report fits a command");
+
+/// Supervisors in one conversation. Only one of them may speak.
+/// At the limit: a further one is refused.
+pub const OBSERVERS_MAX: usize = 4;
+
+const _: () = assert!(OBSERVERS_MAX <= tandem_rtp::limits::PEERS_MAX);
+
+/// Agents, holds and waits that a recording notes.
+/// At the limit: later ones are not marked.
+pub const SCENES_MAX: usize = 200;
+
+/// Pauses, and gaps, that the catalog lists of one recording.
+/// At the limit: the last one reaches to the end of all later ones.
+pub const STRETCHES_MAX: usize = 100;
+
+/// Recordings that one command reports as stored.
+pub const STORED_PER_COMMAND_MAX: usize = 32;
+
+const _: () = assert!(STORED_PER_COMMAND_MAX * (2 * STRETCHES_MAX * 8 + 200) <= COMMAND_BYTES_MAX);
+
+/// A node that has been down for this long no longer counts as having its copies of recordings, in milliseconds.
+/// At the limit: other nodes make new copies.
+pub const COPIES_AWAITED_MS: u64 = 3_600_000;

@@ -38,9 +38,11 @@ use crate::{
     limits::{DIGEST_EVERY, TAKEOVER_WORK_MAX},
     node::{Checkpoint, Duty, Header, IdempotencyRow, Node, OutboundTrunk, ReplyRow, Window},
     once::Admission,
+    oversight::{Observer, Oversight},
     passed::Passed,
     phone::{Pin, Seat},
     prompt::{Part, Prompt, Sound},
+    recording::{RecordedDay, Recording, StoredMessage, UnfitStore},
     schedule::Schedule,
     trunk::{TrunkLeg, TrunkPassword, TrunkReport},
     visit::{Announcement, RecordedPart, Visit, VisitInterval},
@@ -163,6 +165,12 @@ tables! {
             pub(crate) step_reports: StepReport,
             pub(crate) drill_schedules: DrillSchedule,
             pub(crate) test_calls: TestCalls,
+            pub(crate) oversights: Oversight,
+            pub(crate) observers: Observer,
+            pub(crate) recordings: Recording,
+            pub(crate) recorded_days: RecordedDay,
+            pub(crate) unfit_stores: UnfitStore,
+            pub(crate) stored_messages: StoredMessage,
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,
@@ -428,6 +436,7 @@ impl Machine {
             self.take_over(events);
             self.compose(composed, events);
             self.follow_visits(events);
+            self.follow_oversight(events);
             self.keep_records(events.get(event_count..).unwrap_or_default());
             if self.header().machine_version >= FEED_SINCE {
                 self.note(envelope, events.get(event_count..).unwrap_or_default(), outcome.is_ok());
@@ -458,6 +467,9 @@ impl Machine {
         let mut contacts: BTreeSet<_> = self.queue.touched_contacts().collect();
         contacts.extend(self.conversations.touched());
         contacts.extend(self.visits.touched());
+        contacts.extend(self.oversights.touched());
+        contacts.extend(self.observers.touched().map(|(contact, _)| contact));
+        contacts.extend(self.recordings.touched());
         contacts.extend(changed.iter().filter_map(|id| self.legs.get(id)).map(|leg| leg.contact));
         for contact in contacts {
             changed.extend(self.index.legs_of(contact));
@@ -509,6 +521,8 @@ impl Machine {
         self.announcements.iter().for_each(|row| index.add_announcement(row));
         self.recorded.iter().for_each(|row| index.add_recorded(row));
         self.tokens.iter().for_each(|row| index.add_token(row));
+        self.oversights.iter().for_each(|row| index.add_oversight(row));
+        self.stored_messages.iter().for_each(|row| index.add_stored_message(row));
         self.index = index;
     }
 
@@ -628,6 +642,11 @@ impl Machine {
             Command::History(command) => self.history_command(node, command),
             Command::Schedule(command) => self.schedule_command(command, events),
             Command::Reseal(all) => self.reseal(all),
+            Command::Recording(command) => self.recording_command(node, command),
+            Command::Supervise { contact, supervisor, ask } => {
+                self.supervise(*contact, supervisor, *ask, events)
+            }
+            Command::LegPaused(fact) => self.leg_paused(proposer, fact),
             Command::Drill(command) => self.drill_command(proposer, command, events),
         }
         .map(|reply| match reply {

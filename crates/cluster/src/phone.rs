@@ -96,6 +96,7 @@ pub struct SpokenMessage {
     pub contact: ContactId,
     /// The digits of the caller's number.
     pub caller: Vec<SoundId>,
+    /// For a message in the stores this is the id of no audio, and the proposer puts the true one in its place.
     pub recording: SoundId,
 }
 

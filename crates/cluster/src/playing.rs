@@ -95,13 +95,11 @@ impl Machine {
             (VisitState::Flow, Phase::TypingSecret) => {
                 Listens::ToSecret { step: walk.step.clone(), typed: walk.typed_count() }
             }
-            (VisitState::Waiting(_), _) => Listens::To(
-                treatment
-                    .iter()
-                    .flat_map(|treatment| treatment.exit_keys.keys())
-                    .copied()
-                    .collect(),
-            ),
+            (VisitState::Waiting(_), _) => {
+                let exit_keys = treatment.iter().flat_map(|treatment| treatment.exit_keys.keys());
+                Listens::To(exit_keys.copied().chain(self.decline_key(visit)).collect())
+            }
+            (VisitState::Notice, _) => Listens::To(self.decline_key(visit).into_iter().collect()),
             _ if self.may_skip_greeting(visit) => Listens::To(vec!['#']),
             _ => Listens::To(Vec::new()),
         };
@@ -122,7 +120,7 @@ impl Machine {
             needs_answer: matches!(
                 visit.state,
                 VisitState::Flow | VisitState::Voicemail(_) | VisitState::Calling { .. }
-            ),
+            ) || self.hears_notice(visit),
         }))
     }
 

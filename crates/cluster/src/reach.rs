@@ -36,9 +36,9 @@ impl Machine {
         }
         let dialog = leg.dialog()?;
         let phone = match leg.role {
-            LegRole::Agent { agent, .. } | LegRole::SecondCall { agent } => {
-                self.phone_in_call(agent, &dialog)
-            }
+            LegRole::Agent { agent, .. }
+            | LegRole::SecondCall { agent }
+            | LegRole::Supervisor { agent } => self.phone_in_call(agent, &dialog),
             LegRole::Caller | LegRole::Outside => None,
         };
         let node = match (&phone, &leg.invitation) {

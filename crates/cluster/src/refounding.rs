@@ -115,6 +115,7 @@ impl Machine {
         }
         self.compose(0, &mut events);
         self.follow_visits(&mut events);
+
         self.keep_records(&events);
         self.queue.commit();
     }
@@ -142,5 +143,6 @@ impl Machine {
             self.close_conversation(contact, &mut Vec::new());
         }
         self.follow_visits(&mut Vec::new());
+        // Recordings end with the new cluster's first entries, because only an entry can add to their catalog.
     }
 }

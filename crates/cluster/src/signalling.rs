@@ -81,7 +81,7 @@ impl Machine {
             caller_is_unanswered: caller.is_some_and(Leg::is_unanswered_caller),
             listener: self.listener_of(leg).map(Box::new),
             encryption: match leg.role {
-                LegRole::Agent { agent, .. } => {
+                LegRole::Agent { agent, .. } | LegRole::Supervisor { agent } => {
                     Some(self.encryption_of(Some(agent), self.seats_of(agent)))
                 }
                 LegRole::Caller | LegRole::Outside | LegRole::SecondCall { .. } => None,

@@ -19,10 +19,12 @@ use crate::{
     history::HistoryCommand,
     leg::{DialogRecord, Protection, Transport},
     node::DUTY_SINCE,
+    oversight::{Mode, SupervisorRequest},
     passed::{LOOPS_SINCE, PassedHeader, PassedName},
     phone::{Code, PHONES_SINCE, PhoneCommand},
     prompt::{Languages, PROMPTS_SINCE, PromptCommand},
     reach::REACH_SINCE,
+    recording::{RECORDING_SINCE, RecordingCommand, Unfit},
     schedule::ScheduleCommand,
     trunk::{Health, Registration, TRUNKS_SINCE},
     visit::VisitEvent,
@@ -135,6 +137,7 @@ impl Command {
                 | VisitEvent::KeysLost
                 | VisitEvent::SecretsLost
                 | VisitEvent::SecretIsOver => FLOWS_SINCE,
+                VisitEvent::Stored(_) => RECORDING_SINCE,
             },
             Self::Announce { .. } => FLOWS_SINCE,
             Self::SendLegHome(_) | Self::LegSilent(_) => REACH_SINCE,
@@ -170,6 +173,22 @@ impl Command {
                 | ScheduleCommand::SetObstacle { .. } => HISTORY_SINCE,
             },
             Self::Reseal(_) => ENCRYPTION_SINCE,
+            Self::Recording(command) => match **command {
+                RecordingCommand::ReportStored(_)
+                | RecordingCommand::Adopt(_)
+                | RecordingCommand::ReportStore(None | Some(Unfit::Full | Unfit::Failing))
+                | RecordingCommand::Hold { .. }
+                | RecordingCommand::LiftHold { .. }
+                | RecordingCommand::Erase { .. } => RECORDING_SINCE,
+            },
+            Self::Supervise {
+                ask:
+                    SupervisorRequest::Observe(Mode::Listen | Mode::Whisper | Mode::Join)
+                    | SupervisorRequest::TakeOver
+                    | SupervisorRequest::Leave,
+                ..
+            }
+            | Self::LegPaused(_) => RECORDING_SINCE,
             Self::Drill(command) => match &**command {
                 DrillCommand::Begin { steps, .. } | DrillCommand::PutSchedule { steps, .. } => {
                     steps.iter().map(Step::since).fold(DRILLS_SINCE, u16::max)
@@ -241,6 +260,11 @@ impl AgentRequest {
                 CONVERSATIONS_SINCE
             }
             Self::Transfer(target) | Self::Consult(target) => target.since(),
+            Self::Record
+            | Self::PauseRecording
+            | Self::ResumeRecording
+            | Self::Collect(_)
+            | Self::AskForHelp => RECORDING_SINCE,
         }
     }
 }

@@ -17,6 +17,7 @@ use crate::{
     },
     machine::Machine,
     node::RelayRecord,
+    oversight::OversightView,
     playing::VisitView,
     reach::Home,
     signalling::SipView,
@@ -44,6 +45,7 @@ pub struct LegView {
     pub done: LastRequests,
     pub sip: SipView,
     pub visit: Option<Box<VisitView>>,
+    pub oversight: Option<Box<OversightView>>,
     /// Where the leg goes if its peer does not answer a new owner. A change of it alone brings no new view.
     pub home: Option<Box<Home>>,
     /// For how long a new owner leaves a conversation on a relay that it cannot reach.
@@ -113,7 +115,7 @@ impl Machine {
     #[must_use]
     pub fn view(&self, id: LegId) -> Option<LegView> {
         let leg = self.legs.get(&id)?;
-        let goal = match (&leg.phase, leg.role) {
+        let mut goal = match (&leg.phase, leg.role) {
             (LegPhase::Ending { from, cause }, _) => Goal::End { from: *from, cause: *cause },
             (LegPhase::Inviting, _) => self.ring_goal(leg),
             (LegPhase::Active, role) => self.conversation_goal(leg).unwrap_or_else(|| match role {
@@ -121,6 +123,7 @@ impl Machine {
                 _ => self.agent_goal(leg),
             }),
         };
+        let oversight = self.oversee(leg, &mut goal);
         let relay = leg.media().and_then(|media| self.relay_record(&media.relay));
         let [inviter, inviter_tls] = [Transport::Udp, Transport::Tls]
             .map(|transport| self.sip_of(leg.invitation.as_ref()?.by.node, transport));
@@ -140,6 +143,7 @@ impl Machine {
             done,
             sip,
             visit: self.visit_view(leg),
+            oversight,
             home: self.home_of(leg).map(Box::new),
             stay: self.stay_of(leg),
             length_max: (leg.role == LegRole::Outside)
@@ -149,7 +153,9 @@ impl Machine {
 
     /// A phone that registers anew under another Contact has two bindings for a while, with one source: it rings once.
     fn other_phones(&self, leg: &Leg) -> Vec<PhoneTarget> {
-        let (LegRole::Agent { agent, .. }, Some(invitation)) = (leg.role, &leg.invitation) else {
+        let (LegRole::Agent { agent, .. } | LegRole::Supervisor { agent }, Some(invitation)) =
+            (leg.role, &leg.invitation)
+        else {
             return Vec::new();
         };
         let first = &invitation.target;
@@ -168,8 +174,8 @@ impl Machine {
         let gone = Goal::End { from: EndingFrom::Inviting, cause: EndCause::OfferWithdrawn };
         let offer = match leg.role {
             LegRole::Agent { offer, .. } => offer,
-            // An outside party answers no offer.
-            LegRole::Outside => OfferNumber::default(),
+            // Neither answers an offer.
+            LegRole::Outside | LegRole::Supervisor { .. } => OfferNumber::default(),
             LegRole::Caller | LegRole::SecondCall { .. } => {
                 return self.call_goal(leg).unwrap_or(gone);
             }

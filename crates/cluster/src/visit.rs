@@ -22,6 +22,7 @@ use tandem_routing::{
 use crate::{
     ids::{ContactId, GroupId, LegId, QueueId, TenantId},
     machine::Machine,
+    recording::StoredPart,
     rows::rows,
 };
 
@@ -88,6 +89,8 @@ pub enum VisitState {
     Message {
         length: Millis,
     },
+    /// Hears the notice of the recording to its end, while their agent waits.
+    Notice,
 }
 
 /// What a waiting caller has been told, and when the next announcement is due.
@@ -149,6 +152,8 @@ pub enum VisitEvent {
     SecretsLost,
     /// The caller has stopped typing secret digits.
     SecretIsOver,
+    /// In place of [`Self::Recorded`], for audio that is in the stores.
+    Stored(StoredPart),
 }
 
 impl Debug for VisitEvent {
@@ -158,6 +163,7 @@ impl Debug for VisitEvent {
             Self::Played { serial } => write!(f, "Played({serial})"),
             Self::Key(_) => f.write_str("Key"),
             Self::Recorded(audio) => audio.fmt(f),
+            Self::Stored(part) => part.fmt(f),
             Self::Answer { ask, answer } => write!(f, "Answer({ask}, given: {})", answer.is_some()),
             Self::KeysLost => f.write_str("KeysLost"),
             Self::SecretsLost => f.write_str("SecretsLost"),
@@ -244,7 +250,7 @@ pub struct VoicemailRoom {
 pub struct EndedVisit {
     pub ended: ClusterTime,
     pub visit: Visit,
-    /// The voicemail that the caller left.
+    /// The voicemail that the caller left. It is empty if its audio is in the stores.
     pub message: Option<Audio>,
 }
 

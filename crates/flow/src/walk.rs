@@ -196,6 +196,12 @@ impl Flow {
 }
 
 impl Walk {
+    /// Leaves the flow in the middle of a step. Secret digits that no program has got are given up.
+    pub fn leave(&mut self) {
+        (self.phase, self.typed, self.tries) = (Phase::Entering, Personal::default(), 0);
+        self.secrets.clear();
+    }
+
     /// Drops what the caller has typed, and what programs have said of them.
     pub fn forget_caller(&mut self) {
         self.typed = Personal::default();

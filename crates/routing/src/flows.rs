@@ -28,6 +28,8 @@ use crate::{
 /// What the callers of one queue hear while they wait, and afterwards.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Treatment {
+    /// Of the recording. It is heard only while the queue records.
+    pub notice: Vec<String>,
     pub greeting: Vec<String>,
     pub music: Vec<String>,
     /// One in each announcement, in turn.
@@ -61,6 +63,7 @@ impl Treatment {
         let meaning = |word: &String| Announced::ALL.iter().find(|(_, it)| it == word);
         let every = get(&queue::ANNOUNCE_EVERY_MS).and_then(Value::as_whole);
         let treatment = Self {
+            notice: texts(get(&queue::RECORD_NOTICE)),
             greeting: texts(get(&queue::GREETING)),
             music: texts(get(&queue::MUSIC)),
             messages: texts(get(&queue::MESSAGES)),
@@ -73,7 +76,8 @@ impl Treatment {
         let asks = treatment.prompts().next().is_some()
             || treatment.repeats()
             || !treatment.exit_keys.is_empty()
-            || treatment.rating;
+            || treatment.rating
+            || get(&queue::RECORD_DECLINE_KEY).is_some();
         asks.then_some(treatment)
     }
 
@@ -84,7 +88,7 @@ impl Treatment {
     }
 
     pub fn prompts(&self) -> impl Iterator<Item = &String> {
-        self.greeting.iter().chain(&self.music).chain(&self.messages)
+        self.greeting.iter().chain(&self.music).chain(&self.messages).chain(&self.notice)
     }
 }
 

@@ -38,7 +38,7 @@ mod matching;
 pub mod reach;
 
 pub use apply::{
-    AgentPhone, Arrival, CallerLeg, Comes, Destination, Hold, MESSAGES_SINCE, NoOutcome,
+    AgentPhone, Arrival, CallerLeg, Comes, Destination, Hold, Listening, MESSAGES_SINCE, NoOutcome,
     SettingsOutcome,
 };
 

@@ -59,6 +59,14 @@ impl Sub<Millis> for ClusterTime {
     }
 }
 
+impl Add for Millis {
+    type Output = Self;
+
+    fn add(self, other: Self) -> Self {
+        Self(self.0.saturating_add(other.0))
+    }
+}
+
 impl AddAssign for Millis {
     fn add_assign(&mut self, other: Self) {
         self.0 = self.0.saturating_add(other.0);

@@ -648,6 +648,10 @@ fn refusal(rejection: &Rejection) -> (StatusCode, &'static str) {
         Rejection::Queue(QueueRejection::LimitReached { .. }) | Rejection::LimitReached { .. } => {
             (StatusCode::SERVICE_UNAVAILABLE, "a limit of the cluster is reached")
         }
+        Rejection::CallMustBeRecordable(_) => (
+            StatusCode::SERVICE_UNAVAILABLE,
+            "the queue requires a recording, which cannot be stored",
+        ),
         Rejection::TrunkMustHaveRoom(_) => {
             (StatusCode::SERVICE_UNAVAILABLE, "the trunk has as many calls as it may")
         }

@@ -14,6 +14,7 @@ use super::{Kind, Leg, Stage, TimerKind, facts::Fact, refer::Referral};
 use crate::{
     CallControl,
     core::Core,
+    io::Tone,
     io::{Note, Now},
     limits::{ASK_WITHIN, ASKS_PER_LEG_MAX, TONE_LASTS},
 };
@@ -28,8 +29,8 @@ pub(crate) struct PhoneRequests {
     pub(crate) referral: Option<Box<Referral>>,
     /// When the phone last got the result of a transfer, and which.
     pub(crate) reported: Option<(Instant, StatusCode)>,
-    /// Until when the agent hears the tone of a refusal.
-    pub(crate) tone_until: Option<Instant>,
+    /// The tone that the agent hears for a moment.
+    pub(crate) tone: Option<Tone>,
 }
 
 impl Leg {
@@ -37,7 +38,12 @@ impl Leg {
     pub(crate) fn may_ask(&self) -> bool {
         let role = self.view.as_ref().map(|view| view.leg.role);
         self.is_established()
-            && matches!(role, Some(LegRole::Agent { .. } | LegRole::SecondCall { .. }))
+            && matches!(
+                role,
+                Some(
+                    LegRole::Agent { .. } | LegRole::SecondCall { .. } | LegRole::Supervisor { .. }
+                )
+            )
     }
 }
 
@@ -141,7 +147,7 @@ impl Core {
 
     pub(crate) fn play_refusal(&mut self, now: Now, leg: &mut Leg) {
         if leg.is_established() {
-            leg.asks.tone_until = Some(now.instant + TONE_LASTS);
+            leg.asks.tone = Some(Tone::Refused);
             self.set_timer(leg.id, TimerKind::Tone, now.instant + TONE_LASTS);
             self.sync_media(leg);
         }
@@ -152,19 +158,29 @@ impl Core {
 pub(crate) fn status_of(refusal: &Refusal) -> StatusCode {
     match refusal {
         Refusal::UnknownTarget => StatusCode::NOT_FOUND,
-        Refusal::ColleagueIsBusy(_) | Refusal::ThirdPartyIsThere | Refusal::CarrierTransfers => {
-            StatusCode::BUSY_HERE
-        }
+        Refusal::ColleagueIsBusy(_)
+        | Refusal::ThirdPartyIsThere
+        | Refusal::CarrierTransfers
+        | Refusal::CallerIsAside
+        | Refusal::SupervisorIsBusy(_)
+        | Refusal::TooManySupervisors
+        | Refusal::AnotherSupervisorSpeaks => StatusCode::BUSY_HERE,
         Refusal::Queue(_)
         | Refusal::ColleagueHasNoPhone(_)
         | Refusal::ColleagueAbroadIsUnavailable
         | Refusal::NotAnsweredYet
-        | Refusal::NoTrunk => StatusCode::TEMPORARILY_UNAVAILABLE,
+        | Refusal::NoTrunk
+        | Refusal::NoStore
+        | Refusal::RecordingQuotaIsUsed => StatusCode::TEMPORARILY_UNAVAILABLE,
         // RFC 3891 section 3.
         Refusal::NoThirdParty => StatusCode::CALL_OR_TRANSACTION_DOES_NOT_EXIST,
         Refusal::NoConversation
         | Refusal::NoRedirect
         | Refusal::NotTheirCaller
+        | Refusal::QueueDoesNotRecord
+        | Refusal::CallerHasDeclined
+        | Refusal::SupervisorIsNotInTheCall(_)
+        | Refusal::AgentMayNotSupervise
         | Refusal::NumberIsNotAllowed(_) => StatusCode::FORBIDDEN,
     }
 }

@@ -9,7 +9,7 @@ use tandem_cluster::{
     leg::LegRole,
     passed::{PassedIn, Passes},
 };
-use tandem_routing::command::DeclineCause;
+use tandem_routing::{command::DeclineCause, time::ClusterTime};
 use tandem_sip::message::StatusCode;
 
 use super::{
@@ -58,6 +58,8 @@ pub(crate) enum Fact {
     Returns(ReturnReport),
     /// The report that the leg's visit has ready.
     Visits,
+    /// The relay has stopped for the pause that began at this time.
+    Paused(ClusterTime),
 }
 
 /// A fact whose proposal is in flight.
@@ -144,6 +146,7 @@ impl Core {
                 let fact = Box::new(leg.asks.waiting.front()?.clone());
                 Command::LegAsks(LegFact { leg: id, epoch, fact })
             }
+            Fact::Paused(fact) => Command::LegPaused(LegFact { leg: id, epoch, fact }),
             Fact::Returns(fact) => Command::LegReturns(LegFact { leg: id, epoch, fact }),
             Fact::Visits => {
                 Command::LegVisits(LegFact { leg: id, epoch, fact: leg.visit.telling.clone()? })

@@ -121,7 +121,7 @@ impl Core {
         }
         let wanted = self.wanted_session(leg);
         if leg.media.told.as_ref() == Some(&wanted) {
-            return;
+            return self.report_pause(leg);
         }
         let spec = leg.media.next_revision(wanted.clone());
         leg.media.told = Some(wanted);
@@ -337,6 +337,7 @@ impl Core {
         if self.replace_lost_relay(now, leg) {
             return;
         }
+        leg.oversight.is_unsure = !self.may_act(now);
         leg.media.told = None;
         let logged = leg.logged_stream();
         leg.media.hand_stream_over(now, leg.epoch, logged, &mut self.prng);
@@ -463,6 +464,7 @@ fn wanted(leg: &Leg) -> SessionSpec {
         message: leg.played_message(),
         keys: leg.key_spec(),
         recorded: leg.recorded_spec(),
+        oversight: leg.oversight_spec(&media.relay.id),
         srtp: media.encryption.spec(&media.encryption.ours),
     }
 }
@@ -513,7 +515,7 @@ pub(crate) fn source(leg: &Leg, at: &Name) -> Source {
         None => Source::Music,
     };
     match leg.view.as_ref().map(|view| &view.goal) {
-        _ if leg.asks.tone_until.is_some() => Source::Tone(Tone::Refused),
+        _ if let Some(tone) = leg.asks.tone => Source::Tone(tone),
         Some(Goal::Treat | Goal::Return(_)) => treatment(),
         // The phone answered, but the log has not accepted the answer yet.
         Some(Goal::Ring(_)) => Source::Beep,
@@ -533,11 +535,12 @@ pub(crate) fn source(leg: &Leg, at: &Name) -> Source {
 
 /// The parties whose relays a session at this relay can reach.
 fn peers(bridges: &[Bridge], at: &Name) -> Source {
-    let peer = |bridge: &Bridge| {
-        let relay = bridge.media.relay.clone();
-        let link = if relay == *at { None } else { Some(bridge.relay.as_ref()?.link.clone()) };
-        Some(Peer { leg: bridge.leg, relay, link })
-    };
-    let peers: Vec<Peer> = bridges.iter().filter_map(peer).collect();
+    let peers: Vec<Peer> = bridges.iter().filter_map(|bridge| peer_at(bridge, at)).collect();
     if peers.is_empty() { Source::Silence } else { Source::Peers(peers) }
+}
+
+pub(super) fn peer_at(bridge: &Bridge, at: &Name) -> Option<Peer> {
+    let relay = bridge.media.relay.clone();
+    let link = if relay == *at { None } else { Some(bridge.relay.as_ref()?.link.clone()) };
+    Some(Peer { leg: bridge.leg, relay, link })
 }

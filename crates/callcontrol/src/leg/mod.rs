@@ -18,6 +18,7 @@ pub(crate) mod listening;
 pub(crate) mod media;
 mod media_side;
 pub(crate) mod missed_bye;
+pub(crate) mod oversight;
 pub(crate) mod passing;
 pub(crate) mod phone_calls;
 pub(crate) mod probe;
@@ -87,7 +88,7 @@ pub(crate) enum Kind {
     Agent(OfferNumber),
     /// Our call through a trunk: to a caller who is called back, for the agent of this offer, or to an outside party.
     CalledBack(OfferNumber),
-    /// The call that an agent's phone makes to consult.
+    /// The call that an agent's phone makes to consult, or to supervise.
     SecondCall,
     /// A phone's call to a feature code. The log does not have it.
     FeatureCode,
@@ -286,6 +287,7 @@ pub(crate) struct Leg {
     pub(crate) asks: PhoneRequests,
     pub(crate) keys: Keys,
     pub(crate) visit: VisitSide,
+    pub(crate) oversight: oversight::OversightSide,
     /// What the phone dialled, if it made this call.
     pub(crate) dialled: Option<Box<Dialled>>,
 }
@@ -342,6 +344,7 @@ impl Leg {
             asks: PhoneRequests::default(),
             keys: Keys::default(),
             visit: VisitSide::default(),
+            oversight: oversight::OversightSide::default(),
             dialled: None,
         }
     }
@@ -382,7 +385,7 @@ impl Leg {
     /// The Contact of the phone by which this agent talks here.
     pub(crate) fn phone_of(&self, agent: AgentId) -> Option<&str> {
         let row = &self.view.as_ref()?.leg;
-        let is_theirs = matches!(row.role, LegRole::Agent { agent: whose, .. } if whose == agent);
+        let is_theirs = matches!(row.role, LegRole::Agent { agent: whose, .. } | LegRole::Supervisor { agent: whose } if whose == agent);
         if !self.is_established() || !is_theirs {
             return None;
         }
@@ -428,9 +431,13 @@ impl Leg {
     /// True until the peer has answered the offer of the relay's new socket. Many phones and carriers drop
     /// audio from an address that they have not been told.
     pub(crate) fn awaits_new_socket(&self) -> bool {
-        let Self { sip, media, .. } = self;
-        let known = sip.reinvite.as_ref().map_or(&sip.stated, |sent| &sent.stated_before);
-        let is_new = known.is_some() && *known != media.local && media.successor.is_none();
-        is_new && self.is_established() && !media.reinvite_failed
+        let is_new = self.knows_another_socket() && self.media.successor.is_none();
+        is_new && self.is_established() && !self.media.reinvite_failed
+    }
+
+    /// True while the last socket that the peer has accepted is not that of the leg's session.
+    pub(crate) fn knows_another_socket(&self) -> bool {
+        let known = self.sip.reinvite.as_ref().map_or(&self.sip.stated, |sent| &sent.stated_before);
+        known.is_some() && *known != self.media.local
     }
 }

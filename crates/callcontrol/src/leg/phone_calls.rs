@@ -11,6 +11,7 @@ use tandem_cluster::{
     conversation::{SecondCall, Target},
     ids::{AgentId, PhoneId, TenantId},
     leg::{DialogRecord, MediaRecord},
+    oversight::SUPERVISE_CODE,
     phone::{Code, PhoneCommand},
     seal,
 };
@@ -122,7 +123,7 @@ impl CallControl {
             (Some((step, typed)), _) => {
                 (Kind::FeatureCode, Dialled::Code { phone, tenant, step, listening: None }, typed)
             }
-            (None, Some(agent)) if !text.starts_with('*') => (
+            (None, Some(agent)) if !text.starts_with('*') || text.starts_with(SUPERVISE_CODE) => (
                 Kind::SecondCall,
                 Dialled::Third { agent, target: core.target(&text) },
                 String::new(),
@@ -290,7 +291,7 @@ impl Core {
 
     /// A tone is over: a feature code's call ends, and an agent hears their call again.
     pub(crate) fn tone_due(&mut self, now: Now, leg: &mut Leg) {
-        leg.asks.tone_until = None;
+        leg.asks.tone = None;
         match leg.kind {
             // RFC 3261 section 15: no BYE before the ACK.
             Kind::FeatureCode if leg.sip.ok.is_some() => {

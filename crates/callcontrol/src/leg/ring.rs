@@ -53,7 +53,7 @@ impl Core {
         let origin = self.sdp_origin();
         let description = LocalDescription::new(origin, SdpVersionBlock::first());
         let (kind, reach) = match view.leg.role {
-            LegRole::Agent { .. } | LegRole::SecondCall { .. } => {
+            LegRole::Agent { .. } | LegRole::SecondCall { .. } | LegRole::Supervisor { .. } => {
                 (Kind::Agent(ring.offer), Reach::BySource)
             }
             LegRole::Caller | LegRole::Outside => (Kind::CalledBack(ring.offer), Reach::ByContact),

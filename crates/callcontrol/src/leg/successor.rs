@@ -107,6 +107,7 @@ impl Core {
             direction: without_sending(wanted.direction),
             origin,
             srtp: leg.media.encryption.spec(&keys),
+            oversight: leg.oversight_spec(&relay.id),
             // A playing would run out there before the caller can hear it.
             source: Some(source(leg, &relay.id))
                 .filter(|it| !matches!(it, Source::Play(_)))
@@ -169,6 +170,7 @@ impl Core {
             let talks = matches!(source(leg, &leg.media.relay.id), Source::Peers(_));
             let until = if talks { now.instant + OLD_SESSION_STAYS } else { now.instant };
             self.remove_session_at(from, leg.id, leg.epoch, until);
+            self.note_old_session(leg, until);
         }
     }
 

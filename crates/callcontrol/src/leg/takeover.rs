@@ -85,7 +85,10 @@ impl Core {
             }
             LegRole::Agent { offer, .. } => Kind::Agent(offer),
             LegRole::Outside => Kind::CalledBack(OfferNumber::default()),
-            LegRole::SecondCall { .. } => Kind::SecondCall,
+            LegRole::Supervisor { .. } if row.invitation.is_some() => {
+                Kind::Agent(OfferNumber::default())
+            }
+            LegRole::SecondCall { .. } | LegRole::Supervisor { .. } => Kind::SecondCall,
         };
         let owner = self.owner_of(row.id);
         let leg = Leg::new(row.id, row.epoch, owner, kind, sip, media);
@@ -126,7 +129,9 @@ impl Core {
         let next_hop = dialog.as_ref().and_then(|dialog| address_of(dialog.next_hop()));
         let reach = match row.role {
             LegRole::Caller | LegRole::Outside => Reach::of_trunk(next_hop, peer),
-            LegRole::Agent { .. } | LegRole::SecondCall { .. } => Reach::BySource,
+            LegRole::Agent { .. } | LegRole::SecondCall { .. } | LegRole::Supervisor { .. } => {
+                Reach::BySource
+            }
         };
         let mut sip = SipSide::new(now, transport, peer, reach, description);
         sip.dialog = dialog;

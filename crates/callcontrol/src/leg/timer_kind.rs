@@ -43,10 +43,12 @@ pub(crate) enum TimerKind {
     NewSocket,
     /// The next digit of a caller's number should have come.
     Digit,
+    /// The session at the former relay has been removed.
+    OldSession,
 }
 
 impl TimerKind {
-    pub(crate) const ALL: [Self; 20] = [
+    pub(crate) const ALL: [Self; 21] = [
         Self::Ok,
         Self::Ring,
         Self::Unheard,
@@ -67,5 +69,6 @@ impl TimerKind {
         Self::Tail,
         Self::NewSocket,
         Self::Digit,
+        Self::OldSession,
     ];
 }

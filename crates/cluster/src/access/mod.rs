@@ -96,6 +96,8 @@ pub enum Proof {
     Schedule,
     /// A node ends a step of a drill.
     Drill,
+    /// A supervisor's phone has dialled a feature code.
+    Phone,
 }
 
 /// Who makes a call, as their credential says.
@@ -171,6 +173,7 @@ impl fmt::Display for Author {
             Proof::SignOn => "sign-on",
             Proof::Schedule => "schedule",
             Proof::Drill => "drill",
+            Proof::Phone => "phone",
         };
         write!(f, "{kind} {}", self.name)
     }

@@ -20,6 +20,8 @@ use crate::{
     ids::{AgentId, ContactId, LegEpoch, LegId, QueueId, TenantId},
     leg::{Control, EndCause, Leg, LegPhase, LegRole, Owner},
     machine::Machine,
+    oversight::SUPERVISE_CODE,
+    recording::RECORDING_SINCE,
     records::Records,
 };
 
@@ -78,6 +80,11 @@ impl Machine {
             return Err(Rejection::LegPhaseMustFit { leg: fact.leg });
         }
         let is_main = self.agents_leg(contact).is_some_and(|main| main.id == fact.leg);
+        if let LegRole::Supervisor { .. } = role {
+            // A key that is reported again asks for a mode again, which changes nothing.
+            let done = self.observer_asks(contact, fact.leg, &fact.fact.ask, events);
+            return Ok(done.map_or_else(Reply::Refused, |()| Reply::Done));
+        }
         if !is_main && !matches!(role, LegRole::SecondCall { .. }) {
             return Ok(Reply::Refused(Refusal::NotTheirCaller));
         }
@@ -119,6 +126,15 @@ impl Machine {
         events: &mut Vec<Event>,
     ) -> Outcome {
         self.check_new_leg(second.leg, &second.dialog)?;
+        if let Target::Dialled { text, .. } = &second.target
+            && let Some(number) = text.expose().strip_prefix(SUPERVISE_CODE)
+            && self.header().machine_version >= RECORDING_SINCE
+        {
+            let admitted = self.admit_observer(proposer, second, number, events);
+            return admitted
+                .map(|contact| Reply::CallAdmitted { contact })
+                .map_err(Rejection::Conversation);
+        }
         let call = self.call_of_agent(second.agent).map_err(Rejection::Conversation)?;
         let found = self.find(&call, &second.target);
         let party = found.and_then(|found| self.call_third(&call, found, Purpose::Consult, events));
@@ -174,13 +190,21 @@ impl Machine {
         let call = self.call(id)?;
         let third = self.third_of(id);
         match (ask, third) {
+            (AgentRequest::Record, _) => self.record_on_request(id)?,
+            (AgentRequest::PauseRecording, _) => self.begin_pause(id),
+            (AgentRequest::ResumeRecording, _) => self.end_pause(id),
+            (AgentRequest::Collect(flow), _) => self.begin_collect(id, flow, events)?,
+            (AgentRequest::AskForHelp, _) => self.ask_for_help(id, call.agent),
             (AgentRequest::Hold, None) => self.set_stage(id, Stage::Holding),
             (AgentRequest::Hold, Some(third @ ThirdParty { purpose: Purpose::ThreeWay, .. })) => {
                 self.set_stage(id, Stage::Third(ThirdParty { purpose: Purpose::Consult, ..third }));
             }
             // The caller is on hold already.
             (AgentRequest::Hold, Some(_)) => {}
-            (AgentRequest::Resume, _) => self.dismiss_third(id, EndCause::PeerHungUp, events),
+            (AgentRequest::Resume, _) => {
+                self.end_collect(id);
+                self.dismiss_third(id, EndCause::PeerHungUp, events);
+            }
             (AgentRequest::Transfer(target), Some(third))
                 if self.is_called(&call, third, target) =>
             {
@@ -247,10 +271,18 @@ impl Machine {
 
     /// Looks a target up, for a call without a third party.
     fn find(&self, call: &Call, target: &Target) -> Result<Found, Refusal> {
-        if self.third_of(call.contact).is_some() {
-            return Err(Refusal::ThirdPartyIsThere);
-        }
+        self.check_plain_talk(call.contact)?;
         self.look_up(call, target)
+    }
+
+    /// Checks that a caller has their agent and nobody else.
+    pub(crate) fn check_plain_talk(&self, id: ContactId) -> Result<(), Refusal> {
+        self.call(id)?;
+        match (self.third_of(id), self.aside_of(id)) {
+            (Some(_), _) => Err(Refusal::ThirdPartyIsThere),
+            (None, Some(_)) => Err(Refusal::CallerIsAside),
+            (None, None) => Ok(()),
+        }
     }
 
     fn look_up(&self, call: &Call, target: &Target) -> Result<Found, Refusal> {
@@ -443,7 +475,7 @@ impl Machine {
     }
 
     /// Gives the caller to a third party who has answered.
-    pub(super) fn transfer_to_party(
+    pub(crate) fn transfer_to_party(
         &mut self,
         id: ContactId,
         party: LegId,

@@ -23,7 +23,9 @@ impl Machine {
     ) -> Outcome {
         let leg = self.owned(proposer, fact)?.clone();
         self.remove_leg(leg.id);
-        if matches!(leg.phase, LegPhase::Ending { .. }) || self.party_left(&leg, fact.fact, events)
+        if matches!(leg.phase, LegPhase::Ending { .. })
+            || matches!(leg.role, LegRole::Supervisor { .. })
+            || self.party_left(&leg, fact.fact, events)
         {
             return Ok(Reply::Done);
         }
@@ -39,7 +41,7 @@ impl Machine {
                 self.agent_gone(leg.contact, offer, fact.fact, events);
             }
             // These exist only in a conversation.
-            LegRole::Outside | LegRole::SecondCall { .. } => {}
+            LegRole::Outside | LegRole::SecondCall { .. } | LegRole::Supervisor { .. } => {}
         }
         Ok(Reply::Done)
     }
@@ -131,7 +133,7 @@ impl Machine {
         if held { CallerLeg::Held } else { CallerLeg::InDoubt }
     }
 
-    pub(super) fn end_contact(
+    pub(crate) fn end_contact(
         &mut self,
         contact: ContactId,
         reason: EndReason,

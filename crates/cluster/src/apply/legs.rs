@@ -32,6 +32,9 @@ impl Machine {
     ) -> Outcome {
         self.check_new_leg(call.leg, &call.dialog)?;
         let visit = self.visit_before_queue(call)?;
+        if visit.is_none() {
+            self.check_recordable(&call.called, None)?;
+        }
         let (tenant, contact) = match &visit {
             Some(visit) => (visit.tenant, visit.contact),
             None => self.enqueue_call(call, age, events)?,
@@ -127,7 +130,9 @@ impl Machine {
             let leg = leg.clone();
             return self.caller_answered(&leg, answered, events);
         }
-        if leg.role == LegRole::Outside || self.rings_as_third(leg) {
+        if matches!(leg.role, LegRole::Outside | LegRole::Supervisor { .. })
+            || self.rings_as_third(leg)
+        {
             let leg = leg.clone();
             return self.third_answered(&leg, answered, events);
         }
@@ -190,7 +195,7 @@ impl Machine {
             _ if self.rings_as_third(&leg) => self.third_failed(leg.contact, events),
             LegRole::Agent { offer, .. } => self.decline(offer, leg.contact, fact.fact, events),
             LegRole::Caller => self.caller_not_reached(&leg, fact.fact.into(), events),
-            LegRole::Outside | LegRole::SecondCall { .. } => {}
+            LegRole::Outside | LegRole::SecondCall { .. } | LegRole::Supervisor { .. } => {}
         }
         Ok(Reply::Done)
     }
@@ -230,7 +235,13 @@ impl Machine {
         };
         self.update_leg(fact.leg, |leg| leg.control = Control::Held);
         match (role, before) {
-            (LegRole::Agent { .. } | LegRole::Outside | LegRole::SecondCall { .. }, _) => {}
+            (
+                LegRole::Agent { .. }
+                | LegRole::Outside
+                | LegRole::SecondCall { .. }
+                | LegRole::Supervisor { .. },
+                _,
+            ) => {}
             (LegRole::Caller, Control::Deserted { .. }) => {
                 self.requeue(contact, AgentPhone::Answers, events);
             }
@@ -355,7 +366,7 @@ impl Machine {
     }
 
     /// The invitation of an agent's phone; `None` when no node can reach one.
-    pub(super) fn invitation(
+    pub(crate) fn invitation(
         &self,
         agent: &Agent,
         caller: CallerNumber,
@@ -366,7 +377,7 @@ impl Machine {
         Some(Invitation { target, agent: agent.name.clone(), caller, called, by })
     }
 
-    pub(super) fn ring_agent(
+    pub(crate) fn ring_agent(
         &mut self,
         tenant: TenantId,
         contact: ContactId,

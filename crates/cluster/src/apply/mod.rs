@@ -12,4 +12,4 @@ mod returns;
 mod seats;
 mod takeover;
 mod trunks;
-mod visits;
+pub(crate) mod visits;

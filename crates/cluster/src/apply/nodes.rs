@@ -323,6 +323,7 @@ impl Machine {
                 Expiry::Third(contact) => self.third_failed(*contact, events),
                 Expiry::Return(contact) => self.return_failed(*contact, events),
                 Expiry::Sound(id) => self.expire_sound(*id),
+                Expiry::Pause(contact) => self.end_pause(*contact),
                 Expiry::Visit(contact) => self.visit_due(*contact, events),
                 Expiry::Announcement(tenant) => self.tell_waiting_callers(*tenant),
             }

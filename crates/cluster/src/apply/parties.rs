@@ -41,7 +41,9 @@ impl Machine {
             row.records.set_media(&answered.media);
             row.phase = phase;
         });
-        if self.rings_for_flow(leg.contact, leg.id).is_some() {
+        if self.rings_for_flow(leg.contact, leg.id).is_some()
+            || self.observers.contains(&(leg.contact, leg.id))
+        {
             return Ok(Reply::Done);
         }
         let Some(third) = third else { return Ok(Reply::AnsweredTooLate) };

@@ -1,6 +1,7 @@
 //! Seats at shared phones, PINs, and what feature codes do.
 
 use tandem_routing::{
+    Listening,
     command::{Command as QueueCommand, Event, Readiness, Rejection as QueueRejection},
     entity::{Agent, DeviceState, LoginState},
     name::Name,
@@ -73,7 +74,7 @@ impl Machine {
         phone.ok_or_else(|| Rejection::Queue(QueueRejection::PhoneMustExist(name.clone())))
     }
 
-    pub(super) fn agent_id(&self, tenant: TenantId, name: &Name) -> Result<AgentId, Rejection> {
+    pub(crate) fn agent_id(&self, tenant: TenantId, name: &Name) -> Result<AgentId, Rejection> {
         let agent = self.queue.agent_named(tenant, name).map(|row| row.id);
         agent.ok_or_else(|| Rejection::Queue(QueueRejection::AgentMustExist(name.clone())))
     }
@@ -104,7 +105,7 @@ impl Machine {
                 return Ok(self.next_message(id, Some(heard), events));
             }
             Code::StopListening => {
-                self.queue.end_pause_for_message(id, events);
+                self.queue.end_listening(id, Listening::Voicemail, events);
                 return Ok(Reply::Done);
             }
             Code::SignOut => {

@@ -12,6 +12,7 @@ use tandem_routing::{
 use crate::{
     command::{LegFact, Outcome, Rejection, Reply},
     ids::{NodeId, PhoneId, SiteId},
+    leg::EndCause,
     leg::{Control, EndingFrom, Leg, LegPhase, LegRole, Owner},
     limits::{CSEQ_BLOCK, SDP_VERSION_BLOCK},
     machine::Machine,
@@ -122,6 +123,9 @@ impl Machine {
             (LegRole::Agent { offer, agent }, LegPhase::Inviting) => {
                 self.queue.offer_owner_lost(offer, events);
                 self.queue.set_device(agent, DeviceState::Recovering, events);
+            }
+            (LegRole::Supervisor { .. }, LegPhase::Inviting) => {
+                self.end_leg(leg.id, EndCause::Failed)
             }
             // A waiting caller is not offered until their leg is confirmed, so no agent gets a ghost call. A
             // conversation continues.

@@ -23,6 +23,7 @@ use crate::{
     node::Duty,
     phone::PhoneCommand,
     prompt::PromptCommand,
+    recording::{RecordingCommand, Stretch},
     schedule::{Phase, ScheduleCommand},
 };
 
@@ -127,6 +128,7 @@ fn asked_by(plan: &PlanSpec) -> impl Iterator<Item = (&'static str, Value)> {
 fn contact_of(command: &Command) -> Option<ContactId> {
     match command {
         Command::Converse { contact, .. }
+        | Command::Supervise { contact, .. }
         | Command::Queue(
             QueueCommand::End { contact, .. }
             | QueueCommand::SetPriority { contact, .. }
@@ -196,10 +198,40 @@ impl Machine {
                             Target::Dialled { .. } => ("to", text("a dialled number")),
                         })
                     }
+                    AgentRequest::Collect(flow) => Some(("flow", text(flow))),
                     _ => None,
                 };
                 (self.tenant_of_contact(*contact), named("contact", contact, to))
             }
+            Command::Supervise { contact, supervisor, ask } => {
+                let asked = [("supervision", text(ask.word())), ("supervisor", text(supervisor))];
+                (self.tenant_of_contact(*contact), named("contact", contact, asked))
+            }
+            Command::Recording(command) => match **command {
+                RecordingCommand::Hold { tenant, contact } => {
+                    (tenant, named("recording", contact, [("hold", text("set"))]))
+                }
+                RecordingCommand::LiftHold { tenant, contact } => {
+                    (tenant, named("recording", contact, [("hold", text("lifted"))]))
+                }
+                RecordingCommand::Erase { tenant, contact, stretch: Stretch::WHOLE, .. } => {
+                    (tenant, named("recording", contact, [("erased", text("all"))]))
+                }
+                RecordingCommand::Erase { tenant, contact, stretch, .. } => {
+                    let asked = [("erased_from_ms", stretch.from), ("erased_to_ms", stretch.to)];
+                    (
+                        tenant,
+                        named(
+                            "recording",
+                            contact,
+                            asked.map(|(key, at)| (key, Value::Whole(at.0))),
+                        ),
+                    )
+                }
+                RecordingCommand::ReportStored(_)
+                | RecordingCommand::Adopt(_)
+                | RecordingCommand::ReportStore(_) => return (TenantId::CLUSTER, Vec::new()),
+            },
             Command::History(command) => match &**command {
                 HistoryCommand::SetOutcome { outcome, .. } => {
                     let code = outcome.code.as_ref().map(|code| ("outcome", text(code)));

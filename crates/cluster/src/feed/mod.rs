@@ -34,6 +34,8 @@ pub use self::{
 use crate::{
     ids::{ContactId, GroupId, OfferNumber, Ordinal, TenantId},
     limits::{FEED_ROW_BYTES_MAX, FEED_ROW_RECORDS_MAX},
+    oversight::SupervisorRequest,
+    recording::RecordingEvent,
 };
 
 /// The machine version since which there is a feed.
@@ -226,6 +228,12 @@ pub enum What {
     ContactRated { contact: ContactId, queue: Name, agent: Name, rating: u8 },
     /// The announcement for everybody is this prompt now, or off.
     AnnouncementSwitched { prompt: Option<Name> },
+    /// Something has happened to a contact's recording.
+    Recording { contact: ContactId, event: RecordingEvent },
+    /// A supervisor has come into a call, changed who hears them, or left.
+    Supervision { contact: ContactId, supervisor: Option<Name>, step: SupervisorRequest },
+    /// An agent wants a supervisor. One whom another tenant has lent has no name here.
+    HelpAsked { contact: ContactId, queue: Name, agent: Option<Name> },
 }
 
 /// How a caller left a call flow. Appended to, never reordered.

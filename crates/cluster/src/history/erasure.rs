@@ -36,7 +36,9 @@ rows! {
 }
 
 impl Erasure {
-    fn is_about(&self, tenant: TenantId, caller: &CallerNumber, time: ClusterTime) -> bool {
+    /// True for what this caller did before the erasure.
+    #[must_use]
+    pub fn is_about(&self, tenant: TenantId, caller: &CallerNumber, time: ClusterTime) -> bool {
         tenant == self.tenant && time <= self.asked && self.spellings.contains(caller)
     }
 

@@ -12,8 +12,21 @@ use crate::{
 /// The machine version since which voicemail is not offered, and agents hear it by phone.
 pub const MESSAGES_SINCE: u16 = 8;
 
-fn listening() -> NotReadyReason {
-    NotReadyReason::Code("voicemail".parse().expect("a valid name"))
+/// What an agent's phone does that keeps calls from them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Listening {
+    Voicemail,
+    Supervising,
+}
+
+impl Listening {
+    fn reason(self) -> NotReadyReason {
+        let code = match self {
+            Self::Voicemail => "voicemail",
+            Self::Supervising => "supervising",
+        };
+        NotReadyReason::Code(code.parse().expect("a valid name"))
+    }
 }
 
 impl Agent {
@@ -68,9 +81,15 @@ impl State {
         }
     }
 
-    /// Keeps calls from an agent while their phone plays a voicemail. The pause ends by itself, in case nobody reports
+    /// Keeps calls from an agent while they listen at their phone. The pause ends by itself, in case nobody reports
     /// that they have hung up.
-    pub fn pause_for_message(&mut self, id: AgentId, length: Millis, events: &mut Vec<Event>) {
+    pub fn pause_to_listen(
+        &mut self,
+        id: AgentId,
+        to: Listening,
+        length: Millis,
+        events: &mut Vec<Event>,
+    ) {
         let (now, turn) = (self.counters.now, self.counters.ordinal);
         let until = now + length;
         let is_needed = self.agents.get(&id).is_some_and(|row| match row.work {
@@ -80,16 +99,16 @@ impl State {
         });
         if is_needed {
             self.update_agent(id, |row| {
-                row.enter(WorkState::Paused { why: listening(), until }, now, turn);
+                row.enter(WorkState::Paused { why: to.reason(), until }, now, turn);
             });
             events.push(Event::AgentChanged(id));
         }
     }
 
     /// Ends that pause.
-    pub fn end_pause_for_message(&mut self, id: AgentId, events: &mut Vec<Event>) {
+    pub fn end_listening(&mut self, id: AgentId, to: Listening, events: &mut Vec<Event>) {
         let work = self.agents.get(&id).map(|row| &row.work);
-        if matches!(work, Some(WorkState::Paused { why, .. }) if *why == listening()) {
+        if matches!(work, Some(WorkState::Paused { why, .. }) if *why == to.reason()) {
             self.end_work_state(id, events);
             self.run_work(events);
         }

@@ -26,7 +26,7 @@ mod written;
 
 pub use flows::{Arrival, Comes};
 pub use losses::{AgentPhone, CallerLeg, Hold};
-pub use messages::MESSAGES_SINCE;
+pub use messages::{Listening, MESSAGES_SINCE};
 pub use settings::{NoOutcome, SettingsOutcome};
 pub use transfer::Destination;
 

@@ -1,7 +1,7 @@
 //! The settings of an agent. Their phone's password is not a setting, so no file and no export holds it.
 
 use super::{
-    ENCRYPTION_SINCE, Kind, Opt, Options, Order, Setting, Shape,
+    ENCRYPTION_SINCE, Kind, Opt, Options, Order, RECORDING_SINCE, Setting, Shape,
     Shape::{List, Map, Name, OneOf, Record, Text, Whole, Written},
     Syntax,
     trunk::POLICIES,
@@ -64,6 +64,8 @@ settings! { AGENT:
     /// phones cannot register or call in clear.
     ENCRYPTION = Setting::new("encryption", OneOf(&POLICIES))
         .default_word("if-offered").option("encryption").since(ENCRYPTION_SINCE);
+    /// Lets the agent listen to any colleague of the tenant, by dialling `*56` and that colleague's number.
+    MAY_SUPERVISE = Setting::new("may_supervise", Shape::Flag).option("may-supervise").since(RECORDING_SINCE);
 }
 
 settings! { TIER_FIELDS:

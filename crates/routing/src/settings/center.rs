@@ -1,7 +1,8 @@
 //! The settings of tenants, sites and calendars.
 
 use super::{
-    Setting, Shape,
+    Kind, Order, RECORDING_SINCE, Setting, Shape,
+    Shape::List,
     Shape::{Hours, Map, Millis, Name, OneOf, Whole},
     queue::HOUR_MS,
 };
@@ -38,6 +39,14 @@ settings! { TENANT:
     /// The not-ready reason that an agent gives by dialling `*51` and a digit, as `1=lunch`.
     BREAK_REASONS = Setting::new("break_reasons", Map(&DIGIT, &Name(None), 10))
         .option_as("break-reason", "DIGIT=REASON").since(6);
+    /// How long all of the tenant's recordings may be together, in seconds. At the quota no further one begins.
+    QUOTA_RECORDINGS_S = Setting::new("recordings_s", COUNT)
+        .unset_means("no quota").option("recording-seconds").since(RECORDING_SINCE);
+    /// The sites whose nodes may store the tenant's recordings. Without any, all sites may.
+    RECORDING_SITES = Setting::new("recording_sites", List(&Name(Some(Kind::Site)), Order::Unique, 64))
+        .option("recording-site").since(RECORDING_SINCE);
+    /// Tells agents, by a beep and at their desk, when a supervisor listens.
+    TELL_AGENTS = Setting::new("tell_agents", Shape::Flag).option("tell-agents").since(RECORDING_SINCE);
 }
 
 settings! { SITE:

@@ -32,6 +32,7 @@ mod entry;
 mod fault;
 mod field;
 mod read;
+mod recording;
 mod syntax;
 #[cfg(test)]
 mod tests;
@@ -51,6 +52,7 @@ pub use self::{
     },
     fault::Fault,
     read::Answering,
+    recording::{Recorded, RecordingRules},
     syntax::Syntax,
     value::{Value, Values},
 };
@@ -66,6 +68,8 @@ pub const FLOWS_SINCE: u16 = 6;
 pub const HISTORY_SINCE: u16 = 10;
 /// The machine version that brought SIP over TLS, and SRTP.
 pub const ENCRYPTION_SINCE: u16 = 12;
+/// The machine version that brought recordings and supervisors, and took voicemail out of the log.
+pub const RECORDING_SINCE: u16 = 13;
 
 /// What has settings. Appended to, never reordered: the position is the encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

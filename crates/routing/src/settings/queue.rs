@@ -1,7 +1,7 @@
 //! The settings of a queue.
 
 use super::{
-    FLOWS_SINCE, HISTORY_SINCE, Kind, Options, Order, Setting,
+    FLOWS_SINCE, HISTORY_SINCE, Kind, Options, Order, RECORDING_SINCE, Setting,
     Shape::{Flag, List, Map, Millis, Name, OneOf, Record, Requirement, Text, Whole, Written},
     Syntax,
     definition::words,
@@ -152,6 +152,27 @@ settings! { QUEUE:
     /// the names of a flow's attributes, as `{account}`, stand for their values.
     RECORD_URL = Setting::new("record_url", Written(Syntax::Url))
         .option("record-url").since(HISTORY_SINCE);
+    /// Which conversations are recorded. With `on-request`, the agent begins the recording.
+    RECORD = Setting::new("record", OneOf(&["never", "always", "on-request"]))
+        .default_word("never").option("record").since(RECORDING_SINCE);
+    /// The share of conversations that `always` records, in percent. Agents can begin to record the others.
+    RECORD_PERCENT = Setting::new("record_percent", Whole(1, 100))
+        .default(100).option("record-percent").since(RECORDING_SINCE);
+    /// The prompts that tell callers of the recording. Every caller of a queue that records hears them to their end,
+    /// before the conversation begins.
+    RECORD_NOTICE = Setting::new("record_notice", PROMPTS).option("record-notice").since(RECORDING_SINCE);
+    /// The key by which a caller declines the recording, during the notice or while they wait.
+    RECORD_DECLINE_KEY = Setting::new("record_decline_key", OneOf(PHONE_KEYS))
+        .option_as("record-decline-key", "KEY").since(RECORDING_SINCE);
+    /// Refuses new callers (503), and ends conversations, while their recording cannot be stored. Without this, they
+    /// go on unrecorded.
+    RECORD_REQUIRED = Setting::new("record_required", Flag).option("record-required").since(RECORDING_SINCE);
+    /// How many days a recording is kept, unless it is under a legal hold. With 0 it is deleted within a minute. A change applies to later recordings.
+    RECORD_KEEP_DAYS = Setting::new("record_keep_days", Whole(0, 3_660))
+        .default(90).option("record-keep-days").since(RECORDING_SINCE);
+    /// How long a pause of the recording lasts if nobody ends it.
+    RECORD_PAUSE_MAX_MS = Setting::new("record_pause_max_ms", Millis(1_000, HOUR_MS))
+        .default(180_000).option("record-pause-max").since(RECORDING_SINCE);
 }
 
 settings! { AFTER_DECLINE_FIELDS:

@@ -130,12 +130,12 @@ impl State {
         given.map_or(center::OUTSIDE_CALL_MAX_MS.millis(), Millis)
     }
 
-    fn of_tenant(&self, tenant: TenantId, setting: &Setting) -> Option<&Value> {
+    pub(super) fn of_tenant(&self, tenant: TenantId, setting: &Setting) -> Option<&Value> {
         // A tenant with extras has a row, the default tenant too.
         self.extra(Kind::Tenant, tenant, &self.tenants.get(&tenant)?.name, setting)
     }
 
-    fn of_queue(&self, row: &Queue, setting: &Setting) -> Option<&Value> {
+    pub(super) fn of_queue(&self, row: &Queue, setting: &Setting) -> Option<&Value> {
         self.extra(Kind::Queue, row.tenant, &row.name, setting)
     }
 }

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 13 } else { 12 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 14 } else { 13 };
 
 /// An entity of the replicated state that is kept as one row.
 ///
@@ -148,6 +148,14 @@ pub enum TableTag {
     StepReport = 80,
     DrillSchedule = 81,
     TestCalls = 82,
+    Oversight = 83,
+    Observer = 84,
+    Recording = 85,
+    RecordedDay = 86,
+    UnfitStore = 87,
+    StoredMessage = 88,
+    /// Rows of the history, never of the state.
+    Catalog = 89,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

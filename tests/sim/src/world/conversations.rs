@@ -44,6 +44,7 @@ fn calls(machine: &Machine) -> BTreeMap<ContactId, Parties<'_>> {
                 Some(ContactState::Offered { .. } | ContactState::Calling { .. }),
             ) => {}
             (LegRole::Agent { .. } | LegRole::Outside, _) => call.thirds.push(leg),
+            (LegRole::Supervisor { .. }, _) => unreachable!("nobody supervises in the simulation"),
         }
     }
     calls

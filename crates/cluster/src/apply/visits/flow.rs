@@ -3,6 +3,7 @@
 use tandem_flow::{
     graph::Announce,
     speech::own,
+    trail::Mark,
     walk::{Input, Order, Phase, Speech, SpeechEnd, World, prompts},
 };
 use tandem_routing::{
@@ -13,9 +14,14 @@ use tandem_routing::{
     time::Millis,
 };
 
-use super::{Call, stop_playback};
+use super::{
+    Call,
+    aside::{Aside, leave_flow},
+    stop_playback,
+};
 use crate::{
-    command::{AdmitCall, Rejection},
+    command::AdmitCall,
+    command::Rejection,
     ids::{AgentId, ContactId, TenantId},
     limits::VISIT_BACKSTOP_MS,
     machine::Machine,
@@ -122,6 +128,10 @@ impl Machine {
         let order = visit.walk.take(&flow, &world, input, &mut marks);
         visit.state = VisitState::Flow;
         visit.may_type_secret |= visit.walk.phase == Phase::TypingSecret;
+        let is_aside = self.aside_of(visit.contact) == Some(Aside::Collect);
+        if is_aside {
+            marks.retain(|mark| *mark != Mark::SentToQueue);
+        }
         self.mark_steps(visit, from, marks);
         match order {
             None => {}
@@ -132,6 +142,8 @@ impl Machine {
                     Some(self.now() + Millis(u64::from(ask.timeout_ms) + VISIT_BACKSTOP_MS));
             }
             Some(Order::Yield) => self.go_on_in_next_entry(visit),
+            // The caller has an agent, so every way out of the flow leads back to them.
+            Some(_) if is_aside => leave_flow(visit),
             Some(Order::Queue(queue)) => {
                 self.enqueue(visit, Line { queue: queue.as_deref(), prefers: None }, events)
             }
@@ -180,7 +192,13 @@ impl Machine {
 
     pub(super) fn enqueue(&mut self, visit: &mut Visit, line: Line<'_>, events: &mut Vec<Event>) {
         let comes = Comes::OnTheLine(self.caller_leg(visit.contact));
-        match self.arrive(visit, line, comes, events) {
+        let arrived = match self
+            .check_recordable(&visit.called, line.queue.map(|name| (visit.tenant, name)))
+        {
+            Ok(()) => self.arrive(visit, line, comes, events).map_err(Rejection::Queue),
+            Err(rejection) => Err(rejection),
+        };
+        match arrived {
             Ok(contact) => {
                 if contact != visit.contact {
                     // They had been promised a callback, and have that place.
@@ -196,7 +214,9 @@ impl Machine {
             Err(_) if self.has_way_out_of_queue(visit) => {
                 self.walk_on(visit, Input::Refused, events)
             }
-            Err(QueueRejection::QueueMustBeOpen(_)) => self.say_goodbye(visit, &[own::CLOSED]),
+            Err(Rejection::Queue(QueueRejection::QueueMustBeOpen(_))) => {
+                self.say_goodbye(visit, &[own::CLOSED])
+            }
             Err(_) => self.say_goodbye(visit, &[own::BUSY]),
         }
     }

@@ -1,7 +1,7 @@
 //! Agents hear their voicemail by phone.
 
 use tandem_flow::{limits::LISTENER_CHOOSES_MS, speech::Phrase};
-use tandem_routing::{command::Event, time::Millis};
+use tandem_routing::{Listening, command::Event, time::Millis};
 
 use crate::{
     command::Reply,
@@ -28,8 +28,14 @@ impl Machine {
             digits.iter().filter_map(|name| self.sound(visit.tenant, language, name)).collect();
         let audio = self.recording_of(contact);
         let digits_ms = PHRASE_MS_MAX + 1_000 * digits.len() as u64;
-        let longest_ms = digits_ms + audio.length_ms() + u64::from(LISTENER_CHOOSES_MS);
-        self.queue.pause_for_message(agent, Millis(longest_ms + VISIT_BACKSTOP_MS), events);
+        let stored_ms = self.stored_messages.get(&contact).map_or(0, |row| row.length.0);
+        let longest_ms = digits_ms + audio.length_ms() + stored_ms + u64::from(LISTENER_CHOOSES_MS);
+        self.queue.pause_to_listen(
+            agent,
+            Listening::Voicemail,
+            Millis(longest_ms + VISIT_BACKSTOP_MS),
+            events,
+        );
         let recording = crate::prompt::sound_id(&audio.0);
         Reply::Message(Box::new(SpokenMessage { contact, caller, recording }))
     }
@@ -39,7 +45,10 @@ impl Machine {
         // There are far fewer recordings than contacts.
         let recorded_after = |id: &ContactId| {
             let behind = (*id, u32::MAX);
-            self.recorded.iter_from(&behind).next().map(|part| part.contact)
+            let in_log = self.recorded.iter_from(&behind).next().map(|part| part.contact);
+            let stored =
+                self.stored_messages.iter_from(id).map(|row| row.contact).find(|next| next != id);
+            in_log.into_iter().chain(stored).min()
         };
         let mut ids =
             std::iter::successors(recorded_after(&after.unwrap_or_default()), recorded_after);

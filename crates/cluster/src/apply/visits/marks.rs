@@ -117,7 +117,7 @@ impl Machine {
         self.tell_feed(visit.tenant, What::FlowLeft { contact, flow, step, how, lasted });
     }
 
-    pub(super) fn tell_feed(&mut self, tenant: TenantId, what: What) {
+    pub(crate) fn tell_feed(&mut self, tenant: TenantId, what: What) {
         let row =
             if tenant == TenantId::DEFAULT { None } else { self.queue.tenants().get(&tenant) };
         self.feed.push(&Record { tenant, tenant_name: row.map(|row| row.name.clone()), what });

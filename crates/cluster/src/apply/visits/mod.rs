@@ -2,6 +2,7 @@
 //!
 //! Each function works on a copy of the row, and whoever took the copy puts it back.
 
+pub(crate) mod aside;
 mod flow;
 mod listening;
 mod marks;
@@ -95,7 +96,7 @@ impl Machine {
     }
 
     /// The established leg of a caller.
-    fn line_of(&self, contact: ContactId) -> Option<&Leg> {
+    pub(crate) fn line_of(&self, contact: ContactId) -> Option<&Leg> {
         self.callers_leg(contact).filter(|leg| leg.phase == LegPhase::Active)
     }
 
@@ -118,6 +119,9 @@ impl Machine {
             {
                 self.played(&mut visit, events);
             }
+            (VisitEvent::Key(key), _) if self.decline_key(&visit) == Some(*key) => {
+                self.decline_by_key(&mut visit, *key)
+            }
             (VisitEvent::Key(key), VisitState::Flow) => {
                 self.walk_on(&mut visit, Input::Key(*key), events)
             }
@@ -130,6 +134,9 @@ impl Machine {
             (VisitEvent::Key(key), VisitState::Rating { .. }) => self.rate(&mut visit, Some(*key)),
             (VisitEvent::Recorded(audio), VisitState::Voicemail(_)) => {
                 self.record(&mut visit, audio, events)
+            }
+            (VisitEvent::Stored(part), VisitState::Voicemail(_)) => {
+                self.note_stored_part(&mut visit, *part, events)
             }
             (VisitEvent::Answer { ask, answer }, VisitState::Flow) if *ask == visit.walk.asks => {
                 self.walk_on(&mut visit, Input::Answer(answer.clone()), events);
@@ -155,8 +162,11 @@ impl Machine {
         if let (Some(_), VisitState::Waiting(waiting)) = (&visit.speech, &mut visit.state) {
             waiting.leave_time_for_music(self.now());
         }
+        let was_notice = self.hears_notice(visit);
         (visit.speech, visit.until) = (None, None);
         match visit.state {
+            VisitState::Notice => self.notice_is_over(visit),
+            VisitState::Waiting(_) if was_notice => self.notice_is_over(visit),
             VisitState::Announcement => self.follow_number(visit, events),
             VisitState::Flow => self.walk_on(visit, Input::Played, events),
             VisitState::Waiting(_) => self.wait_on(visit),
@@ -255,7 +265,9 @@ impl Machine {
             return self.put_visit(visit);
         }
         self.remove_visit(visit.contact);
-        let message = Some(self.take_recording(visit.contact)).filter(|audio| !audio.0.is_empty());
+        let is_stored = self.stored_messages.contains(&visit.contact);
+        let message = Some(self.take_recording(visit.contact))
+            .filter(|audio| is_stored || !audio.0.is_empty());
         let key = EndedVisit::key(self.group, visit.contact);
         let value = Some(EndedVisit { ended: self.now(), visit, message }.stored());
         self.history_rows.push(RowChange { key, value, was: Was::Present });
@@ -337,6 +349,7 @@ impl Machine {
         if let Some(row) = self.passed.remove(&visit.contact).cloned() {
             self.passed.insert(Passed { contact: to, ..row });
         }
+        self.pass_refusal_on(visit.contact, to);
         self.update_leg(visit.leg, |row| row.contact = to);
         visit.contact = to;
     }

@@ -1,5 +1,5 @@
-//! Recordings: a voicemail, or the announcement for everybody. Each part is committed as it is spoken, so no loss of a
-//! node or relay takes back what was said.
+//! What a caller speaks: a voicemail, or the announcement for everybody. Each part is stored and committed as it is spoken,
+//! so no loss of a node or relay takes back what was said.
 
 use tandem_flow::{
     limits::RECORDING_MS_MAX,
@@ -16,6 +16,7 @@ use crate::{
     ids::{ContactId, TenantId},
     limits::{AUDIO_BYTES_PER_S, MESSAGES_PER_CALLER_MAX, RECORDED_BYTES_MAX, RECORDED_PARTS_MAX},
     machine::Machine,
+    recording::{MessagePart, StoredMessage, StoredPart},
     visit::{ANNOUNCEMENT_PROMPT, RecordedPart, Visit, VisitState, VoicemailDraft, VoicemailRoom},
 };
 
@@ -31,6 +32,14 @@ const POLISHED_SINCE: u16 = 8;
 
 /// The last tenth of the store is for those who are speaking already, and for announcements.
 const MESSAGES_BYTES_MAX: usize = RECORDED_BYTES_MAX / 10 * 9;
+
+impl StoredPart {
+    #[must_use]
+    pub fn of(audio: &Audio) -> Self {
+        let loud = audio.0.iter().filter(|sample| !**sample & 0x7f >= VOICE_MIN);
+        Self { length: Millis(audio.length_ms()), has_voice: loud.count() >= VOICE_SAMPLES_MIN }
+    }
+}
 
 impl Machine {
     #[must_use]
@@ -60,7 +69,10 @@ impl Machine {
             return self.recorded_bytes() < RECORDED_BYTES_MAX;
         }
         let VoicemailRoom { used, most } = self.voicemail_room(visit.tenant);
-        let messages = self.index.visits_like(visit).filter(|id| self.recorded.contains(&(*id, 0)));
+        let messages = self
+            .index
+            .visits_like(visit)
+            .filter(|id| self.recorded.contains(&(*id, 0)) || self.stored_messages.contains(id));
         used < most && messages.count() < MESSAGES_PER_CALLER_MAX
     }
 
@@ -97,15 +109,49 @@ impl Machine {
     }
 
     pub(super) fn record(&mut self, visit: &mut Visit, audio: &Audio, events: &mut Vec<Event>) {
-        let VisitState::Voicemail(recording) = &mut visit.state else { return };
-        let (contact, tenant, part) = (visit.contact, visit.tenant, recording.parts);
-        recording.parts += 1;
-        recording.length += Millis(audio.length_ms());
-        let loud = audio.0.iter().filter(|sample| !**sample & 0x7f >= VOICE_MIN);
-        recording.has_voice |= loud.count() >= VOICE_SAMPLES_MIN;
-        let row = RecordedPart { contact, part, tenant, audio: audio.clone() };
+        let VisitState::Voicemail(recording) = &visit.state else { return };
+        // An owner whose copy of the log was behind can send the audio of a message that began in the stores.
+        if self.stored_messages.contains(&visit.contact) {
+            return;
+        }
+        let row = RecordedPart {
+            contact: visit.contact,
+            part: recording.parts,
+            tenant: visit.tenant,
+            audio: audio.clone(),
+        };
         self.index.add_recorded(&row);
         self.recorded.insert(row);
+        self.count_part(visit, StoredPart::of(audio), events);
+    }
+
+    pub(super) fn note_stored_part(
+        &mut self,
+        visit: &mut Visit,
+        part: StoredPart,
+        events: &mut Vec<Event>,
+    ) {
+        let Some(MessagePart { contact, from, .. }) = self.next_message_part(visit.leg) else {
+            return;
+        };
+        self.forget_stored_message(contact);
+        let row = StoredMessage { contact, tenant: visit.tenant, length: from + part.length };
+        self.index.add_stored_message(&row);
+        self.stored_messages.insert(row);
+        self.count_part(visit, part, events);
+    }
+
+    fn forget_stored_message(&mut self, contact: ContactId) {
+        if let Some(row) = self.stored_messages.remove(&contact) {
+            self.index.remove_stored_message(row);
+        }
+    }
+
+    fn count_part(&mut self, visit: &mut Visit, part: StoredPart, events: &mut Vec<Event>) {
+        let VisitState::Voicemail(recording) = &mut visit.state else { return };
+        recording.parts += 1;
+        recording.length += part.length;
+        recording.has_voice |= part.has_voice;
         // A new relay begins its own count of the length.
         if recording.length.0 >= RECORDING_MS_MAX.into()
             || recording.parts >= RECORDED_PARTS_MAX
@@ -182,6 +228,7 @@ impl Machine {
 
     /// Removes a recording from the state.
     pub(super) fn take_recording(&mut self, contact: ContactId) -> Audio {
+        self.forget_stored_message(contact);
         let audio = self.recording_of(contact);
         let mut part = 0;
         while let Some(row) = self.recorded.remove(&(contact, part)) {

@@ -55,6 +55,9 @@ impl Machine {
         let Some(contact) = self.queue.contacts().get(&visit.contact) else { return };
         let queue = contact.queue;
         let place_told = match visit.state {
+            _ if !contact.is_waiting() && self.hears_notice(visit) => {
+                return visit.state = VisitState::Notice;
+            }
             _ if !contact.is_waiting() => {
                 visit.state = VisitState::Talking;
                 return stop_playback(visit);
@@ -69,16 +72,22 @@ impl Machine {
         let latest = visit.trail.iter().rfind(|(_, mark)| matches!(mark, Mark::Queued { .. }));
         let is_back =
             visit.state == VisitState::Talking && latest.is_some_and(|(_, queued)| *queued == mark);
-        let (place_told, phrases) = if is_back {
-            (place_told.or_else(|| last_place(visit, &mark)), Vec::new())
-        } else {
-            let greeting = self.treatment_of(visit.contact).map(|treatment| &treatment.greeting);
-            (place_told, greeting.map(|names| prompts(names)).unwrap_or_default())
-        };
+        let place_told =
+            if is_back { place_told.or_else(|| last_place(visit, &mark)) } else { place_told };
         self.mark(visit, mark);
         visit.state =
             VisitState::Waiting(Waiting { queue, announce_at: self.now(), place_told, rounds: 0 });
         stop_playback(visit);
+        if is_back {
+            self.wait_on(visit);
+        } else if !self.begin_notice(visit) {
+            self.greet(visit);
+        }
+    }
+
+    pub(super) fn greet(&mut self, visit: &mut Visit) {
+        let greeting = self.treatment_of(visit.contact).map(|treatment| &treatment.greeting);
+        let phrases = greeting.map(|names| prompts(names)).unwrap_or_default();
         if phrases.is_empty() {
             self.wait_on(visit);
         } else {

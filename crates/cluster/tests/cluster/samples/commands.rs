@@ -135,6 +135,9 @@ pub(crate) fn label(command: &Command) -> &'static str {
         Command::Schedule(_) => "schedule",
         Command::Drill(_) => "drill",
         Command::Reseal(_) => "reseal",
+        Command::Recording(_) => "recording",
+        Command::Supervise { .. } => "supervise",
+        Command::LegPaused(_) => "leg_paused",
     }
 }
 

@@ -12,6 +12,7 @@ mod drills;
 mod encryption;
 mod history;
 mod prompts;
+mod recording;
 mod records;
 mod trunks;
 mod visits;

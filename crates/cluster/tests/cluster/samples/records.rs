@@ -50,6 +50,9 @@ pub(crate) fn record_label(what: &What) -> &'static str {
         What::FlowLeft { .. } => "flow_left",
         What::ContactRated { .. } => "contact_rated",
         What::AnnouncementSwitched { .. } => "announcement_switched",
+        What::Recording { .. } => "recording",
+        What::Supervision { .. } => "supervision",
+        What::HelpAsked { .. } => "help_asked",
     }
 }
 

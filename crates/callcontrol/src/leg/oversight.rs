@@ -1,0 +1,83 @@
+//! Tells a caller's relay what to record and who listens, reports a pause once the relay has stopped, and beeps for the agent.
+
+use std::time::{Duration, Instant};
+use tandem_cluster::oversight::OversightView;
+use tandem_routing::{name::Name, time::ClusterTime};
+
+use super::{Leg, TimerKind, facts::Fact, media::peer_at};
+use crate::{
+    core::Core,
+    io::{Now, OversightSpec, Tone},
+    limits::CUE_LASTS,
+};
+
+/// The time in which a relay on another continent hears that a session is removed.
+const REMOVAL_TAKES: Duration = Duration::from_millis(300);
+
+/// What the owner keeps of a leg's recording and supervisors.
+#[derive(Debug, Default)]
+pub(crate) struct OversightSide {
+    /// The session was made while this node had no lease. A pause may have begun that it has not heard of.
+    pub(crate) is_unsure: bool,
+    /// The last cue that the agent has heard. A new owner takes the log's.
+    cue: Option<u32>,
+    reported_pause: Option<ClusterTime>,
+    /// The call has just moved, and the former relay still records what the agent says.
+    has_old_session: bool,
+}
+
+impl Leg {
+    fn oversight_view(&self) -> Option<&OversightView> {
+        self.view.as_ref()?.oversight.as_deref()
+    }
+
+    /// What a session at this relay is to do.
+    pub(crate) fn oversight_spec(&self, at: &Name) -> Option<Box<OversightSpec>> {
+        let OversightView { capture, listeners, one_way, .. } = self.oversight_view()?;
+        let (mut capture, mut listeners) = (capture.clone(), listeners.as_slice());
+        if self.oversight.is_unsure {
+            capture.iter_mut().for_each(|capture| capture.is_paused = true);
+            listeners = &[];
+        }
+        let listeners = listeners.iter().filter_map(|bridge| peer_at(bridge, at)).collect();
+        let spec = OversightSpec { capture, listeners, one_way: one_way.clone() };
+        (spec != OversightSpec::default()).then(|| Box::new(spec))
+    }
+}
+
+impl Core {
+    pub(crate) fn follow_cue(&mut self, now: Now, leg: &mut Leg) {
+        let cue = leg.oversight_view().map_or(0, |view| view.cue);
+        if leg.oversight.cue.replace(cue).is_some_and(|heard| heard < cue) && leg.is_established() {
+            leg.asks.tone = Some(Tone::Done);
+            self.set_timer(leg.id, TimerKind::Tone, now.instant + CUE_LASTS);
+        }
+    }
+
+    /// The session at the former relay stays until then, and gets no further description.
+    pub(crate) fn note_old_session(&mut self, leg: &mut Leg, until: Instant) {
+        if leg.oversight_view().is_some() {
+            leg.oversight.has_old_session = true;
+            self.set_timer(leg.id, TimerKind::OldSession, until + REMOVAL_TAKES);
+        }
+    }
+
+    pub(crate) fn old_session_is_gone(&mut self, leg: &mut Leg) {
+        leg.oversight.has_old_session = false;
+        self.sync_media(leg);
+    }
+
+    /// Call this when the relay has the wanted session. Until the caller has accepted a new relay's socket, their audio
+    /// may still go to the old one, which knows of no pause.
+    pub(crate) fn report_pause(&mut self, leg: &mut Leg) {
+        let Some(since) = leg.oversight_view().and_then(|view| view.unconfirmed_pause) else {
+            return;
+        };
+        let is_moving = leg.media.successor.is_some()
+            || leg.knows_another_socket()
+            || leg.oversight.has_old_session;
+        if !is_moving && leg.oversight.reported_pause.replace(since) != Some(since) {
+            self.tell(leg, Fact::Paused(since));
+        }
+    }
+}

@@ -1,0 +1,205 @@
+//! Keeps recordings and supervisors in step with the calls that a command has changed.
+
+use std::collections::BTreeSet;
+
+use tandem_routing::{
+    command::Event,
+    digest::row_hash,
+    entity::{Channel, Contact, ContactState, contact_bytes},
+    settings::{Recorded, RecordingRules},
+};
+
+use super::{Consent, Oversight, Wish};
+use crate::{
+    ids::ContactId,
+    machine::Machine,
+    recording::{Missed, RECORDING_SINCE, RecordingEvent},
+};
+
+/// Draws by the contact's id, so that every node draws alike.
+fn is_drawn(contact: ContactId, recorded: Recorded) -> bool {
+    match recorded {
+        Recorded::Percent(percent) => row_hash(&contact_bytes(contact), &[]) % 100 < percent.into(),
+        Recorded::OnRequest => false,
+    }
+}
+
+impl Machine {
+    pub(crate) fn follow_oversight(&mut self, events: &mut Vec<Event>) {
+        if self.header().machine_version < RECORDING_SINCE {
+            return;
+        }
+        let contacts = self.queue.contacts();
+        let connected = contacts
+            .changed()
+            .filter_map(|(id, _)| contacts.get(id))
+            .filter(|row| self.begins_recorded_talk(row));
+        let mut ids: BTreeSet<ContactId> = connected.map(|row| row.id).collect();
+        if !self.oversights.is_empty() {
+            let legs = self.legs.changed().filter_map(|(id, before)| self.legs.get(id).or(before));
+            let changed = (legs.map(|leg| leg.contact))
+                .chain(contacts.changed().map(|(id, _)| *id))
+                .chain(self.visits.changed().map(|(id, _)| *id))
+                .chain(self.conversations.changed().map(|(id, _)| *id))
+                .chain(self.oversights.changed().map(|(id, _)| *id));
+            ids.extend(changed.filter(|id| self.oversights.contains(id)));
+            // This also finds the calls that a restore has ended.
+            if self.nodes.changed().next().is_some() || self.unfit_stores.changed().next().is_some()
+            {
+                ids.extend(self.oversights.iter().map(|row| row.contact));
+            }
+            if !self.observers.is_empty() {
+                let agents: BTreeSet<_> =
+                    self.queue.agents().changed().map(|(id, _)| *id).collect();
+                ids.extend(
+                    self.observers
+                        .iter()
+                        .filter(|row| agents.contains(&row.agent))
+                        .map(|row| row.contact),
+                );
+            }
+        }
+        for id in ids {
+            let composed = events.len();
+            self.follow_call(id, events);
+            if events.len() > composed {
+                self.compose(composed, events);
+                self.follow_visits(events);
+                // A call that was ended here has only now lost its legs.
+                self.follow_call(id, events);
+            }
+        }
+    }
+
+    /// True for a call that an agent of a queue that records has got in this entry.
+    fn begins_recorded_talk(&self, row: &Contact) -> bool {
+        matches!(row.state, ContactState::Connected { since, .. } if since == self.now())
+            && self.rules_of(row.id).is_some()
+    }
+
+    /// How the queue of a live call records.
+    pub(crate) fn rules_of(&self, id: ContactId) -> Option<RecordingRules> {
+        let contact = self.queue.contacts().get(&id).filter(|row| row.channel == Channel::Voice)?;
+        self.queue.recording_rules(self.queue.queues().get(&contact.queue)?)
+    }
+
+    fn follow_call(&mut self, id: ContactId, events: &mut Vec<Event>) {
+        if let Some(contact) = self.queue.contacts().get(&id).cloned() {
+            if self.begins_recorded_talk(&contact) {
+                self.begin_notice_in_talk(&contact);
+                if self.rules_of(id).is_some_and(|rules| is_drawn(id, rules.recorded)) {
+                    self.wish_recording(id);
+                }
+            }
+            self.follow_aside(&contact);
+            self.begin_if_due(&contact, events);
+        }
+        self.follow_observers(id, events);
+        self.follow_recording(id, events);
+        let is_recorded = self.recordings.get(&id).is_some_and(|row| !row.is_ended());
+        let is_needed = is_recorded
+            || self.queue.contacts().contains(&id)
+            || self.observers_of(id).next().is_some()
+            || (self.has_declined(id) && self.line_of(id).is_some());
+        if !is_needed && let Some(row) = self.oversights.remove(&id) {
+            self.index.remove_oversight(row);
+        }
+    }
+
+    pub(super) fn wish_recording(&mut self, id: ContactId) {
+        self.update_oversight(id, |row| {
+            if row.wish == Wish::None {
+                row.wish = Wish::Due;
+            }
+        });
+    }
+
+    fn begin_if_due(&mut self, contact: &Contact, events: &mut Vec<Event>) {
+        let id = contact.id;
+        let Some(row) = self.oversights.get(&id).filter(|row| row.wish == Wish::Due) else {
+            return;
+        };
+        let Some(rules) = self.rules_of(id) else { return };
+        let is_told = row.consent == Consent::Told || rules.notice.is_empty();
+        if row.consent != Consent::Declined
+            && is_told
+            && matches!(contact.state, ContactState::Connected { .. })
+        {
+            self.update_oversight(id, |row| row.wish = Wish::Settled);
+            if !self.begin_recording(contact, &rules) && rules.is_required {
+                self.end_unrecorded(id, events);
+            }
+        }
+    }
+
+    /// The caller has pressed the key that declines the recording.
+    pub(crate) fn decline_recording(&mut self, id: ContactId) {
+        self.update_oversight(id, |row| {
+            (row.consent, row.wish) = (Consent::Declined, Wish::Settled)
+        });
+        self.end_recording(id);
+        if let Some(row) = self.oversights.get(&id) {
+            self.tell_of_recording(row.tenant, id, RecordingEvent::Missed(Missed::Declined));
+        }
+    }
+
+    fn has_declined(&self, id: ContactId) -> bool {
+        self.oversights.get(&id).is_some_and(|row| row.consent == Consent::Declined)
+    }
+
+    /// A caller who goes on under another id has still declined.
+    pub(crate) fn pass_refusal_on(&mut self, from: ContactId, to: ContactId) {
+        let Some(row) =
+            self.oversights.get(&from).cloned().filter(|row| row.consent == Consent::Declined)
+        else {
+            return;
+        };
+        if !self.oversights.contains(&to) {
+            self.oversights.insert(Oversight {
+                contact: to,
+                pause: None,
+                collects: false,
+                help: None,
+                ..row
+            });
+        }
+        self.update_oversight(to, |row| {
+            (row.consent, row.wish) = (Consent::Declined, Wish::Settled)
+        });
+        // This has the old row looked at, and removed.
+        self.update_oversight(from, |row| row.consent = Consent::Untold);
+    }
+
+    /// Changes a call's row, which it creates for a live contact that has none.
+    pub(crate) fn update_oversight(
+        &mut self,
+        contact: ContactId,
+        change: impl FnOnce(&mut Oversight),
+    ) {
+        let fresh = || {
+            let tenant = self.queue.contacts().get(&contact)?.tenant;
+            Some(Oversight {
+                contact,
+                tenant,
+                consent: Consent::Untold,
+                wish: Wish::None,
+                pause: None,
+                collects: false,
+                help: None,
+                cue: 0,
+            })
+        };
+        let Some(mut row) = self.oversights.get(&contact).cloned().or_else(fresh) else { return };
+        let was_paused = row.is_paused();
+        self.index.remove_oversight(&row);
+        change(&mut row);
+        self.index.add_oversight(&row);
+        if was_paused != row.is_paused()
+            && self.recordings.get(&contact).is_some_and(|row| !row.is_ended())
+        {
+            let event = if was_paused { RecordingEvent::Resumed } else { RecordingEvent::Paused };
+            self.tell_of_recording(row.tenant, contact, event);
+        }
+        self.oversights.insert(row);
+    }
+}

@@ -1,0 +1,232 @@
+//! Begins, follows and ends recordings, and adds facts to their catalog.
+
+use tandem_routing::{
+    command::Event,
+    entity::{Contact, ContactState, EndReason},
+    settings::{RecordingRules, center::QUOTA_RECORDINGS_S},
+    table::{RowChange, Was},
+    time::Millis,
+};
+
+use super::{
+    About, DAY_MS, Missed, Progress, RecordedDay, Recording, RecordingCommand, RecordingEvent,
+    Scene, UnfitStore,
+    catalog::{Fact, Stored},
+};
+use crate::{
+    command::{Outcome, Rejection, Reply},
+    conversation::Stage,
+    feed::What,
+    ids::{ContactId, NodeId, TenantId},
+    leg::{EndCause, LegPhase},
+    limits::{SCENES_MAX, STORED_PER_COMMAND_MAX},
+    machine::Machine,
+};
+
+impl Machine {
+    /// Why a tenant's next recording could not be stored.
+    pub(crate) fn obstacle_to_recording(&self, tenant: TenantId) -> Option<Missed> {
+        let quota = self.queue.quota_of(tenant, &QUOTA_RECORDINGS_S);
+        if quota.is_some_and(|seconds| self.recorded_length(tenant).0 >= seconds * 1_000) {
+            return Some(Missed::Quota);
+        }
+        self.keepers_for(tenant, ContactId::default(), &[]).is_empty().then_some(Missed::NoStore)
+    }
+
+    /// False when the quota is used up. Without a keeper it begins all the same, with a gap until one is there.
+    pub(crate) fn begin_recording(&mut self, contact: &Contact, rules: &RecordingRules) -> bool {
+        let (id, tenant, now) = (contact.id, contact.tenant, self.now());
+        if self.obstacle_to_recording(tenant) == Some(Missed::Quota) {
+            self.tell_of_recording(tenant, id, RecordingEvent::Missed(Missed::Quota));
+            return false;
+        }
+        let queue =
+            self.queue.queues().get(&contact.queue).expect("a contact has a queue").name.clone();
+        let about = About {
+            contact: id,
+            tenant,
+            queue,
+            caller: contact.caller.clone(),
+            called: contact.called.clone(),
+            began: self.utc_at(now),
+            began_in_log: now,
+            keep_days: rules.keep_days,
+            was_told: !rules.notice.is_empty(),
+        };
+        let keepers = self.keepers_for(tenant, id, &[]);
+        self.tell_of_recording(tenant, id, RecordingEvent::Begun);
+        if keepers.is_empty() {
+            self.tell_of_recording(tenant, id, RecordingEvent::Missed(Missed::NoStore));
+        }
+        let (before, progress) = (Millis(0), Progress::Running { since: now });
+        self.recordings.insert(Recording {
+            about,
+            before,
+            progress,
+            keepers,
+            is_required: rules.is_required,
+            scenes: Vec::new(),
+        });
+        true
+    }
+
+    /// Brings a contact's recording into line with its legs, and with the nodes that can keep it.
+    pub(crate) fn follow_recording(&mut self, id: ContactId, events: &mut Vec<Event>) {
+        let Some(before) = self.recordings.get(&id).filter(|row| !row.is_ended()) else { return };
+        let (mut row, now, tenant) = (before.clone(), self.now(), before.about.tenant);
+        let Some(scene) = self.scene_of(id, tenant) else { return self.end_recording(id) };
+        let length = row.length(now);
+        let is_on_the_line = self.callers_leg(id).is_some_and(|leg| leg.phase == LegPhase::Active);
+        match (row.progress, is_on_the_line) {
+            (Progress::Running { .. }, false) => {
+                (row.before, row.progress) = (length, Progress::OffTheLine)
+            }
+            (Progress::OffTheLine, true) => row.progress = Progress::Running { since: now },
+            _ => {}
+        }
+        if row.scenes.last().is_none_or(|(_, last)| *last != scene) && row.scenes.len() < SCENES_MAX
+        {
+            row.scenes.push((length, scene));
+        }
+        row.keepers = self.keepers_for(tenant, id, &row.keepers);
+        let (is_lost, must_end) = (
+            row.keepers.is_empty() && !before.keepers.is_empty(),
+            row.keepers.is_empty() && row.is_required,
+        );
+        if row != *before {
+            self.recordings.insert(row);
+        }
+        if is_lost {
+            self.tell_of_recording(tenant, id, RecordingEvent::Missed(Missed::NoStore));
+        }
+        if must_end && is_on_the_line {
+            self.end_unrecorded(id, events);
+        }
+    }
+
+    /// Ends a call that must not go on without its recording.
+    pub(crate) fn end_unrecorded(&mut self, id: ContactId, events: &mut Vec<Event>) {
+        if self.queue.contacts().contains(&id) {
+            self.end_contact(id, EndReason::Failed, events);
+        } else {
+            self.end_legs(id, EndCause::Failed);
+            self.close_conversation(id, events);
+        }
+        self.end_recording(id);
+    }
+
+    /// `None` when the contact is over, unless its caller still talks with an outside party.
+    fn scene_of(&self, id: ContactId, tenant: TenantId) -> Option<Scene> {
+        let Some(contact) = self.queue.contacts().get(&id) else {
+            return matches!(self.conversations.get(&id)?.stage, Stage::Outside(_))
+                .then_some(Scene::Outside);
+        };
+        Some(match contact.state {
+            ContactState::Connected { .. } if self.aside_of(id).is_some() => Scene::Flow,
+            ContactState::Connected { .. } if contact.on_hold.is_some() => Scene::Hold,
+            ContactState::Connected { agent, .. } => {
+                let own = self.queue.agents().get(&agent).filter(|row| row.tenant == tenant);
+                Scene::Agent(own.map(|row| row.name.clone()))
+            }
+            _ => Scene::Queue(self.queue.queues().get(&contact.queue)?.name.clone()),
+        })
+    }
+
+    pub(crate) fn end_recording(&mut self, id: ContactId) {
+        let now = self.now();
+        let Some(made) =
+            self.recordings.get(&id).filter(|row| !row.is_ended()).map(|row| row.made(now))
+        else {
+            return;
+        };
+        self.recordings.update(&id, |row| {
+            (row.before, row.progress) = (made.length, Progress::Ended { at: now })
+        });
+        self.count_recorded(made.about.share(made.length));
+        self.add_fact(id, &Fact::Made(made));
+    }
+
+    fn count_recorded(&mut self, mut day: RecordedDay) {
+        let (tenant, today) = (day.tenant, self.utc_at(self.now()).0 / DAY_MS);
+        let oldest = self
+            .recorded_days
+            .iter_from(&(tenant, 0))
+            .next()
+            .map(|row| (row.tenant, row.expires_on));
+        if let Some(key) = oldest.filter(|(of, expires_on)| *of == tenant && *expires_on < today) {
+            self.recorded_days.remove(&key);
+        }
+        day.length +=
+            self.recorded_days.get(&(tenant, day.expires_on)).map_or(Millis(0), |row| row.length);
+        self.recorded_days.insert(day);
+    }
+
+    pub(crate) fn recording_command(
+        &mut self,
+        proposer: NodeId,
+        command: &RecordingCommand,
+    ) -> Outcome {
+        match *command {
+            RecordingCommand::ReportStored(ref all) if all.len() > STORED_PER_COMMAND_MAX => {
+                return Err(Rejection::Malformed(
+                    "too many recordings are reported at once".into(),
+                ));
+            }
+            RecordingCommand::ReportStored(ref all) => {
+                all.iter().for_each(|(contact, stored)| self.note_stored(*contact, stored))
+            }
+            RecordingCommand::Adopt(ref made) => {
+                self.add_fact(made.about.contact, &Fact::Made(made.clone()))
+            }
+            RecordingCommand::ReportStore(Some(cause)) => {
+                self.unfit_stores.insert(UnfitStore { node: proposer, cause })
+            }
+            RecordingCommand::ReportStore(None) => _ = self.unfit_stores.remove(&proposer),
+            RecordingCommand::Hold { contact, .. } => self.add_fact(contact, &Fact::Held),
+            RecordingCommand::LiftHold { contact, .. } => self.add_fact(contact, &Fact::HoldLifted),
+            RecordingCommand::Erase { tenant, contact, stretch, ref frees } => {
+                if let Some(day) = frees {
+                    self.recorded_days.update(&(tenant, day.expires_on), |row| {
+                        row.length = Millis(row.length.0.saturating_sub(day.length.0))
+                    });
+                }
+                self.add_fact(contact, &Fact::Erased(stretch));
+                self.tell_of_recording(tenant, contact, RecordingEvent::Erased);
+            }
+        }
+        Ok(Reply::Done)
+    }
+
+    fn note_stored(&mut self, contact: ContactId, stored: &Stored) {
+        match self.recordings.get(&contact) {
+            Some(row) if !row.is_ended() => return,
+            Some(row) => {
+                let gaps =
+                    Millis(stored.gaps.iter().map(|gap| gap.to.0.saturating_sub(gap.from.0)).sum());
+                self.tell_of_recording(
+                    row.about.tenant,
+                    contact,
+                    RecordingEvent::Ready { length: row.before, gaps },
+                );
+                self.recordings.remove(&contact);
+            }
+            // A copy was repaired.
+            None => {}
+        }
+        self.add_fact(contact, &Fact::Stored(stored.clone()));
+    }
+
+    fn add_fact(&mut self, contact: ContactId, fact: &Fact) {
+        let (key, value) = fact.stored(contact, self.queue.counters().ordinal, self.now());
+        self.history_rows.push(RowChange { key, value: Some(value), was: Was::Present });
+    }
+
+    pub(crate) fn tell_of_recording(
+        &mut self,
+        tenant: TenantId,
+        contact: ContactId,
+        event: RecordingEvent,
+    ) {
+        self.tell_feed(tenant, What::Recording { contact, event });
+    }
+}

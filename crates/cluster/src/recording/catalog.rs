@@ -1,0 +1,132 @@
+//! The catalog of recordings: facts in the history, because years of recordings do not fit into the state.
+//!
+//! Facts are only added, under the ordinal of their command. Every node folds them in that order, so a hold and an
+//! erasure that race are decided alike everywhere, although apply can read neither.
+
+use serde::{Deserialize, Serialize};
+use tandem_routing::{
+    entity::contact_bytes,
+    table::{TableTag, row_key},
+    time::{ClusterTime, Millis, UtcMillis},
+};
+
+use super::{About, DAY_MS, Scene, Stretch};
+use crate::ids::{ContactId, GroupId, NodeId, Ordinal, TenantId};
+
+const FORMAT: u8 = 1;
+/// A hold that was asked for in time must be in the log before any node deletes the recording.
+const DELETED_AFTER_MS: u64 = 10_000;
+
+/// Appended to, never reordered.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Fact {
+    Made(Made),
+    Stored(Stored),
+    Held,
+    HoldLifted,
+    /// It has no effect under a hold.
+    Erased(Stretch),
+}
+
+/// A recording that has ended.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Made {
+    pub about: About,
+    pub length: Millis,
+    pub scenes: Vec<(Millis, Scene)>,
+}
+
+/// Where a recording is, and what it lacks (invariant V1).
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Stored {
+    pub copies: Vec<NodeId>,
+    pub pauses: Vec<Stretch>,
+    pub gaps: Vec<Stretch>,
+}
+
+/// All facts of one recording, folded.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Entry {
+    /// `None` while it is being made.
+    pub made: Option<Made>,
+    /// `None` until its copies are confirmed.
+    pub stored: Option<Stored>,
+    pub is_held: bool,
+    pub erased: Vec<Stretch>,
+}
+
+/// What all keys of one recording's facts begin with.
+#[must_use]
+pub fn prefix(group: GroupId, contact: ContactId) -> Vec<u8> {
+    row_key(group, TableTag::Catalog, TenantId::CLUSTER, &contact_bytes(contact))
+}
+
+/// The contact and the ordinal in a fact's key; `None` for the key of another row.
+#[must_use]
+pub fn read_key(group: GroupId, key: &[u8]) -> Option<(ContactId, Ordinal)> {
+    let id = key.strip_prefix(&row_key(group, TableTag::Catalog, TenantId::CLUSTER, &[])[..])?;
+    let (id, ordinal) = id.split_last_chunk()?;
+    let contact = ContactId { group, ordinal: Ordinal(u64::from_be_bytes(*id.last_chunk()?)) };
+    Some((contact, Ordinal(u64::from_be_bytes(*ordinal))))
+}
+
+impl Fact {
+    /// The key and the value of its row.
+    #[must_use]
+    pub fn stored(
+        &self,
+        contact: ContactId,
+        ordinal: Ordinal,
+        time: ClusterTime,
+    ) -> (Vec<u8>, Vec<u8>) {
+        let mut value = vec![FORMAT];
+        tandem_routing::encode::append(&(time, self), &mut value);
+        ([&prefix(contact.group, contact)[..], &ordinal.0.to_be_bytes()].concat(), value)
+    }
+
+    /// Reads a stored row; `None` if it is damaged, or of a format that this program does not know.
+    #[must_use]
+    pub fn read(value: &[u8]) -> Option<(ClusterTime, Self)> {
+        postcard::from_bytes(value.strip_prefix(&[FORMAT])?).ok()
+    }
+}
+
+impl Entry {
+    /// Takes the next fact.
+    pub fn add(&mut self, fact: Fact) {
+        match fact {
+            // Two nodes may adopt one recording.
+            Fact::Made(made) => drop(self.made.get_or_insert(made)),
+            Fact::Stored(stored) => self.stored = Some(stored),
+            Fact::Held => self.is_held = true,
+            Fact::HoldLifted => self.is_held = false,
+            Fact::Erased(stretch) if self.is_held || self.erased.contains(&stretch) => {}
+            Fact::Erased(stretch) => self.erased.push(stretch),
+        }
+    }
+
+    #[must_use]
+    pub fn is_erased(&self) -> bool {
+        self.erased.contains(&Stretch::WHOLE)
+    }
+
+    /// True when it is past its time. Both the wall clock and the log's own must say so, so that a wrong clock deletes nothing.
+    #[must_use]
+    pub fn is_expired(&self, now: ClusterTime, utc: UtcMillis) -> bool {
+        self.is_expired_for(0, now, utc)
+    }
+
+    /// True when nodes delete it.
+    #[must_use]
+    pub fn is_due(&self, now: ClusterTime, utc: UtcMillis) -> bool {
+        self.is_expired_for(DELETED_AFTER_MS, now, utc)
+    }
+
+    fn is_expired_for(&self, ms: u64, now: ClusterTime, utc: UtcMillis) -> bool {
+        !self.is_held
+            && self.made.as_ref().is_some_and(|Made { about, length, .. }| {
+                about.expires(*length).0 + ms <= utc.0
+                    && length.0 + about.keep_days * DAY_MS + ms <= now.since(about.began_in_log).0
+            })
+    }
+}
