@@ -131,7 +131,7 @@ export interface EraseCallerReply { lists: string[]; tenant: string; had_records
 export interface ListErasuresRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
 export interface ListErasuresReply { as_of?: AsOf; erasures: Erasure[]; }
 export interface Erasure { id: number; ago_ms: number; nodes_behind: string[]; }
-export interface Contact { id: string; queue: string; state: string; agent: string; caller: string; called: string; priority: number; requirement: string; waited_ms: number; talked_ms: number; ingress_site: string; serving_site: string; offers: number; end_reason: string; legs: Leg[]; step: number; reserve_levels: number; urgent: boolean; waits_for: string; placed: boolean; visited: string[]; also: string[]; channel: string; callback?: Callback; on_hold_ms?: number; held_too_long: boolean; conversation?: Conversation; visit?: Visit; }
+export interface Contact { id: string; queue: string; state: string; agent: string; caller: string; called: string; priority: number; requirement: string; waited_ms: number; talked_ms: number; ingress_site: string; serving_site: string; offers: number; end_reason: string; legs: Leg[]; step: number; reserve_levels: number; urgent: boolean; waits_for: string; placed: boolean; visited: string[]; also: string[]; channel: string; callback?: Callback; on_hold_ms?: number; held_too_long: boolean; conversation?: Conversation; visit?: Visit; oversight?: Oversight; }
 export interface Visit { flow: string; step: string; language: string; attributes: Record<string, string>; rating: number; voicemail_ms?: number; continued_as: string; }
 export interface TrailMark { at_ms: number; kind: string; text: string; }
 export interface Voicemail { contact: string; length_ms: number; audio: string; caller: string; }
@@ -341,6 +341,18 @@ export interface SetTestCallsRequest { on: boolean; trunk: string; number: strin
 export interface MakeTestCallsRequest { }
 export interface TestCall { from: string; to: string; connected_ms?: number; problem: string; }
 export interface TestCallsReply { calls: TestCall[]; }
+export interface Oversight { recording: string; pause_left_ms?: number; collecting: boolean; help_asked_ms?: number; supervisors: Supervision[]; agents_are_told: boolean; }
+export interface Supervision { supervisor: string; mode: string; ringing: boolean; }
+export interface CollectDigitsRequest { id: string; flow: string; idempotency_key: string; tenant: string; }
+export interface SuperviseRequest { id: string; supervisor: string; mode: string; idempotency_key: string; tenant: string; }
+export interface Recording { contact: string; state: string; queue: string; agents: string[]; caller: string; called: string; began_utc_ms: number; length_ms: number; expires_utc_ms: number; held: boolean; caller_was_told: boolean; sites: string[]; short_of_copies: boolean; marks: RecordingMark[]; }
+export interface RecordingMark { kind: string; from_ms: number; to_ms: number; name: string; }
+export interface ListRecordingsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; caller: string; held: boolean; page_size: number; page_token: string; }
+export interface ListRecordingsReply { as_of?: AsOf; recordings: Recording[]; next_page_token: string; incomplete: boolean; }
+export interface RecordingAudio { recording?: Recording; audio: string; }
+export interface EraseRecordingRequest { id: string; from_ms?: number; to_ms?: number; idempotency_key: string; tenant: string; }
+export interface EraseRecordingReply { recording?: Recording; sites_behind: string[]; }
+export interface HoldRecordingRequest { id: string; lift: boolean; idempotency_key: string; tenant: string; }
 export interface Calls {
   "Agents.ExtendWrapUp": [ExtendWrapUpRequest, AgentStateReply];
   "Agents.List": [ListAgentsRequest, ListAgentsReply];
@@ -396,10 +408,16 @@ export interface Calls {
   "Contacts.SetPriority": [SetPriorityRequest, ContactPlacedReply];
   "Contacts.Show": [ShowContactRequest, Contact];
   "Contacts.Trace": [TraceRequest, TraceReply];
+  "Conversations.AskForHelp": [ConversationRequest, ConversationReply];
+  "Conversations.Collect": [CollectDigitsRequest, ConversationReply];
   "Conversations.Consult": [ThirdPartyRequest, ConversationReply];
   "Conversations.Hold": [ConversationRequest, ConversationReply];
   "Conversations.Join": [ConversationRequest, ConversationReply];
+  "Conversations.PauseRecording": [ConversationRequest, ConversationReply];
+  "Conversations.Record": [ConversationRequest, ConversationReply];
   "Conversations.Resume": [ConversationRequest, ConversationReply];
+  "Conversations.ResumeRecording": [ConversationRequest, ConversationReply];
+  "Conversations.Supervise": [SuperviseRequest, ConversationReply];
   "Conversations.Transfer": [ThirdPartyRequest, ConversationReply];
   "Desk.Directory": [DirectoryRequest, DirectoryReply];
   "Desk.Watch": [WatchDeskRequest, DeskState];
@@ -448,6 +466,11 @@ export interface Calls {
   "Rebalance.RemoveSchedule": [RemoveScheduleRequest, ScheduleChangedReply];
   "Rebalance.Status": [PlanStatusRequest, PlanStatusReply];
   "Rebalance.Undo": [UndoPlanRequest, PlanReply];
+  "Recordings.Erase": [EraseRecordingRequest, EraseRecordingReply];
+  "Recordings.Hold": [HoldRecordingRequest, Recording];
+  "Recordings.List": [ListRecordingsRequest, ListRecordingsReply];
+  "Recordings.Play": [ShowContactRequest, RecordingAudio];
+  "Recordings.Show": [ShowContactRequest, Recording];
   "Sessions.BeginSignOn": [BeginSignOnRequest, BeginSignOnReply];
   "Sessions.ChangePassword": [ChangePasswordRequest, UserChangedReply];
   "Sessions.FinishSignOn": [FinishSignOnRequest, SignInReply];

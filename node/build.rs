@@ -17,6 +17,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "tandem/api/v1/api.proto",
         "tandem/cluster/v1/attestation.proto",
         "tandem/cluster/v1/drill.proto",
+        "tandem/cluster/v1/keeper.proto",
         "tandem/cluster/v1/peer.proto",
         "tandem/cluster/v1/raft.proto",
         "tandem/relay/v1/relay.proto",

@@ -13,6 +13,7 @@ const FILES: &[&str] = &[
     "tandem/relay/v1/relay.proto",
     "tandem/cluster/v1/attestation.proto",
     "tandem/cluster/v1/drill.proto",
+    "tandem/cluster/v1/keeper.proto",
     "tandem/cluster/v1/peer.proto",
     "tandem/cluster/v1/raft.proto",
     "tandem/api/v1/api.proto",
@@ -35,8 +36,10 @@ fn main() -> Result<(), Box<dyn Error>> {
     config.btree_map(["."]);
     config.bytes(["."]);
     // Keys and audio are personal data: `src/lib.rs` prints these without them.
-    let hidden = ["Dtmf", "SignalledKey", "Recorded", "PutSoundRequest", "SrtpKey"];
-    config.skip_debug(hidden.map(|message| format!(".tandem.relay.v1.{message}")));
+    let hidden =
+        ["Dtmf", "SignalledKey", "Recorded", "PutSoundRequest", "SrtpKey", "CapturedPiece"];
+    let hidden = hidden.map(|message| format!(".tandem.relay.v1.{message}"));
+    config.skip_debug(hidden.into_iter().chain([".tandem.cluster.v1.StoredPiece".to_owned()]));
     // For `--output json`.
     config.type_attribute(".tandem.api.v1", "#[derive(serde::Serialize)]");
     for bytes in [
@@ -44,6 +47,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "GetPromptReply.audio",
         "PutPromptRequest.audio",
         "Voicemail.audio",
+        "RecordingAudio.audio",
     ] {
         config.field_attribute(format!(".tandem.api.v1.{bytes}"), "#[serde(skip)]");
     }

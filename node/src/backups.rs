@@ -16,6 +16,7 @@ use jiff::{Timestamp, civil::DateTime, tz::TimeZone};
 use crate::{
     cluster::{consensus::Core, server::Membership},
     metrics::{BACKUP_FAILURES, BACKUP_INTERVAL, BACKUP_LAST},
+    recordings,
 };
 
 const NAME: &str = "scheduled-%Y-%m-%dT%H-%M-%SZ";
@@ -28,7 +29,7 @@ const CATCH_UP_MAX: Duration = Duration::from_secs(60);
 const CATCH_UP_PAUSE: Duration = Duration::from_millis(200);
 
 /// Makes backups as `[backup]` says, until the process ends.
-pub(crate) async fn keep(membership: Arc<Membership>) {
+pub(crate) async fn keep(membership: Arc<Membership>, recordings: Arc<recordings::Store>) {
     let config = membership.config();
     let Some(interval) = config.backup.interval() else { return };
     let core = membership.until_member().await;
@@ -43,7 +44,7 @@ pub(crate) async fn keep(membership: Arc<Membership>) {
     BACKUP_FAILURES.add(&[], 0);
     BACKUP_LAST.gauge(&[]).set(0);
     loop {
-        let pause = match turn(&core, &folder, interval, keep).await {
+        let pause = match turn(&core, &recordings, &folder, interval, keep).await {
             Ok(until_due) => until_due.min(CHECK_EVERY),
             Err(error) => {
                 BACKUP_FAILURES.count(&[]);
@@ -61,6 +62,7 @@ pub(crate) async fn keep(membership: Arc<Membership>) {
 /// Makes a backup if one is due; says for how long none is.
 async fn turn(
     core: &Core,
+    recordings: &recordings::Store,
     folder: &Folder,
     interval: Duration,
     keep: usize,
@@ -80,6 +82,7 @@ async fn turn(
     core.linearize().await.map_err(cut_off)?;
     folder.on_disk(Folder::remove_unfinished).await?;
     let report = core.store.backup(&folder.unfinished()).await.map_err(io::Error::other)?;
+    recordings.add_to_backup(core, &folder.unfinished()).await?;
     folder.on_disk(move |folder| folder.finish(now)).await?;
     tracing::info!(directory = %folder.path_of(now).display(), rows = report.rows, "backed up");
     folder.on_disk(move |folder| folder.remove_old(now, keep)).await?;

@@ -23,6 +23,8 @@ pub mod node_config;
 pub mod outbound;
 pub mod phones;
 pub mod prompts;
+pub mod recording_folder;
+pub mod recordings;
 pub mod relay;
 pub mod run;
 mod supervisor;

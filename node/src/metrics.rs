@@ -10,8 +10,8 @@ const TAKEOVERS: &[f64] = &[0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
 
 /// Everything that a node serves.
 pub const GROUPS: &[Group] = &[
-    QUEUES, PROMISES, SITES, VOICEMAIL, TRUNKS, WEBHOOKS, DRILLS, MEMBERS, NODE, TESTS, API,
-    CONSENSUS, DISK, SIP, PROCESS,
+    QUEUES, PROMISES, SITES, VOICEMAIL, RECORDINGS, TRUNKS, WEBHOOKS, DRILLS, MEMBERS, NODE, TESTS,
+    API, CONSENSUS, DISK, SIP, PROCESS,
 ];
 
 // Fifteen series for each queue on each node: one more takes 1,000 queues on three nodes to the limit of 50,000.
@@ -67,6 +67,15 @@ declare!(VOICEMAIL, "Voicemail", Cluster {
         "Length of all messages that wait or are being spoken. Other tenants than the default one appear while they have some.";
     VOICEMAIL_MAX: Gauge "tandem_voicemail_max_seconds" [tenant]
         "From this length on, no further message begins: the tenant's quota, or what the store has left for it.";
+});
+
+declare!(RECORDINGS, "Recordings", Cluster {
+    RECORDINGS_LIVE: Gauge "tandem_recordings_live" [copies]
+        "Conversations that are being recorded. copies: full; short (fewer, or at fewer sites, than the cluster would allow); none.";
+    RECORDINGS_USED: Gauge "tandem_recordings_seconds" [tenant]
+        "Length of the recordings that have not expired. A tenant appears while it has some, or a quota.";
+    RECORDINGS_MAX: Gauge "tandem_recordings_max_seconds" [tenant]
+        "From this length on, no further recording begins. Absent without a quota.";
 });
 
 declare!(TRUNKS, "Configured trunks", Cluster {
@@ -155,6 +164,8 @@ declare!(DISK, "Disk and backups", Process {
     DISK_BUFFERS: Gauge "tandem_disk_buffer_bytes" [] "Memory of the store's write buffers and of the newest log entries; about 36 MiB at most.";
     DISK_FREE: Gauge "tandem_disk_free_bytes" [] "What the node may still write under its data directory.";
     DISK_SIZE: Gauge "tandem_disk_size_bytes" [] "The size of that file system.";
+    RECORDING_STORE_FIT: Gauge "tandem_recording_store_fit" [] "1 while this node can store recordings; 0 while their disk is nearly full or fails.";
+    RECORDINGS_SHORT: Gauge "tandem_recordings_short_of_copies" [] "Stored recordings that lack their second copy, and that this node is to repair.";
     BACKUP_INTERVAL: Gauge "tandem_backup_interval_seconds" [] "The setting every_hours; absent without scheduled backups, as the next two.";
     BACKUP_LAST: Gauge "tandem_backup_last_success_timestamp_seconds" [] "When the newest scheduled backup was begun, as Unix time; 0 while there is none.";
     BACKUP_FAILURES: Counter "tandem_backup_failures_total" [] "Scheduled backups that were not made, or whose predecessors could not be removed.";

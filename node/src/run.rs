@@ -39,7 +39,8 @@ use crate::{
     incoming::{incoming, visitors},
     keys,
     node_config::{self, Config, DigestAlgorithm, SipConfig, StartRelay, TrunkIdentity},
-    outbound, relay,
+    outbound, recordings, relay,
+    rpc::keeper_server::KeeperServer,
     rpc::{
         attestation_server::AttestationServer, drill_peer_server::DrillPeerServer,
         peer_server::PeerServer, raft_server::RaftServer,
@@ -135,9 +136,11 @@ where
     relay::start(Arc::clone(&config), file, &peers).await?;
     let membership = Membership::begin(Arc::clone(&config), peers).await?;
     let failed = watch::Sender::new(None);
+    let recordings = recordings::Store::start(Arc::clone(&membership), key.clone());
     let drills = Drills::start(Arc::clone(&membership), key, suffered);
-    serve_peers(&membership, &drills, &tls, cluster, &failed);
-    let gate = Gate::start(Arc::clone(&membership), drills, &settings, outbound);
+    serve_peers(&membership, &drills, &recordings, &tls, cluster, &failed);
+    let gate =
+        Gate::start(Arc::clone(&membership), drills, Arc::clone(&recordings), &settings, outbound);
     serve_operators(Arc::clone(&gate), &tls, api, &failed);
     if let Some(web) = web {
         web.serve(gate);
@@ -149,10 +152,10 @@ where
         "the node runs"
     );
     let calls =
-        serve_calls(Arc::clone(&membership), Arc::clone(&config), settings, sockets, thread);
+        serve_calls(Arc::clone(&membership), Arc::clone(&recordings), settings, sockets, thread);
     membership.run_vital("the part that serves calls", calls);
     tokio::spawn(supervisor::tell(Arc::clone(&membership)));
-    tokio::spawn(backups::keep(Arc::clone(&membership)));
+    tokio::spawn(backups::keep(Arc::clone(&membership), recordings));
     if let Some(probe) = probe {
         tokio::spawn(probe.follow(Arc::clone(&membership)));
     }
@@ -190,18 +193,19 @@ async fn first(exits: &mut watch::Receiver<Option<Exit>>) -> Exit {
 /// Calls are served once this node is a member.
 async fn serve_calls(
     membership: Arc<Membership>,
-    config: Arc<Config>,
+    recordings: Arc<recordings::Store>,
     settings: Settings,
     sockets: Sockets,
     thread: Handle,
 ) {
     let core = membership.until_member().await;
+    let config = Arc::clone(membership.config());
     let trunk = config.sip.trunk.iter().find_map(|trunk| trunk.calls_to);
     tokio::spawn(outbound_trunk::keep(Arc::clone(&core), trunk, membership.registrations()));
     tokio::spawn(web_address::keep(Arc::clone(&core), config.web.origin()));
     let witness = relay::keep_witness(Arc::clone(&core), config, membership.registrations());
     tokio::spawn(witness);
-    let driver = Driver::new(core, settings, sockets);
+    let driver = Driver::new(core, recordings, settings, sockets);
     if let Err(error) = thread.spawn(driver.run(membership.registrations())).await
         && let Ok(panic) = error.try_into_panic()
     {
@@ -212,6 +216,7 @@ async fn serve_calls(
 fn serve_peers(
     membership: &Arc<Membership>,
     drills: &Arc<Drills>,
+    recordings: &Arc<recordings::Store>,
     tls: &Credentials,
     listener: TcpListener,
     failed: &watch::Sender<Option<Exit>>,
@@ -233,6 +238,10 @@ fn serve_peers(
         ))
         .add_service(InterceptedService::new(
             DrillPeerServer::from_arc(Arc::clone(drills)),
+            Only(Role::Node),
+        ))
+        .add_service(InterceptedService::new(
+            KeeperServer::from_arc(Arc::clone(recordings)),
             Only(Role::Node),
         ))
         .add_service(AttestationServer::new(peer));

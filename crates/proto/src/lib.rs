@@ -34,8 +34,8 @@ pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descrip
 
 /// `Debug` for messages that carry keys or audio: it shows one harmless field.
 macro_rules! debug_by {
-    ($($message:ident.$field:ident),*) => {$(
-        impl std::fmt::Debug for relay::v1::$message {
+    ($package:ident: $($message:ident.$field:ident),*) => {$(
+        impl std::fmt::Debug for $package::v1::$message {
             fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
                 let mut shown = f.debug_struct(stringify!($message));
                 shown.field(stringify!($field), &self.$field).finish_non_exhaustive()
@@ -44,4 +44,5 @@ macro_rules! debug_by {
     )*};
 }
 
-debug_by!(Dtmf.number, SignalledKey.cseq, Recorded.number, PutSoundRequest.offset, SrtpKey.suite);
+debug_by!(cluster: StoredPiece.start);
+debug_by!(relay: Dtmf.number, SignalledKey.cseq, Recorded.number, PutSoundRequest.offset, SrtpKey.suite, CapturedPiece.number);

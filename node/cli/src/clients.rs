@@ -37,6 +37,7 @@ clients! {
     prompts_client::PromptsClient,
     queues_client::QueuesClient,
     rebalance_client::RebalanceClient,
+    recordings_client::RecordingsClient,
     sessions_client::SessionsClient,
     settings_client::SettingsClient,
     sign_on_client::SignOnClient,

@@ -343,6 +343,9 @@ fn table(reply: &ListContactsReply) -> String {
             contact.channel.clone(),
             contact.queue.clone(),
             match besides_talking(contact) {
+                Some(what) if contact.on_hold_ms.is_none() && third_party(contact).is_none() => {
+                    format!("{}, {what}", contact.state)
+                }
                 Some(what) => what,
                 None if contact.callback.is_some() => format!("{}, callback", contact.state),
                 None => contact.state.clone(),
@@ -426,7 +429,10 @@ fn show(contact: &Contact) -> String {
 /// `on hold 20s, consulting bob`; `None` when the caller only talks or waits.
 pub(super) fn besides_talking(contact: &Contact) -> Option<String> {
     let held = hold(contact).map(|hold| format!("on hold {hold}"));
-    held.into_iter().chain(third_party(contact)).reduce(|held, third| format!("{held}, {third}"))
+    held.into_iter()
+        .chain(third_party(contact))
+        .chain(contact.oversight.iter().flat_map(crate::supervise::notes))
+        .reduce(|held, third| format!("{held}, {third}"))
 }
 
 fn third_party(contact: &Contact) -> Option<String> {

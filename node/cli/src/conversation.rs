@@ -1,4 +1,4 @@
-//! `tandem contact transfer`, `consult`, `join`, `hold` and `resume`.
+//! `tandem contact transfer`, `consult`, `join`, `hold`, `resume`, `collect` and `ask-for-help`.
 
 use clap::{Args, Subcommand};
 use tandem_proto::api::v1::{
@@ -54,6 +54,24 @@ pub(super) enum Command {
         /// ID of the contact, such as contact_0_123.
         id: String,
     },
+    /// Take a caller through a call flow, unheard and unrecorded, while their agent waits. With a
+    /// step `collect secret` and a step `ask`, a card number goes to your program and nowhere else.
+    #[command(
+        after_help = "Example:\n  tandem contact collect contact_0_123 --flow payment\n\n`tandem contact resume` breaks it off."
+    )]
+    Collect {
+        /// ID of the contact, such as contact_0_123.
+        id: String,
+        /// The flow. Every way out of it returns the caller to the agent.
+        #[arg(long)]
+        flow: String,
+    },
+    /// Show supervisors that a contact's agent wants help.
+    #[command(after_help = "Example:\n  tandem contact ask-for-help contact_0_123")]
+    AskForHelp {
+        /// ID of the contact, such as contact_0_123.
+        id: String,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -98,6 +116,18 @@ pub(super) async fn run(session: &Session, form: Form, command: &Command) -> Res
             Command::Join { id } => client.join(plain(id)).await,
             Command::Hold { id } => client.hold(plain(id)).await,
             Command::Resume { id } => client.resume(plain(id)).await,
+            Command::AskForHelp { id } => client.ask_for_help(plain(id)).await,
+            Command::Collect { id, flow } => {
+                let ConversationRequest { id, idempotency_key, tenant } = plain(id);
+                client
+                    .collect(tandem_proto::api::v1::CollectDigitsRequest {
+                        id,
+                        flow: flow.clone(),
+                        idempotency_key,
+                        tenant,
+                    })
+                    .await
+            }
         })
         .await?;
     output::print(form, &reply, |_| "done".to_owned())

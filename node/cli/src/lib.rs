@@ -42,6 +42,7 @@ mod prompt;
 mod queue;
 mod queue_log;
 mod rebalance;
+mod recording;
 mod records;
 mod retire;
 mod settings;
@@ -49,6 +50,7 @@ mod sign_on;
 mod site;
 mod skill;
 mod stats;
+mod supervise;
 mod tenant;
 mod tls;
 mod token;
@@ -126,6 +128,10 @@ enum Command {
     Trunk(trunk::Arguments),
     /// Show and control contacts: calls, chats, e-mails and tasks.
     Contact(contact::Arguments),
+    /// Find, export, hold and erase the recordings of calls, and pause one that runs.
+    Recording(recording::Arguments),
+    /// Let a supervisor listen to a call, whisper to its agent, join it or take it over.
+    Supervise(supervise::Arguments),
     /// Explain why a contact went to its agent and not to another, or why it still waits.
     #[command(
         after_help = "Examples:\n  tandem explain contact_0_123\n  tandem explain contact_0_123 --agent amy --output json"
@@ -317,6 +323,8 @@ pub fn run(arguments: Arguments) -> u8 {
         Command::Phone(arguments) => phone::run(arguments),
         Command::Trunk(arguments) => trunk::run(arguments),
         Command::Contact(arguments) => contact::run(arguments),
+        Command::Recording(arguments) => recording::run(arguments),
+        Command::Supervise(arguments) => supervise::run(arguments),
         Command::Explain(arguments) => explain::run(arguments),
         Command::Rebalance(arguments) => rebalance::run(arguments),
         Command::Drill(arguments) => drill::run(arguments),

@@ -360,6 +360,9 @@ fn found(
     }
     let (cluster, begins) =
         refound(stopped, &config, calls, later.as_ref()).map_err(CliError::Refused)?;
+    for directory in calls_of.into_iter().chain([from]) {
+        tandem_node::recording_folder::Folder::of(&config.node).take_from(directory).map_err(|error| CliError::Local(format!("the cluster is founded, but the recordings and voicemail of {} were not taken over ({error}); copy its folder `recordings` by hand before you start the node", directory.display())))?;
+    }
     let others = contents.members.iter().map(|member| member.node).filter(|other| *other != node);
     let founded = Founded {
         cluster: cluster.to_string(),

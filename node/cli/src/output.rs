@@ -1,6 +1,11 @@
 //! What commands print.
 
-use std::io::{BufRead, IsTerminal, Write};
+use std::{
+    fs,
+    io::{BufRead, IsTerminal, Write},
+    os::unix::fs::{OpenOptionsExt, PermissionsExt},
+    path::Path,
+};
 
 use clap::ValueEnum;
 use comfy_table::{ContentArrangement, Table, presets::NOTHING};
@@ -152,6 +157,17 @@ pub(super) fn duration(ms: u64) -> String {
 /// A dash instead of nothing.
 pub(super) fn or_dash(text: &str) -> String {
     if text.is_empty() { "-".to_owned() } else { text.to_owned() }
+}
+
+/// Creates or empties a file for personal data, which only its owner can read.
+pub(super) fn private_file(path: &Path) -> std::io::Result<fs::File> {
+    let file =
+        fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)?;
+    // A file that was there has kept its rights. Those of a pipe or device are not ours to change.
+    if file.metadata()?.is_file() {
+        file.set_permissions(fs::Permissions::from_mode(0o600))?;
+    }
+    Ok(file)
 }
 
 #[cfg(test)]

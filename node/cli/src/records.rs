@@ -8,7 +8,7 @@ use std::{
 use clap::{Args, Subcommand};
 use jiff::Timestamp;
 use serde::Serialize;
-use tandem_node::rpc::contacts_client::ContactsClient;
+use tandem_node::{rpc::contacts_client::ContactsClient, rpc::recordings_client::RecordingsClient};
 use tandem_proto::api::v1 as api;
 
 use super::{
@@ -130,9 +130,17 @@ pub(super) async fn run(session: &Session, form: Form, command: Command) -> Resu
         }
         Command::Erase { caller, yes } => {
             if !yes {
-                output::say("This erases the caller at every node, and cannot be undone.");
+                output::say(
+                    "This erases the caller at every node, and cannot be undone. Recordings under a legal hold stay.",
+                );
                 output::confirm()?;
             }
+            let held = api::ListRecordingsRequest {
+                tenant: tenant.clone(),
+                caller: caller.clone(),
+                held: true,
+                ..Default::default()
+            };
             let reply = session
                 .change(
                     &api::EraseCallerRequest { caller, idempotency_key, tenant },
@@ -143,6 +151,16 @@ pub(super) async fn run(session: &Session, form: Form, command: Command) -> Resu
                 output::say(&format!(
                     "note: the caller stays in the lists {}; `tandem callers remove` takes them out",
                     reply.lists.join(", ")
+                ));
+            }
+            // Who may not search by number, or asks a node of an older release, has had the general warning.
+            if let Ok(found) = session.look(&held, RecordingsClient::list).await
+                && !found.recordings.is_empty()
+            {
+                let ids: Vec<_> = found.recordings.iter().map(|one| one.contact.as_str()).collect();
+                output::say(&format!(
+                    "note: the recordings of {} stay, under a legal hold; `tandem recording hold --lift` ends it",
+                    ids.join(", ")
                 ));
             }
             if reply.had_records == Some(false) {
@@ -273,7 +291,7 @@ async fn search(session: &Session, form: Form, asked: Search) -> Result<(), CliE
     }
 }
 
-fn time(utc_ms: u64) -> String {
+pub(super) fn time(utc_ms: u64) -> String {
     stats::local(utc_ms).map(|at| at.strftime("%Y-%m-%d %H:%M:%S").to_string()).unwrap_or_default()
 }
 

@@ -204,6 +204,7 @@ fn code_of(rejection: &Rejection) -> Code {
         | Rejection::AnotherNodeMustServe
         | Rejection::PhoneMustHaveAgent
         | Rejection::TrunkMustHaveRoom(..)
+        | Rejection::CallMustBeRecordable(..)
         | Rejection::Conversation(
             Refusal::NoConversation
             | Refusal::NotTheirCaller
@@ -216,6 +217,16 @@ fn code_of(rejection: &Rejection) -> Code {
             | Refusal::NoTrunk
             | Refusal::CarrierTransfers
             | Refusal::NoRedirect
+            | Refusal::QueueDoesNotRecord
+            | Refusal::CallerHasDeclined
+            | Refusal::RecordingQuotaIsUsed
+            | Refusal::NoStore
+            | Refusal::CallerIsAside
+            | Refusal::SupervisorIsBusy(..)
+            | Refusal::SupervisorIsNotInTheCall(..)
+            | Refusal::TooManySupervisors
+            | Refusal::AnotherSupervisorSpeaks
+            | Refusal::AgentMayNotSupervise
             | Refusal::ColleagueAbroadIsUnavailable,
         )
         | Rejection::Prompt(

@@ -196,6 +196,12 @@ impl Api {
         let visit = Visited::live(view, row.id).as_ref().map(Visited::shown);
         let mut contact = api::Contact { visit, legs: Vec::new(), ..view.contact(row) };
         self.hide_from_caller(&mut contact);
+        // Whoever opens it, a desk is what its agent sees.
+        if let Some(oversight) =
+            contact.oversight.as_mut().filter(|oversight| !oversight.agents_are_told)
+        {
+            oversight.supervisors.clear();
+        }
         if is_personal {
             row.caller.expose().clone_into(&mut contact.caller);
         }

@@ -17,6 +17,7 @@ pub(crate) mod gate;
 mod live;
 pub(crate) mod paging;
 pub(crate) mod read;
+mod recordings;
 mod report;
 pub mod settings;
 mod statistics;

@@ -243,6 +243,7 @@ impl View<'_> {
             on_hold_ms: self.on_hold(Some(contact)),
             held_too_long: self.is_held_too_long(contact),
             conversation: self.conversation(contact.id),
+            oversight: self.oversight(contact),
             ..self.contact_base(contact)
         }
     }
@@ -327,6 +328,7 @@ impl View<'_> {
                     LegRole::Caller => "caller",
                     LegRole::Agent { .. } | LegRole::SecondCall { .. } => "agent",
                     LegRole::Outside => "outside",
+                    LegRole::Supervisor { .. } => "supervisor",
                 }
                 .to_owned(),
                 owner: leg.owner.node.0,

@@ -21,6 +21,11 @@ const CNAME: &str = "tandem";
 
 /// A session without its owner.
 pub(super) fn session(spec: &SessionSpec, now: ClusterTime) -> wire::Session {
+    let oversight = spec.oversight.as_deref();
+    let peer = |named: &Peer| wire::Peer {
+        one_way: oversight.is_some_and(|oversight| oversight.one_way.contains(&named.leg)),
+        ..peer(named)
+    };
     wire::Session {
         leg: Some(leg_ref(spec.leg)),
         leg_epoch: spec.epoch.0,
@@ -60,7 +65,21 @@ pub(super) fn session(spec: &SessionSpec, now: ClusterTime) -> wire::Session {
             takeovers: spec.origin.takeovers,
             cname: CNAME.to_owned(),
         }),
-        source: Some(source(&spec.source)),
+        source: Some(match &spec.source {
+            Source::Peers(peers) if let Some(first) = peers.first() => {
+                wire::session::Source::Peer(peer(first))
+            }
+            other => source(other),
+        }),
+        listeners: oversight.iter().flat_map(|oversight| &oversight.listeners).map(peer).collect(),
+        capture: oversight.and_then(|oversight| oversight.capture.as_ref()).map(|capture| {
+            wire::Capture {
+                recording: capture.contact.ordinal.0,
+                elapsed_ms: now.since(capture.began).0,
+                paused: capture.is_paused,
+                keepers: capture.keepers.iter().map(|node| node.0).collect(),
+            }
+        }),
         also: match &spec.source {
             Source::Peers(peers) => peers.iter().skip(1).map(peer).collect(),
             _ => Vec::new(),
@@ -129,10 +148,11 @@ fn play(play: &Play) -> wire::Play {
     }
 }
 
+/// What a leg without peers hears.
 fn source(source: &Source) -> wire::session::Source {
     use wire::session::Source as To;
     match source {
-        Source::Silence => To::Silence(wire::Silence {}),
+        Source::Silence | Source::Peers(_) => To::Silence(wire::Silence {}),
         // For a relay that knows no playings.
         Source::Play(play) if play.then == Then::Silence => To::Silence(wire::Silence {}),
         Source::Music | Source::Play(_) => To::Music(wire::Music { name: "default".to_owned() }),
@@ -146,9 +166,6 @@ fn source(source: &Source) -> wire::session::Source {
             // The serial tells it from the plain beep, which may have come just before.
             To::Beep(wire::Beep { tone: tone.into(), serial: 1 })
         }
-        Source::Peers(peers) => {
-            peers.first().map(peer).map_or(To::Silence(wire::Silence {}), To::Peer)
-        }
     }
 }
 
@@ -157,6 +174,7 @@ fn peer(peer: &Peer) -> wire::Peer {
         leg: Some(leg_ref(peer.leg)),
         relay_id: peer.link.as_ref().map_or_else(String::new, |_| peer.relay.to_string()),
         link: peer.link.as_ref().map(endpoint),
+        one_way: false,
     }
 }
 
@@ -283,6 +301,7 @@ pub(super) mod tests {
             source: Source::Silence,
             srtp: None,
             message: None,
+            oversight: None,
             keys: Default::default(),
             recorded: Default::default(),
         }

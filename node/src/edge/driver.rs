@@ -35,7 +35,7 @@ use crate::{
         liveness::{LEG_IDS, Moment, Registration, RegistrationWatch, SleepDetector},
         replica::ChangedLegs,
     },
-    ticks,
+    recordings, ticks,
 };
 
 /// Inputs taken from the inbox before timers and the log are checked again.
@@ -52,6 +52,7 @@ pub struct Driver {
     site: Name,
     sockets: Sockets,
     relays: Relays,
+    recordings: Arc<recordings::Store>,
     inbox: Inbox,
     inputs: mpsc::Receiver<Input>,
     /// This node and its current epoch, as call control knows them.
@@ -74,10 +75,15 @@ pub struct Driver {
 impl Driver {
     /// A driver over open sockets; nothing is received yet.
     #[must_use]
-    pub fn new(core: Arc<Core>, settings: Settings, sockets: Sockets) -> Self {
+    pub fn new(
+        core: Arc<Core>,
+        recordings: Arc<recordings::Store>,
+        settings: Settings,
+        sockets: Sockets,
+    ) -> Self {
         let (inbox, inputs) = mpsc::channel(INBOX_MAX);
         let prng = Prng::from_seed(crate::entropy::random_bytes());
-        let relays = Relays::new(&core, inbox.clone());
+        let relays = Relays::new(&core, Arc::clone(&recordings), inbox.clone());
         Self {
             site: settings.site.clone(),
             relay: settings.relay.id.clone(),
@@ -87,6 +93,7 @@ impl Driver {
             core,
             sockets,
             relays,
+            recordings,
             inbox,
             inputs,
             owner: None,
@@ -283,8 +290,10 @@ impl Driver {
             Output::Transmit(transmit) => self.transmit(transmit),
             Output::Propose { ticket, command, within } => {
                 let (core, inbox) = (Arc::clone(&self.core), self.inbox.clone());
+                let recordings = Arc::clone(&self.recordings);
                 tokio::spawn(async move {
-                    let result = core.propose(command, within).await.map_err(no_outcome);
+                    let result =
+                        recordings.propose(&core, command, within).await.map_err(no_outcome);
                     inbox.send(Input::Proposed { ticket, result }).await.ok();
                 });
                 None

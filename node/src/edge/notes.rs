@@ -87,9 +87,9 @@ impl Notes {
         self.core.store.read(|replica, _| {
             let Some(leg) = replica.0.legs().get(&leg) else { return (None, None) };
             let agent = match leg.role {
-                LegRole::Agent { agent, .. } | LegRole::SecondCall { agent } => {
-                    replica.0.queue().agents().get(&agent)
-                }
+                LegRole::Agent { agent, .. }
+                | LegRole::SecondCall { agent }
+                | LegRole::Supervisor { agent } => replica.0.queue().agents().get(&agent),
                 LegRole::Caller | LegRole::Outside => None,
             };
             (Some(leg.contact.to_string()), agent.map(|agent| agent.name.to_string()))

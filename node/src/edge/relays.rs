@@ -36,6 +36,7 @@ use crate::{
         replica::{Clock, Observed, Replica},
         transport::{Exchange, Numbered, Peers, Purpose, RoundTrips},
     },
+    recordings,
     rpc::relay_client::RelayClient,
     trace::What,
 };
@@ -66,6 +67,7 @@ fn first_call_within(round_trip: Option<Duration>) -> Duration {
 #[derive(Debug)]
 pub(super) struct Relays {
     store: StoreHandle<Replica>,
+    recordings: Arc<recordings::Store>,
     node: NodeId,
     /// Distinguishes this process from earlier ones, whose sessions may still exist.
     process: u64,
@@ -91,11 +93,12 @@ impl Drop for Client {
 }
 
 impl Relays {
-    pub(super) fn new(core: &Core, inbox: Inbox) -> Self {
+    pub(super) fn new(core: &Core, recordings: Arc<recordings::Store>, inbox: Inbox) -> Self {
         // Zero means "not given".
         let process = crate::entropy::random_u128() as u64 | 1;
         Self {
             store: core.store.clone(),
+            recordings,
             node: core.member.node,
             process,
             peers: core.peers.clone(),
@@ -134,6 +137,7 @@ impl Relays {
         let round_trip = its_node.and_then(|node| self.round_trips.to(node));
         let shared = Shared {
             store: self.store.clone(),
+            recordings: Arc::clone(&self.recordings),
             node: self.node,
             process: self.process,
             relay: id.clone(),
@@ -154,6 +158,7 @@ impl Relays {
 #[derive(Debug, Clone)]
 struct Shared {
     store: StoreHandle<Replica>,
+    recordings: Arc<recordings::Store>,
     node: NodeId,
     process: u64,
     relay: Name,
@@ -377,14 +382,17 @@ impl Server {
 }
 
 async fn upload(
-    Shared { store, relay, sounds, .. }: Shared,
+    Shared { store, recordings, relay, sounds, .. }: Shared,
     sound: SoundId,
     message: Option<ContactId>,
 ) -> Upload {
-    let samples = store.read(|replica, _| {
-        let recording = || Some(replica.0.recording_of(message?).0);
-        crate::prompts::audio(&replica.0, sound).or_else(recording)
-    });
+    let samples = match (store.read(|replica, _| crate::prompts::audio(&replica.0, sound)), message)
+    {
+        (None, Some(contact)) => {
+            recordings.waiting_message(contact).await.ok().map(|audio| audio.0)
+        }
+        (prompt, _) => prompt,
+    };
     let Some(samples) = samples.filter(|samples| !samples.is_empty()) else {
         tracing::info!(%sound, "a prompt was replaced or removed meanwhile, and is left out");
         return Upload::Failed;

@@ -24,6 +24,7 @@ pub const TABLES: &[(&str, &[&str])] = &[
             "region",
             "data_dir",
             "backup_dir",
+            "recordings_dir",
             "history_days",
             "figures_days",
             "start_relay",
@@ -134,6 +135,7 @@ pub fn load(path: &Path) -> Result<Config, ConfigError> {
         &mut config.tls.relay_cert,
         &mut config.tls.relay_key,
         &mut config.node.backup_dir,
+        &mut config.node.recordings_dir,
         &mut config.ask.ca_file,
         &mut config.sip.cert,
         &mut config.sip.key,
@@ -208,6 +210,7 @@ site = "lon"
 region = "eu-west"
 data_dir = "data"
 backup_dir = "backups"
+recordings_dir = "recordings"
 history_days = 30
 figures_days = 400
 start_relay = "node"
@@ -346,10 +349,10 @@ key = "web.key"
     #[test]
     fn unknown_keys_are_named() {
         for (from, to, parts) in [
-            ("lease_ms =", "leese_ms =", ["line 18", "[cluster]", "nearest is \"lease_ms\""]),
-            ("[api]", "[apy]", ["line 24", "apy", "nearest is \"api\""]),
-            ("calls_max", "call_max", ["line 46", "[sip.trunk]", "nearest is \"calls_max\""]),
-            ("workers =", "wokers =", ["line 67", "[relay]", "nearest is \"workers\""]),
+            ("lease_ms =", "leese_ms =", ["line 19", "[cluster]", "nearest is \"lease_ms\""]),
+            ("[api]", "[apy]", ["line 25", "apy", "nearest is \"api\""]),
+            ("calls_max", "call_max", ["line 47", "[sip.trunk]", "nearest is \"calls_max\""]),
+            ("workers =", "wokers =", ["line 68", "[relay]", "nearest is \"workers\""]),
         ] {
             let message = error(&FULL.replacen(from, to, 1));
             for part in parts {

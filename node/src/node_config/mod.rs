@@ -74,6 +74,9 @@ pub struct NodeConfig {
     /// Where `tandem cluster backup` puts its folders; see [`NodeConfig::backup_dir`].
     #[serde(default)]
     pub backup_dir: Option<PathBuf>,
+    /// Where recordings and voicemail are stored; by default in `recordings` within the data directory.
+    #[serde(default)]
+    pub recordings_dir: Option<PathBuf>,
     /// For how many days events and ended contacts are kept here, with callers' numbers, 1-3650.
     #[serde(default = "defaults::history_days")]
     pub history_days: u64,

@@ -16,7 +16,10 @@ use std::{
 use tandem_cluster::{limits::PROMPT_MS_MAX, machine::Machine};
 use tandem_flow::play::{Audio, SoundId};
 
-pub use self::{formats::has_audio_ending, wave::wav};
+pub use self::{
+    formats::has_audio_ending,
+    wave::{wav, wav_head, wav_samples},
+};
 
 /// Samples a second on a telephone line.
 const RATE: u32 = 8_000;

@@ -17,24 +17,34 @@ const SIZE_UNKNOWN_FROM: u32 = 0x7fff_0000;
 /// μ-law samples as a WAV file that every player takes: 16-bit PCM, mono, 8 kHz.
 #[must_use]
 pub fn wav(audio: &[u8]) -> Vec<u8> {
-    let size = u32::try_from(audio.len() * 2).unwrap_or(u32::MAX);
+    [wav_head(1, audio.len() as u64), wav_samples(audio)].concat()
+}
+
+/// The samples of a WAV file, from mu-law.
+#[must_use]
+pub fn wav_samples(audio: &[u8]) -> Vec<u8> {
+    audio.iter().flat_map(|byte| Codec::Pcmu.decode(*byte).to_le_bytes()).collect()
+}
+
+/// What stands before so many samples of all channels together.
+#[must_use]
+pub fn wav_head(channels: u16, samples: u64) -> Vec<u8> {
+    let size = u32::try_from(samples * 2).unwrap_or(u32::MAX);
     let head: [&[u8]; 12] = [
         b"RIFF",
         &size.saturating_add(36).to_le_bytes(),
         b"WAVEfmt ",
         &16_u32.to_le_bytes(),
         &PCM.to_le_bytes(),
-        &1_u16.to_le_bytes(),
+        &channels.to_le_bytes(),
         &RATE.to_le_bytes(),
-        &(RATE * 2).to_le_bytes(),
-        &2_u16.to_le_bytes(),
+        &(RATE * 2 * u32::from(channels)).to_le_bytes(),
+        &(2 * channels).to_le_bytes(),
         &16_u16.to_le_bytes(),
         b"data",
         &size.to_le_bytes(),
     ];
-    let mut file = head.concat();
-    file.extend(audio.iter().flat_map(|byte| Codec::Pcmu.decode(*byte).to_le_bytes()));
-    file
+    head.concat()
 }
 
 /// How samples are written.

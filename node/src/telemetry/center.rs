@@ -180,6 +180,7 @@ impl Center {
         core.store.read(|replica, _| {
             write_trunks(&replica.0, page);
             write_voicemail(&replica.0, &seen, page);
+            write_recordings(&replica.0, &seen, page);
             write_drills(&replica.0, page);
         });
         true
@@ -258,6 +259,37 @@ impl Center {
         let longest_ms = seen.queues.values().map(|queue| queue.contacts.longest_wait_ms).max();
         let longest_s = longest_ms.unwrap_or_default() as f64 / 1e3;
         page.set(&m::SINCE_OFFER, &[], longest_s.min(tally.last_offer.elapsed().as_secs_f64()));
+    }
+}
+
+fn write_recordings(machine: &Machine, seen: &Seen, page: &mut Page) {
+    let mut live = [("full", 0), ("short", 0), ("none", 0)];
+    // Calls of one tenant mostly have the same few keepers.
+    let mut judged = BTreeMap::new();
+    for row in machine.recordings().iter().filter(|row| !row.is_ended()) {
+        let is_short = || machine.is_short_of_copies(row.about.tenant, &row.keepers);
+        let is_short = *judged.entry((row.about.tenant, &row.keepers)).or_insert_with(is_short);
+        live[usize::from(is_short) + usize::from(row.keepers.is_empty())].1 += 1;
+    }
+    for (copies, count) in live {
+        page.number(&m::RECORDINGS_LIVE, &[copies], count);
+    }
+    let others = machine
+        .queue()
+        .tenants()
+        .iter()
+        .map(|row| row.id)
+        .filter(|tenant| *tenant != TenantId::DEFAULT);
+    for tenant in others.chain([TenantId::DEFAULT]) {
+        let (used, labels) = (machine.recorded_length(tenant), &[seen.tenant(tenant)]);
+        let quota =
+            machine.queue().quota_of(tenant, &tandem_routing::settings::center::QUOTA_RECORDINGS_S);
+        if used.0 > 0 || quota.is_some() {
+            page.millis(&m::RECORDINGS_USED, labels, used.0);
+        }
+        if let Some(seconds) = quota {
+            page.millis(&m::RECORDINGS_MAX, labels, seconds * 1_000);
+        }
     }
 }
 

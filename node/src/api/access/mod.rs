@@ -32,7 +32,7 @@ fn show_grant(grant: &Grant) -> Option<api::Grant> {
     })
 }
 
-fn one_of<T: Copy>(
+pub(super) fn one_of<T: Copy>(
     field: &str,
     text: &str,
     all: &[T],

@@ -248,6 +248,7 @@ impl Cluster for Api {
                 "the backup failed ({why}), but the node keeps running; check [node] backup_dir and its free space"
             ))
         })?;
+        self.recordings.add_to_backup(&core, &directory).await.map_err(|error| Status::failed_precondition(format!("the backup failed at its voicemail ({error}), but the node keeps running; check [node] backup_dir and recordings_dir")))?;
         tracing::info!(directory = %directory.display(), rows = report.rows, behind, "backed up");
         self.note_done(Thing::named("backup", name, [("node", Value::Whole(core.member.node.0))]));
         Ok(Response::new(BackupReply {

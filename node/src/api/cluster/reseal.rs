@@ -47,6 +47,7 @@ impl Api {
                 self.propose(Command::Reseal(resealed), String::new()).await?;
             }
         }
+        self.recordings.reseal_everywhere(&core, &mut reply).await?;
         self.note_done(Thing::named(
             "cluster-key",
             "",

@@ -1,10 +1,12 @@
 //! `Conversations`: holding, consulting and transferring, for a contact's agent.
 
+use std::time::Instant;
 use tandem_cluster::{
     command::Command,
     conversation::{AgentRequest, Party, Purpose, Stage, Target},
     ids::ContactId,
     leg::LegRole,
+    oversight::SupervisorRequest,
 };
 use tandem_proto::api::v1::{
     self as api, ConversationReply, ConversationRequest, ThirdPartyRequest,
@@ -15,6 +17,7 @@ use tandem_sip::numbering::NumberPlan;
 use tonic::{Request, Response, Status};
 
 use crate::{
+    api::access::one_of,
     api::{Api, contacts::contact_id, name, read::View},
     rpc::conversations_server::Conversations,
 };
@@ -48,6 +51,45 @@ impl Conversations for Api {
 
     async fn resume(&self, request: Request<ConversationRequest>) -> Answer {
         self.converse(request.into_inner(), AgentRequest::Resume).await
+    }
+
+    async fn record(&self, request: Request<ConversationRequest>) -> Answer {
+        self.converse(request.into_inner(), AgentRequest::Record).await
+    }
+
+    async fn pause_recording(&self, request: Request<ConversationRequest>) -> Answer {
+        let (asked, began) = (request.into_inner(), Instant::now());
+        let contact = contact_id(&asked.id)?;
+        let reply = self.converse(asked, AgentRequest::PauseRecording).await?;
+        self.until_paused(contact, began + self.within()).await.map(|()| reply)
+    }
+
+    async fn resume_recording(&self, request: Request<ConversationRequest>) -> Answer {
+        self.converse(request.into_inner(), AgentRequest::ResumeRecording).await
+    }
+
+    async fn collect(&self, request: Request<api::CollectDigitsRequest>) -> Answer {
+        let api::CollectDigitsRequest { id, flow, idempotency_key, tenant } = request.into_inner();
+        self.converse(
+            ConversationRequest { id, idempotency_key, tenant },
+            AgentRequest::Collect(name("flow", &flow)?),
+        )
+        .await
+    }
+
+    async fn ask_for_help(&self, request: Request<ConversationRequest>) -> Answer {
+        self.converse(request.into_inner(), AgentRequest::AskForHelp).await
+    }
+
+    async fn supervise(&self, request: Request<api::SuperviseRequest>) -> Answer {
+        let asked = request.into_inner();
+        let (contact, supervisor) =
+            (contact_id(&asked.id)?, name("supervisor", &asked.supervisor)?);
+        let ask = one_of("mode", &asked.mode, &SupervisorRequest::ALL, SupervisorRequest::word)?;
+        self.must_be_own(&asked.tenant, contact).await?;
+        self.propose(Command::Supervise { contact, supervisor, ask }, asked.idempotency_key)
+            .await?;
+        Ok(Response::new(ConversationReply {}))
     }
 }
 

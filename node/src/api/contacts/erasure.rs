@@ -27,7 +27,7 @@ const LOOK_WITHIN: Duration = Duration::from_secs(3);
 
 impl Api {
     /// The forms in which a caller may be stored: carriers differ, and `[sip] country` may have been set since.
-    pub(super) fn spellings_of(&self, caller: &str) -> Result<Vec<CallerNumber>, Status> {
+    pub(in crate::api) fn spellings_of(&self, caller: &str) -> Result<Vec<CallerNumber>, Status> {
         let mut all = BTreeSet::from([caller.trim().to_owned()]);
         if let Ok(read) = self.numbers.read(caller) {
             all.extend(self.numbers.spellings(&read.number));

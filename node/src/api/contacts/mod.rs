@@ -3,6 +3,7 @@
 pub(crate) mod conversations;
 mod erasure;
 pub(crate) mod explain;
+mod oversight;
 pub(crate) mod records;
 pub(crate) mod story;
 pub(crate) mod visits;
@@ -65,6 +66,12 @@ impl Api {
     pub(super) fn hide_from_caller(&self, contact: &mut Contact) {
         if self.caller.limit().is_some() {
             contact.legs.clear();
+        }
+        if self.caller.role() == Some(tandem_cluster::access::Role::Agent)
+            && let Some(oversight) =
+                contact.oversight.as_mut().filter(|oversight| !oversight.agents_are_told)
+        {
+            oversight.supervisors.clear();
         }
         if let Some(visit) =
             contact.visit.as_mut().filter(|_| !self.caller.has(Right::CallerNumbers))

@@ -6,7 +6,7 @@ use tandem_cluster::{
 };
 use tandem_flow::{play::Audio, trail::Mark, walk::CallFacts};
 use tandem_proto::api::v1 as api;
-use tandem_routing::{entity::Channel, name::CallerNumber, time::ClusterTime};
+use tandem_routing::{entity::Channel, time::ClusterTime};
 use tonic::Status;
 
 use crate::api::{Api, contacts::history_row, read::View};
@@ -124,15 +124,18 @@ impl Api {
         let message = match live {
             Some(message) => Some(message),
             None => match self.visit(tenant, id).await? {
-                Some(Visited::Ended(ended)) => ended.message.map(|it| (it, ended.visit.caller)),
+                Some(Visited::Ended(ended)) => ended.message.map(|audio| (audio, ended.visit)),
                 _ => None,
             },
         };
-        let (audio, caller) = message.ok_or_else(|| {
+        let (mut audio, Visit { state, caller, .. }) = message.ok_or_else(|| {
             Status::not_found(format!(
                 "there is no voicemail of {id}: `tandem contact show {id}` says whether it has one"
             ))
         })?;
+        if let (VisitState::Message { length }, true) = (state, audio.0.is_empty()) {
+            audio = self.recordings.message(&*self.core()?, id, length).await?;
+        }
         let (contact, length_ms) = (id.to_string(), audio.length_ms());
         let caller = if caller.is_withheld() { "" } else { caller.expose() }.to_owned();
         Ok(api::Voicemail { contact, length_ms, audio: audio.0.into(), caller })
@@ -140,10 +143,10 @@ impl Api {
 }
 
 /// A finished voicemail of this tenant that is not dealt with yet.
-fn live_message(view: View<'_>, id: ContactId) -> Option<(Audio, CallerNumber)> {
+fn live_message(view: View<'_>, id: ContactId) -> Option<(Audio, Visit)> {
     let visit = view.machine.visits().get(&id).filter(|it| it.tenant == view.tenant)?;
     matches!(visit.state, VisitState::Message { .. })
-        .then(|| (view.machine.recording_of(id), visit.caller.clone()))
+        .then(|| (view.machine.recording_of(id), visit.clone()))
 }
 
 pub(crate) fn attributes(known: &CallFacts) -> std::collections::BTreeMap<String, String> {

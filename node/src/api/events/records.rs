@@ -1,8 +1,11 @@
 //! Records of the feed as the API says them.
 
-use tandem_cluster::feed::{
-    ConsultationStep, Consulted, FeedRow, FlowExit, OverflowCause, Recipient, Record, Standing,
-    Thing, What,
+use tandem_cluster::{
+    feed::{
+        ConsultationStep, Consulted, FeedRow, FlowExit, OverflowCause, Recipient, Record, Standing,
+        Thing, What,
+    },
+    recording::{Missed, RecordingEvent},
 };
 use tandem_proto::api::v1::{CallerNumbers, Event};
 use tandem_routing::{
@@ -17,7 +20,7 @@ use crate::api::{
 };
 
 /// The name of each kind.
-pub(crate) const KINDS: [&str; 36] = [
+pub(crate) const KINDS: [&str; 44] = [
     "contact-entered",
     "contact-overflowed",
     "contact-moved",
@@ -54,6 +57,14 @@ pub(crate) const KINDS: [&str; 36] = [
     "flow-left",
     "contact-rated",
     "announcement",
+    "recording-begun",
+    "recording-paused",
+    "recording-resumed",
+    "recording-ready",
+    "recording-missed",
+    "recording-erased",
+    "supervision",
+    "help-asked",
 ];
 
 /// The events of a stored row.
@@ -393,6 +404,38 @@ fn said(what: What, numbers: CallerNumbers) -> Event {
             rating: rating.into(),
             ..event
         },
+        What::Recording { contact, event: step } => {
+            let (lasted, reason) = match step {
+                RecordingEvent::Ready { length, gaps } => {
+                    (length.0, if gaps.0 > 0 { "has-gaps" } else { "" })
+                }
+                RecordingEvent::Missed(Missed::Declined) => (0, "declined"),
+                RecordingEvent::Missed(Missed::Quota) => (0, "quota"),
+                RecordingEvent::Missed(Missed::NoStore) => (0, "no-store"),
+                _ => (0, ""),
+            };
+            Event {
+                contact: contact.to_string(),
+                lasted_ms: lasted,
+                reason: reason.to_owned(),
+                ..event
+            }
+        }
+        What::Supervision { contact, supervisor, step } => Event {
+            contact: contact.to_string(),
+            agent: supervisor.as_ref().map(ToString::to_string).unwrap_or_default(),
+            reason: step.word().to_owned(),
+            ..event
+        },
+        What::HelpAsked { contact, queue, agent } => Event {
+            contact: contact.to_string(),
+            queue: queue.to_string(),
+            agent: agent
+                .as_ref()
+                .map_or(crate::api::tenancy::SOMEBODY, |name| name.as_str())
+                .to_owned(),
+            ..event
+        },
         What::AnnouncementSwitched { prompt } => {
             let to = if prompt.is_some() { "on" } else { "off" }.to_owned();
             Event { name: prompt.map(|it| it.to_string()).unwrap_or_default(), to, ..event }
@@ -440,6 +483,16 @@ fn kind(what: &What) -> &'static str {
         What::FlowLeft { .. } => "flow-left",
         What::ContactRated { .. } => "contact-rated",
         What::AnnouncementSwitched { .. } => "announcement",
+        What::Recording { event, .. } => match event {
+            RecordingEvent::Begun => "recording-begun",
+            RecordingEvent::Paused => "recording-paused",
+            RecordingEvent::Resumed => "recording-resumed",
+            RecordingEvent::Ready { .. } => "recording-ready",
+            RecordingEvent::Missed(_) => "recording-missed",
+            RecordingEvent::Erased => "recording-erased",
+        },
+        What::Supervision { .. } => "supervision",
+        What::HelpAsked { .. } => "help-asked",
     }
 }
 

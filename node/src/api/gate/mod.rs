@@ -39,7 +39,7 @@ use crate::{
     background::Foreground,
     cluster::{consensus::ReadError, server::Membership},
     drills::Drills,
-    outbound,
+    outbound, recordings,
 };
 
 /// Calls a second of one token or session, at one node. Five seconds' worth may come at once.
@@ -57,6 +57,7 @@ pub(crate) struct Gate {
     pub(crate) membership: Arc<Membership>,
     pub(crate) foreground: Foreground,
     pub(super) drills: Arc<Drills>,
+    pub(super) recordings: Arc<recordings::Store>,
     pub(super) key: ClusterKey,
     pub(super) realm: String,
     pub(super) numbers: NumberPlan,
@@ -94,6 +95,7 @@ impl Gate {
     pub(crate) fn start(
         membership: Arc<Membership>,
         drills: Arc<Drills>,
+        recordings: Arc<recordings::Store>,
         settings: &Settings,
         outbound: outbound::Client,
     ) -> Arc<Self> {
@@ -103,6 +105,7 @@ impl Gate {
         let gate = Arc::new(Self {
             membership,
             drills,
+            recordings,
             foreground: Foreground::current(),
             key: settings.cluster_key.clone(),
             realm: settings.realm.clone(),

@@ -119,6 +119,7 @@ impl Api {
             prompts_server::PromptsServer,
             queues_server::QueuesServer,
             rebalance_server::RebalanceServer,
+            recordings_server::RecordingsServer,
             sessions_server::SessionsServer,
             settings_server::SettingsServer,
             sign_on_server::SignOnServer,

@@ -66,6 +66,7 @@ impl Settings for Api {
         let command =
             self.change_command(self.tenant_for(&asked.kind, &asked.tenant).await?, &asked)?;
         self.check_lists(&asked.tenant, &command).await?;
+        self.check_recording_sites(&command)?;
         Self::change(self, command, asked.idempotency_key).await.map(put)
     }
 }
@@ -113,6 +114,33 @@ impl Api {
             }
         }
         Ok(Command::ChangeSettings { tenant, spec })
+    }
+
+    /// A mistyped site would stop a tenant's recordings. The log cannot refuse it: a file makes its tenants before its sites.
+    fn check_recording_sites(&self, command: &Command) -> Result<(), Status> {
+        let Command::ChangeSettings { spec, .. } = command else { return Ok(()) };
+        let key = tandem_routing::settings::center::RECORDING_SITES.key;
+        for change in spec.changes.iter().filter(|change| change.key == key) {
+            let (Edit::Set(value) | Edit::Add(value)) = &change.edit else { continue };
+            for site in value
+                .as_list()
+                .unwrap_or(std::slice::from_ref(value))
+                .iter()
+                .filter_map(|site| site.as_text())
+            {
+                let site = name("site", site)?;
+                if self
+                    .core()?
+                    .store
+                    .read(|replica, _| replica.0.queue().site_named(&site).is_none())
+                {
+                    return Err(Status::failed_precondition(format!(
+                        "there is no site {site}; `tandem site list` names them"
+                    )));
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Sites, tenants and trunks are the cluster's: a request in the name of a customer does not reach them.

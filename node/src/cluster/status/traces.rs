@@ -135,7 +135,9 @@ fn names(core: &Core, trace: &LegTrace) -> (String, String) {
         let node = replica.0.nodes().get(&core.member.node).map(|node| node.name.to_string());
         let agent = match trace.role {
             LegRole::Caller | LegRole::Outside => String::new(),
-            LegRole::Agent { agent, .. } | LegRole::SecondCall { agent } => {
+            LegRole::Agent { agent, .. }
+            | LegRole::SecondCall { agent }
+            | LegRole::Supervisor { agent } => {
                 let row = replica.0.queue().agents().get(&agent);
                 row.map_or_else(|| "(removed)".to_owned(), |row| row.name.to_string())
             }

@@ -1,6 +1,6 @@
 //! Carries out erasures in this node's history, and reports each to the log (`tandem_cluster::history::erasure`).
 
-use std::{collections::BTreeSet, ops::ControlFlow, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, io, ops::ControlFlow, sync::Arc, time::Duration};
 
 use tandem_cluster::{
     feed::{FeedRow, feed_key},
@@ -11,15 +11,18 @@ use tandem_cluster::{
 };
 use tandem_raft_store::{Order, Row, StoreError};
 
-use super::{GROUP, Store, history, read_aside, row_at};
-use crate::cluster::consensus::Core;
+use super::{GROUP, Store, catalog, history, read_aside, row_at};
+use crate::{
+    cluster::consensus::Core,
+    recording_folder::{Folder, Kind},
+};
 
 /// Rows that are read at once.
 const ROWS_READ: usize = 5_000;
 const REPORT_WITHIN: Duration = Duration::from_secs(5);
 
 /// Carries out the erasures that are due here. Nothing else may delete rows meanwhile, or they would come back.
-pub(super) async fn run(core: &Core) -> Result<(), StoreError> {
+pub(super) async fn run(core: &Core, recordings: &Folder) -> Result<(), StoreError> {
     let (own, store) = (core.member.node, &core.store);
     let (due, finished): (Vec<_>, Vec<_>) = store.read(|replica, _| {
         // The last node that was behind may have been removed. Any report then ends the erasure.
@@ -40,7 +43,10 @@ pub(super) async fn run(core: &Core) -> Result<(), StoreError> {
             return Ok(());
         }
         store.settle_history().await?;
-        erase(store, &due).await?;
+        if let Err(error) = erase(store, recordings, &due).await? {
+            tracing::warn!(%error, "an erased caller's audio cannot be removed; check [node] recordings_dir and its disk");
+            return Ok(());
+        }
     }
     for erasure in due.iter().chain(&finished) {
         let report =
@@ -54,7 +60,11 @@ pub(super) async fn run(core: &Core) -> Result<(), StoreError> {
 }
 
 /// Contacts and visits say whose the events and notes are, so they are written last: after a crash all is found again.
-async fn erase(store: &Store, due: &[Erasure]) -> Result<(), StoreError> {
+async fn erase(
+    store: &Store,
+    recordings: &Folder,
+    due: &[Erasure],
+) -> Result<io::Result<()>, StoreError> {
     let due: Arc<[Erasure]> = due.into();
     let by_id = |key: fn(_, _) -> Vec<u8>| {
         [0, u64::MAX].map(|at| key(GROUP, ContactId { group: GROUP, ordinal: Ordinal(at) }))
@@ -78,6 +88,20 @@ async fn erase(store: &Store, due: &[Erasure]) -> Result<(), StoreError> {
     });
     let (visitors, visits) = visits.await?;
     theirs.extend(visitors);
+    let (erasures, known, folder) = (Arc::clone(&due), theirs.clone(), recordings.clone());
+    let audio = read_aside(store, move |store| {
+        let (recorded, rows) = catalog::of_callers(store, &erasures, &known)?;
+        let calls = recorded.into_iter().try_for_each(|id| folder.erase(Kind::Call.of(id)));
+        Ok(calls
+            .and_then(|()| {
+                known.into_iter().try_for_each(|id| folder.remove_audio(Kind::Voicemail.of(id)))
+            })
+            .map(|()| rows))
+    });
+    let recorded = match audio.await? {
+        Ok(rows) => rows,
+        Err(error) => return Ok(Err(error)),
+    };
 
     let known = theirs.clone();
     let events =
@@ -98,7 +122,7 @@ async fn erase(store: &Store, due: &[Erasure]) -> Result<(), StoreError> {
         }
         Ok(rows)
     });
-    for rows in [events, notes.await?, visits, contacts] {
+    for rows in [events, notes.await?, recorded, visits, contacts] {
         let (Some((first, _)), Some((last, _))) = (rows.first().cloned(), rows.last().cloned())
         else {
             continue;
@@ -108,7 +132,7 @@ async fn erase(store: &Store, due: &[Erasure]) -> Result<(), StoreError> {
         }
         read_aside(store, move |store| store.history_compact(&first, &last)).await?;
     }
-    Ok(())
+    Ok(Ok(()))
 }
 
 /// The rows between two keys that `change` changes, with their new values, and what else it says of them.

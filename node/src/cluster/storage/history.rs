@@ -12,6 +12,7 @@ use tandem_cluster::{
     figures::block::{self, Place},
     history::{EndedContact, outcome::Outcome},
     ids::{ContactId, DiskId, NodeId},
+    recording::catalog::{self, Fact},
     visit::EndedVisit,
 };
 use tandem_proto::cluster::v1 as wire;
@@ -109,6 +110,9 @@ pub(crate) async fn page(
             reply.last = key.clone().into();
             let is_wanted = match Record::read_key(GROUP, &key) {
                 Some(_) => Record::time_of(&value).is_none_or(|at| at.0 >= asked.audit_since_ms),
+                None if catalog::read_key(GROUP, &key).is_some() => {
+                    Fact::read(&value).is_none_or(|(at, _)| at.0 >= asked.audit_since_ms)
+                }
                 None if Place::begins_of(GROUP, &key).is_some() => {
                     block::closed_at(&value).is_none_or(|at| at.0 >= asked.audit_since_ms)
                 }

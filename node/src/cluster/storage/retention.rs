@@ -21,6 +21,7 @@ use super::{GROUP, erasing, figures};
 use crate::{
     cluster::{consensus::Core, replica::Replica},
     node_config::Config,
+    recording_folder::Folder,
     ticks,
 };
 
@@ -87,6 +88,7 @@ impl Sweep {
 /// Drops what is too old and what is to be erased, for as long as the store works.
 pub(crate) async fn keep(core: Arc<Core>, config: Arc<Config>, disk_bytes: u64) {
     let kept_for = Millis(config.node.history_days * figures::DAY_MS);
+    let recordings = Folder::of(&config.node);
     let (store, mut figures) = (&core.store, figures::Keeper::new(config.node.figures_days));
     let (mut checks, mut looks) = (tokio::time::interval(CHECK_EVERY), ticks::every(LOOK_EVERY));
     let [mut contact, mut outcome, mut visit] =
@@ -94,7 +96,7 @@ pub(crate) async fn keep(core: Arc<Core>, config: Arc<Config>, disk_bytes: u64) 
             .map(|bytes_max| Sweep { bytes_max, ..Sweep::default() });
     loop {
         let done = tokio::select! {
-            _ = looks.tick() => erasing::run(&core).await.and(figures.run(store).await),
+            _ = looks.tick() => erasing::run(&core, &recordings).await.and(figures.run(store).await),
             _ = checks.tick() => async {
                 drop_events(store, kept_for).await?;
                 drop_audit(store).await?;

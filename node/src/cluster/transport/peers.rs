@@ -44,6 +44,10 @@ pub enum Purpose {
     Sounds,
     /// What nodes ask each other for drills. No drill cuts these.
     Drill,
+    /// The pieces of recordings at relays.
+    Captures,
+    /// Other nodes' files of recordings and voicemail.
+    Recordings,
 }
 
 /// The pool.
@@ -90,19 +94,25 @@ impl Peers {
         if let Some(channel) = self.channels.lock().get(&key) {
             return Ok(channel.clone());
         }
-        let role = if matches!(purpose, Purpose::Relay | Purpose::Sessions | Purpose::Sounds) {
+        let role = if matches!(
+            purpose,
+            Purpose::Relay | Purpose::Sessions | Purpose::Sounds | Purpose::Captures
+        ) {
             Role::Relay
         } else {
             Role::Node
         };
         let cut = if purpose == Purpose::Drill { Cut::default() } else { self.cut.clone() };
+        // Slow listeners to recordings must not use up the window of the whole connection.
+        let window_bytes =
+            if purpose == Purpose::Recordings { 256 * 1024 } else { 8 * 1024 * 1024 };
         let (named, tls) = (address.to_owned(), self.tls.clone());
         // With `https` the endpoint would add a TLS of its own, whose certificate cannot change.
         let channel = Endpoint::from_shared(format!("http://{address}"))?
             .http2_keep_alive_interval(Duration::from_secs(2))
             .keep_alive_timeout(Duration::from_secs(4))
             .keep_alive_while_idle(true)
-            .initial_stream_window_size(8 * 1024 * 1024)
+            .initial_stream_window_size(window_bytes)
             .initial_connection_window_size(16 * 1024 * 1024)
             .connect_with_connector_lazy(service_fn(move |to| {
                 let (connecting, tls) = (connect(to, cut.clone(), named.clone()), tls.clone());

@@ -1,0 +1,146 @@
+//! Reads the catalog of recordings in this node's history (`tandem_cluster::recording::catalog`).
+
+use std::{collections::BTreeSet, ops::ControlFlow};
+
+use tandem_cluster::{
+    history::erasure::Erasure,
+    ids::{ContactId, Ordinal},
+    recording::{
+        Stretch,
+        catalog::{self, Entry, Fact},
+    },
+};
+use tandem_raft_store::{Order, Row, StoreError};
+use tandem_routing::name::CallerNumber;
+
+use super::{GROUP, Store, history, read_aside};
+
+fn key(ordinal: u64) -> Vec<u8> {
+    catalog::prefix(GROUP, ContactId { group: GROUP, ordinal: Ordinal(ordinal) })
+}
+
+/// Hands out the rows of each recording whose contact has an ordinal in this range, the oldest fact first.
+fn scan_rows(
+    store: &Store,
+    ordinals: std::ops::Range<u64>,
+    order: Order,
+    mut each: impl FnMut(ContactId, Vec<Row>) -> ControlFlow<()>,
+) -> Result<(), StoreError> {
+    let mut open: Option<(ContactId, Vec<Row>)> = None;
+    let mut hand_out = |(contact, mut rows): (ContactId, Vec<Row>)| {
+        rows.sort_unstable();
+        each(contact, rows)
+    };
+    store.history_scan((&key(ordinals.start), &key(ordinals.end)), order, |key, value| {
+        let Some((contact, _)) = catalog::read_key(GROUP, key) else {
+            return ControlFlow::Continue(());
+        };
+        if let Some(whole) = open.take_if(|(other, _)| *other != contact) {
+            hand_out(whole)?;
+        }
+        open.get_or_insert((contact, Vec::new())).1.push((key.to_vec(), value.to_vec()));
+        ControlFlow::Continue(())
+    })?;
+    // Nothing follows the last one, whatever its reader says.
+    open.map(hand_out);
+    Ok(())
+}
+
+fn fold<'a>(rows: impl IntoIterator<Item = &'a Row>) -> Entry {
+    let mut entry = Entry::default();
+    rows.into_iter()
+        .filter_map(|(_, value)| Fact::read(value))
+        .for_each(|(_, fact)| entry.add(fact));
+    entry
+}
+
+/// Hands out the recordings of contacts with these ordinals until `each` has enough. Blocks on the disk, as all readings here.
+pub(crate) fn scan(
+    store: &Store,
+    ordinals: std::ops::Range<u64>,
+    order: Order,
+    mut each: impl FnMut(ContactId, Entry) -> ControlFlow<()>,
+) -> Result<(), StoreError> {
+    scan_rows(store, ordinals, order, |contact, rows| each(contact, fold(&rows)))
+}
+
+pub(crate) fn page(
+    store: &Store,
+    first: u64,
+    most: usize,
+) -> Result<Vec<(ContactId, Entry)>, StoreError> {
+    let mut page = Vec::new();
+    scan(store, first..u64::MAX, Order::Rising, |contact, entry| {
+        page.push((contact, entry));
+        if page.len() < most { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    })?;
+    Ok(page)
+}
+
+pub(crate) fn entry(store: &Store, contact: ContactId) -> Result<Entry, StoreError> {
+    let mut found = Entry::default();
+    if contact.group == GROUP {
+        scan(
+            store,
+            contact.ordinal.0..contact.ordinal.0.saturating_add(1),
+            Order::Rising,
+            |_, entry| {
+                found = entry;
+                ControlFlow::Break(())
+            },
+        )?;
+    }
+    Ok(found)
+}
+
+/// The entry with all that this node has applied; `None` while its history has a gap, in which a hold could be.
+pub(crate) async fn settled_entry(
+    store: &Store,
+    contact: ContactId,
+) -> Result<Option<Entry>, StoreError> {
+    store.settle_history().await?;
+    if history::gap(store).await?.is_some() {
+        return Ok(None);
+    }
+    read_aside(store, move |store| entry(store, contact)).await.map(Some)
+}
+
+pub(crate) async fn remove(store: &Store, contact: ContactId) -> Result<(), StoreError> {
+    store.history_remove(key(contact.ordinal.0), key(contact.ordinal.0 + 1)).await
+}
+
+/// The recordings of erased callers that were under no hold then, and the rows that say so and drop their numbers.
+pub(super) fn of_callers(
+    store: &Store,
+    due: &[Erasure],
+    theirs: &BTreeSet<ContactId>,
+) -> Result<(Vec<ContactId>, Vec<Row>), StoreError> {
+    let (mut contacts, mut changed) = (Vec::new(), Vec::new());
+    scan_rows(store, 0..u64::MAX, Order::Rising, |contact, rows| {
+        let is_erased_by = |erasure: &&Erasure| {
+            let before = |(key, _): &&Row| {
+                catalog::read_key(GROUP, key).is_some_and(|(_, ordinal)| ordinal < erasure.id)
+            };
+            let Entry { made, is_held, .. } = fold(rows.iter().filter(before));
+            let is_theirs = |about: &tandem_cluster::recording::About| {
+                theirs.contains(&contact)
+                    || erasure.is_about(about.tenant, &about.caller, about.began_in_log)
+            };
+            !is_held && made.is_some_and(|made| is_theirs(&made.about))
+        };
+        let Some(erasure) = due.iter().find(is_erased_by) else { return ControlFlow::Continue(()) };
+        contacts.push(contact);
+        changed.push(Fact::Erased(Stretch::WHOLE).stored(contact, erasure.id, erasure.asked));
+        for (key, value) in &rows {
+            if let (Some((_, ordinal)), Some((time, Fact::Made(mut made)))) =
+                (catalog::read_key(GROUP, key), Fact::read(value))
+            {
+                made.about.caller = CallerNumber::default();
+                changed.push(Fact::Made(made).stored(contact, ordinal, time));
+            }
+        }
+        ControlFlow::Continue(())
+    })?;
+    changed.sort_unstable();
+    Ok((contacts, changed))
+}

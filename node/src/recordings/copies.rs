@@ -1,0 +1,210 @@
+//! Compares the copies of a recording at all nodes, makes two whole ones, and reports them to the log.
+
+use std::time::Duration;
+
+use futures_util::{StreamExt, future::join_all, stream};
+use tandem_cluster::{
+    ids::{ContactId, NodeId},
+    limits::STORED_PER_COMMAND_MAX,
+    machine::Machine,
+    recording::{
+        Progress, RECORDING_SINCE, Recording, RecordingCommand,
+        catalog::{Made, Stored},
+    },
+};
+use tandem_proto::{api::v1::ResealReply, cluster::v1 as wire};
+use tandem_routing::time::Millis;
+use tonic::Status;
+
+use super::{
+    Store,
+    service::{Pieces, ask},
+    spans,
+};
+use crate::{
+    cluster::consensus::Core,
+    recording_folder::{FileId, Kind},
+    ticks,
+};
+
+const FINISH_EVERY: Duration = Duration::from_secs(1);
+/// The relay hears of a call's end after the log, and only then cuts the last piece.
+const LAST_PIECE_WITHIN: Millis = Millis(1_000);
+/// Reading a whole file takes this long at most, and so does copying it between continents.
+const INSPECT_WITHIN: Duration = Duration::from_secs(30);
+const FETCH_WITHIN: Duration = Duration::from_secs(600);
+const REPORT_WITHIN: Duration = Duration::from_secs(5);
+/// Recordings whose copies are compared at once, and in one round.
+const AT_ONCE: usize = 32;
+const PER_ROUND: usize = 512;
+
+pub(super) fn running_nodes(machine: &Machine) -> Vec<NodeId> {
+    machine.nodes().iter().filter(|node| node.is_up()).map(|node| node.id).collect()
+}
+
+impl Store {
+    /// The copies at the running nodes that answer in time, the fullest first. Among equals this node's is first.
+    pub(super) async fn copies(
+        &self,
+        core: &Core,
+        id: FileId,
+        within: Duration,
+    ) -> Vec<(NodeId, wire::StoredCopy)> {
+        let mut nodes = core.store.read(|replica, _| running_nodes(&replica.0));
+        nodes.retain(|node| *node != core.member.node);
+        let inspect = async |node: NodeId| {
+            let asking = ask!(self, core, node, inspect, id.into());
+            Some((node, tokio::time::timeout(within, asking).await.ok()?.ok()?))
+        };
+        let answers = join_all([core.member.node].into_iter().chain(nodes).map(inspect)).await;
+        let mut copies: Vec<_> =
+            answers.into_iter().flatten().filter(|(_, copy)| copy.pieces > 0).collect();
+        copies.sort_by_key(|(_, copy)| std::cmp::Reverse(copy.pieces));
+        copies
+    }
+
+    /// The pieces of a recording's fullest copy; `None` when no node that answers has one.
+    pub(crate) async fn pieces(
+        &self,
+        core: &Core,
+        contact: ContactId,
+    ) -> Result<Option<Pieces>, Status> {
+        let id = Kind::Call.of(contact);
+        let Some(&(node, _)) = self.copies(core, id, INSPECT_WITHIN).await.first() else {
+            return Ok(None);
+        };
+        self.pieces_at(core, node, id).await.map(Some)
+    }
+
+    /// Gives two nodes every piece that any node has.
+    pub(super) async fn settle(&self, core: &Core, made: &Made) -> Stored {
+        let id = Kind::Call.of(made.about.contact);
+        let mut copies = self.copies(core, id, INSPECT_WITHIN).await;
+        let holders: Vec<NodeId> = copies.iter().map(|(node, _)| *node).collect();
+        let keepers = core
+            .store
+            .read(|replica, _| replica.0.keepers_for(made.about.tenant, id.contact, &holders));
+        let are_alike = copies.iter().all(|(_, copy)| copy.fingerprint == copies[0].1.fingerprint);
+        let fetch = async |node: NodeId| {
+            let request = wire::FetchRequest {
+                file: Some(id.into()),
+                from_nodes: holders.iter().map(|node| node.0).collect(),
+            };
+            Some((
+                node,
+                tokio::time::timeout(FETCH_WITHIN, ask!(self, core, node, fetch, request))
+                    .await
+                    .ok()?
+                    .ok()?,
+            ))
+        };
+        let lacking = keepers
+            .iter()
+            .filter(|node| !(holders.is_empty() || are_alike && holders.contains(node)));
+        for (node, copy) in join_all(lacking.map(|node| fetch(*node))).await.into_iter().flatten() {
+            copies.retain(|(other, _)| *other != node);
+            copies.push((node, copy));
+        }
+        let best = copies
+            .iter()
+            .map(|(_, copy)| copy)
+            .max_by_key(|copy| copy.pieces)
+            .cloned()
+            .unwrap_or_default();
+        let mut whole: Vec<NodeId> = copies
+            .iter()
+            .filter(|(_, copy)| copy.fingerprint == best.fingerprint)
+            .map(|(node, _)| *node)
+            .collect();
+        // Further copies are given up only when the chosen keepers have theirs.
+        let is_short =
+            core.store.read(|replica, _| replica.0.is_short_of_copies(made.about.tenant, &keepers));
+        if !is_short && keepers.iter().all(|node| whole.contains(node)) {
+            whole = keepers;
+        }
+        whole.sort_unstable();
+        spans::stored(&best, made.length, whole)
+    }
+
+    /// False when the log has not taken it. The next round tries again.
+    pub(super) async fn report(&self, core: &Core, command: RecordingCommand) -> bool {
+        let report = core.propose(command.into(), REPORT_WITHIN).await;
+        let is_taken = matches!(report, Ok(Ok(_)));
+        if !is_taken {
+            tracing::debug!(?report, "the log has not taken a report about recordings");
+        }
+        is_taken
+    }
+
+    /// Settles the recordings that have ended. Each has one node for that: its first running keeper, or else the leader.
+    pub(super) async fn keep_finishing(&self, core: &Core) {
+        let mut rounds = ticks::every(FINISH_EVERY);
+        loop {
+            rounds.tick().await;
+            let (now, leader) = (core.clock.now(), core.leader());
+            let due: Vec<Made> = core.store.read(|replica, _| {
+                let is_up = |node: &NodeId| replica.0.nodes().get(node).is_some_and(|row| row.is_up());
+                let is_due = |row: &&Recording| {
+                    matches!(row.progress, Progress::Ended { at } if now.since(at) >= LAST_PIECE_WITHIN)
+                        && row.keepers.iter().copied().find(is_up).or(leader) == Some(core.member.node)
+                };
+                replica.0.recordings().iter().filter(is_due).take(PER_ROUND).map(|row| row.made(now)).collect()
+            });
+            if due.is_empty() || !core.lease.is_held() {
+                continue;
+            }
+            let settling: Vec<_> = due
+                .iter()
+                .map(|made| async move { (made.about.contact, self.settle(core, made).await) })
+                .collect();
+            let settled: Vec<_> = stream::iter(settling).buffer_unordered(AT_ONCE).collect().await;
+            for some in settled.chunks(STORED_PER_COMMAND_MAX) {
+                self.report(core, RecordingCommand::ReportStored(some.to_vec())).await;
+            }
+        }
+    }
+
+    /// Has every member carry out a recording's erasures now. Returns those that have not, and will when they sweep.
+    pub(crate) async fn erase_everywhere(
+        &self,
+        core: &Core,
+        contact: ContactId,
+        within: Duration,
+    ) -> Vec<NodeId> {
+        let erase = async |node: NodeId| {
+            let asking = ask!(self, core, node, erase, Kind::Call.of(contact).into());
+            let is_done =
+                core.is_up(node) && matches!(tokio::time::timeout(within, asking).await, Ok(Ok(_)));
+            (!is_done).then_some(node)
+        };
+        join_all(core.others().into_iter().chain([core.member.node]).map(erase))
+            .await
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
+    /// Has every member seal the keys of its files with the cluster key in use, and counts them.
+    pub(crate) async fn reseal_everywhere(
+        &self,
+        core: &Core,
+        counts: &mut ResealReply,
+    ) -> Result<(), Status> {
+        if core.store.read(|replica, _| replica.0.header().machine_version) < RECORDING_SINCE {
+            return Ok(());
+        }
+        for node in core.others().into_iter().chain([core.member.node]) {
+            let mut next = Some(0);
+            while let Some(from_folder) = next {
+                let reply = ask!(self, core, node, reseal_files, wire::ResealFilesRequest { from_folder }).await.map_err(|status| {
+                    Status::unavailable(format!("{node} has not sealed all its recordings anew ({}); keep the former key, and try again", status.message()))
+                })?;
+                counts.resealed += reply.resealed;
+                counts.unchanged += reply.unchanged;
+                counts.unreadable += reply.unreadable;
+                next = reply.next_folder;
+            }
+        }
+        Ok(())
+    }
+}

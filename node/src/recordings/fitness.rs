@@ -1,0 +1,99 @@
+//! Tells the log whether this node can store recordings, so that a full or broken disk harms neither calls nor the log.
+
+use std::{
+    io::{self, Write},
+    sync::atomic::Ordering,
+    time::Duration,
+};
+
+use tandem_cluster::recording::{RECORDING_SINCE, RecordingCommand, Unfit};
+
+use super::Store;
+use crate::{
+    cluster::{consensus::Core, tasks::health_check},
+    metrics::RECORDING_STORE_FIT,
+    recording_folder::{Folder, create},
+    ticks,
+};
+
+/// Free space that recordings leave on their disk, in bytes. On a small disk it is a tenth.
+/// At the limit: this node stores no recordings, and others take its place.
+const RESERVE_BYTES_MAX: u64 = 5 * 1024 * 1024 * 1024;
+const CHECK_EVERY: Duration = Duration::from_secs(1);
+const REPORT_WITHIN: Duration = Duration::from_secs(5);
+
+impl Folder {
+    /// The free space, in percent of the reserve. The folder is made with its first file, so its parent may have to do.
+    fn free_percent(&self) -> u64 {
+        let room = self.0.ancestors().find_map(health_check::room);
+        room.map_or(u64::MAX, |room| {
+            room.free / (RESERVE_BYTES_MAX.min(room.total / 10) / 100).max(1)
+        })
+    }
+
+    pub(super) fn check_room(&self) -> io::Result<()> {
+        if self.free_percent() >= 100 {
+            return Ok(());
+        }
+        Err(io::Error::new(io::ErrorKind::StorageFull, "its disk is nearly full"))
+    }
+
+    fn try_writing(&self) -> io::Result<()> {
+        let path = self.0.join("trial");
+        let mut file = create(&path)?;
+        file.write_all(b"trial")?;
+        file.sync_data()?;
+        std::fs::remove_file(path)
+    }
+}
+
+impl Store {
+    pub(super) fn note_failure(&self, error: &io::Error) {
+        if error.kind() != io::ErrorKind::StorageFull
+            && !self.is_failing.swap(true, Ordering::Relaxed)
+        {
+            let folder = self.files.folder.0.display();
+            tracing::error!(%folder, %error, "recordings cannot be written here, so other nodes store them; check [node] recordings_dir and its disk");
+        }
+    }
+
+    pub(super) async fn keep_fitness(&self, core: &Core) {
+        let (mut checks, mut before) = (ticks::every(CHECK_EVERY), None);
+        loop {
+            checks.tick().await;
+            // A disk at its reserve must not come and go with each file.
+            let needed_percent = if before == Some(Unfit::Full) { 120 } else { 100 };
+            let was_failing = self.is_failing.load(Ordering::Relaxed);
+            let is_full =
+                self.on_disk(move |files| Ok(files.folder.free_percent() < needed_percent)).await;
+            let cause = match is_full {
+                Ok(true) => Some(Unfit::Full),
+                _ if was_failing => Some(Unfit::Failing),
+                _ => None,
+            };
+            if cause == Some(Unfit::Full) && before != cause {
+                tracing::warn!(
+                    "the disk of [node] recordings_dir is nearly full, so this node stores no further recordings; make room there"
+                );
+            }
+            before = cause;
+            RECORDING_STORE_FIT.gauge(&[]).set(u8::from(cause.is_none()));
+            let is_news = core.store.read(|replica, _| {
+                replica.0.header().machine_version >= RECORDING_SINCE
+                    && replica.0.unfit_stores().get(&core.member.node).map(|row| row.cause) != cause
+            });
+            if is_news && core.lease.is_held() {
+                let report =
+                    core.propose(RecordingCommand::ReportStore(cause).into(), REPORT_WITHIN).await;
+                tracing::debug!(
+                    ?cause,
+                    ?report,
+                    "this node has reported whether it can store recordings"
+                );
+            } else if was_failing && self.on_disk(|files| files.folder.try_writing()).await.is_ok()
+            {
+                self.is_failing.store(false, Ordering::Relaxed);
+            }
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! This node's store of recordings and voicemail, and the tasks that fill and mend it (ADR 35).
+//!
+//! ```text
+//!  relays ──collect──▶ files ◀──copies──▶ other nodes' files
+//!                        ▲
+//!            sweep: expiry, erasures, repairs, by the catalog
+//! ```
+
+mod collect;
+mod copies;
+mod file;
+mod fitness;
+
+pub(crate) mod render;
+mod service;
+mod spans;
+mod sweep;
+#[cfg(test)]
+mod tests;
+mod voicemail;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+    sync::{Arc, atomic::AtomicBool},
+    time::Instant,
+};
+
+use parking_lot::Mutex;
+use tandem_cluster::{ids::ContactId, seal::ClusterKey};
+use tandem_routing::name::Name;
+use tonic::Status;
+
+use self::file::Files;
+use crate::{
+    cluster::{
+        consensus::Core,
+        server::{Membership, no_member},
+    },
+    recording_folder::Folder,
+};
+
+/// The store, as all parts of the node use it.
+#[derive(Debug)]
+pub struct Store {
+    membership: Arc<Membership>,
+    files: Arc<Files>,
+    /// A write has failed, and no trial has succeeded since.
+    is_failing: AtomicBool,
+    /// For each relay that is being asked, up to when its pieces have been fetched.
+    collected: Mutex<BTreeMap<Name, Instant>>,
+    /// The waiting voicemail that is known to be whole here.
+    whole_messages: Mutex<BTreeSet<ContactId>>,
+}
+
+impl Store {
+    /// Opens the store, and starts its tasks once this node is a member.
+    pub(crate) fn start(membership: Arc<Membership>, key: ClusterKey) -> Arc<Self> {
+        let files = Arc::new(Files::new(Folder::of(&membership.config().node), key));
+        let store = Arc::new(Self {
+            membership,
+            files,
+            is_failing: AtomicBool::default(),
+            collected: Mutex::default(),
+            whole_messages: Mutex::default(),
+        });
+        let own = Arc::clone(&store);
+        store.membership.run_vital("the store of recordings", async move {
+            let core = own.membership.until_member().await;
+            tokio::join!(
+                own.keep_collecting(&core),
+                own.keep_finishing(&core),
+                own.keep_sweeping(&core),
+                own.keep_fitness(&core)
+            );
+        });
+        store
+    }
+
+    fn core(&self) -> Result<Arc<Core>, Status> {
+        self.membership.core().ok_or_else(no_member)
+    }
+
+    /// Works on the files at the usual priority, for what a caller or a relay waits on.
+    async fn on_disk<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Files) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        let files = Arc::clone(&self.files);
+        tokio::task::spawn_blocking(move || work(&files)).await?
+    }
+
+    /// The same on a thread that gives way to calls.
+    async fn aside<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Files) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        let files = Arc::clone(&self.files);
+        crate::background::runtime().spawn_blocking(move || work(&files)).await?
+    }
+}
+
+fn unavailable(error: impl std::fmt::Display) -> Status {
+    Status::unavailable(format!("the store of recordings has failed: {error}"))
+}

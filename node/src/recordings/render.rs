@@ -1,0 +1,97 @@
+//! Puts pieces together: two channels of a call, or the one of a voicemail.
+
+use std::collections::BTreeMap;
+use tandem_cluster::recording::Stretch;
+use tandem_proto::cluster::v1::StoredPiece;
+use tandem_routing::time::Millis;
+use tandem_rtp::g711::Codec;
+
+use super::spans::{SAMPLES_PER_MS, blank};
+
+/// Samples of each channel in one chunk: ten seconds.
+const CHUNK_SAMPLES: u64 = 10_000 * SAMPLES_PER_MS;
+
+/// For so long after a move, audio may still pass the former relay.
+const MOVE_SAMPLES: u64 = 2_000 * SAMPLES_PER_MS;
+
+/// Takes a call's pieces by their start, and gives out both channels in turn.
+#[derive(Debug)]
+pub(crate) struct Stereo {
+    erased: Vec<Stretch>,
+    end: u64,
+    /// The position of the first sample of `open`.
+    given: u64,
+    open: Vec<u8>,
+    /// From and to where each relay's session has given audio so far.
+    takes: BTreeMap<u64, (u64, u64)>,
+}
+
+impl Stereo {
+    pub(crate) fn new(length: Millis, erased: Vec<Stretch>) -> Self {
+        Self {
+            erased,
+            end: length.0 * SAMPLES_PER_MS,
+            given: 0,
+            open: Vec::new(),
+            takes: BTreeMap::new(),
+        }
+    }
+
+    /// The next chunk, if it ends before a piece with this start. Call it until `None` before each [`Self::add`], and
+    /// with `u64::MAX` at the end.
+    pub(crate) fn chunk_before(&mut self, start: u64) -> Option<Vec<u8>> {
+        let until = self.end.min(self.given + CHUNK_SAMPLES);
+        if until > start || until == self.given {
+            return None;
+        }
+        let bytes = 2 * (until - self.given) as usize;
+        self.open.resize(self.open.len().max(bytes), Codec::Pcmu.silence());
+        self.given = until;
+        Some(self.open.drain(..bytes).collect())
+    }
+
+    /// While a call moves, two relays record it, and each direction passes one of them. So sound wins over silence.
+    /// Later, the former relay has only music or silence: it is cut off, and does not know that the call has left.
+    pub(crate) fn add(&mut self, piece: StoredPiece) {
+        let Some(from) = piece.start.checked_sub(self.given).filter(|_| piece.start < self.end)
+        else {
+            return;
+        };
+        let own = self.takes.entry(piece.take).or_insert((piece.start, 0));
+        own.1 = piece.start + u64::from(piece.samples);
+        let began = own.0;
+        let succeeds = |&(from, to): &(u64, u64)| {
+            from > began && from + MOVE_SAMPLES <= piece.start && piece.start <= to
+        };
+        if self.takes.values().any(succeeds) {
+            return;
+        }
+        let (from, samples, silence) =
+            (2 * from as usize, piece.samples.max(1) as usize, Codec::Pcmu.silence());
+        self.open.resize(self.open.len().max(from + 2 * samples), silence);
+        for (channel, audio) in
+            blank(piece, &self.erased).audio.chunks_exact(samples).take(2).enumerate()
+        {
+            for (to, byte) in self.open[from + channel..].iter_mut().step_by(2).zip(audio) {
+                // A-law has no zero, and its silence becomes the next sample.
+                if *to == silence || *byte & 0x7f < 0x7e {
+                    *to = *byte;
+                }
+            }
+        }
+    }
+}
+
+/// A voicemail. A later take has replaced what a first try, or a part that was never committed, had in its place.
+pub(super) fn message(mut pieces: Vec<StoredPiece>, length: Millis) -> Vec<u8> {
+    let mut audio = vec![Codec::Pcmu.silence(); (length.0 * SAMPLES_PER_MS) as usize];
+    pieces.sort_by_key(|piece| piece.take);
+    for piece in pieces {
+        audio
+            .iter_mut()
+            .skip(piece.start as usize)
+            .zip(piece.audio)
+            .for_each(|(to, byte)| *to = byte);
+    }
+    audio
+}

@@ -1,0 +1,103 @@
+//! What the pieces of a copy cover, what they lack (invariant V1), and how stretches are taken out of them.
+
+use tandem_cluster::{
+    ids::NodeId,
+    limits::STRETCHES_MAX,
+    recording::{Stretch, catalog::Stored},
+};
+use tandem_proto::cluster::v1::{StoredCopy, StoredPiece, StoredSpan};
+use tandem_routing::{digest::row_hash, time::Millis};
+use tandem_rtp::g711::Codec;
+
+use super::file::Contents;
+
+pub(crate) const SAMPLES_PER_MS: u64 = tandem_rtp::limits::SAMPLES_PER_MS as u64;
+/// Where one relay follows another, their pieces miss each other by the time that a request takes. That is no gap.
+const GAP_MS_MIN: u64 = 100;
+/// The log notes the beginning and the end of a call a moment apart from its relay.
+const EDGE_GAP_MS_MIN: u64 = 500;
+
+pub(super) fn copy_of(contents: &Contents) -> StoredCopy {
+    let mut copy = StoredCopy { pieces: contents.pieces.len() as u64, ..StoredCopy::default() };
+    let join = |spans: &mut Vec<StoredSpan>, from: u64, to: u64| match spans.last_mut() {
+        Some(last) if from < last.to + GAP_MS_MIN * SAMPLES_PER_MS => last.to = last.to.max(to),
+        _ => spans.push(StoredSpan { from, to }),
+    };
+    for (id, place) in &contents.pieces {
+        let end = id.start + u64::from(id.samples);
+        copy.fingerprint ^=
+            row_hash(&id.take.to_be_bytes(), &[id.start.to_be_bytes(), end.to_be_bytes()].concat())
+                as u64;
+        join(&mut copy.covered, id.start, end);
+        if place.is_pause() {
+            join(&mut copy.paused, id.start, end);
+        }
+    }
+    copy
+}
+
+/// What the catalog is to say of a recording of this length.
+pub(super) fn stored(copy: &StoredCopy, length: Millis, copies: Vec<NodeId>) -> Stored {
+    let stretch = |span: &StoredSpan| Stretch {
+        from: Millis(span.from / SAMPLES_PER_MS).min(length),
+        to: Millis(span.to / SAMPLES_PER_MS).min(length),
+    };
+    let (mut gaps, mut from) = (Vec::new(), Millis(0));
+    for covered in copy.covered.iter().map(stretch).chain([Stretch { from: length, to: length }]) {
+        let is_edge = from == Millis(0) || covered.from == length;
+        if covered.from.0 >= from.0 + if is_edge { EDGE_GAP_MS_MIN } else { 1 } {
+            gaps.push(Stretch { from, to: covered.from });
+        }
+        from = covered.to;
+    }
+    let pauses = copy.paused.iter().map(stretch).filter(|pause| pause.from < pause.to).collect();
+    Stored { copies, pauses: bounded(pauses), gaps: bounded(gaps) }
+}
+
+/// True when these pieces leave nothing of this length out.
+pub(super) fn cover(pieces: &[StoredPiece], length: Millis) -> bool {
+    let mut spans: Vec<_> =
+        pieces.iter().map(|piece| (piece.start, piece.start + u64::from(piece.samples))).collect();
+    spans.sort_unstable();
+    let slack = GAP_MS_MIN * SAMPLES_PER_MS;
+    let reached =
+        spans.into_iter().fold(
+            0,
+            |reached, (from, to)| if from < reached + slack { reached.max(to) } else { reached },
+        );
+    reached + slack > length.0 * SAMPLES_PER_MS
+}
+
+/// True when a copy has audio that the stored ones lack.
+pub(super) fn fills_a_gap(copy: &StoredCopy, stored: &Stored) -> bool {
+    stored.gaps.iter().any(|gap| {
+        let (from, to) = ((gap.from.0 + 1) * SAMPLES_PER_MS, gap.to.0 * SAMPLES_PER_MS);
+        copy.covered.iter().any(|span| span.from < to && from < span.to)
+    })
+}
+
+fn bounded(mut stretches: Vec<Stretch>) -> Vec<Stretch> {
+    if let Some(&Stretch { to, .. }) = stretches.last() {
+        stretches.truncate(STRETCHES_MAX);
+        stretches.last_mut().into_iter().for_each(|last| last.to = to);
+    }
+    stretches
+}
+
+/// The piece with silence wherever it lies in one of these stretches.
+pub(super) fn blank(mut piece: StoredPiece, erased: &[Stretch]) -> StoredPiece {
+    let samples = u64::from(piece.samples);
+    for stretch in erased {
+        let [from, to] = [stretch.from, stretch.to].map(|at| {
+            at.0.saturating_mul(SAMPLES_PER_MS).saturating_sub(piece.start).min(samples) as usize
+        });
+        if from < to {
+            let mut audio = piece.audio.to_vec();
+            for channel in audio.chunks_exact_mut(samples as usize) {
+                channel[from..to].fill(Codec::Pcmu.silence());
+            }
+            piece.audio = audio.into();
+        }
+    }
+    piece
+}

@@ -1,0 +1,164 @@
+//! Tests of the files, without a cluster.
+
+use std::fs;
+
+use tandem_cluster::{
+    ids::{ContactId, Ordinal},
+    recording::Stretch,
+    seal::ClusterKey,
+};
+use tandem_proto::cluster::v1::StoredPiece;
+use tandem_routing::time::Millis;
+
+use super::{
+    file::{Files, Resealing},
+    render::{self, Stereo},
+    spans,
+};
+use crate::recording_folder::{FileId, Folder, Kind};
+
+const SILENCE: u8 = 0xff;
+
+fn id() -> FileId {
+    Kind::Call.of(ContactId { ordinal: Ordinal(70_000), ..ContactId::default() })
+}
+
+fn files(root: &tempfile::TempDir, key: ClusterKey) -> Files {
+    Files::new(Folder(root.path().to_owned()), key)
+}
+
+/// The half second with this number. The caller says its number, and hears 100 more.
+fn piece(number: u8) -> StoredPiece {
+    let audio = [[number; 4_000], [number + 100; 4_000]].concat();
+    StoredPiece { take: 1, start: u64::from(number) * 4_000, samples: 4_000, audio: audio.into() }
+}
+
+fn stretch(from: u64, to: u64) -> Stretch {
+    Stretch { from: Millis(from), to: Millis(to) }
+}
+
+fn played(files: &Files, length_ms: u64) -> Vec<u8> {
+    let (mut stereo, mut audio) = (Stereo::new(Millis(length_ms), Vec::new()), Vec::new());
+    let contents = files.contents(id()).unwrap().unwrap();
+    for piece in contents.read().map(Result::unwrap) {
+        audio.extend(std::iter::from_fn(|| stereo.chunk_before(piece.start)).flatten());
+        stereo.add(piece);
+    }
+    audio.extend(std::iter::from_fn(|| stereo.chunk_before(u64::MAX)).flatten());
+    audio
+}
+
+fn gaps(files: &Files, length_ms: u64) -> Vec<Stretch> {
+    spans::stored(
+        &spans::copy_of(&files.contents(id()).unwrap().unwrap()),
+        Millis(length_ms),
+        Vec::new(),
+    )
+    .gaps
+}
+
+// Goal: pieces in any order and twice give each sample its place, and every moment is audio, a pause or a gap (V1).
+#[test]
+fn every_moment_is_accounted_for() {
+    let root = tempfile::tempdir().unwrap();
+    let files = files(&root, ClusterKey::new([1; 32]));
+    let pause = StoredPiece { audio: Default::default(), ..piece(2) };
+    files.append(id(), b"about", vec![piece(30), piece(1), piece(0), pause, piece(1)]).unwrap();
+    let audio = played(&files, 17_000);
+    assert_eq!(audio.len(), 17_000 * 16);
+    let at = |ms: usize| [audio[ms * 16], audio[ms * 16 + 1]];
+    assert_eq!(
+        [at(499), at(500), at(1_000), at(15_499), at(15_500)],
+        [[0, 100], [1, 101], [SILENCE; 2], [30, 130], [SILENCE; 2]]
+    );
+    let stored = spans::stored(
+        &spans::copy_of(&files.contents(id()).unwrap().unwrap()),
+        Millis(17_000),
+        Vec::new(),
+    );
+    assert_eq!(stored.pauses, [stretch(1_000, 1_500)]);
+    assert_eq!(stored.gaps, [stretch(1_500, 15_000), stretch(15_500, 17_000)]);
+    assert_eq!(gaps(&files, 15_900).len(), 1, "the log hears of the end a moment later");
+}
+
+// Goal: a torn or rotten frame costs that one piece, and it can be added again.
+#[test]
+fn damage_costs_one_piece() {
+    let root = tempfile::tempdir().unwrap();
+    let files = files(&root, ClusterKey::new([1; 32]));
+    files.append(id(), b"about", (0..4).map(piece).collect()).unwrap();
+    let path = files.folder.path(id());
+    let mut bytes = fs::read(&path).unwrap();
+    bytes[12_000] ^= 1;
+    bytes.truncate(bytes.len() - 100);
+    fs::write(&path, bytes).unwrap();
+    files.append(id(), b"about", vec![piece(4)]).unwrap();
+    assert_eq!(gaps(&files, 2_500), [stretch(500, 1_000), stretch(1_500, 2_000)]);
+    files.append(id(), b"about", vec![piece(1), piece(3)]).unwrap();
+    assert_eq!(gaps(&files, 2_500), []);
+}
+
+// Goal: an erased stretch leaves the file, and no later copy brings it back (V2).
+#[test]
+fn an_erased_stretch_stays_away() {
+    let root = tempfile::tempdir().unwrap();
+    let files = files(&root, ClusterKey::new([1; 32]));
+    files.append(id(), b"about", vec![piece(0), piece(1)]).unwrap();
+    files.erase(id(), &[stretch(250, 1_250)]).unwrap();
+    files.append(id(), b"about", vec![piece(1), piece(2)]).unwrap();
+    let audio = played(&files, 1_500);
+    assert!(audio[250 * 16..1_250 * 16].iter().all(|byte| *byte == SILENCE));
+    assert_eq!([audio[250 * 16 - 1], audio[1_250 * 16]], [100, 2]);
+    files.erase(id(), &[Stretch::WHOLE]).unwrap();
+    files.append(id(), b"about", vec![piece(3)]).unwrap();
+    assert!(!files.folder.has(id()));
+}
+
+// Goal: a file holds nothing in clear, opens only with the cluster key, and follows a new one.
+#[test]
+fn only_the_cluster_key_opens_a_file() {
+    let (root, old, new) = (tempfile::tempdir().unwrap(), [1; 32], [2; 32]);
+    files(&root, ClusterKey::new(old)).append(id(), b"queue sales", vec![piece(7)]).unwrap();
+    let (both, only_new) = (
+        files(&root, ClusterKey::new(new).with_others(vec![old])),
+        files(&root, ClusterKey::new(new)),
+    );
+    let bytes = fs::read(both.folder.path(id())).unwrap();
+    assert!(!bytes.windows(5).any(|some| some == [7; 5] || some == b"sales"));
+    assert!(only_new.contents(id()).is_err());
+    assert_eq!(only_new.reseal(id()).unwrap(), Resealing::Unreadable);
+    assert_eq!(
+        [both.reseal(id()).unwrap(), both.reseal(id()).unwrap()],
+        [Resealing::Done, Resealing::NotNeeded]
+    );
+    assert_eq!(only_new.contents(id()).unwrap().unwrap().about, b"queue sales");
+}
+
+// Goal: a caller's second try replaces the first, and the committed length ends the message.
+#[test]
+fn the_latest_take_of_a_message_counts() {
+    let part =
+        |take, start, byte| StoredPiece { take, start, samples: 8, audio: vec![byte; 8].into() };
+    let audio = render::message(
+        vec![part(3, 0, 30), part(1, 0, 10), part(4, 8, 40), part(2, 8, 20), part(5, 16, 50)],
+        Millis(2),
+    );
+    assert_eq!(audio, [[30; 8], [40; 8]].concat());
+}
+
+// Goal: a relay that was cut off, and went on with music, does not overwrite what its successor has recorded.
+#[test]
+fn a_former_relay_gives_way() {
+    let mut stereo = Stereo::new(Millis(5_000), Vec::new());
+    for number in 0..20 {
+        let (take, byte) = if number % 2 == 0 { (1, 0x10) } else { (2, 0x20) };
+        stereo.add(StoredPiece {
+            take,
+            start: number * 2_000,
+            samples: 4_000,
+            audio: vec![byte; 8_000].into(),
+        });
+    }
+    let audio = stereo.chunk_before(u64::MAX).unwrap();
+    assert!(audio[2 * 24_000..].iter().all(|byte| *byte == 0x20));
+}
