@@ -17,6 +17,7 @@ export const PAGES = [
     "agents",
     "contacts",
     "contacts?tab=ended",
+    "contacts?tab=recordings",
     "reports",
     "desk",
     "cluster",

@@ -32,6 +32,20 @@ async function agent(sam) {
   await amy.press("Hold");
   await until("the caller is on hold", async () => (await conversation()).conversation?.state === "holding");
   await amy.press("Resume");
+  await amy.press("Pause recording");
+  await amy.sees(/^Paused, /);
+  await amy.press("Resume recording");
+  await amy.press("Ask for help");
+  await sam.open(`contacts?queue=gold&id=${(await conversation()).id}`);
+  await sam.sees("Asks for help");
+  await sam.type("Your phone", "bob");
+  await sam.press("Whisper");
+  await sam.sees("bob whispers");
+  assert.equal(await amy.page.getByText("bob whispers").count(), 0, "agents are not told");
+  await sam.checkPage();
+  await sam.press("Leave");
+  const isFree = async () => (await amy.call("Desk/Directory", { search: "bob" })).agents[0].free;
+  await until("bob has left the call", isFree);
   await amy.choose("Outcome", "sold");
   await amy.type("Note", FORMULA);
   await amy.page.reload();
@@ -169,7 +183,7 @@ async function engineer() {
   await eli.page.context().close();
 }
 
-async function administrator() {
+async function administrator(call) {
   const ada = await Person.signIn("ada");
   const gold = async () => (await ada.call("Settings/Show", { kind: "queue", name: "gold", consistency: 1 })).settings;
   for (const address of PAGES) {
@@ -259,6 +273,20 @@ async function administrator() {
   await ada.sees("Cluster.TransferLeader", ada.row("user eli"));
   assert.match(await exported(ada), /user ada,.*Tokens.Create/);
 
+  await ada.open(`contacts?tab=recordings&queue=gold&id=${call}`);
+  for (const mark of ["Pause", "Hold"]) await ada.sees(mark, ada.page.locator(".timeline"));
+  await ada.sees("Stored", ada.page.locator(".panel"));
+  await ada.press("Play Recording");
+  await ada.page.waitForFunction(() => document.querySelector("audio")?.duration > 2);
+  const drawn = await ada.page.getByRole("img", { name: "What the caller said" }).locator("path").getAttribute("d");
+  assert.match(drawn, /v0\.[3-9]|v1/);
+  await ada.checkPage();
+  await ada.press("Erase");
+  await ada.type("From second", "0.5");
+  await ada.type("To second", "1.5");
+  await ada.press("Erase for ever");
+  await ada.sees("Erased", ada.page.locator(".timeline"));
+
   await ada.open("contacts");
   await ada.press("Erase a caller");
   await ada.type("Caller", "+44 20 7946 8100");
@@ -276,8 +304,9 @@ async function administrator() {
 
 await run(async () => {
   const sam = await Person.signIn("sam");
-  await supervisor(sam, await agent(sam));
+  const call = await agent(sam);
+  await supervisor(sam, call);
   await sam.page.context().close();
   await engineer();
-  await administrator();
+  await administrator(call);
 });

@@ -3,7 +3,7 @@
 import { h } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { t } from "../texts.js";
-import { wav } from "./files.js";
+import { samplesOf, wav } from "./files.js";
 import { changes } from "./reading.js";
 import { Store, useStore } from "./store.js";
 import { html, notice } from "./ui.js";
@@ -254,9 +254,14 @@ function Player({ label, fetch }) {
   const [url, setUrl] = useState("");
   useEffect(() => () => URL.revokeObjectURL(url), [url]);
   if (url) return html`<audio controls autoplay src=${url} aria-label=${label} />`;
-  return action(t.common.play, async () => setUrl(URL.createObjectURL(wav((await fetch()).audio))), "small", {
-    "aria-label": label,
-  });
+  return action(
+    t.common.play,
+    async () => setUrl(URL.createObjectURL(wav([samplesOf((await fetch()).audio)]))),
+    "small",
+    {
+      "aria-label": label,
+    },
+  );
 }
 
 /**

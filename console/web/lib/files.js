@@ -75,17 +75,23 @@ export async function telephoneAudio(file) {
 }
 
 /**
- * A WAV file of the API's audio.
+ * The samples of the API's audio.
  * @param {string} audio
  */
-export function wav(audio) {
-  const samples = Int16Array.from(atob(audio), (letter) => expand(letter.charCodeAt(0)));
-  const bytes = samples.byteLength;
+export const samplesOf = (audio) => Int16Array.from(atob(audio), (letter) => expand(letter.charCodeAt(0)));
+
+/**
+ * A WAV file.
+ * @param {Int16Array<ArrayBuffer>[]} pieces
+ * @param {number} channels
+ */
+export function wav(pieces, channels = 1) {
+  const bytes = pieces.reduce((sum, piece) => sum + piece.byteLength, 0);
   const format = [
     new Uint32Array([16]),
-    new Uint16Array([1, 1]),
-    new Uint32Array([RATE, 2 * RATE]),
-    new Uint16Array([2, 16]),
+    new Uint16Array([1, channels]),
+    new Uint32Array([RATE, 2 * channels * RATE]),
+    new Uint16Array([2 * channels, 16]),
   ];
   const parts = [
     "RIFF",
@@ -94,7 +100,7 @@ export function wav(audio) {
     ...format,
     "data",
     new Uint32Array([bytes]),
-    samples,
+    ...pieces,
   ];
   return new Blob(parts, { type: "audio/wav" });
 }

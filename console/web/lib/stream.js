@@ -50,7 +50,7 @@ function noteTrouble(failure) {
  * The messages of server-sent events.
  * @param {Response} response
  */
-async function* messages(response) {
+export async function* messages(response) {
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (let read = await reader?.read(); read && !read.done; read = await reader?.read()) {

@@ -12,6 +12,8 @@ import { figure, table } from "../../lib/table.js";
 import { card, empty, html, loaded, notice, page, panel, tabs } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { contactLink, LiveContacts } from "./live.js";
+import { RecordingOf } from "./recording.js";
+import { Recordings } from "./recordings.js";
 import { Story } from "./story.js";
 
 /** @import { ContactRecord } from "../../../api" */
@@ -164,8 +166,10 @@ function Records() {
 
 export function ContactsPage() {
   const [tab, id] = [asked("tab") || "live", asked("id")];
-  const same =
-    tab === "live" ? command("contact list", { queue: asked("queue") }) : command("contact search", filterAsked());
+  const isRecordings = tab === "recordings";
+  const { outcome, ...filter } = filterAsked();
+  const past = isRecordings ? command("recording list", filter) : command("contact search", { ...filter, outcome });
+  const same = tab === "live" ? command("contact list", { queue: asked("queue") }) : past;
   const live = html`
     <div class="filters">${field(
       t.common.queue,
@@ -175,13 +179,13 @@ export function ContactsPage() {
   return page(
     {
       title: t.contacts.title,
-      command: id ? command("explain", { "": id }) : same,
+      command: id ? command(isRecordings ? "recording show" : "explain", { "": id }) : same,
       actions:
         may("Contacts.Erase") && button(t.contacts.erase, () => openDialog(t.contacts.erase, html`<${Erase} />`)),
     },
     html`
-      ${tabs({ live: t.contacts.live, ended: t.contacts.records }, tab)}
-      ${tab === "live" ? live : html`<${Records} />`}
-      ${id && panel(id, "id", html`<${Story} id=${id} />`)}`,
+      ${tabs({ live: t.contacts.live, ended: t.contacts.records, recordings: t.recordings.title }, tab)}
+      ${tab === "live" ? live : html`<${isRecordings ? Recordings : Records} />`}
+      ${id && panel(id, "id", html`<${isRecordings ? RecordingOf : Story} id=${id} />`)}`,
   );
 }

@@ -9,6 +9,7 @@ import { may } from "../../lib/session.js";
 import { figure, table } from "../../lib/table.js";
 import { badge, empty, html, loaded } from "../../lib/ui.js";
 import { t } from "../../texts.js";
+import { oversightBadges } from "./oversight.js";
 
 /** @import { Contact } from "../../../api" */
 /** @import { Column } from "../../lib/table.js" */
@@ -20,13 +21,16 @@ export const contactLink = (id) =>
   html`<a href=${route.value.page === "contacts" ? here({ id }) : address("contacts", { id })}>${id}</a>`;
 
 /** @param {Contact} contact */
-export function contactState({ state, held_too_long, on_hold_ms, callback }) {
+function stateBadge({ state, held_too_long, on_hold_ms, callback }) {
   if (on_hold_ms !== undefined) return badge(t.desk.onHold(duration(on_hold_ms)), held_too_long ? "warn" : "");
   return badge(
     callback && state === "queued" ? t.contacts.callback : word(state),
     state === "connected" ? "accent" : "",
   );
 }
+
+/** @param {Contact} contact */
+export const contactState = (contact) => html`${stateBadge(contact)} ${oversightBadges(contact)}`;
 
 /** @param {Contact} contact */
 export function contactActions({ id, state, channel, callback }) {

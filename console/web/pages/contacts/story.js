@@ -11,6 +11,8 @@ import { card, facts, html, loaded, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { contactActions, contactState } from "./live.js";
 import { OutcomeForm } from "./outcome.js";
+import { Supervise } from "./oversight.js";
+import { RecordingOf } from "./recording.js";
 
 /** @import { Event, Explanation } from "../../../api" */
 /** @typedef {"menu" | "wait" | "offer" | "talk" | "hold" | "consultation"} Stage */
@@ -179,6 +181,8 @@ export function Story({ id }) {
         [t.contacts.note, mayJudge || !note ? "" : html`<${Note} id=${id} note=${note} />`],
       ])}
       ${isLive && may("Contacts.Place") && html`<p class="row">${contactActions(contact)}</p>`}
+      <${Supervise} contact=${contact} />
+      ${contact.channel === "voice" && may("Recordings.Show") && html`<${RecordingOf} id=${id} />`}
       ${card({ title: t.story.timeline }, html`${story.story_is_cut && notice(t.story.isCut, "warn")}${timeline(story)}`)}
       ${contact.queue && card({ title: t.story.why }, why(story))}
       ${trail.length > 0 && card({ title: t.story.trail }, html`<ol class="events">${trail.map((mark) => html`<li><span class="muted">${duration(mark.at_ms)}</span> ${mark.text}</li>`)}</ol>`)}

@@ -9,6 +9,7 @@ import { tenant } from "../../lib/route.js";
 import { may } from "../../lib/session.js";
 import { badge, empty, facts, html, loaded } from "../../lib/ui.js";
 import { t } from "../../texts.js";
+import { oversightActions, oversightBadges } from "../contacts/oversight.js";
 
 /** @import { Contact, DeskContact } from "../../../api" */
 /** @import { View } from "../../lib/ui.js" */
@@ -101,6 +102,7 @@ export function contactCard({ contact, record_url, typed }, agent) {
     <section class="card contact ${state === "offered" ? "ringing" : ""}" key=${id} aria-label=${id}><div class="body stack">
       <div class="row">
         <span class="muted grow">${isMessage ? t.desk.voicemail : word(channel)} · ${contact.queue}</span>
+        ${oversightBadges(contact)}
         ${on_hold_ms === undefined ? badge(word(state), "accent") : badge(t.desk.onHold(duration(on_hold_ms)), contact.held_too_long ? "warn" : "")}
       </div>
       <div class="row nowrap"><h2 class="caller grow">${contact.caller || t.desk.withheld}</h2>${state === "connected" && html`<span class="timer">${duration(contact.talked_ms)}</span>`}</div>
@@ -114,5 +116,6 @@ export function contactCard({ contact, record_url, typed }, agent) {
       ${isMessage && (may("Contacts.GetVoicemail") ? player(id, t.desk.voicemail, hear) : html`<p class="hint">${t.desk.mayNotHear}</p>`)}
       ${record_url.startsWith("https://") && html`<p><a href=${record_url} target="_blank" rel="noopener noreferrer">${t.desk.record}</a></p>`}
       <div class="row">${channel === "voice" ? callActions(contact, agent) : writtenActions(contact, agent)}</div>
+      ${channel === "voice" && state === "connected" && html`<div class="row">${oversightActions(contact)}</div>`}
     </div></section>`;
 }

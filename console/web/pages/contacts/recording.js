@@ -1,0 +1,152 @@
+// One recording: both channels drawn, what happened when, and what an administrator may do with it.
+
+import { useEffect, useRef, useState } from "preact/hooks";
+import { change, currentNode, failureOf, post } from "../../lib/api.js";
+import { action, button, dialogForm, field, input, openDialog } from "../../lib/controls.js";
+import { samplesOf, wav } from "../../lib/files.js";
+import { dateAndTime, duration, word } from "../../lib/format.js";
+import { useCall } from "../../lib/reading.js";
+import { tenant } from "../../lib/route.js";
+import { may } from "../../lib/session.js";
+import { messages } from "../../lib/stream.js";
+import { badge, card, facts, html, loaded } from "../../lib/ui.js";
+import { t } from "../../texts.js";
+
+/** @import { Recording } from "../../../api" */
+/** @typedef {{ url: string, said: number[], heard: number[] }} Sound */
+
+const BARS = 200;
+const SAMPLES_PER_MS = 8;
+const FETCHED_WITHIN_MS = 300_000;
+
+/**
+ * Fetches the audio, and finds the loudest sample of each channel for each bar.
+ * @param {Recording} recording
+ * @returns {Promise<Sound>}
+ */
+async function fetchSound({ contact, length_ms }) {
+  const pieces = [];
+  const [said, heard] = [new Array(BARS).fill(0), new Array(BARS).fill(0)];
+  let at = 0;
+  try {
+    const request = { id: contact, tenant: tenant() };
+    const response = await post(currentNode(), "Recordings.Play", request, AbortSignal.timeout(FETCHED_WITHIN_MS));
+    for await (const { audio } of messages(response)) {
+      const piece = samplesOf(audio);
+      pieces.push(piece);
+      for (const sample of piece) {
+        const bar = Math.min(BARS - 1, Math.floor((at * BARS) / (2 * SAMPLES_PER_MS * Math.max(1, length_ms))));
+        const peaks = at++ % 2 === 0 ? said : heard;
+        peaks[bar] = Math.max(peaks[bar], Math.abs(sample) / 32_768);
+      }
+    }
+  } catch (error) {
+    throw failureOf(error);
+  }
+  return { url: URL.createObjectURL(wav(pieces, 2)), said, heard };
+}
+
+/** @param {{ recording: Recording }} props */
+function Playback({ recording }) {
+  const [sound, setSound] = useState(/** @type {Sound | null} */ (null));
+  const [atMs, setAtMs] = useState(0);
+  const audio = useRef(/** @type {HTMLAudioElement | null} */ (null));
+  useEffect(() => () => URL.revokeObjectURL(sound?.url ?? ""), [sound]);
+  const share = (/** @type {number} */ ms) => `${(100 * ms) / Math.max(1, recording.length_ms)}%`;
+  /** @param {MouseEvent & { currentTarget: Element }} event */
+  const seek = ({ clientX, currentTarget }) => {
+    const { left, width } = currentTarget.getBoundingClientRect();
+    if (audio.current) audio.current.currentTime = (((clientX - left) / width) * recording.length_ms) / 1_000;
+  };
+  /** @type {(label: string, peaks: number[]) => unknown} */
+  const channel = (label, peaks) => {
+    // The root makes quiet speech visible beside loud speech.
+    const bars = peaks.map((peak, bar) => `M${bar + 0.5} ${-Math.sqrt(peak)}v${2 * Math.sqrt(peak)}`);
+    return html`
+      <li>
+        <span>${label}</span>
+        <span class="track wave" onClick=${seek}>
+          <svg viewBox="0 -1 ${BARS} 2" preserveAspectRatio="none" role="img" aria-label=${label}><path d=${bars.join("")} /></svg>
+          <i style=${{ left: share(atMs) }} />
+        </span>
+        <span />
+      </li>`;
+  };
+  const names = /** @type {Record<string, string>} */ (t.recordings.marks);
+  const mayPlay = may("Recordings.Play") && recording.state !== "erased";
+  const onTimeUpdate = () => setAtMs(1_000 * (audio.current?.currentTime ?? 0));
+  return html`
+    <ol class="timeline">
+      ${sound && [channel(t.recordings.said, sound.said), channel(t.recordings.heard, sound.heard)]}
+      ${recording.marks.map(
+        ({ kind, name, from_ms, to_ms }) => html`
+        <li>
+          <span>${names[kind] ?? kind} <span class="muted">${name}</span></span>
+          <span class="track" aria-hidden="true"><i class=${kind === "agent" ? "talk" : kind} style=${{ left: share(from_ms), width: share(to_ms - from_ms) }} /></span>
+          <span class="number">${duration(to_ms - from_ms)}</span>
+        </li>`,
+      )}
+    </ol>
+    ${sound && html`<audio ref=${audio} controls autoplay src=${sound.url} aria-label=${t.recordings.one} onTimeUpdate=${onTimeUpdate} />`}
+    ${!sound && mayPlay && html`<p>${action(t.common.play, () => fetchSound(recording).then(setSound), "primary", { "aria-label": t.common.playThis(t.recordings.one) })}</p>`}`;
+}
+
+/** @param {{ id: string }} props */
+function Erase({ id }) {
+  const [from, setFrom] = useState("");
+  const [to, setTo] = useState("");
+  const run = async () => {
+    const stretch = {
+      ...(from === "" ? {} : { from_ms: Math.floor(Number(from) * 1_000) }),
+      ...(to === "" ? {} : { to_ms: Math.ceil(Number(to) * 1_000) }),
+    };
+    return t.recordings.erased((await change("Recordings.Erase", { id, ...stretch, tenant: tenant() })).sites_behind);
+  };
+  const second = { type: "number", min: 0, step: "any" };
+  return dialogForm(
+    { submit: t.contacts.eraseNow, look: "danger", run },
+    html`
+      <p>${t.recordings.eraseAbout}</p>
+      ${field(t.recordings.fromSecond, input(from, setFrom, second))}
+      ${field(t.recordings.toSecond, input(to, setTo, second))}`,
+  );
+}
+
+/** @param {Recording} recording */
+export const recordingState = ({ state, held, short_of_copies }) =>
+  html`${badge(word(state), state === "recording" ? "accent" : "")} ${held && badge(t.recordings.held, "")} ${short_of_copies && state === "stored" && badge(t.recordings.short, "warn")}`;
+
+/** @param {Recording} recording */
+function recordingCard(recording) {
+  const { contact: id, state, held, marks } = recording;
+  const hold = () => change("Recordings.Hold", { id, lift: held, tenant: tenant() });
+  const erase = () => openDialog(`${t.recordings.erase} ${id}`, html`<${Erase} id=${id} />`);
+  const actions =
+    may("Recordings.Erase") &&
+    state !== "erased" &&
+    html`${action(held ? t.recordings.lift : t.recordings.hold, hold, "small")}${!held && button(t.recordings.erase, erase, "small danger")}`;
+  // What was fetched before an erasure must not stay in the page.
+  const version = JSON.stringify([id, state, marks.filter((mark) => mark.kind === "erased")]);
+  return card(
+    { title: t.recordings.one, actions },
+    html`<div class="stack">
+      ${facts([
+        [t.common.state, recordingState(recording)],
+        [t.recordings.length, duration(recording.length_ms)],
+        [t.recordings.told, word(recording.caller_was_told ? "yes" : "no")],
+        [t.recordings.copies, recording.sites.join(", ")],
+        [t.recordings.keptUntil, recording.expires_utc_ms ? dateAndTime(recording.expires_utc_ms) : ""],
+      ])}
+      <${Playback} key=${version} recording=${recording} />
+    </div>`,
+  );
+}
+
+/**
+ * Shows nothing for a contact that was not recorded.
+ * @param {{ id: string }} props
+ */
+export function RecordingOf({ id }) {
+  const shown = useCall("Recordings.Show", { id, tenant: tenant() }, { everyMs: 3_000 });
+  return shown.failure?.code === "not_found" || !(shown.data || shown.failure) ? null : loaded(shown, recordingCard);
+}

@@ -1,0 +1,304 @@
+// Texts of the pages for supervisors and agents.
+
+import { andOthers, listed, some } from "./phrases.js";
+
+/** @import { Decision, Leg } from "../../api" */
+/** @import { Amount, Text, Text2 } from "./phrases.js" */
+
+export const figures = {
+  abandoned: "Abandoned",
+  answered: "Answered",
+  atWork: "At work",
+  callbacks: "Callbacks",
+  freeAgents: "Free agents",
+  handled: "Contacts",
+  handleTime: "Handling time",
+  longestWait: "Longest wait",
+  missed: "Missed",
+  notReady: "Not ready",
+  occupancy: "Occupancy",
+  offered: "Offered",
+  ready: "Ready",
+  serviceLevel: "Service level",
+  speedOfAnswer: "Mean wait",
+  talk: "Talk",
+  talking: "Talking",
+  waiting: "Waiting",
+  wrapUp: "Wrap-up",
+};
+
+export const definitions = {
+  abandoned: "Callers who hung up while they waited, however short the wait.",
+  answered: "Contacts that an agent took. One that is transferred to a queue is answered again there.",
+  handleTime: "Talk, hold and wrap-up, divided by the conversations that ended (AHT).",
+  longestWait: "The longest wait of a contact that was answered.",
+  missed: "Offers that the agent or their phone did not take.",
+  notReady: "The time that agents were logged in and on a break.",
+  occupancy: "Talk and wrap-up, as a share of those and of the time spent ready.",
+  offered: "Contacts that entered the queue. Each figure counts in the period in which it happened.",
+  ready: "The time that agents waited for a contact.",
+  serviceLevel: "Contacts answered within the queue's target, as a share of all that were answered.",
+  speedOfAnswer: "The waits of answered contacts, divided by their number (ASA).",
+  talk: "The time of all conversations, with holding.",
+  wrapUp: "The time of all work after a contact.",
+};
+
+export const center = {
+  title: "Center",
+  /** @type {Text} */ allQueues: (amount) => `All ${amount} queues`,
+  /** @type {Text2} */ busyOf: (busy, all) => `${busy} contacts, ${all} agents at work`,
+  inTime: "All is well: nobody is waiting longer than their queue's target.",
+  isNew: "The cluster runs, and has no queue yet.",
+  isNewAdvice: "Create a queue, give it a number, and add agents. This page then shows them live.",
+  lastHour: "in the last hour",
+  /** @type {(queue: string, wait: string, others: number) => string} */
+  late: (queue, wait, others) => `Callers wait too long in ${queue} (up to ${wait})${andOthers(others)}.`,
+  nobodyAtWork: "Nobody is at work, and nobody waits.",
+  nobodyWaits: "All is well: nobody waits.",
+  /** @type {(nodes: string[], spare: number) => string} */
+  nodesDown: (nodes, spare) =>
+    `${listed(nodes)} ${nodes.length === 1 ? "is" : "are"} down. Calls go on, and ${spare > 0 ? `${some(spare, "more node")} may` : "no other node may"} fail.`,
+  noMajority: "This node hears no majority. No new caller is taken in here.",
+  noNode: "No node is up",
+  now: "on the line now",
+  /** @type {Text} */ ofAtWork: (all) => `of ${all} at work`,
+  /** @type {Text} */ ofOffered: (all) => `of ${all} in the last hour`,
+  /** @type {Text2} */ summary: (talking, agents) => `Conversations: ${talking}. Agents at work: ${agents}.`,
+  /** @type {(queue: string, others: number) => string} */
+  unstaffed: (queue, others) => `Contacts wait in ${queue}${andOthers(others)}, and nobody at work can take them.`,
+  sitesOfAll: "The sites count all tenants. All else on this page is of the chosen one.",
+  wallboard: "Wallboard",
+  /** @type {Amount} */ withCallbacks: (amount) => (amount > 0 ? `with ${some(amount, "callback")}` : "in all queues"),
+  worstFirst: "Queues, the worst first",
+};
+
+export const queues = {
+  title: "Queues",
+  about: "Service level, offered and abandoned are of the last hour.",
+  create: "Create the first queue",
+  itsAgents: "Agents",
+  itsReport: "Report",
+  itsSettings: "Settings",
+  line: "Contacts, in the order of the line",
+  missing: "There is no such queue",
+  none: "There is no queue yet",
+  target: "Target",
+};
+
+export const agents = {
+  title: "Agents",
+  afterContact: "This takes effect when their contact has ended.",
+  afterwards: "After the contact",
+  import: "Import agents from a spreadsheet",
+  inState: "For",
+  logIn: "Log in",
+  logOut: "Log out",
+  makeNotReady: "Set not ready",
+  makeReady: "Set ready",
+  none: "There is no agent yet",
+  noPhone: "Ready, no phone",
+  phone: "Phone",
+  release: "Release",
+  releaseAbout:
+    "Use this when a phone or a person no longer answers. It withdraws an offer, ends a conversation, and leaves the agent not ready.",
+  /** @type {Text} */ releaseTitle: (name) => `Release ${name}`,
+  skills: "Skills",
+  theirDesk: "Desk",
+};
+
+export const contacts = {
+  title: "Contacts",
+  began: "Began",
+  callback: "To be called back",
+  callBack: "Call back",
+  callBackAbout: "The caller is hung up on, keeps their place, and is called when an agent is free.",
+  /** @type {Text} */ callBackTitle: (id) => `Call ${id} back`,
+  called: "Called",
+  caller: "Caller",
+  channel: "Channel",
+  contact: "Contact",
+  end: "End",
+  endAbout: "This ends the contact. A call is hung up on both sides.",
+  ended: "End",
+  /** @type {Text} */ endTitle: (id) => `End ${id}`,
+  erase: "Erase a caller",
+  eraseAbout:
+    "This erases the caller's number, what they typed, their voicemail and the notes about them at every node. Times and figures stay. It cannot be undone.",
+  /** @type {(lists: string[]) => string} */
+  erased: (lists) =>
+    `The caller is being erased. A node that is down does it when it returns.${lists.length > 0 ? ` They stay in the lists ${listed(lists)}.` : ""}`,
+  /** @type {Text} */
+  erasedNobody: (tenant) =>
+    `The tenant ${tenant} has no record of this caller. Check the spelling, as +441632960555. Whatever else is stored under this spelling is erased.`,
+  eraseNow: "Erase for ever",
+  hiddenNote: "There is a note that is not shown here. What you type replaces it.",
+  /** @type {Text} */ isFirst: (id) => `${id} is now first in its line.`,
+  /** @type {Text} */ latestOnly: (amount) => `These are the latest ${amount}. The export has all.`,
+  live: "Live",
+  noneLive: "Nobody waits or talks",
+  noRecords: "No ended contact fits these filters",
+  note: "Note",
+  outcome: "Outcome",
+  outcomeSaved: "The outcome is saved.",
+  records: "Ended",
+  saveOutcome: "Save outcome",
+  showNumbers: "Show whole numbers (audited)",
+  talked: "Talked",
+  toFront: "To the front",
+  waited: "Waited",
+};
+
+export const story = {
+  /** @type {Amount} */ ahead: (amount) =>
+    amount === 0 ? "It is first in its line." : `${some(amount, "contact is", "contacts are")} ahead of it.`,
+  /** @type {Amount} */ allEvents: (amount) => `All ${some(amount, "event")}`,
+  asksFor: "Asks for",
+  cameIn: "Came in at",
+  encryption: "Encryption",
+  /** @type {(leg: Leg) => string} */
+  legEncryption: ({ role, transport, is_audio_encrypted }) => {
+    const signalling = transport === "tls" ? "signalling only" : "none";
+    return `${role}: ${is_audio_encrypted ? "signalling and audio" : signalling}`;
+  },
+  /** @type {(decision: Decision, idle: string) => string} */
+  decision: ({ agent, site, choice, strategy, next_agent }, idle) => {
+    const why = {
+      preferred: "it was waiting for them",
+      "preferred-site": `they were first by ${strategy} at the site that it preferred`,
+      "last-resort": "nobody else was free, although they had dropped it before",
+    }[choice];
+    const next = next_agent ? ` ${next_agent} would have been next.` : "";
+    return `It was offered to ${agent} at ${site} because ${why ?? `they were first by ${strategy}`}. They had been idle for ${idle}.${next}`;
+  },
+  eachAgent: "Why not somebody else",
+  /** @type {Text2} */ failedOffer: (agent, how) => `An offer to ${agent} came to nothing: ${how.toLowerCase()}.`,
+  isCut: "The story is too long to be told whole.",
+  neverOffered: "It ended before any agent was free for it.",
+  noEvents: "Its events are no longer kept.",
+  reason: "Reason",
+  stages: { menu: "Menu", wait: "Wait", offer: "Offer", talk: "Talk", hold: "Hold", consultation: "Consultation" },
+  timeline: "Timeline",
+  trail: "What the caller heard and pressed",
+  why: "Why it went there",
+};
+
+export const recordings = {
+  title: "Recordings",
+  askForHelp: "Ask for help",
+  collect: "Collect digits",
+  collectAbout: "The caller goes through this call flow. You hear nothing of it, and it is not recorded.",
+  collecting: "Caller is typing",
+  copies: "Copies at",
+  erase: "Erase",
+  eraseAbout: "This erases the audio from every copy, and cannot be undone. Leave both times empty to erase all of it.",
+  /** @type {(sites: string[]) => string} */
+  erased: (sites) => (sites.length > 0 ? `Erased. ${listed(sites)} will follow when back.` : "Erased from every copy."),
+  fromSecond: "From second",
+  flow: "Call flow",
+  heard: "What the caller heard",
+  held: "Legal hold",
+  helpAsked: "Asks for help",
+  hold: "Set a legal hold",
+  keptUntil: "Kept until",
+  length: "Length",
+  lift: "Lift the hold",
+  marks: {
+    agent: "Talk",
+    queue: "Wait",
+    hold: "Hold",
+    outside: "Outside",
+    flow: "Menu",
+    pause: "Pause",
+    gap: "Gap",
+    erased: "Erased",
+  },
+  modes: { listen: "Listen", whisper: "Whisper", join: "Join", "take-over": "Take over", leave: "Leave" },
+  none: "No recording fits these filters",
+  one: "Recording",
+  ownPhone: "Your phone",
+  ownPhoneHint: "The agent whose phone rings for you.",
+  pause: "Pause recording",
+  /** @type {Text} */ paused: (time) => `Paused, ${time} left`,
+  record: "Record",
+  recorded: "Recording",
+  resume: "Resume recording",
+  said: "What the caller said",
+  short: "Too few copies",
+  supervise: "Supervise",
+  /** @type {Text2} */
+  supervises: (name, mode) => `${name} ${{ listen: "listens", whisper: "whispers", join: "has joined" }[mode] ?? mode}`,
+  /** @type {Text} */ supervisorRings: (name) => `${name}'s phone rings`,
+  told: "Caller was told",
+  toSecond: "To second",
+};
+
+export const reports = {
+  title: "Reports",
+  /** @type {Text} */ about: (zone) => `Days and hours are those of ${zone}.`,
+  backwards: "The first date is after the last one.",
+  by: "By",
+  /** @type {Text} */ byName: (subject) => `By ${subject.toLowerCase()}`,
+  byPeriod: "By period",
+  definitions: "What the figures mean",
+  nothing: "Nothing was counted in this time",
+  nothingAdvice: "Choose more days, or check the name.",
+  ofNumbers: "A contact counts once for its number, when it ends. Wrap-up is not counted there.",
+  period: "Period",
+  /** @type {Amount} */ range: (days) => (days === 1 ? "Today" : days === 365 ? "Year" : `${days} days`),
+  removed: "(removed)",
+  subject: "Figures of",
+};
+
+export const desk = {
+  title: "Desk",
+  accept: "Accept",
+  addOutcome: "Add outcome",
+  /** @type {Text} */ afterwards: (state) => `After this contact: ${state.toLowerCase()}`,
+  /** @type {Text} */ alert: (queue) => `New contact in ${queue}`,
+  backToCaller: "Back to the caller",
+  callingBack: "The caller is being called back.",
+  complete: "Hand the caller over",
+  consult: "Consult",
+  decline: "Decline",
+  done: "Done, ready",
+  finish: "Finish",
+  free: "free",
+  giveBack: "Give back",
+  goOn: "Keep working",
+  handOn: "Consult or transfer",
+  hangUp: "Hang up",
+  hold: "Hold",
+  join: "Talk all three",
+  later: "Later",
+  /** @type {Text} */ left: (time) => `${time} left`,
+  logOut: "End shift",
+  mayNotHear: "Hearing a voicemail needs the right recordings. Ask an administrator.",
+  moreTime: "One more minute",
+  noPhone: "Your phone is not registered, so no call can reach you.",
+  noRecent: "You have had none in the last 12 hours.",
+  notFree: "not free",
+  notify: "Notify me when this window is hidden",
+  number: "number",
+  /** @type {Text} */ of: (agent) => `Desk of ${agent}`,
+  /** @type {Text} */ onHold: (time) => `On hold ${time}`,
+  /** @type {Text} */ outcomeOf: (caller) => `Outcome for ${caller}`,
+  pickUp: "Answer on your phone.",
+  /** @type {Text} */ queueWith: (waiting) => `queue · ${waiting} waiting`,
+  ready: "I am ready",
+  reason: "Reason, as lunch",
+  recent: "Latest contacts",
+  record: "Open the customer's record",
+  resume: "Resume",
+  start: "Start shift",
+  take: "Take",
+  takeBreak: "Take a break",
+  transfer: "Transfer",
+  typed: "Typed",
+  voicemail: "Voicemail",
+  voicemails: "Voicemail that waits",
+  waitingIn: "Waiting:",
+  whom: "Colleague, queue or number",
+  whose: "Whose desk?",
+  whoseAbout: "You see what the agent sees, and act in their name.",
+  withheld: "Number withheld",
+};

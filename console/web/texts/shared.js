@@ -1,0 +1,70 @@
+// Texts that several pages have.
+
+/** @import { Amount, Text, Text2 } from "./phrases.js" */
+
+export const common = {
+  actions: "Actions",
+  add: "Add",
+  agent: "Agent",
+  /** @type {Text} */ ago: (time) => `${time} ago`,
+  all: "All",
+  cancel: "Cancel",
+  choose: "Choose…",
+  close: "Close",
+  edit: "Edit",
+  exportCsv: "Export CSV",
+  failed: "This could not be loaded",
+  /** @type {Text} */ firstOnly: (amount) => `These are the first ${amount}. Narrow the search to see others.`,
+  from: "From",
+  incomplete: "This node is still fetching history that it has missed, so some may be lacking. Try again in a minute.",
+  loading: "Loading",
+  name: "Name",
+  none: "None",
+  noPage: "No such page",
+  noPageAdvice: "This address leads nowhere. Choose a page from the menu.",
+  nothingFits: "Nothing fits these filters",
+  pages: "Pages",
+  play: "Play",
+  /** @type {Text} */ playThis: (name) => `Play ${name}`,
+  queue: "Queue",
+  refused: "Your role may not see this",
+  refusedAdvice: "An administrator can give you another role.",
+  remove: "Remove",
+  /** @type {Text} */ removeThis: (name) => `Remove ${name}`,
+  sameCommand: "On the command line",
+  save: "Save",
+  search: "Search",
+  showMore: "Show more",
+  /** @type {Text2} */ shownOf: (shown, all) => `${shown} of ${all}`,
+  site: "Site",
+  skip: "Skip to the page",
+  state: "State",
+  tenant: "Tenant",
+  to: "To",
+  /** @type {Text} */ tooManyRows: (most) =>
+    `This has more than ${most} rows. Choose less time, or use the command line.`,
+  tryAgain: "Try again",
+  views: "Views",
+};
+
+export const units = {
+  /** @type {Text} */ gigabytes: (amount) => `${amount} GB`,
+  /** @type {Text} */ milliseconds: (amount) => `${amount} ms`,
+  /** @type {Amount} */ percent: (amount) => `${amount}%`,
+};
+
+export const link = {
+  /** @type {Text} */ asOf: (time) => `As of ${time}`,
+  connecting: "Connecting",
+  cutOff:
+    "The nodes that answer hear no majority. What you see may be out of date, and nothing can be changed. Trying the others.",
+  /** @type {Text} */ live: (node) => `Live, ${node}`,
+  /** @type {Text} */ lost: (node) =>
+    `${node || "The node"} does not answer. What you see is out of date. Trying the other nodes.`,
+  /** @type {Text2} */ moved: (left, node) => `The connection to ${left} was lost. The console goes on at ${node}.`,
+  noAnswer: "No node answers.",
+  notLive: "Not live",
+  /** @type {Text2} */ oldData: (time, why) => `This is from ${time}. ${why}`,
+  /** @type {Text} */ outcomeUnknown: (why) =>
+    `It is not known whether this was done. Look before you repeat it. ${why}`,
+};
