@@ -521,6 +521,26 @@ tests:
               runbook: docs/alerts/TandemBackupOverdue.md
       - { eval_time: 141m, alertname: TandemBackupOverdue, exp_alerts: [] }
 
+  - name: the disk of recordings is full at one node, and another finds no place for second copies
+    interval: 1m
+    input_series:
+      - { series: 'tandem_recording_store_fit{node="lon-1", site="lon"}', values: 1x2 0x9 1x4 }
+      - { series: 'tandem_recordings_short_of_copies{node="fra-1", site="fra"}', values: 0x2 7x9 0x4 }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: TandemRecordingsAtRisk, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: TandemRecordingsAtRisk
+        exp_alerts:
+          - exp_labels: { severity: warning, node: lon-1, site: lon }
+            exp_annotations:
+              summary: Node lon-1 cannot store recordings, or has the only copy of some.
+              runbook: docs/alerts/TandemRecordingsAtRisk.md
+          - exp_labels: { severity: warning, node: fra-1, site: fra }
+            exp_annotations:
+              summary: Node fra-1 cannot store recordings, or has the only copy of some.
+              runbook: docs/alerts/TandemRecordingsAtRisk.md
+      - { eval_time: 15m, alertname: TandemRecordingsAtRisk, exp_alerts: [] }
+
   - name: a certificate has fourteen days left after twenty minutes, and is renewed
     interval: 1m
     input_series:

@@ -269,6 +269,18 @@ groups:
           summary: A sync on the disk of node {{ $labels.node }} takes more than 100 ms.
           runbook: docs/alerts/TandemDiskSlow.md
 
+      - alert: TandemRecordingsAtRisk
+        expr: |
+          max by (node, site) (tandem_recording_store_fit == 0)
+          or max by (node, site) (tandem_recordings_short_of_copies > 0)
+          or max by (node, site) (tandem_recordings_live{copies="none"} > 0)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.node }} cannot store recordings, or has the only copy of some.
+          runbook: docs/alerts/TandemRecordingsAtRisk.md
+
       - alert: TandemBackupOverdue
         expr: |
           max by (node, site) (

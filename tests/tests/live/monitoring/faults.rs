@@ -187,6 +187,7 @@ async fn things_wear(rig: &mut Rig) {
 
     let prometheus = &mut rig.prometheus;
     prometheus.until_fired("TandemDiskFilling", r#"node="fra-1""#).await;
+    prometheus.until_fired("TandemRecordingsAtRisk", r#"node="fra-1""#).await;
     prometheus.until_fired("TandemRateLimited", r#"node="mil-1", method="REGISTER""#).await;
     prometheus.until_fired("TandemLinkLossy", r#"relay="fra-1", peer="mil-1""#).await;
     prometheus.until_fired("TandemBackupOverdue", r#"node="lon-1""#).await;

@@ -44,6 +44,7 @@ const SHOWN_BY: &[(&str, Run)] = &[
     ("TandemRateLimited", Run::Troubles),
     ("TandemBackupOverdue", Run::Troubles),
     ("TandemDiskFilling", Run::Troubles),
+    ("TandemRecordingsAtRisk", Run::Troubles),
     ("TandemLinkLossy", Run::Troubles),
     ("TandemLinkDown", Run::Troubles),
     ("TandemRelayDown", Run::Troubles),
