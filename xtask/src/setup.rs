@@ -97,6 +97,12 @@ const PACKAGES: &[Package] = &[
         wanted: &[For::Tests],
     },
     Package {
+        name: "sox",
+        present: || program("sox"),
+        why: "opens exported recordings in the tests, as a second opinion",
+        wanted: &[For::Tests],
+    },
+    Package {
         name: "ffmpeg",
         present: || program("ffmpeg"),
         why: "decodes prompts that come as M4A, Opus or GSM in the tests",

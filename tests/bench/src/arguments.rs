@@ -56,6 +56,8 @@ pub const EDGE: Parts = &[
     ("phones", "memory of 15,000 idle phones on TLS at one node"),
     ("dialogs", "2,000 calls without audio at once, and the memory of a dialog"),
     ("audio", "500 calls with audio at once"),
+    ("recording", "300 calls at once, with and without recording"),
+    ("gaps", "what a lost node, disk, relay or site costs 100 recordings"),
 ];
 
 /// What was asked.

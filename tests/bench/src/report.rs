@@ -61,6 +61,8 @@ impl Report {
     pub fn judge(&mut self, what: &str, figure: f64, bound: Bound, limit: f64, unit: &str) {
         let (words, ratio) = match bound {
             Bound::AtLeast => ("at least", figure / limit),
+            // Nothing against a limit of nothing is held.
+            Bound::AtMost if figure.total_cmp(&limit).is_eq() => ("at most", 1.0),
             Bound::AtMost => ("at most", limit / figure),
         };
         self.verdicts.push([

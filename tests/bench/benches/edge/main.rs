@@ -7,9 +7,11 @@ mod audio;
 #[path = "../store/call.rs"]
 mod call;
 mod center;
+mod floor;
 mod packet;
 mod phones;
 mod process;
+mod recording;
 mod relays;
 mod signaling;
 mod sipp;
@@ -119,6 +121,12 @@ fn measure(arguments: &Arguments, percent: usize) -> Result<()> {
     }
     if arguments.wants("audio") {
         runtime.block_on(audio::at_once(&mut report, &setup)).context("audio")?;
+    }
+    if arguments.wants("recording") {
+        runtime.block_on(recording::cost(&mut report, &setup)).context("recording")?;
+    }
+    if arguments.wants("gaps") {
+        runtime.block_on(recording::gaps(&mut report, &setup)).context("gaps")?;
     }
     Ok(report.end(arguments.out.as_deref(), "edge.md")?)
 }

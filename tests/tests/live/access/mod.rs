@@ -73,7 +73,7 @@ fn calls() -> Vec<(String, MethodDescriptor)> {
 }
 
 /// The command line of somebody who has only the authority's certificate, and a home of their own.
-fn at_desk(lab: &Lab, node: usize, words: &str) -> Command {
+pub(crate) fn at_desk(lab: &Lab, node: usize, words: &str) -> Command {
     let desk = lab.cluster.plan().dir.join("desk");
     std::fs::create_dir_all(&desk).unwrap();
     std::fs::copy(lab.cluster.plan().dir.join("certs/ca.pem"), desk.join("ca.pem")).unwrap();

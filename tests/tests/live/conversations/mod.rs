@@ -11,7 +11,11 @@ mod kills;
 mod operations;
 mod peers;
 mod programs;
+mod recording_kills;
+mod recordings;
 mod shifts;
+mod supervisors;
+mod tapes;
 mod transfer_key;
 
 pub(crate) use ears::until;

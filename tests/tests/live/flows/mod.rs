@@ -6,7 +6,7 @@
 mod asking;
 mod journeys;
 mod kills;
-mod program;
+pub(crate) mod program;
 mod secrets;
 mod stage;
 mod visitor;

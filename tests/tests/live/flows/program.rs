@@ -14,11 +14,11 @@ use serde_json::{Value, json};
 use crate::support::Lab;
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Request {
+pub(crate) struct Request {
     /// `Idempotency-Key`.
-    pub(super) key: String,
-    pub(super) authorization: Option<String>,
-    pub(super) body: Value,
+    pub(crate) key: String,
+    pub(crate) authorization: Option<String>,
+    pub(crate) body: Value,
 }
 
 #[derive(Default)]
@@ -29,14 +29,14 @@ struct Book {
 }
 
 /// Answers `gold`, and gives each secret back as an attribute, beside a harmless one.
-pub(super) struct Program {
+pub(crate) struct Program {
     address: SocketAddr,
     book: Arc<(Mutex<Book>, Condvar)>,
 }
 
 impl Program {
     /// Lets the nodes of a cluster that is not started yet trust it.
-    pub(super) fn start(lab: &Lab) -> Self {
+    pub(crate) fn start(lab: &Lab) -> Self {
         let [a, b, _, _] = lab.cluster.plan().sites[0].address.octets();
         let listener = TcpListener::bind((Ipv4Addr::new(a, b, 8, 1), 0)).unwrap();
         let address = listener.local_addr().unwrap();
@@ -59,18 +59,18 @@ impl Program {
         Self { address, book }
     }
 
-    pub(super) fn url(&self) -> String {
+    pub(crate) fn url(&self) -> String {
         format!("https://{}", self.address)
     }
 
     /// Those about this caller, in order.
-    pub(super) fn requests(&self, caller: &str) -> Vec<Request> {
+    pub(crate) fn requests(&self, caller: &str) -> Vec<Request> {
         let book = self.book.0.lock().unwrap();
         book.requests.iter().filter(|it| it.body["caller"] == caller).cloned().collect()
     }
 
     /// Answers the requests for `/slow` about this caller.
-    pub(super) fn release(&self, caller: &str) {
+    pub(crate) fn release(&self, caller: &str) {
         self.book.0.lock().unwrap().released.push(caller.into());
         self.book.1.notify_all();
     }
