@@ -225,13 +225,14 @@ fn a_jump_of_timestamps_costs_no_audio() {
             let at_ms = 20 * u64::from(number) + 20;
             let timestamp = 160 * i64::from(number) + if number < 100 { 0 } else { 8 * jump_ms };
             let packet = phone_packet(0, 11, number.into(), timestamp as u32, &[number; 160]);
-            call.session.handle_packet(
+            let verdict = call.session.handle_packet(
                 ms(at_ms),
                 Channel::Rtp,
                 address(PHONE),
                 &packet,
                 &mut call.out.sink(),
             );
+            assert_eq!(verdict, Verdict::Accepted);
             call.tick(at_ms);
         }
         let [said, _] = call.end(5_000);
