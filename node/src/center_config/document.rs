@@ -299,6 +299,7 @@ impl Said {
                 }
             };
         }
+        look!(tenants);
         look!(sites);
         look!(queues);
         look!(numbers);

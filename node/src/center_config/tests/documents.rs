@@ -196,6 +196,10 @@ fn every_mistake_has_its_place() {
             "[[agent]]\nname='a'\nsite='mars'\nqueues=['sales','b']\ntiers={c={}}\n",
             "a.toml:3:6: there is no site mars\na.toml:4:17: there is no queue b\na.toml:5:8: there is no queue c",
         ),
+        (
+            "[[tenant]]\nname='acme'\nrecording_sites=['mars']\n",
+            "a.toml:3:18: there is no site mars",
+        ),
         ("[[site]]\nname='par'\n", "a.toml:1:1: site par is new: say its region"),
         (
             "[[queue]]\nname='a'\nhours = { calendar = 'office' }\n",
