@@ -374,6 +374,15 @@ fn show(contact: &Contact) -> String {
         ("ended because", contact.end_reason.clone()),
         ("on hold", hold(contact).unwrap_or_default()),
         ("third party", third_party(contact).unwrap_or_default()),
+        (
+            "oversight",
+            contact
+                .oversight
+                .iter()
+                .flat_map(crate::supervise::notes)
+                .collect::<Vec<_>>()
+                .join(", "),
+        ),
         ("agent", contact.agent.clone()),
         ("caller", contact.caller.clone()),
         ("called", contact.called.clone()),

@@ -3,16 +3,18 @@
 //! The JSON is written last, so a recording without it is exported again. What has expired in the cluster stays.
 
 use std::{
+    collections::BTreeSet,
     fs,
     io::{self, Write},
     os::unix::fs::DirBuilderExt,
-    path::Path,
+    path::{Path, PathBuf},
 };
 
 use jiff::Timestamp;
 use serde::Serialize;
 use tandem_node::rpc::recordings_client::RecordingsClient;
 use tandem_proto::api::v1 as api;
+use tandem_routing::ids::ContactId;
 
 use super::export::{self, unwritable};
 use crate::{CliError, Form, connect::Session, output};
@@ -29,30 +31,30 @@ pub(super) async fn run(
     session: &Session,
     form: Form,
     folder: &Path,
-    mut request: api::ListRecordingsRequest,
+    chosen: api::ListRecordingsRequest,
 ) -> Result<(), CliError> {
-    let mut counts = Counts::default();
+    let (mut counts, mut followed) = (Counts::default(), BTreeSet::new());
     create(folder)?;
-    loop {
-        let page = session.look(&request, RecordingsClient::list).await?;
-        if page.incomplete {
-            return Err(CliError::Refused(
-                "this node is still fetching its history; ask another node".to_owned(),
-            ));
-        }
-        for recording in &page.recordings {
-            if let Err(error) = follow(session, folder, recording, &mut counts).await {
-                if matches!(error, CliError::Security(_)) {
-                    return Err(error);
-                }
-                output::say(&format!("{} is not archived: {error}", recording.contact));
-                counts.failed += 1;
-            }
-        }
-        if page.next_page_token.is_empty() {
-            break;
-        }
-        request.page_token = page.next_page_token;
+    let all = api::ListRecordingsRequest {
+        consistency: chosen.consistency,
+        tenant: session.tenant(),
+        ..Default::default()
+    };
+    let is_filtered = chosen != all;
+    let every = |recording: &api::Recording| {
+        followed.extend(has_erasure(recording).then(|| recording.contact.clone()));
+        true
+    };
+    follow_all(session, folder, chosen, every, &mut counts).await?;
+    // An earlier run may have had other filters, or `--from today`.
+    if is_filtered {
+        let is_outdated = |recording: &api::Recording| {
+            has_erasure(recording)
+                && !followed.contains(&recording.contact)
+                && path(folder, recording)
+                    .is_ok_and(|wav| wav.exists() || export::part_of(&wav).exists())
+        };
+        follow_all(session, folder, all, is_outdated, &mut counts).await?;
     }
     output::print(form, &counts, |Counts { written, unchanged, removed, .. }| {
         format!(
@@ -65,6 +67,50 @@ pub(super) async fn run(
             "{failed} recordings are not archived; mend the causes above, and run this again"
         ))),
     }
+}
+
+async fn follow_all(
+    session: &Session,
+    folder: &Path,
+    mut request: api::ListRecordingsRequest,
+    mut is_wanted: impl FnMut(&api::Recording) -> bool,
+    counts: &mut Counts,
+) -> Result<(), CliError> {
+    loop {
+        let page = session.look(&request, RecordingsClient::list).await?;
+        if page.incomplete {
+            return Err(CliError::Refused(
+                "this node is still fetching its history; ask another node".to_owned(),
+            ));
+        }
+        for recording in page.recordings.iter().filter(|recording| is_wanted(recording)) {
+            if let Err(error) = follow(session, folder, recording, counts).await {
+                if matches!(error, CliError::Security(_)) {
+                    return Err(error);
+                }
+                output::say(&format!("{} is not archived: {error}", recording.contact));
+                counts.failed += 1;
+            }
+        }
+        if page.next_page_token.is_empty() {
+            return Ok(());
+        }
+        request.page_token = page.next_page_token;
+    }
+}
+
+fn has_erasure(recording: &api::Recording) -> bool {
+    recording.marks.iter().any(|mark| mark.kind == "erased")
+}
+
+/// Where a recording's audio is in the folder.
+fn path(folder: &Path, recording: &api::Recording) -> Result<PathBuf, CliError> {
+    let began = Timestamp::from_millisecond(recording.began_utc_ms as i64).unwrap_or_default();
+    let contact: ContactId = recording
+        .contact
+        .parse()
+        .map_err(|_| CliError::Local("the node has named no contact".to_owned()))?;
+    Ok(folder.join(format!("{}/{contact}.wav", began.strftime("%Y-%m-%d"))))
 }
 
 fn create(folder: &Path) -> Result<(), CliError> {
@@ -89,13 +135,8 @@ async fn follow(
     recording: &api::Recording,
     counts: &mut Counts,
 ) -> Result<(), CliError> {
-    let began = Timestamp::from_millisecond(recording.began_utc_ms as i64).unwrap_or_default();
-    let day = folder.join(began.strftime("%Y-%m-%d").to_string());
-    let contact: tandem_routing::ids::ContactId = recording
-        .contact
-        .parse()
-        .map_err(|_| CliError::Local("the node has named no contact".to_owned()))?;
-    let (wav, json) = (day.join(format!("{contact}.wav")), day.join(format!("{contact}.json")));
+    let wav = path(folder, recording)?;
+    let json = wav.with_extension("json");
     let marks = |recording: &serde_json::Value| recording.get("marks").cloned();
     let known = fs::read(&json).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
     if known.is_some_and(|known| {
@@ -105,9 +146,12 @@ async fn follow(
         counts.unchanged += 1;
         return Ok(());
     }
-    let is_erased = recording.marks.iter().any(|mark| mark.kind == "erased");
+
     // The old file goes even if the new one cannot be had, because it holds what was erased.
-    if is_erased && remove(&json)? | remove(&wav)? && recording.state == "erased" {
+    if has_erasure(recording)
+        && remove(&json)? | remove(&wav)? | remove(&export::part_of(&wav))?
+        && recording.state == "erased"
+    {
         counts.removed += 1;
     }
     let has_audio = !recording.sites.is_empty()
@@ -118,10 +162,8 @@ async fn follow(
     if recording.state != "stored" || !has_audio {
         return Ok(());
     }
-    create(&day)?;
-    let part = wav.with_extension("part");
-    let saved = export::save(session, recording.contact.clone(), &part).await?;
-    fs::rename(&part, &wav).map_err(|error| unwritable(&wav, &error))?;
+    create(wav.parent().unwrap_or(folder))?;
+    let saved = export::save(session, recording.contact.clone(), &wav).await?;
     let write = || output::private_file(&json)?.write_all(&serde_json::to_vec_pretty(&saved)?);
     write().map_err(|error: io::Error| unwritable(&json, &error))?;
     counts.written += 1;

@@ -1,6 +1,11 @@
 //! Writes a recording to a WAV file, chunk by chunk.
 
-use std::{fs, io::Write, path::Path, time::Duration};
+use std::{
+    fs,
+    io::Write,
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use tandem_node::{
     prompts::{wav_head, wav_samples},
@@ -16,6 +21,11 @@ const CHUNK_WITHIN: Duration = Duration::from_secs(60);
 
 pub(super) fn unwritable(path: &Path, error: &std::io::Error) -> CliError {
     CliError::Local(format!("{} cannot be written: {error}", path.display()))
+}
+
+/// Where an export is until it is whole.
+pub(super) fn part_of(file: &Path) -> PathBuf {
+    file.with_added_extension("part")
 }
 
 pub(super) async fn save(
@@ -34,8 +44,10 @@ pub(super) async fn save(
     };
     let recording =
         next().await?.and_then(|first| first.recording).ok_or_else(|| broken("nothing came"))?;
-    let mut file = output::private_file(to).map_err(|error| unwritable(to, &error))?;
-    let is_plain_file = file.metadata().is_ok_and(|about| about.is_file());
+    // A part must neither pass for the whole, nor replace an earlier export. A pipe or a link cannot be replaced.
+    let is_plain_file = !fs::symlink_metadata(to).is_ok_and(|about| !about.is_file());
+    let part = if is_plain_file { part_of(to) } else { to.to_owned() };
+    let mut file = output::private_file(&part).map_err(|error| unwritable(to, &error))?;
     let mut left = recording.length_ms * SAMPLES_PER_MS;
     let writing = async {
         file.write_all(&wav_head(2, left)).map_err(|error| unwritable(to, &error))?;
@@ -44,15 +56,20 @@ pub(super) async fn save(
             file.write_all(&wav_samples(&audio)).map_err(|error| unwritable(to, &error))?;
             left = left.saturating_sub(audio.len() as u64);
         }
-        if is_plain_file { file.sync_all().map_err(|error| unwritable(to, &error)) } else { Ok(()) }
+        if is_plain_file {
+            file.sync_all()
+                .and_then(|()| fs::rename(&part, to))
+                .map_err(|error| unwritable(to, &error))?;
+        }
+        Ok(())
     };
     let written = writing.await;
-    // A part must not pass for the whole.
+
     if written.is_err()
         && is_plain_file
-        && let Err(error) = fs::remove_file(to)
+        && let Err(error) = fs::remove_file(&part)
     {
-        output::say(&format!("{} is incomplete, and cannot be removed: {error}", to.display()));
+        output::say(&format!("{} is incomplete, and cannot be removed: {error}", part.display()));
     }
     written.map(|()| recording)
 }

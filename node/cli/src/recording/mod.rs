@@ -162,14 +162,13 @@ fn position_ms(text: &str) -> Result<u64, String> {
     let seconds =
         parts.filter(|parts| parts.len() <= 3 && parts[1..].iter().all(|part| *part < 60));
     let seconds = seconds.map(|parts| parts.into_iter().fold(0, |sum, part| sum * 60 + part));
-    let ms = format!("{fraction}000")
-        .get(..3)
-        .and_then(number)
-        .filter(|_| fraction.bytes().all(|byte| byte.is_ascii_digit()));
-    seconds
-        .zip(ms)
-        .map(|(seconds, ms)| seconds * 1_000 + ms)
-        .ok_or_else(|| "write seconds as 65 or 65.5, or minutes and seconds as 1:05".to_owned())
+    let ms = format!("{fraction}000").get(..3).and_then(number);
+    match (seconds, ms) {
+        (Some(seconds), Some(ms)) if fraction.bytes().all(|byte| byte.is_ascii_digit()) => {
+            Ok(seconds * 1_000 + ms)
+        }
+        _ => Err("write seconds as 65 or 65.5, or minutes and seconds as 1:05".to_owned()),
+    }
 }
 
 fn position(ms: u64) -> String {
