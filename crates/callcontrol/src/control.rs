@@ -528,7 +528,11 @@ impl Core {
             TimerKind::Tone => self.tone_due(now, leg),
             TimerKind::Tail => self.tail_is_over(leg),
             TimerKind::OldSession => self.old_session_is_gone(leg),
-            TimerKind::NewSocket => self.stop_awaiting_new_socket(leg),
+            TimerKind::NewSocket => {
+                if leg.awaits_new_socket() {
+                    self.stop_awaiting_new_socket(leg);
+                }
+            }
             TimerKind::Digit => self.typing_is_over(leg),
         }
     }

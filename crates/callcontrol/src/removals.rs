@@ -68,11 +68,14 @@ impl Removals {
         Some(removal)
     }
 
+    pub(crate) fn of_leg(&self, leg: LegId) -> impl Iterator<Item = Ticket> {
+        self.by_leg.range((leg, Ticket(0))..=(leg, Ticket(u64::MAX))).map(|(_, ticket)| *ticket)
+    }
+
     /// A leg comes back to a relay where an earlier session of it is to end: no later try may hit the new one.
     pub(crate) fn spare(&mut self, leg: LegId, relay: &Name) {
-        let of_leg = self.by_leg.range((leg, Ticket(0))..=(leg, Ticket(u64::MAX)));
         let there = |ticket: &Ticket| self.open.get(ticket).is_some_and(|it| it.relay.id == *relay);
-        let spared: Vec<Ticket> = of_leg.map(|(_, ticket)| *ticket).filter(there).collect();
+        let spared: Vec<Ticket> = self.of_leg(leg).filter(there).collect();
         for ticket in spared {
             self.take(ticket);
         }

@@ -17,11 +17,11 @@ use tandem_cluster::{
     recording::DAY_MS,
 };
 use tandem_proto::{cluster::v1::StoredPiece, relay::v1 as wire};
-use tandem_routing::name::Name;
+use tandem_routing::{name::Name, time::Millis};
 use tokio::task::JoinSet;
 use tonic::Status;
 
-use super::Store;
+use super::{Store, spans};
 use crate::{
     background::Stopping,
     cluster::{consensus::Core, storage::GROUP, transport::Purpose},
@@ -109,7 +109,8 @@ impl Store {
         let mut syncing = JoinSet::new();
         loop {
             let began = Instant::now();
-            let collected = self.collect_once(&core, &control, &mut asked, &mut written).await;
+            let collected =
+                self.collect_once(&core, (&relay, &control), &mut asked, &mut written).await;
             match syncing.try_join_next().map(|ended| ended?) {
                 Some(Ok((incarnation, received))) if incarnation == asked.incarnation => {
                     asked.synced = received
@@ -144,7 +145,7 @@ impl Store {
     async fn collect_once(
         &self,
         core: &Core,
-        control: &Endpoint,
+        (relay, control): (&Name, &Endpoint),
         asked: &mut wire::CollectRequest,
         written: &mut Written,
     ) -> Result<bool, Status> {
@@ -171,11 +172,17 @@ impl Store {
                 audio,
             });
         }
-        let abouts = || -> Vec<Option<Vec<u8>>> {
+        let abouts = || -> Vec<Option<(Vec<u8>, Millis)>> {
             core.store.read(|replica, _| {
                 by_contact
                     .keys()
-                    .map(|id| replica.0.recordings().get(id).map(|row| row.about.in_file()))
+                    .map(|id| {
+                        replica
+                            .0
+                            .recordings()
+                            .get(id)
+                            .map(|row| (row.about.in_file(), row.end_at(relay)))
+                    })
                     .collect()
             })
         };
@@ -186,7 +193,9 @@ impl Store {
         let work: Vec<_> = abouts()
             .into_iter()
             .zip(by_contact)
-            .filter_map(|(about, (id, pieces))| Some((Kind::Call.of(id), about?, pieces)))
+            .filter_map(|(known, (id, pieces))| {
+                known.map(|(about, end)| (Kind::Call.of(id), about, spans::up_to(pieces, end)))
+            })
             .collect();
         written.unsynced.extend(work.iter().map(|(id, ..)| *id));
         let writing = self.on_disk(move |files| {

@@ -23,7 +23,7 @@ use tandem_cluster::{
 };
 use tandem_proto::cluster::v1::StoredPiece;
 
-use super::spans::blank;
+use super::spans::{blank, is_silence};
 use crate::{
     entropy::random_bytes,
     recording_folder::{FileId, Folder, HEAD_BYTES, create, if_present, shred, sync_parent},
@@ -59,6 +59,8 @@ impl PieceId {
 pub(super) struct Place {
     offset: u64,
     content_bytes: usize,
+    /// Both channels of a call have nothing at all.
+    pub(super) is_silent: bool,
 }
 
 impl Place {
@@ -180,7 +182,9 @@ impl Contents {
             if id.samples == 0 {
                 about = content;
             } else {
-                pieces.insert(id, Place { offset, content_bytes: content.len() });
+                let is_silent = content.len() == 2 * id.samples as usize
+                    && content.iter().copied().all(is_silence);
+                pieces.insert(id, Place { offset, content_bytes: content.len(), is_silent });
             }
             offset += read as u64;
         }

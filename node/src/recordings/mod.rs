@@ -10,7 +10,6 @@ mod collect;
 mod copies;
 mod file;
 mod fitness;
-
 pub(crate) mod render;
 mod service;
 mod spans;

@@ -6,7 +6,7 @@ use tandem_proto::cluster::v1::StoredPiece;
 use tandem_routing::time::Millis;
 use tandem_rtp::g711::Codec;
 
-use super::spans::{SAMPLES_PER_MS, blank};
+use super::spans::{SAMPLES_PER_MS, blank, is_silence};
 
 /// Samples of each channel in one chunk: ten seconds.
 const CHUNK_SAMPLES: u64 = 10_000 * SAMPLES_PER_MS;
@@ -53,10 +53,10 @@ impl Stereo {
     /// While a call moves, two relays record it, and each direction passes one of them. So sound wins over silence.
     /// Later, the former relay has only music or silence: it is cut off, and does not know that the call has left.
     pub(crate) fn add(&mut self, piece: StoredPiece) {
-        let Some(from) = piece.start.checked_sub(self.given).filter(|_| piece.start < self.end)
-        else {
+        if !(self.given..self.end).contains(&piece.start) {
             return;
-        };
+        }
+        let from = piece.start - self.given;
         let own = self.takes.entry(piece.take).or_insert((piece.start, 0));
         own.1 = piece.start + u64::from(piece.samples);
         let began = own.0;
@@ -73,8 +73,7 @@ impl Stereo {
             blank(piece, &self.erased).audio.chunks_exact(samples).take(2).enumerate()
         {
             for (to, byte) in self.open[from + channel..].iter_mut().step_by(2).zip(audio) {
-                // A-law has no zero, and its silence becomes the next sample.
-                if *to == silence || *byte & 0x7f < 0x7e {
+                if *to == silence || !is_silence(*byte) {
                     *to = *byte;
                 }
             }

@@ -1,5 +1,7 @@
 //! What the pieces of a copy cover, what they lack (invariant V1), and how stretches are taken out of them.
 
+use std::collections::BTreeMap;
+
 use tandem_cluster::{
     ids::NodeId,
     limits::STRETCHES_MAX,
@@ -17,7 +19,25 @@ const GAP_MS_MIN: u64 = 100;
 /// The log notes the beginning and the end of a call a moment apart from its relay.
 const EDGE_GAP_MS_MIN: u64 = 500;
 
+/// For each take that another has followed, the start of its last piece with sound. A relay that is cut off from the
+/// phones goes on with silence, which must not hide the gap.
+fn last_sounds(contents: &Contents) -> BTreeMap<u64, Option<u64>> {
+    let (mut takes, mut latest) = (BTreeMap::new(), None);
+    for (id, place) in &contents.pieces {
+        let last = takes.entry(id.take).or_insert_with(|| {
+            latest = Some(id.take);
+            None
+        });
+        if !place.is_silent {
+            *last = Some(id.start);
+        }
+    }
+    takes.retain(|take, _| Some(*take) != latest);
+    takes
+}
+
 pub(super) fn copy_of(contents: &Contents) -> StoredCopy {
+    let last_sounds = last_sounds(contents);
     let mut copy = StoredCopy { pieces: contents.pieces.len() as u64, ..StoredCopy::default() };
     let join = |spans: &mut Vec<StoredSpan>, from: u64, to: u64| match spans.last_mut() {
         Some(last) if from < last.to + GAP_MS_MIN * SAMPLES_PER_MS => last.to = last.to.max(to),
@@ -28,7 +48,9 @@ pub(super) fn copy_of(contents: &Contents) -> StoredCopy {
         copy.fingerprint ^=
             row_hash(&id.take.to_be_bytes(), &[id.start.to_be_bytes(), end.to_be_bytes()].concat())
                 as u64;
-        join(&mut copy.covered, id.start, end);
+        if last_sounds.get(&id.take).is_none_or(|last| Some(id.start) <= *last) {
+            join(&mut copy.covered, id.start, end);
+        }
         if place.is_pause() {
             join(&mut copy.paused, id.start, end);
         }
@@ -100,4 +122,16 @@ pub(super) fn blank(mut piece: StoredPiece, erased: &[Stretch]) -> StoredPiece {
         }
     }
     piece
+}
+
+/// These pieces without anything that lies behind this place.
+pub(super) fn up_to(pieces: Vec<StoredPiece>, end: Millis) -> Vec<StoredPiece> {
+    let behind = [Stretch { from: end, ..Stretch::WHOLE }];
+    let before = pieces.into_iter().filter(|piece| piece.start / SAMPLES_PER_MS < end.0);
+    before.map(|piece| blank(piece, &behind)).collect()
+}
+
+/// A-law has no zero, and its silence becomes the next sample.
+pub(super) fn is_silence(sample: u8) -> bool {
+    sample & 0x7f >= 0x7e
 }

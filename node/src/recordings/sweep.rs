@@ -174,8 +174,9 @@ impl Store {
             return catalog::remove(&core.store, contact).await.map_err(unavailable);
         }
         // After a restore the catalog has forgotten the erasures since the backup.
-        if let Some(stretch) =
-            lacks(&entry.erased, &own.erased).filter(|_| !entry.is_held && !entry.is_erased())
+        if !entry.is_held
+            && !entry.is_erased()
+            && let Some(stretch) = lacks(&entry.erased, &own.erased)
         {
             self.report(
                 core,
@@ -256,7 +257,6 @@ impl Store {
             tracing::debug!(%contact, ?known.copies, "a recording waits for a node that has a copy");
             return Ok(());
         }
-
         // The keepers may have failed to fetch what only this node has.
         let own = ask!(self, core, node, inspect, Kind::Call.of(contact).into()).await;
         let is_surplus = is_surplus && own.is_ok_and(|own| !spans::fills_a_gap(&own, &stored));

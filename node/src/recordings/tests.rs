@@ -81,6 +81,29 @@ fn every_moment_is_accounted_for() {
     assert_eq!(gaps(&files, 15_900).len(), 1, "the log hears of the end a moment later");
 }
 
+// Goal: the silence of a relay that was cut off is a gap, and that of people who pause is none (V1).
+#[test]
+fn a_relay_that_was_cut_off_hides_no_gap() {
+    let root = tempfile::tempdir().unwrap();
+    let files = files(&root, ClusterKey::new([1; 32]));
+    let silent = |number| StoredPiece {
+        audio: [[SILENCE; 4_000], [0xfe; 4_000]].concat().into(),
+        ..piece(number)
+    };
+    let former = [piece(0), silent(1), piece(2)].into_iter().chain((3..9).map(silent));
+    let next = [piece(6), silent(7), silent(8)].map(|piece| StoredPiece { take: 2, ..piece });
+    files.append(id(), b"about", former.chain(next).collect()).unwrap();
+    assert_eq!(gaps(&files, 4_500), [stretch(1_500, 3_000)]);
+}
+
+// Goal: nothing that a former relay has captured behind its end is stored (V2).
+#[test]
+fn a_former_relay_has_an_end() {
+    let kept = spans::up_to((0..3).map(piece).collect(), Millis(750));
+    let cut = [[1; 2_000], [SILENCE; 2_000], [101; 2_000], [SILENCE; 2_000]].concat();
+    assert_eq!(kept, [piece(0), StoredPiece { audio: cut.into(), ..piece(1) }]);
+}
+
 // Goal: a torn or rotten frame costs that one piece, and it can be added again.
 #[test]
 fn damage_costs_one_piece() {

@@ -361,6 +361,7 @@ impl Core {
                 if leg.takeover.is_some() {
                     self.tell(leg, Fact::Confirmed);
                 }
+                self.look_at_pause(leg);
             }
             MediaEvent::Stopped => {
                 if leg.media.audio == AudioState::Receiving {

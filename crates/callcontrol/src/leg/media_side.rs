@@ -37,7 +37,7 @@ pub(crate) struct MediaSide {
     pub(crate) unanswered: Option<RelayRecord>,
     /// The replacement for a relay that is about to stop.
     pub(crate) successor: Option<Successor>,
-    /// True when the peer has refused a re-INVITE, or left it unanswered, since the leg came to this relay.
+    /// True when the peer has refused our last re-INVITE at this relay, or left it unanswered.
     pub(crate) reinvite_failed: bool,
     /// How many relays refused to be the successor.
     pub(crate) successors_refused: usize,

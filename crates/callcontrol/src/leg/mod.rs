@@ -45,7 +45,7 @@ use std::{
 
 use tandem_cluster::{
     ids::{AgentId, LegEpoch, LegId, OfferNumber},
-    leg::{Control, LegRole, StreamOrigin, Transport},
+    leg::{Control, Endpoint, LegRole, StreamOrigin, Transport},
     passed::PassedHeader,
     view::{Goal, LegView},
 };
@@ -437,7 +437,11 @@ impl Leg {
 
     /// True while the last socket that the peer has accepted is not that of the leg's session.
     pub(crate) fn knows_another_socket(&self) -> bool {
-        let known = self.sip.reinvite.as_ref().map_or(&self.sip.stated, |sent| &sent.stated_before);
-        known.is_some() && *known != self.media.local
+        self.accepted_socket().is_some_and(|known| Some(known) != self.media.local.as_ref())
+    }
+
+    /// `None` when we do not know where the peer sends.
+    fn accepted_socket(&self) -> Option<&Endpoint> {
+        self.sip.reinvite.as_ref().map_or(&self.sip.stated, |sent| &sent.stated_before).as_ref()
     }
 }

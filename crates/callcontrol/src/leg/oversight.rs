@@ -4,11 +4,12 @@ use std::time::{Duration, Instant};
 use tandem_cluster::oversight::OversightView;
 use tandem_routing::{name::Name, time::ClusterTime};
 
-use super::{Leg, TimerKind, facts::Fact, media::peer_at};
+use super::{AudioState, Leg, TakeoverStep, TimerKind, facts::Fact, media::peer_at};
 use crate::{
     core::Core,
     io::{Now, OversightSpec, Tone},
     limits::CUE_LASTS,
+    removals::Removals,
 };
 
 /// The time in which a relay on another continent hears that a session is removed.
@@ -31,16 +32,36 @@ impl Leg {
         self.view.as_ref()?.oversight.as_deref()
     }
 
+    /// True while the caller's audio may go to another relay than the leg's, or the log still names another.
+    fn is_between_relays(&self, removals: &Removals) -> bool {
+        // A former owner may have moved the leg without telling the log. Only the peer's answer, or its audio, shows that.
+        let is_in_doubt =
+            self.takeover.as_ref().is_some_and(|it| it.step != TakeoverStep::Confirming)
+                || self.accepted_socket().is_none()
+                || self.media.reinvite_failed;
+        let logged = self.view.as_ref().and_then(|view| view.leg.media());
+        // A relay that the leg has left also reports audio, for as long as it has its session.
+        let is_heard =
+            self.media.audio == AudioState::Receiving && removals.of_leg(self.id).next().is_none();
+        is_in_doubt && !is_heard
+            || self.media.successor.is_some()
+            || self.knows_another_socket()
+            || self.oversight.has_old_session
+            || logged.is_some_and(|media| media.relay != self.media.relay.id)
+    }
+
     /// What a session at this relay is to do.
     pub(crate) fn oversight_spec(&self, at: &Name) -> Option<Box<OversightSpec>> {
-        let OversightView { capture, listeners, one_way, .. } = self.oversight_view()?;
-        let (mut capture, mut listeners) = (capture.clone(), listeners.as_slice());
+        let OversightView { capture, listeners, one_way, joined, .. } = self.oversight_view()?;
+        let (mut capture, mut listeners, mut one_way) =
+            (capture.clone(), listeners.as_slice(), one_way.clone());
         if self.oversight.is_unsure {
             capture.iter_mut().for_each(|capture| capture.is_paused = true);
             listeners = &[];
+            one_way.extend(joined);
         }
         let listeners = listeners.iter().filter_map(|bridge| peer_at(bridge, at)).collect();
-        let spec = OversightSpec { capture, listeners, one_way: one_way.clone() };
+        let spec = OversightSpec { capture, listeners, one_way };
         (spec != OversightSpec::default()).then(|| Box::new(spec))
     }
 }
@@ -67,16 +88,22 @@ impl Core {
         self.sync_media(leg);
     }
 
+    /// Something has happened that a pause may have waited for.
+    pub(crate) fn look_at_pause(&mut self, leg: &mut Leg) {
+        if leg.oversight_view().is_some_and(|view| view.unconfirmed_pause.is_some()) {
+            self.sync_media(leg);
+        }
+    }
+
     /// Call this when the relay has the wanted session. Until the caller has accepted a new relay's socket, their audio
     /// may still go to the old one, which knows of no pause.
     pub(crate) fn report_pause(&mut self, leg: &mut Leg) {
         let Some(since) = leg.oversight_view().and_then(|view| view.unconfirmed_pause) else {
             return;
         };
-        let is_moving = leg.media.successor.is_some()
-            || leg.knows_another_socket()
-            || leg.oversight.has_old_session;
-        if !is_moving && leg.oversight.reported_pause.replace(since) != Some(since) {
+        if !leg.is_between_relays(&self.removals)
+            && leg.oversight.reported_pause.replace(since) != Some(since)
+        {
             self.tell(leg, Fact::Paused(since));
         }
     }

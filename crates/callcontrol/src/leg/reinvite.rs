@@ -179,6 +179,7 @@ impl Core {
             leg.sip.stated.clone_from(&reinvite.stated_before);
         }
         if settled == Settled::Accepted {
+            leg.media.reinvite_failed = false;
             leg.sip.standing = Standing::Known;
             self.peer_took_offer(now, leg);
             let fault = self.take_new_session(now, leg, &reinvite, response);

@@ -30,6 +30,8 @@ pub struct OversightView {
     pub listeners: Vec<Bridge>,
     /// The parties that this leg hears, and that must not hear it.
     pub one_way: Vec<LegId>,
+    /// The supervisors among the parties who hear this leg.
+    pub joined: Vec<LegId>,
     /// The beginning of a pause that the owner is to report once the relay has stopped.
     pub unconfirmed_pause: Option<ClusterTime>,
     /// The agent hears a beep when this changes.
@@ -71,6 +73,7 @@ impl Machine {
                 *goal = self.observers_goal(row, observer, joined, &mut view);
             } else if let Some(bridge) = self.observers_bridge(observer) {
                 if joined.contains(&leg.id) {
+                    view.joined.push(bridge.leg);
                     add_party(goal, bridge);
                 } else if is_callers && !row.is_paused() {
                     view.listeners.push(bridge);

@@ -9,8 +9,8 @@ use tandem_routing::{
 };
 
 use super::{
-    About, DAY_MS, Missed, Progress, RecordedDay, Recording, RecordingCommand, RecordingEvent,
-    Scene, UnfitStore,
+    About, DAY_MS, MOVE_TAKES, Missed, Progress, RecordedDay, Recording, RecordingCommand,
+    RecordingEvent, Scene, UnfitStore,
     catalog::{Fact, Stored},
 };
 use crate::{
@@ -18,9 +18,10 @@ use crate::{
     conversation::Stage,
     feed::What,
     ids::{ContactId, NodeId, TenantId},
-    leg::{EndCause, LegPhase},
+    leg::{EndCause, Leg, LegPhase},
     limits::{SCENES_MAX, STORED_PER_COMMAND_MAX},
     machine::Machine,
+    oversight::Oversight,
 };
 
 impl Machine {
@@ -66,6 +67,7 @@ impl Machine {
             keepers,
             is_required: rules.is_required,
             scenes: Vec::new(),
+            relays: Vec::new(),
         });
         true
     }
@@ -87,6 +89,10 @@ impl Machine {
         if row.scenes.last().is_none_or(|(_, last)| *last != scene) && row.scenes.len() < SCENES_MAX
         {
             row.scenes.push((length, scene));
+        }
+        if let Some(media) = self.line_of(id).and_then(Leg::media) {
+            let is_paused = self.oversights.get(&id).is_some_and(Oversight::is_paused);
+            row.follow_relay(media.relay, if is_paused { length } else { length + MOVE_TAKES });
         }
         row.keepers = self.keepers_for(tenant, id, &row.keepers);
         let (is_lost, must_end) = (

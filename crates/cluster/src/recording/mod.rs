@@ -25,6 +25,9 @@ use crate::{
 };
 
 pub const DAY_MS: u64 = 86_400_000;
+/// For so long after a move, audio may still pass the former relay.
+const MOVE_TAKES: Millis = Millis(2_000);
+const NO_END: Millis = Millis(u64::MAX);
 
 /// A recording that is being made, or whose copies are not confirmed yet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,6 +41,9 @@ pub struct Recording {
     /// The call must end when no node can keep it.
     pub is_required: bool,
     pub scenes: Vec<(Millis, Scene)>,
+    /// The relays that the caller's leg has been at, and up to where their audio counts. One that is cut off hears of no
+    /// pause, and may go on recording the agent (invariant V2).
+    pub relays: Vec<(Name, Millis)>,
 }
 
 /// What is known of a recording from its beginning.
@@ -89,7 +95,7 @@ pub struct Stretch {
 }
 
 impl Stretch {
-    pub const WHOLE: Self = Self { from: Millis(0), to: Millis(u64::MAX) };
+    pub const WHOLE: Self = Self { from: Millis(0), to: NO_END };
 }
 
 /// How much a tenant has recorded that expires on one day.
@@ -213,6 +219,19 @@ impl Recording {
     #[must_use]
     pub fn is_ended(&self) -> bool {
         matches!(self.progress, Progress::Ended { .. })
+    }
+
+    /// What this relay captures from here on is not stored.
+    #[must_use]
+    pub fn end_at(&self, relay: &Name) -> Millis {
+        self.relays.iter().find(|(known, _)| known == relay).map_or(NO_END, |(_, end)| *end)
+    }
+
+    /// Notes that the caller's leg is at this relay now. The audio of all others ends at `former_end` at the latest.
+    fn follow_relay(&mut self, relay: Name, former_end: Millis) {
+        self.relays.retain(|(known, _)| *known != relay);
+        self.relays.iter_mut().for_each(|(_, end)| *end = former_end.min(*end));
+        self.relays.push((relay, NO_END));
     }
 
     /// The recording so far, as the catalog would have it.

@@ -141,7 +141,7 @@ fn a_pause_keeps_everything_out() {
     for number in 0..150 {
         let now = number * 20 + 20;
         let byte = if (50..100).contains(&number) { SECRET } else { 0x55 };
-        for channel in [0, 1].into_iter().filter(|_| number != 95) {
+        for channel in 0..if number == 95 { 0 } else { 2 } {
             assert_eq!(call.arrives(now, channel, number, &[byte; 160]), Verdict::Accepted);
         }
         match number {

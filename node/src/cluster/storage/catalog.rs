@@ -6,7 +6,7 @@ use tandem_cluster::{
     history::erasure::Erasure,
     ids::{ContactId, Ordinal},
     recording::{
-        Stretch,
+        RecordedDay, Stretch,
         catalog::{self, Entry, Fact},
     },
 };
@@ -109,13 +109,22 @@ pub(crate) async fn remove(store: &Store, contact: ContactId) -> Result<(), Stor
     store.history_remove(key(contact.ordinal.0), key(contact.ordinal.0 + 1)).await
 }
 
-/// The recordings of erased callers that were under no hold then, and the rows that say so and drop their numbers.
+/// What the erasure of callers does to those of their recordings that were under no hold then.
+#[derive(Debug, Default)]
+pub(super) struct OfCallers {
+    pub(super) contacts: Vec<ContactId>,
+    /// They say that a recording is erased, and drop its number.
+    pub(super) rows: Vec<Row>,
+    /// The recordings of whose erasure the log does not know yet, with their shares of the quota.
+    pub(super) untold: Vec<(ContactId, RecordedDay)>,
+}
+
 pub(super) fn of_callers(
     store: &Store,
     due: &[Erasure],
     theirs: &BTreeSet<ContactId>,
-) -> Result<(Vec<ContactId>, Vec<Row>), StoreError> {
-    let (mut contacts, mut changed) = (Vec::new(), Vec::new());
+) -> Result<OfCallers, StoreError> {
+    let mut found = OfCallers::default();
     scan_rows(store, 0..u64::MAX, Order::Rising, |contact, rows| {
         let is_erased_by = |erasure: &&Erasure| {
             let before = |(key, _): &&Row| {
@@ -129,18 +138,24 @@ pub(super) fn of_callers(
             !is_held && made.is_some_and(|made| is_theirs(&made.about))
         };
         let Some(erasure) = due.iter().find(is_erased_by) else { return ControlFlow::Continue(()) };
-        contacts.push(contact);
-        changed.push(Fact::Erased(Stretch::WHOLE).stored(contact, erasure.id, erasure.asked));
+        found.contacts.push(contact);
+        let entry = fold(&rows);
+        if let Some(made) = &entry.made
+            && !entry.is_erased()
+        {
+            found.untold.push((contact, made.about.share(made.length)));
+        }
+        found.rows.push(Fact::Erased(Stretch::WHOLE).stored(contact, erasure.id, erasure.asked));
         for (key, value) in &rows {
             if let (Some((_, ordinal)), Some((time, Fact::Made(mut made)))) =
                 (catalog::read_key(GROUP, key), Fact::read(value))
             {
                 made.about.caller = CallerNumber::default();
-                changed.push(Fact::Made(made).stored(contact, ordinal, time));
+                found.rows.push(Fact::Made(made).stored(contact, ordinal, time));
             }
         }
         ControlFlow::Continue(())
     })?;
-    changed.sort_unstable();
-    Ok((contacts, changed))
+    found.rows.sort_unstable();
+    Ok(found)
 }

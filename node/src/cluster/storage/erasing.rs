@@ -1,12 +1,13 @@
 //! Carries out erasures in this node's history, and reports each to the log (`tandem_cluster::history::erasure`).
 
-use std::{collections::BTreeSet, io, ops::ControlFlow, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, ops::ControlFlow, sync::Arc, time::Duration};
 
 use tandem_cluster::{
     feed::{FeedRow, feed_key},
     history::{EndedContact, HistoryCommand, erasure::Erasure, outcome::Outcome},
     ids::{ContactId, Ordinal},
     machine::history_key,
+    recording::{RecordedDay, RecordingCommand, Stretch},
     visit::EndedVisit,
 };
 use tandem_raft_store::{Order, Row, StoreError};
@@ -20,6 +21,12 @@ use crate::{
 /// Rows that are read at once.
 const ROWS_READ: usize = 5_000;
 const REPORT_WITHIN: Duration = Duration::from_secs(5);
+
+#[derive(Debug, PartialEq, Eq)]
+enum Erasing {
+    IsDone,
+    IsPutOff,
+}
 
 /// Carries out the erasures that are due here. Nothing else may delete rows meanwhile, or they would come back.
 pub(super) async fn run(core: &Core, recordings: &Folder) -> Result<(), StoreError> {
@@ -43,8 +50,7 @@ pub(super) async fn run(core: &Core, recordings: &Folder) -> Result<(), StoreErr
             return Ok(());
         }
         store.settle_history().await?;
-        if let Err(error) = erase(store, recordings, &due).await? {
-            tracing::warn!(%error, "an erased caller's audio cannot be removed; check [node] recordings_dir and its disk");
+        if erase(core, recordings, &due).await? == Erasing::IsPutOff {
             return Ok(());
         }
     }
@@ -60,12 +66,8 @@ pub(super) async fn run(core: &Core, recordings: &Folder) -> Result<(), StoreErr
 }
 
 /// Contacts and visits say whose the events and notes are, so they are written last: after a crash all is found again.
-async fn erase(
-    store: &Store,
-    recordings: &Folder,
-    due: &[Erasure],
-) -> Result<io::Result<()>, StoreError> {
-    let due: Arc<[Erasure]> = due.into();
+async fn erase(core: &Core, recordings: &Folder, due: &[Erasure]) -> Result<Erasing, StoreError> {
+    let (store, due) = (&core.store, Arc::<[Erasure]>::from(due));
     let by_id = |key: fn(_, _) -> Vec<u8>| {
         [0, u64::MAX].map(|at| key(GROUP, ContactId { group: GROUP, ordinal: Ordinal(at) }))
     };
@@ -88,20 +90,23 @@ async fn erase(
     });
     let (visitors, visits) = visits.await?;
     theirs.extend(visitors);
-    let (erasures, known, folder) = (Arc::clone(&due), theirs.clone(), recordings.clone());
-    let audio = read_aside(store, move |store| {
-        let (recorded, rows) = catalog::of_callers(store, &erasures, &known)?;
-        let calls = recorded.into_iter().try_for_each(|id| folder.erase(Kind::Call.of(id)));
-        Ok(calls
-            .and_then(|()| {
-                known.into_iter().try_for_each(|id| folder.remove_audio(Kind::Voicemail.of(id)))
-            })
-            .map(|()| rows))
+    let (erasures, known) = (Arc::clone(&due), theirs.clone());
+    let recorded =
+        read_aside(store, move |store| catalog::of_callers(store, &erasures, &known)).await?;
+    if !tell_the_log(core, recorded.untold).await {
+        return Ok(Erasing::IsPutOff);
+    }
+    let (calls, known, folder) = (recorded.contacts, theirs.clone(), recordings.clone());
+    let audio = read_aside(store, move |_| {
+        let calls = calls.into_iter().try_for_each(|id| folder.erase(Kind::Call.of(id)));
+        Ok(calls.and_then(|()| {
+            known.into_iter().try_for_each(|id| folder.remove_audio(Kind::Voicemail.of(id)))
+        }))
     });
-    let recorded = match audio.await? {
-        Ok(rows) => rows,
-        Err(error) => return Ok(Err(error)),
-    };
+    if let Err(error) = audio.await? {
+        tracing::warn!(%error, "an erased caller's audio cannot be removed; check [node] recordings_dir and its disk");
+        return Ok(Erasing::IsPutOff);
+    }
 
     let known = theirs.clone();
     let events =
@@ -122,7 +127,7 @@ async fn erase(
         }
         Ok(rows)
     });
-    for rows in [events, notes.await?, recorded, visits, contacts] {
+    for rows in [events, notes.await?, recorded.rows, visits, contacts] {
         let (Some((first, _)), Some((last, _))) = (rows.first().cloned(), rows.last().cloned())
         else {
             continue;
@@ -132,7 +137,27 @@ async fn erase(
         }
         read_aside(store, move |store| store.history_compact(&first, &last)).await?;
     }
-    Ok(Ok(()))
+    Ok(Erasing::IsDone)
+}
+
+/// Frees the quota of these recordings, and makes their events. Every node finds the same, so only the first running one
+/// tells. False when the log has not taken them all.
+async fn tell_the_log(core: &Core, erased: Vec<(ContactId, RecordedDay)>) -> bool {
+    if core.others().into_iter().any(|node| node < core.member.node && core.is_up(node)) {
+        return true;
+    }
+    for (contact, day) in erased {
+        let erase = RecordingCommand::Erase {
+            tenant: day.tenant,
+            contact,
+            stretch: Stretch::WHOLE,
+            frees: Some(day),
+        };
+        if !matches!(core.propose(erase.into(), REPORT_WITHIN).await, Ok(Ok(_))) {
+            return false;
+        }
+    }
+    true
 }
 
 /// The rows between two keys that `change` changes, with their new values, and what else it says of them.

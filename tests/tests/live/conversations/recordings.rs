@@ -240,7 +240,8 @@ async fn recordings_are_kept_guarded_and_erased() {
             && tape.heard.is_silent((500, 1_500))
             && tape.said.has(caller)
     );
-    assert!(archive()["written"] == 1 && archived(&folder) != before);
+    let others = floor.tandem(&["recording", "archive", folder.to_str().unwrap(), "--held"]);
+    assert!(others["written"] == 1 && archived(&folder) != before, "a filter keeps no erasure out");
     assert!(refusal(&floor, &["recording", "erase", held, "--yes"]).contains("legal hold"));
 
     apply(
@@ -300,5 +301,10 @@ async fn recordings_are_kept_guarded_and_erased() {
         (&archive()["removed"], archived(&folder).len(), tapes::holders(&floor, held)),
         (&json!(1), 1, vec![1, 2])
     );
+    let events = floor.lab.tandem(&[0], &["events", "--until-now", "--format", "json"]).stdout;
+    let events = String::from_utf8(events).unwrap();
+    let erased =
+        events.lines().filter(|line| line.contains("recording-erased") && line.contains(contact));
+    assert_eq!(erased.count(), 2, "of the stretch, and with the caller");
     floor.close().await;
 }

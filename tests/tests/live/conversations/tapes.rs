@@ -164,7 +164,11 @@ pub(super) fn deciphered(floor: &Floor, file: &Path) -> Vec<u8> {
             .split_first_chunk::<28>()
             .filter(|(numbers, _)| numbers.starts_with(b"PIEC"))?;
         let length = u32::from_be_bytes(*numbers.last_chunk()?) as usize;
-        open(&key, numbers, rest.get(..length + 40)?).filter(|_| numbers[20..24] != [0; 4])
+        // A frame without samples says whose call it is.
+        if numbers[20..24] == [0; 4] {
+            return None;
+        }
+        open(&key, numbers, rest.get(..length + 40)?)
     };
     (80..bytes.len()).filter_map(piece).flatten().collect()
 }

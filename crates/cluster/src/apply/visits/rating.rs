@@ -8,6 +8,7 @@ use tandem_flow::{
 };
 use tandem_routing::entity::{Contact, ContactState};
 
+use super::aside::Aside;
 use crate::{
     feed::What,
     machine::Machine,
@@ -27,6 +28,10 @@ impl Machine {
         let (queue, agent) = (queue.name.clone(), agent.name.clone());
         let subject = Subject::Rating { queue: queue.clone(), agent: agent.clone() };
         self.count_visit(visit.tenant, subject, |counts| counts.entered += 1);
+        // The agent has hung up while the caller typed. No step takes those digits any more.
+        if self.aside_of(contact.id) == Some(Aside::Collect) {
+            visit.walk.leave();
+        }
         visit.state = VisitState::Rating { queue, agent, tries: 0 };
         self.speak(&mut visit, question(&[own::RATE]));
         self.put_visit(visit);

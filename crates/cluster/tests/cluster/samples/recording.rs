@@ -128,6 +128,7 @@ fn recordings_keep_their_encoding() {
             keepers: vec![NodeId(2)],
             is_required: true,
             scenes,
+            relays: vec![(name("r1"), Millis(5))],
         },
     );
     let pause = Some(Pause { since: ClusterTime(1), until: ClusterTime(2), is_confirmed: true });
