@@ -24,6 +24,7 @@ pub enum Room {
     Trunks,
     Drills,
     Encryption,
+    Oversight,
 }
 
 /// Switches the bug off when dropped.

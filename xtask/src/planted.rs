@@ -21,7 +21,7 @@ use crate::{
 
 const FOLDER: &str = "tests/planted";
 /// The variants of `Room` in `switch.rs`. Each has a `.bugs` file of the same name in lower case.
-const ROOMS: [&str; 11] = [
+const ROOMS: [&str; 12] = [
     "Routing",
     "Rules",
     "Cluster",
@@ -33,6 +33,7 @@ const ROOMS: [&str; 11] = [
     "Trunks",
     "Drills",
     "Encryption",
+    "Oversight",
 ];
 /// The sources that receive the switch.
 const HOST: &str = "crates/routing/src";

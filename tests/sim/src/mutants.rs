@@ -4,7 +4,7 @@
 pub use tandem_routing::planted::{Planted, Room};
 
 use crate::plan::{
-    Plan, Report, conversations, drills, encryption, flows, run::run_planted, trunks,
+    Plan, Report, conversations, drills, encryption, flows, oversight, run::run_planted, trunks,
 };
 
 /// Runs within which a planted fault must show. The rarest show in about one run of 200, and each change to the
@@ -29,6 +29,7 @@ pub fn first_catch(planted: Planted, runs_max: u64) -> Option<Catch> {
         Room::Trunks => trunks::FIRST_SEED,
         Room::Drills => drills::FIRST_SEED,
         Room::Encryption => encryption::FIRST_SEED,
+        Room::Oversight => oversight::FIRST_SEED,
         _ => 0,
     };
     (0..runs_max).find_map(|run| {

@@ -2,7 +2,7 @@
 //! some judge must catch.
 
 use tandem_sim::plan::{
-    Plan, Report, conversations, drills, encryption, flows, run, shrink, trunks,
+    Plan, Report, conversations, drills, encryption, flows, oversight, run, shrink, trunks,
 };
 
 /// Seeds that every test run plays.
@@ -17,6 +17,21 @@ const KEPT: &[(&str, &str)] = &[
     ("lease-under-a-new-leader", include_str!("../plans/lease-under-a-new-leader.json")),
     ("asked-step-is-removed", include_str!("../plans/asked-step-is-removed.json")),
     ("key-after-the-hang-up", include_str!("../plans/key-after-the-hang-up.json")),
+    ("joined-supervisor-in-a-pause", include_str!("../plans/joined-supervisor-in-a-pause.json")),
+    ("agent-leaves-amid-a-secret", include_str!("../plans/agent-leaves-amid-a-secret.json")),
+    ("pause-after-an-unlogged-move", include_str!("../plans/pause-after-an-unlogged-move.json")),
+    (
+        "agent-speaks-to-the-former-relay",
+        include_str!("../plans/agent-speaks-to-the-former-relay.json"),
+    ),
+    (
+        "pause-after-a-refused-takeover",
+        include_str!("../plans/pause-after-a-refused-takeover.json"),
+    ),
+    (
+        "former-relay-says-that-audio-flows",
+        include_str!("../plans/former-relay-says-that-audio-flows.json"),
+    ),
     ("moved-unbeknown", include_str!("../plans/moved-unbeknown.json")),
     (
         "held-before-the-answer-commits",
@@ -75,6 +90,16 @@ fn seeds_with_encryption() {
     assert!(legs > SEEDS, "{legs} legs");
 }
 
+// Goal: the same with recordings, which lack nothing (V1) and have nothing of a pause (V2), and with supervisors.
+#[test]
+fn seeds_with_oversight() {
+    let overseen = play(oversight::FIRST_SEED + first_seed(), SEEDS / 2).overseen;
+    assert_eq!(
+        Vec::from_iter(overseen),
+        ["collect", "declined", "join", "pause", "take-over", "whisper"]
+    );
+}
+
 /// Returns the sums of what the tests count.
 fn play(first: u64, count: u64) -> Report {
     let mut sums = Report::default();
@@ -88,6 +113,7 @@ fn play(first: u64, count: u64) -> Report {
         );
         sums.transfers += report.transfers;
         sums.blows.extend(report.blows);
+        sums.overseen.extend(report.overseen);
         sums.encrypted.0 += report.encrypted.0;
         for (step, count) in report.steps {
             *sums.steps.entry(step).or_default() += count;

@@ -6,6 +6,7 @@ use tandem_cluster::drill::{Kind, Phase};
 use super::{
     conversations::{Means, Wish},
     flows::Happening,
+    oversight::Deed,
 };
 use crate::world::drills::Blow;
 
@@ -23,6 +24,8 @@ pub enum Action {
     Wish { which: u64, wish: Wish, by: Means },
     /// A caller types, or something changes that call flows depend on.
     Flow { what: Happening },
+    /// One of the conversations is recorded, paused or supervised: by the API of this node, or else by keys.
+    Oversee { which: u64, deed: Deed, node: Option<u64> },
     /// An agent's phone behaves so from now on.
     Phone { who: String, manner: Manner },
     /// How somebody answers re-INVITEs from now on: a status, 200, or 0 for silence.
@@ -116,6 +119,9 @@ impl Action {
         if let Self::Flow { what } = self {
             return matches!(what, Happening::Strikes(_));
         }
+        if let Self::Oversee { deed, .. } = self {
+            return matches!(deed, Deed::Strikes(_));
+        }
         !matches!(
             self,
             Self::Call { .. }
@@ -151,6 +157,7 @@ impl Action {
             | Self::Wish { by: Means::Command(node), .. }
             | Self::Drift { node, .. }
             | Self::Jump { node, .. } => vec![*node],
+            Self::Oversee { node, .. } => node.iter().copied().collect(),
             Self::Site { site: a, node: b, .. }
             | Self::Drill { site: a, node: b, .. }
             | Self::Drain { node: a, by: b, .. }

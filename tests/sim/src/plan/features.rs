@@ -49,6 +49,9 @@ pub struct Features {
     /// A configured trunk registers at a carrier with these manners, and takes calls in and out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub carrier: Option<Manners>,
+    /// The queue records, and agents supervise each other.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recording: Option<super::oversight::Rules>,
 }
 
 /// How datagrams fare.

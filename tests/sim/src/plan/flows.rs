@@ -5,6 +5,7 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use serde::{Deserialize, Serialize};
 use tandem_cluster::{
     command::Command,
+    ids::LegId,
     leg::Endpoint,
     visit::{Subject, Visit, VisitState},
 };
@@ -35,7 +36,7 @@ pub const FIRST_SEED: u64 = 100_000_000_000;
 const STEPS_MAX: usize = 40;
 
 /// No other input has these digits.
-const PIN: &str = "789798";
+pub(super) const PIN: &str = "789798";
 const ACCOUNTS: [&str; 4] = ["1000#", "1000", "203040", "5500#"];
 
 /// Has every kind of step. Only `queue` listens behind `pin`: a caller who types on there tells nobody their PIN.
@@ -99,9 +100,23 @@ pub enum Happening {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Blow {
-    Owner { witness: bool },
-    Relay { back_after: u64 },
-    Both { back_after: u64 },
+    Owner {
+        witness: bool,
+    },
+    Relay {
+        back_after: u64,
+    },
+    Both {
+        back_after: u64,
+    },
+    /// The owner reaches only its own relay and its phones.
+    OwnerIsCutOff,
+    /// The owner cannot reach the relay.
+    RelayIsCutOff,
+    /// The relay is stopped in order, so its calls move.
+    RelayStops {
+        back_after: u64,
+    },
 }
 
 /// What a caller types.
@@ -210,15 +225,16 @@ fn call_that_is_struck(chance: &mut Chance, callers: &[&str]) -> Vec<Step> {
     steps.into_iter().chain(starts).map(|(after, action)| Step { after, action }).collect()
 }
 
-fn strike(world: &mut World, blow: Blow) -> Option<()> {
-    let in_steps = world.log.machine.visits().iter().filter(|it| is_in_step(it));
-    let leg =
-        world.log.machine.legs().get(&in_steps.max_by_key(|it| it.walk.typed_count())?.leg)?;
+pub(super) fn strike(world: &mut World, leg: LegId, blow: Blow) -> Option<()> {
+    let leg = world.log.machine.legs().get(&leg)?;
     let (node, relay) = (leg.owner.node.0, leg.media()?.relay);
     let (relay, _) = (1..).zip(&world.relays).find(|(_, it)| it.up && it.record.id == relay)?;
     match blow {
         Blow::Owner { witness } => world.crash_node(node, witness),
         Blow::Relay { back_after } => world.crash_relay(relay, back_after),
+        Blow::OwnerIsCutOff => _ = world.isolated.insert(node),
+        Blow::RelayIsCutOff => _ = world.relay(relay).cut_from.insert(node),
+        Blow::RelayStops { back_after } => world.stop_relay(relay, back_after),
         Blow::Both { back_after } => {
             world.crash_relay(relay, back_after);
             world.crash_node(node, false);
@@ -268,7 +284,11 @@ pub(super) fn perform(world: &mut World, what: &Happening) -> bool {
             let one = asked.get(*which as usize % asked.len().max(1));
             one.is_some_and(|(who, keys)| world.type_keys(who, keys, *apart))
         }
-        Happening::Strikes(blow) => strike(world, *blow).is_some(),
+        Happening::Strikes(blow) => {
+            let in_steps = world.log.machine.visits().iter().filter(|it| is_in_step(it));
+            let leg = in_steps.max_by_key(|it| it.walk.typed_count()).map(|visit| visit.leg);
+            leg.and_then(|leg| strike(world, leg, *blow)).is_some()
+        }
         Happening::Program { answer, takes_ms } => {
             (world.program.answer, world.program.takes_ms) = (answer.clone(), *takes_ms);
             true

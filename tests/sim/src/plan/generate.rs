@@ -140,6 +140,7 @@ fn features(chance: &mut Chance) -> Features {
         keep_conversations_ms: None,
         encrypted: false,
         carrier: None,
+        recording: None,
     }
 }
 

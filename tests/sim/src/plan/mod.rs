@@ -8,6 +8,7 @@ pub mod encryption;
 pub mod features;
 pub mod flows;
 mod generate;
+pub mod oversight;
 mod perform;
 pub mod run;
 mod settle;
@@ -59,7 +60,8 @@ impl Plan {
             flows::FIRST_SEED..trunks::FIRST_SEED => flows::add_to(plan),
             trunks::FIRST_SEED..drills::FIRST_SEED => trunks::add_to(plan),
             drills::FIRST_SEED..encryption::FIRST_SEED => drills::add_to(plan),
-            encryption::FIRST_SEED.. => encryption::add_to(plan),
+            encryption::FIRST_SEED..oversight::FIRST_SEED => encryption::add_to(plan),
+            oversight::FIRST_SEED.. => oversight::add_to(plan),
         }
     }
 
@@ -140,9 +142,10 @@ mod tests {
     // Goal: a plan survives being written and read; one that names strangers is refused.
     #[test]
     fn plans_are_text() {
-        for seed in [0, flows::FIRST_SEED, trunks::FIRST_SEED, drills::FIRST_SEED]
-            .into_iter()
-            .flat_map(|first| first..first + 20)
+        for seed in
+            [0, flows::FIRST_SEED, trunks::FIRST_SEED, drills::FIRST_SEED, oversight::FIRST_SEED]
+                .into_iter()
+                .flat_map(|first| first..first + 20)
         {
             let plan = Plan::from_seed(seed);
             assert_eq!(Plan::from_json(&plan.to_json()).unwrap(), plan, "seed {seed}");

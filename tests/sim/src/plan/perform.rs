@@ -31,6 +31,9 @@ pub(super) fn perform(world: &mut World, action: &Action) -> bool {
         Action::Hold { who, held } => hold(world, who, *held),
         Action::Wish { which, wish, by } => super::conversations::perform(world, *which, wish, *by),
         Action::Flow { what } => super::flows::perform(world, what),
+        Action::Oversee { which, deed, node } => {
+            super::oversight::perform(world, *which, *deed, *node).is_some()
+        }
         Action::Phone { who, manner } => {
             let sends = world.see(who).plan.sends;
             world.ua(who).plan = PhonePlan { sends, ..phone(*manner) };

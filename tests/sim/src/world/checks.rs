@@ -16,11 +16,12 @@
 //! | call flows lose nobody and no key, and end in time (F1) | [`visits`] |
 //! | a drill's fault is over by its deadline (G1) | [`super::drills`] |
 //! | an encrypted leg never goes on in clear (E1), and repeats no numbers under one key (E2) | [`super::srtp`] |
+//! | recordings lack nothing (V1) and have nothing of a pause (V2); supervisors are heard as they chose | [`oversight`] |
 //! | all is released when all is over | [`at_rest`] |
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tandem_callcontrol::io::{Load, Note, Source};
+use tandem_callcontrol::io::{Load, Note, Peer, Source};
 use tandem_cluster::{
     command::{Envelope, Outcome, Rejection},
     conversation::{CONVERSATIONS_SINCE, Stage},
@@ -39,8 +40,8 @@ use crate::judge::Judge;
 use super::{
     OnViolation, World,
     conversations::{self, Consulting},
-    relays::Relay,
-    relays::StreamUse,
+    oversight,
+    relays::{Relay, StreamUse},
     text::Msg,
     visits::{self, Visits},
 };
@@ -54,6 +55,8 @@ pub struct Checks {
     pub visits: Visits,
     /// The judges of encryption.
     pub srtp: super::srtp::Judge,
+    /// The judges of recordings and supervisors.
+    pub oversight: oversight::Judge,
     /// What broke, in the words of its check.
     pub violations: Vec<String>,
     /// Until when each life may originate.
@@ -200,7 +203,8 @@ pub fn after_apply(world: &mut World) {
         {
             wrong.push(format!("S2: {} has a new owner and no higher epoch", leg.id));
         }
-        if let (LegRole::Agent { agent, .. }, LegPhase::Active) = (leg.role, &leg.phase)
+        if let (LegRole::Agent { agent, .. } | LegRole::Supervisor { agent }, LegPhase::Active) =
+            (leg.role, &leg.phase)
             && let Some(other) = talking.insert(agent, leg.id)
         {
             wrong.push(format!("R2: {agent:?} talks in {} and {other}", leg.id));
@@ -210,6 +214,7 @@ pub fn after_apply(world: &mut World) {
     world.checks.had_old_calls |=
         machine.header().machine_version < CONVERSATIONS_SINCE && !talking.is_empty();
     wrong.extend(conversations::after_entry(machine, !world.checks.had_old_calls));
+    wrong.extend(world.checks.oversight.after_entry(machine));
     world.checks.consulting.follow(&world.log.machine);
     world.checks.violations.append(&mut wrong);
 }
@@ -288,7 +293,7 @@ pub fn unexpected(world: &World) -> Vec<String> {
 
 /// What is wrong with the audio of who talks, as the log has it: nothing when all has settled.
 pub fn talks(world: &World) -> Vec<String> {
-    let mut wrong = Vec::new();
+    let mut wrong = oversight::at_relays(world);
     let machine = &world.log.machine;
     wrong.extend(
         machine
@@ -298,7 +303,9 @@ pub fn talks(world: &World) -> Vec<String> {
     );
     for contact in machine.queue().contacts().iter() {
         let ContactState::Connected { offer, .. } = contact.state else { continue };
-        if machine.conversations().get(&contact.id).is_some_and(|row| row.stage != Stage::Talking) {
+        if machine.conversations().get(&contact.id).is_some_and(|row| row.stage != Stage::Talking)
+            || oversight::is_apart(machine, contact.id)
+        {
             continue;
         }
         let legs: Vec<&Leg> = machine.legs_of(contact.id).collect();
@@ -329,9 +336,13 @@ fn bridged(world: &World, leg: &Leg, other: &Leg) -> Result<(), String> {
     let relay = world.relays.iter().find(|relay| relay.record.id == media.relay);
     let relay = relay.ok_or(format!("{id}: no relay {}", media.relay))?;
     let session = relay.sessions.get(&id).ok_or(format!("{id}: no session at {}", media.relay))?;
+    let is_only = |peers: &[Peer]| {
+        let parties =
+            peers.iter().filter(|peer| !oversight::is_supervisors(&world.log.machine, peer.leg));
+        parties.map(|peer| (peer.leg, &peer.relay)).eq([(other.id, &theirs.relay)])
+    };
     match &session.spec.source {
-        Source::Peers(peers) if matches!(&peers[..], [peer] if peer.leg == other.id && peer.relay == theirs.relay) =>
-            {}
+        Source::Peers(peers) if is_only(peers) => {}
         Source::Music | Source::Play(_)
             if leg.role == LegRole::Caller && !hears(theirs.direction) => {}
         source => return Err(format!("{id}: the source is {source:?}, not {}", other.id)),
@@ -382,6 +393,7 @@ pub fn at_rest(world: &World) -> Vec<String> {
     left.extend(contacts.map(|contact| format!("{} is in the queue", contact.id)));
     left.extend(machine.conversations().iter().map(|row| format!("{row:?} is in the log")));
     left.extend(visits::left_over(machine));
+    left.extend(oversight::left_over(machine));
     for (id, node) in &world.nodes {
         let Some(process) = &node.process else { continue };
         let load = process.control.load();

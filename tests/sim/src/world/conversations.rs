@@ -14,7 +14,10 @@ use tandem_cluster::{
 };
 use tandem_routing::entity::ContactState;
 
-use super::World;
+use super::{
+    World,
+    oversight::{is_apart, is_supervisors},
+};
 
 /// The legs of a call that are not ending.
 #[derive(Default)]
@@ -44,7 +47,8 @@ fn calls(machine: &Machine) -> BTreeMap<ContactId, Parties<'_>> {
                 Some(ContactState::Offered { .. } | ContactState::Calling { .. }),
             ) => {}
             (LegRole::Agent { .. } | LegRole::Outside, _) => call.thirds.push(leg),
-            (LegRole::Supervisor { .. }, _) => unreachable!("nobody supervises in the simulation"),
+            // They have judges of their own.
+            (LegRole::Supervisor { .. }, _) => {}
         }
     }
     calls
@@ -67,6 +71,7 @@ fn wanted(machine: &Machine, contact: ContactId, call: &Parties<'_>) -> BTreeSet
     let speaker = call.second_call.or(call.agent);
     let agent = call.agent.filter(|leg| !is_silent(leg));
     let groups = match stage {
+        _ if is_apart(machine, contact) => vec![],
         Stage::Talking => vec![vec![call.caller, agent]],
         Stage::Holding | Stage::Returning(_) => vec![],
         Stage::Outside(_) => vec![vec![call.caller, third]],
@@ -99,6 +104,7 @@ fn heard(
     named: impl Fn(&Leg) -> Vec<LegId>,
 ) -> BTreeSet<(LegId, LegId)> {
     let legs = machine.legs_of(contact).filter(|leg| leg.phase == LegPhase::Active && !holds(leg));
+    let legs = legs.filter(|leg| !is_supervisors(machine, leg.id));
     let names: BTreeSet<_> =
         legs.flat_map(|leg| named(leg).into_iter().map(|other| (leg.id, other))).collect();
     names.iter().filter(|(one, other)| names.contains(&(*other, *one))).copied().collect()
@@ -127,7 +133,8 @@ pub fn after_entry(machine: &Machine, judges_holds: bool) -> Vec<String> {
             call.agent.filter(|leg| !is_silent(leg)),
         ) {
             let hears = wanted.iter().any(|(one, _)| *one == caller.id)
-                || call.thirds.iter().any(|leg| holds(leg));
+                || call.thirds.iter().any(|leg| holds(leg))
+                || is_apart(machine, *id);
             if judges_holds && !hears && contact.on_hold.is_none() {
                 wrong.push(format!(
                     "hold: the caller of {id} hears nobody and is not listed as on hold"

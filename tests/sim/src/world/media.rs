@@ -202,7 +202,7 @@ impl World {
     /// Nodes that could not reach a relay can again.
     pub fn uncut_relay(&mut self, node: u64) {
         let index = relay_of(node);
-        self.relays[index].cut_from.clear();
+        self.relays[index].uncut(self.now);
         if self.relays[index].up {
             self.relay_up(index);
         }

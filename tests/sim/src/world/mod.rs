@@ -19,6 +19,7 @@ pub mod log;
 mod media;
 pub mod net;
 pub mod node;
+pub mod oversight;
 pub mod playing;
 pub mod relays;
 pub mod replica;
@@ -596,6 +597,7 @@ impl World {
             Ev::Judge => {
                 self.judge();
                 self.play_drills();
+                oversight::at_any_time(self);
             }
         }
     }

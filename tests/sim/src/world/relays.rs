@@ -155,6 +155,16 @@ impl Relay {
         Some(*leg)
     }
 
+    /// All nodes reach it again. A stream of events that opens anew says whose audio flows.
+    pub(super) fn uncut(&mut self, now: u64) {
+        let cut = std::mem::take(&mut self.cut_from);
+        for session in self.sessions.values_mut() {
+            if cut.contains(&session.owner.0) && matches!(session.flow, Flow::Flowing { .. }) {
+                session.flow = Flow::Waiting { since: now };
+            }
+        }
+    }
+
     /// Loses all sessions; comes back as another process.
     pub fn crash(&mut self) {
         self.up = false;

@@ -10,6 +10,9 @@ use super::Format;
     after_help = "Examples:\n  cargo xtask chaos mutants\n  cargo xtask chaos mutants --runs 20 --output json\n\nExit codes: 0 each was caught, 1 one was not, 2 the command was wrong.\nOnly a program that was built with the feature `planted` has them; cargo xtask builds one."
 )]
 pub(super) struct Mutants {
+    /// Only the bugs of this file of tests/planted, such as flows.
+    #[arg(long)]
+    room: Option<String>,
     /// Runs within which each must be caught.
     #[arg(long, value_name = "N", default_value_t = 1_500, value_parser = clap::value_parser!(u64).range(1..=100_000))]
     runs: u64,
@@ -21,7 +24,7 @@ pub(super) struct Mutants {
 impl Mutants {
     #[cfg(not(feature = "planted"))]
     pub(super) fn run(self) -> anyhow::Result<bool> {
-        let Self { runs: _, output: _ } = self;
+        let Self { room: _, runs: _, output: _ } = self;
         anyhow::bail!(
             "no bugs are planted in this program: `cargo xtask chaos mutants` builds and runs one that has them"
         )
@@ -30,7 +33,18 @@ impl Mutants {
     /// Returns whether every bug was caught.
     #[cfg(feature = "planted")]
     pub(super) fn run(self) -> anyhow::Result<bool> {
-        let table = table::Table::of(self.runs);
+        use tandem_sim::mutants::Planted;
+        let is_chosen = |bug: &Planted| {
+            self.room
+                .as_ref()
+                .is_none_or(|room| room.eq_ignore_ascii_case(&format!("{:?}", bug.room())))
+        };
+        let bugs: Vec<Planted> = Planted::simulated().filter(is_chosen).collect();
+        anyhow::ensure!(
+            !bugs.is_empty(),
+            "the simulation has no such room; name a .bugs file, without its ending"
+        );
+        let table = table::Table::of(&bugs, self.runs);
         table.print(self.output)?;
         Ok(table.missed() == 0)
     }
@@ -73,8 +87,7 @@ mod table {
     }
 
     impl Table {
-        pub(super) fn of(runs_max: u64) -> Self {
-            let all: Vec<Planted> = Planted::simulated().collect();
+        pub(super) fn of(all: &[Planted], runs_max: u64) -> Self {
             let (next, bugs) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
             let work = || {
                 while let Some(&planted) = all.get(next.fetch_add(1, Ordering::Relaxed)) {

@@ -141,8 +141,9 @@ pub(super) fn after_entry(world: &mut World, applied: &Applied) {
 
 fn lost(machine: &Machine, leg: &Leg, was: Option<&Visit>, is: Option<&Visit>) -> Option<String> {
     let id = leg.id;
+    let is_alone = |visit: &Visit| is_in_step(visit) && !super::oversight::is_aside(visit);
     if let LegPhase::Ending { cause, .. } = leg.phase {
-        let was = was.filter(|it| is_in_step(it))?;
+        let was = was.filter(|it| is_alone(it))?;
         let is_meant = was.state == VisitState::Goodbye && cause == EndCause::FlowOver;
         // One entry may take them to a queue, and out of it.
         let has_queued = cause == EndCause::CallbackPromised;
@@ -152,7 +153,7 @@ fn lost(machine: &Machine, leg: &Leg, was: Option<&Visit>, is: Option<&Visit>) -
     let stage = machine.conversations().get(&leg.contact).map(|row| &row.stage);
     let has_somebody = machine.queue().contacts().contains(&leg.contact)
         || matches!(stage, Some(Stage::Outside(_)));
-    if has_somebody == is.is_some_and(is_in_step) {
+    if has_somebody == is.is_some_and(is_alone) {
         return Some(format!("lost: {id} is {:?} with {stage:?}", is.map(|it| &it.state)));
     }
     let visit = is.filter(|it| it.state == VisitState::Goodbye)?;

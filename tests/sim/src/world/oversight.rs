@@ -1,0 +1,309 @@
+//! Judges of recordings and supervisors. Fake relays carry no audio, but it is known whose would reach whom.
+//!
+//! | judge | what it says |
+//! |---|---|
+//! | V1 | a conversation that is due is recorded, by running keepers; when all has settled, the caller's relay captures it |
+//! | V2 | in a confirmed pause, no relay captures a voice of the call for the stores, or gives the caller's to a supervisor |
+//! | declined | a caller who has pressed the key is not recorded |
+//! | overheard | nobody hears a listener, and the caller hears no whisper |
+//! | supervising | only an agent who is in a call is kept from work for it |
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tandem_callcontrol::io::{OversightSpec, Peer, Source};
+use tandem_cluster::{
+    conversation::Stage,
+    ids::{ContactId, LegId},
+    leg::{Leg, LegPhase, LegRole, MediaDirection},
+    machine::Machine,
+    oversight::{Mode, Observer, Oversight},
+    recording::Recording,
+    visit::{Visit, VisitState},
+};
+use tandem_flow::trail::Mark;
+use tandem_routing::entity::{Channel, ContactState, NotReadyReason, WorkState};
+
+use super::{
+    World,
+    relays::{Relay, Session},
+};
+
+/// The flow through which agents send their callers.
+pub const COLLECT_FLOW: &str = "pay";
+/// No flow gives this key a meaning behind its menus.
+pub const DECLINE_KEY: char = '5';
+
+/// What the judges remember.
+#[derive(Debug, Default)]
+pub struct Judge {
+    /// The queue records every conversation.
+    pub records_all: bool,
+    /// Each supervisor's leg, with the mode in which most people could hear it so far.
+    widest: BTreeMap<LegId, Mode>,
+    /// What the run has reached, so that a test can tell that the judges had work.
+    pub reached: BTreeSet<&'static str>,
+}
+
+/// True for a caller who has an agent, and hears the notice or types digits.
+pub(super) fn is_aside(visit: &Visit) -> bool {
+    visit.state == VisitState::Notice
+        || visit.state == VisitState::Flow && visit.walk.flow == COLLECT_FLOW
+}
+
+/// True while a caller and their agent are kept apart for that.
+pub(super) fn is_apart(machine: &Machine, contact: ContactId) -> bool {
+    machine.visits().get(&contact).is_some_and(is_aside)
+        || machine.oversights().get(&contact).is_some_and(|row| row.collects)
+}
+
+pub(super) fn is_supervisors(machine: &Machine, leg: LegId) -> bool {
+    machine.legs().get(&leg).is_some_and(|leg| matches!(leg.role, LegRole::Supervisor { .. }))
+}
+
+fn running(machine: &Machine, contact: ContactId) -> Option<&Recording> {
+    machine.recordings().get(&contact).filter(|row| !row.is_ended())
+}
+
+fn observers(machine: &Machine) -> impl Iterator<Item = &Observer> {
+    machine.oversights().iter().flat_map(|row| machine.observers_of(row.contact))
+}
+
+fn callers_leg(machine: &Machine, contact: ContactId) -> Option<&Leg> {
+    machine
+        .legs_of(contact)
+        .find(|leg| leg.role == LegRole::Caller && leg.phase == LegPhase::Active)
+}
+
+fn has_declined(machine: &Machine, contact: ContactId) -> bool {
+    let trail = machine.visits().get(&contact).into_iter().flat_map(|visit| &visit.trail);
+    let mut since_queued = trail.skip_while(|(_, mark)| !matches!(mark, Mark::Queued { .. }));
+    since_queued.any(|(_, mark)| *mark == Mark::Pressed(DECLINE_KEY))
+}
+
+impl Judge {
+    /// What holds after every entry of the log.
+    pub(super) fn after_entry(&mut self, machine: &Machine) -> Vec<String> {
+        let mut wrong = self.recordings(machine);
+        for Observer { leg, mode, .. } in observers(machine) {
+            let widest = self.widest.entry(*leg).or_insert(*mode);
+            if *widest != Mode::Join && *mode != Mode::Listen {
+                *widest = *mode;
+            }
+        }
+        for leg in machine.legs().iter().filter(|leg| matches!(leg.role, LegRole::Agent { .. })) {
+            self.reached.extend(self.widest.remove(&leg.id).map(|_| "take-over"));
+        }
+        for agent in machine.queue().agents().iter() {
+            if let WorkState::Paused { why: NotReadyReason::Code(code), .. } = &agent.work
+                && code.as_str() == "supervising"
+                && !observers(machine).any(|row| row.agent == agent.id)
+            {
+                wrong.push(format!("supervising: {} is in no call", agent.name));
+            }
+        }
+        wrong
+    }
+
+    fn recordings(&mut self, machine: &Machine) -> Vec<String> {
+        let mut wrong = Vec::new();
+        for contact in machine.queue().contacts().iter().filter(|row| row.channel == Channel::Voice)
+        {
+            let (id, is_recorded) = (contact.id, running(machine, contact.id).is_some());
+            let talks = matches!(contact.state, ContactState::Connected { .. });
+            if has_declined(machine, id) {
+                self.reached.insert("declined");
+                wrong.extend(is_recorded.then(|| format!("declined: {id} is recorded")));
+            } else if self.records_all && talks && !is_apart(machine, id) && !is_recorded {
+                wrong.push(format!("V1: {id} talks and is not recorded"));
+            }
+        }
+        let nodes: Vec<_> =
+            machine.nodes().iter().filter(|node| node.is_up()).map(|node| node.id).collect();
+        for Recording { about, keepers, .. } in
+            machine.recordings().iter().filter(|row| !row.is_ended())
+        {
+            if keepers.iter().filter(|node| nodes.contains(node)).count() < nodes.len().min(2) {
+                wrong.push(format!(
+                    "V1: {} is kept by {keepers:?}, and {nodes:?} run",
+                    about.contact
+                ));
+            }
+        }
+        wrong
+    }
+}
+
+/// A session with the relay that has it. A leg can have several, of which its owner knows only one.
+#[derive(Clone, Copy)]
+struct Place<'a> {
+    relay: &'a Relay,
+    session: &'a Session,
+}
+
+fn places(world: &World) -> impl Iterator<Item = Place<'_>> {
+    world
+        .relays
+        .iter()
+        .flat_map(|relay| relay.sessions.values().map(move |session| Place { relay, session }))
+}
+
+impl<'a> Place<'a> {
+    fn leg(self) -> LegId {
+        self.session.spec.leg
+    }
+
+    fn oversight(self) -> Option<&'a OversightSpec> {
+        self.session.spec.oversight.as_deref()
+    }
+
+    fn peers(self) -> &'a [Peer] {
+        match &self.session.spec.source {
+            Source::Peers(peers) => peers,
+            _ => &[],
+        }
+    }
+
+    fn hears_its_phone(self, world: &World) -> bool {
+        let socket = Relay::socket(self.session);
+        world.uas.iter().any(|ua| ua.sends_to().contains(&socket))
+    }
+
+    fn captures(self) -> bool {
+        self.oversight().and_then(|it| it.capture.as_ref()).is_some_and(|it| !it.is_paused)
+    }
+
+    /// True when what this session's phone says is played to the other's.
+    fn reaches(self, other: Self) -> bool {
+        let is_other = |peer: &Peer| peer.leg == other.leg() && peer.relay == other.relay.record.id;
+        let is_muted = self.oversight().is_some_and(|it| it.one_way.contains(&other.leg()));
+        let is_sent = self.peers().iter().any(is_other) && !is_muted
+            || self.oversight().is_some_and(|it| it.listeners.iter().any(is_other));
+        is_sent && other.peers().iter().any(|peer| peer.leg == self.leg())
+    }
+}
+
+/// What holds at any time, whatever is cut off or behind.
+pub(super) fn at_any_time(world: &mut World) {
+    let (machine, widest) = (&world.log.machine, &world.checks.oversight.widest);
+    let (mut wrong, mut reached) = (Vec::new(), Vec::new());
+    for from in places(world) {
+        let Some(mode) = widest.get(&from.leg()) else { continue };
+        for to in places(world).filter(|to| from.reaches(*to)) {
+            let is_caller =
+                machine.legs().get(&to.leg()).is_some_and(|leg| leg.role == LegRole::Caller);
+            match (mode, is_caller) {
+                (Mode::Listen, _) | (Mode::Whisper, true) => {
+                    wrong.push(format!(
+                        "overheard: {} hears {}, which may only {mode:?}",
+                        to.leg(),
+                        from.leg()
+                    ));
+                }
+                (Mode::Whisper, false) => reached.push("whisper"),
+                (Mode::Join, _) => reached.push("join"),
+            }
+        }
+    }
+    for row in machine.oversights().iter().filter(|row| row.pause.is_some_and(|it| it.is_confirmed))
+    {
+        reached.push("pause");
+        wrong.extend(in_a_pause(world, row));
+    }
+    reached.extend(machine.oversights().iter().any(|row| row.collects).then_some("collect"));
+    world.checks.violations.append(&mut wrong);
+    world.checks.oversight.reached.extend(reached);
+}
+
+fn in_a_pause(world: &World, Oversight { contact, .. }: &Oversight) -> Option<String> {
+    let (machine, caller) = (&world.log.machine, callers_leg(&world.log.machine, *contact)?.id);
+    places(world).filter(|place| place.leg() == caller).find_map(|own| {
+        let is_supervised =
+            places(world).any(|to| is_supervisors(machine, to.leg()) && own.reaches(to));
+        let hears_others =
+            places(world).any(|from| from.reaches(own) && from.hears_its_phone(world));
+        let is_stored = running(machine, *contact)
+            .is_some_and(|row| row.length(machine.now()) < row.end_at(&own.relay.record.id));
+        let what = match (own.hears_its_phone(world), own.captures() && is_stored) {
+            (true, true) => "records the caller",
+            (true, false) if is_supervised => "gives the caller to a supervisor",
+            (false, true) if hears_others => "records the agent",
+            _ => return None,
+        };
+        Some(format!("V2: {} {what} in a pause of {contact}", own.relay.record.id))
+    })
+}
+
+/// The session that the log names for a leg.
+fn place_of<'a>(world: &'a World, leg: &Leg) -> Option<Place<'a>> {
+    let relay = leg.media()?.relay;
+    places(world).find(|place| place.leg() == leg.id && place.relay.record.id == relay)
+}
+
+/// What is wrong with the relays' sessions: nothing when all has settled.
+pub(super) fn at_relays(world: &World) -> Vec<String> {
+    let (machine, mut wrong) = (&world.log.machine, Vec::new());
+    for row in machine.oversights().iter() {
+        let (id, caller) = (row.contact, callers_leg(machine, row.contact));
+        let Some(caller) = caller.and_then(|leg| place_of(world, leg)) else { continue };
+
+        let capture = caller.oversight().and_then(|it| it.capture.as_ref());
+        let is = capture.map(|it| (&it.keepers, it.is_paused));
+        let wanted = running(machine, id).map(|it| (&it.keepers, row.is_paused()));
+        wrong.extend(
+            (is != wanted).then(|| format!("V1: {id} is captured as {is:?}, not {wanted:?}")),
+        );
+        wrong
+            .extend(machine.observers_of(id).filter_map(|one| supervised(world, row, one, caller)));
+    }
+    wrong
+}
+
+/// Compares who hears whom with the manual's table, for a call in which two people simply talk.
+fn supervised(
+    world: &World,
+    row: &Oversight,
+    observer: &Observer,
+    caller: Place<'_>,
+) -> Option<String> {
+    let (machine, id) = (&world.log.machine, row.contact);
+    let is_two_way =
+        |leg: &Leg| leg.media().is_some_and(|it| it.direction == MediaDirection::SendReceive);
+    if machine.conversations().get(&id).is_some_and(|row| row.stage != Stage::Talking)
+        || is_apart(machine, id)
+        || !machine.legs_of(id).all(|leg| leg.phase == LegPhase::Active && is_two_way(leg))
+    {
+        return None;
+    }
+    let agent = place_of(
+        world,
+        machine.legs_of(id).find(|leg| matches!(leg.role, LegRole::Agent { .. }))?,
+    )?;
+    let own = place_of(world, machine.legs().get(&observer.leg)?)?;
+    let has_joined = observer.mode == Mode::Join && !row.is_paused();
+    let is = [caller.reaches(own), agent.reaches(own), own.reaches(caller), own.reaches(agent)];
+    let wanted =
+        [!row.is_paused(), has_joined, has_joined, has_joined || observer.mode == Mode::Whisper];
+    (is != wanted).then(|| {
+        format!("{observer:?} hears caller and agent, and is heard by them: {is:?}, not {wanted:?}")
+    })
+}
+
+/// The pauses that nobody has confirmed, although their caller's audio arrives.
+pub fn unconfirmed(world: &World) -> Vec<String> {
+    let machine = &world.log.machine;
+    let is_heard = |row: &&Oversight| {
+        callers_leg(machine, row.contact)
+            .and_then(|leg| place_of(world, leg))
+            .is_some_and(|it| it.hears_its_phone(world))
+    };
+    let waiting =
+        machine.oversights().iter().filter(|row| row.pause.is_some_and(|it| !it.is_confirmed));
+    waiting.filter(is_heard).map(|row| format!("{row:?}")).collect()
+}
+
+/// What is left when everybody has hung up. Ended recordings stay, because no store reports them here.
+pub(super) fn left_over(machine: &Machine) -> Vec<String> {
+    let rows = machine.oversights().iter().map(|row| format!("{row:?} is in the log"));
+    let running = machine.recordings().iter().filter(|row| !row.is_ended());
+    rows.chain(running.map(|row| format!("{} is still recorded", row.about.contact))).collect()
+}
