@@ -34,7 +34,7 @@ enum Fault {
 
 /// What a recording has, judged by its audio.
 struct Judged {
-    is_whole_twice: bool,
+    recording: api::Recording,
     gap_ms: u64,
     /// The longest time without the caller's tone that no mark explains.
     unexplained_ms: u64,
@@ -94,7 +94,7 @@ async fn judge(center: &Center, caller: usize) -> Result<Judged> {
         unexplained_ms = unexplained_ms.max(run_ms);
     }
     let gap_ms = gaps().map(|gap| gap.to_ms - gap.from_ms).sum();
-    Ok(Judged { is_whole_twice: gap_ms == 0 && recording.sites.len() == 2, gap_ms, unexplained_ms })
+    Ok(Judged { recording, gap_ms, unexplained_ms })
 }
 
 pub(crate) async fn cost(report: &mut Report, setup: &Setup) -> Result<()> {
@@ -120,8 +120,15 @@ pub(crate) async fn cost(report: &mut Report, setup: &Setup) -> Result<()> {
         relays_us[usize::from(is_recorded)] += used[1].all_us;
         entries[usize::from(is_recorded)] += per_call / 2.0;
         for caller in 0..if is_recorded { calls } else { 0 } {
-            let judged = judge(&center, caller).await?;
-            whole += usize::from(judged.is_whole_twice && judged.unexplained_ms < 1_000);
+            let Judged { recording, gap_ms, unexplained_ms } = judge(&center, caller).await?;
+            if recording.sites.len() == 2 && gap_ms == 0 && unexplained_ms < 1_000 {
+                whole += 1;
+            } else {
+                let api::Recording { sites, marks, .. } = recording;
+                report.say(&format!(
+                    "Not whole: at {sites:?}, {unexplained_ms} ms of unmarked silence, {marks:?}"
+                ));
+            }
         }
         let [nodes, relays] = used.map(|used| number(used.all_us / TOGETHER.as_micros() as f64));
         rows.push(vec![
