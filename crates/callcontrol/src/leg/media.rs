@@ -314,6 +314,10 @@ impl Core {
         self.removals.spare(leg.id, &to.id);
         let from = std::mem::replace(&mut leg.media.relay, to.clone());
         self.note(Note::MediaMoved { leg: leg.id, from: from.id.clone(), to: to.id });
+        // Wherever the peer sends, it is not to the new relay. So it is asked until it accepts.
+        if leg.is_established() && leg.sip.stated.is_none() {
+            leg.sip.stated = leg.media.local.take();
+        }
         leg.media.local = None;
         leg.media.failures = 0;
         leg.media.reinvite_failed = false;
