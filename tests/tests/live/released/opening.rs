@@ -1,7 +1,12 @@
 //! Today's program runs a cluster on the samples of the first and of the newest release. Their callers' and agents' phones
 //! are gone. These tests need the samples' addresses, so they run one at a time.
 
-use std::{fs, net::SocketAddr, path::Path};
+use std::{
+    fs,
+    net::SocketAddr,
+    path::Path,
+    time::{Duration, UNIX_EPOCH},
+};
 
 use serde_json::Value;
 use tandem_chaos::{center, cluster::CLUSTER_PORT};
@@ -154,8 +159,18 @@ async fn a_node_of_the_newest_release_goes_on() {
     node_goes_on(Release::newest()).await;
 }
 
+/// The samples' calls are placed in the minute before their node starts. If a quarter of an hour began then, or during
+/// the test, their figures would stand in two rows.
+async fn until_amid_a_quarter() {
+    const QUARTER_S: u64 = 900;
+    const MARGIN_S: u64 = 60;
+    let since_margin_s = (UNIX_EPOCH.elapsed().unwrap().as_secs() + MARGIN_S) % QUARTER_S;
+    tokio::time::sleep(Duration::from_secs((2 * MARGIN_S).saturating_sub(since_margin_s))).await;
+}
+
 async fn node_goes_on(release: Release) {
     let mut lab = unpacked(&release).await;
+    until_amid_a_quarter().await;
     let written = recorded(&release.file("node.json"));
     lab.cluster.start_node(0).unwrap();
     reading::until_settled(&lab).await;
