@@ -406,7 +406,9 @@ impl World {
 
     fn describe(&mut self) {
         let behind = if self.dice.percent(70) { 0 } else { self.dice.below(4) as usize };
-        if let Some((stream, at_ms)) = self.streams.iter().rev().nth(behind) {
+        if let Some((stream, at_ms)) =
+            self.streams.iter().rev().nth(behind).or(self.streams.first())
+        {
             let short_ms = self.dice.pick(&[0, 0, 0, 3_900, 12_000]).expect("errors");
             let takeovers = self.process * 2 - self.dice.below(2).min(self.process.into()) as u32;
             let takeovers =
