@@ -99,6 +99,15 @@ pub(crate) fn at_idle_priority(command: &Command) -> Command {
     idle
 }
 
+/// A folder in memory, unless it is small, as in a container.
+pub(crate) fn folder_in_memory() -> Option<&'static str> {
+    const FOLDER: &str = "/dev/shm";
+    const FREE_KIB_MIN: u64 = 4 << 20;
+    let said = Command::new("df").args(["-k", "--output=avail", FOLDER]).output().ok()?.stdout;
+    let free_kib: u64 = String::from_utf8(said).ok()?.split_whitespace().last()?.parse().ok()?;
+    (free_kib >= FREE_KIB_MIN).then_some(FOLDER)
+}
+
 /// Builds the live tests, and says where they are.
 pub(crate) fn live_tests() -> Result<PathBuf, Failure> {
     let mut command = cargo_command()?;

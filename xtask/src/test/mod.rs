@@ -42,7 +42,11 @@ impl Job {
         command.env(leftovers::STARTED_BY, &self.mark);
         match self.lane {
             Lane::Waiting => command,
-            Lane::Computing => run::at_idle_priority(&command),
+            Lane::Computing => {
+                // The store's tests sync thousands of files, behind which the logs of live clusters would wait.
+                command.envs(run::folder_in_memory().map(|folder| ("TMPDIR", folder)));
+                run::at_idle_priority(&command)
+            }
         }
     }
 
