@@ -16,6 +16,9 @@ pub struct LegId {
 }
 
 impl LegId {
+    /// The log never gives out ordinals so high, so a node can draw them by itself for emergency calls.
+    pub const FIRST_EMERGENCY_ORDINAL: u64 = 1 << 60;
+
     /// A leg's id; refused when `ordinal` is not below 2^61, because it travels in a QUIC flow id.
     pub const fn new(group: u32, ordinal: u64) -> Result<Self, IdError> {
         if ordinal >= LEG_ORDINAL_END {
@@ -32,6 +35,11 @@ impl LegId {
     /// The leg's number within its group, below 2^61.
     pub const fn ordinal(self) -> u64 {
         self.ordinal
+    }
+
+    /// True for a leg of an emergency call.
+    pub const fn is_emergency(self) -> bool {
+        self.ordinal >= Self::FIRST_EMERGENCY_ORDINAL
     }
 
     /// The tag that marks this leg's packets on their way to its peer: the low half of the ordinal.

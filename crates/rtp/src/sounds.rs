@@ -6,7 +6,10 @@
 use crate::{
     g711::Codec,
     limits::{FRAME_MS, FRAME_SAMPLES},
-    tune::{RINGING_EVERY_MS, render_beep, render_refusal, render_ring, render_tune},
+    tune::{
+        RINGING_EVERY_MS, render_beep, render_busy, render_refusal, render_ring, render_tune,
+        render_wrong_number,
+    },
 };
 
 /// One outgoing payload: 20 ms of G.711.
@@ -44,6 +47,10 @@ pub enum Tone {
     Refused,
     /// A ring-back cadence without end.
     Ringing,
+    /// A busy cadence without end.
+    Busy,
+    /// Three rising notes, again and again.
+    WrongNumber,
 }
 
 /// The frames of every sound in both laws.
@@ -52,6 +59,8 @@ pub struct Sounds {
     beep: ByCodec,
     refusal: ByCodec,
     ring: ByCodec,
+    busy: ByCodec,
+    wrong_number: ByCodec,
     silence: [Frame; 2],
 }
 
@@ -68,6 +77,8 @@ impl Sounds {
             beep: ByCodec::encode(&render_beep()),
             refusal: ByCodec::encode(&render_refusal()),
             ring: ByCodec::encode(&render_ring()),
+            busy: ByCodec::encode(&render_busy()),
+            wrong_number: ByCodec::encode(&render_wrong_number()),
             silence: Codec::ALL.map(|codec| [codec.silence(); FRAME_SAMPLES]),
         }
     }
@@ -85,6 +96,10 @@ impl Sounds {
         let (frames, position) = match tone {
             Tone::Beep => (&self.beep, position),
             Tone::Refused => (&self.refusal, position),
+            Tone::Busy => (&self.busy, position % self.busy.pcmu.len() as u64),
+            Tone::WrongNumber => {
+                (&self.wrong_number, position % self.wrong_number.pcmu.len() as u64)
+            }
             Tone::Ringing => (&self.ring, position % u64::from(RINGING_EVERY_MS / FRAME_MS)),
         };
         let frame = usize::try_from(position).ok().and_then(|at| frames.of(codec).get(at));

@@ -181,6 +181,22 @@ pub fn render_ring() -> Vec<i16> {
     render_tone(phase_step(RING_MILLI_HERTZ), RING_MS)
 }
 
+/// One period of the busy tone: half a second of 425 Hz, and as much silence (ITU-T E.180).
+pub fn render_busy() -> Vec<i16> {
+    let mut period = render_tone(phase_step(RING_MILLI_HERTZ), 500);
+    period.resize(2 * period.len(), 0);
+    period
+}
+
+/// One period of the special information tone: three rising notes, and a second of silence (ITU-T E.180).
+pub fn render_wrong_number() -> Vec<i16> {
+    let mut period = [950_000, 1_400_000, 1_800_000]
+        .map(|milli_hertz| render_tone(phase_step(milli_hertz), 340))
+        .concat();
+    period.resize(2 * period.len(), 0);
+    period
+}
+
 fn render_tone(phase_step: u32, length_ms: u32) -> Vec<i16> {
     let len = length_ms * SAMPLES_PER_MS;
     let ramp = 15 * SAMPLES_PER_MS;
