@@ -11,6 +11,9 @@ use tandem_rtp::{
 
 /// Most sessions that may be configured: two sockets each must fit the ports of one address.
 pub const SESSIONS_CONFIGURABLE_MAX: u32 = 30_000;
+/// Sessions beyond `sessions_max` that only emergency calls get, as far as `media_ports` has pairs for them.
+/// At the limit: the call is refused.
+pub const EMERGENCY_SESSIONS: usize = 32;
 /// Open files that the relay needs beside its sessions.
 /// Each session needs two more; the relay does not start with fewer.
 pub const FILES_RESERVED: u64 = 256;

@@ -294,6 +294,8 @@ fn beep(beep: BeepProto) -> Beep {
         ToneProto::Unspecified => Tone::Beep,
         ToneProto::Refused => Tone::Refused,
         ToneProto::Ringing => Tone::Ringing,
+        ToneProto::Busy => Tone::Busy,
+        ToneProto::WrongNumber => Tone::WrongNumber,
     };
     Beep { tone, serial: beep.serial }
 }

@@ -26,6 +26,7 @@ use super::{
     worker::Wait,
 };
 use crate::{
+    limits::EMERGENCY_SESSIONS,
     limits::PORT_TRIES_MAX,
     link::{LinkFlow, LinkFull},
     ports::PortPair,
@@ -266,7 +267,8 @@ impl MediaPlane {
         if lifecycle.intake == Intake::Retiring {
             return Err(PutRefused::Retiring);
         }
-        if self.session_count() >= self.sessions_max {
+        let spare = if description.leg.is_emergency() { EMERGENCY_SESSIONS } else { 0 };
+        if self.session_count() >= self.sessions_max + spare {
             return Err(PutRefused::Full { max: self.sessions_max });
         }
         let mut links = Vec::new();

@@ -225,6 +225,10 @@ async fn refusals_have_outcomes() {
     let outcomes: Vec<_> = node.put_all(wanted).await.iter().map(|r| r.outcome()).collect();
     assert_eq!(outcomes, [Done, Full], "sessions_max");
     drop(intruder);
+    let emergency = tandem_rtp::ids::LegId::FIRST_EMERGENCY_ORDINAL;
+    let beyond_the_limit = node.session(emergency, &phone, music());
+    assert_eq!(node.put(beyond_the_limit).await.outcome(), Done);
+    assert!(node.remove(emergency).await.0);
     // The wanted port is free as soon as the removal is answered.
     for _ in 0..20 {
         assert!(node.remove(1).await.0);
