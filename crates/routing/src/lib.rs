@@ -20,6 +20,7 @@ pub mod ids;
 pub mod invariants;
 pub mod limits;
 pub mod name;
+pub mod number_class;
 pub mod outlook;
 pub mod preview;
 pub mod requirement;
@@ -39,7 +40,7 @@ pub mod reach;
 
 pub use apply::{
     AgentPhone, Arrival, CallerLeg, Comes, Destination, Hold, Listening, MESSAGES_SINCE, NoOutcome,
-    SettingsOutcome,
+    Parties, SettingsOutcome,
 };
 
 // The unit tests share the naive model with the scenarios, where this crate has its outside name.

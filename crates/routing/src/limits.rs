@@ -250,3 +250,10 @@ const _: () = {
     // Effective arrivals are i64: the largest shift must fit well inside.
     assert!(PRIORITY_STEP_MS * (PRIORITY_MAX as u64) < i64::MAX as u64 / 4);
 };
+
+/// The shortest wrap-up after a placed call that has not come about. The agent's phone still plays the tone that says why.
+pub const FAILED_CALL_WRAP_UP_MS: u64 = 4_000;
+
+/// How long a callback that is due waits for the agent who has promised it.
+/// At the limit: any agent of the queue gets it.
+pub const PROMISER_AWAITED_MS: u64 = 300_000;

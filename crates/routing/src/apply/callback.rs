@@ -131,6 +131,7 @@ impl State {
         let Some(contact) = self.contacts.get(&id) else { return };
         let ContactState::Calling { agent, offer, .. } = contact.state else { return };
         let (queue, ingress, since) = (contact.queue, contact.ingress, self.counters.now);
+        let is_placed = contact.is_placed();
         self.forget_callback(id);
         self.update_contact(id, |row| {
             row.state = ContactState::Connected { agent, offer, since };
@@ -138,8 +139,12 @@ impl State {
             row.entered = since;
         });
         self.remember(id, agent);
-        self.count(queue, |row, _| row.called_back += 1);
-        if let Some(site) = self.agents.get(&agent).map(|row| row.site) {
+        if !is_placed {
+            self.count(queue, |row, _| row.called_back += 1);
+        }
+        if let Some(site) = self.agents.get(&agent).map(|row| row.site)
+            && !is_placed
+        {
             self.count_at_site(site, |row| {
                 row.answered += 1;
                 row.from_elsewhere += u32::from(site != ingress);
@@ -165,6 +170,9 @@ impl State {
     /// Handles a failed callback attempt, and leaves matching to the sweep.
     pub(super) fn call_failed(&mut self, id: ContactId, why: Unreached, events: &mut Vec<Event>) {
         let Some(contact) = self.contacts.get(&id) else { return };
+        if contact.is_placed() {
+            return self.placed_call_failed(id, why, events);
+        }
         let Some(queue) = self.queues.get(&contact.queue) else { return };
         let agent = match contact.state {
             ContactState::Calling { agent, .. } => Some(agent),
@@ -210,7 +218,9 @@ impl State {
     pub fn reached(&mut self, id: ContactId, events: &mut Vec<Event>) -> bool {
         let waited_for = self.is_calling(id);
         if waited_for {
-            events.push(Event::CallerReached(id));
+            if self.contacts.get(&id).is_some_and(|row| !row.is_placed()) {
+                events.push(Event::CallerReached(id));
+            }
             self.connect_caller(id, events);
         }
         waited_for

@@ -1,6 +1,6 @@
 //! Contacts: admission, accepted and declined offers, and the end of a contact.
 
-use super::{CallerLeg, Comes};
+use super::{CallerLeg, Comes, Parties};
 use crate::{
     command::{DeclineCause, Enqueue, Event, OfferEnd, Rejection, Reply, check},
     entity::{
@@ -10,10 +10,11 @@ use crate::{
     },
     ids::{AgentId, ContactId, GroupId, OfferNumber, QueueId, SiteId, TenantId},
     limits::{
-        CLASSES_MAX, CLASSES_PER_QUEUE_MAX, CONTACTS_MAX, LAST_AGENTS_MAX, RESERVATION_MS,
-        RESERVATIONS_MAX,
+        CLASSES_MAX, CLASSES_PER_QUEUE_MAX, CONTACTS_MAX, FAILED_CALL_WRAP_UP_MS, LAST_AGENTS_MAX,
+        RESERVATION_MS, RESERVATIONS_MAX,
     },
     matching::Idle,
+    requirement::{BoundRequirement, SharedRequirement},
     rules::{Load, Stage},
     state::{BREAK_SINCE, State},
     time::{ClusterTime, Millis},
@@ -133,15 +134,33 @@ impl State {
         number: &Number,
         ingress: SiteId,
     ) -> Contact {
+        let parties = Parties { caller: enqueue.caller.clone(), called: number.number.clone() };
         Contact {
-            id,
-            tenant: number.tenant,
-            queue: number.queue,
             requirement: number.requirement.clone(),
             own_requirement: number.requirement.clone(),
+            arrival: self.counters.now - enqueue.waited,
+            ..self.plain_contact(id, (number.tenant, number.queue), parties, ingress)
+        }
+    }
+
+    /// A call that has just come, and asks for nothing.
+    pub(super) fn plain_contact(
+        &self,
+        id: ContactId,
+        (tenant, queue): (TenantId, QueueId),
+        parties: Parties,
+        ingress: SiteId,
+    ) -> Contact {
+        let anybody = SharedRequirement::from(BoundRequirement::anybody());
+        Contact {
+            id,
+            tenant,
+            queue,
+            requirement: anybody.clone(),
+            own_requirement: anybody,
             priority: 0,
             effective_arrival_ms: 0,
-            arrival: self.counters.now - enqueue.waited,
+            arrival: self.counters.now,
             admitted: self.counters.now,
             ingress,
             serving: ingress,
@@ -149,8 +168,8 @@ impl State {
             wait_until: None,
             hold_until: None,
             left_by: None,
-            caller: enqueue.caller.clone(),
-            called: number.number.clone(),
+            caller: parties.caller,
+            called: parties.called,
             state: ContactState::Queued,
             last_offer: None,
             offers: 0,
@@ -495,9 +514,11 @@ impl State {
     ) -> Result<Option<AgentId>, Rejection> {
         let contact = self.contacts.get(&id).ok_or(Rejection::ContactMustBeLive(id))?;
         let reason = reason.of(contact);
-        let queue_id = contact.queue;
-        let queue = self.queues.get(&queue_id);
-        let wrap_up = queue.map_or(Millis(0), |queue| queue.wrap_up);
+        let (queue, queue_id) = (self.queues.get(&contact.queue), contact.counted_in());
+        let mut wrap_up = queue.map_or(Millis(0), |queue| queue.wrap_up);
+        if contact.is_placed() && self.is_calling(id) {
+            wrap_up = wrap_up.max(Millis(FAILED_CALL_WRAP_UP_MS));
+        }
         let wrap_up_max = queue.map_or(Millis(0), |queue| queue.rules.wrap_up_max);
         let now = self.counters.now;
         let freed = match contact.state {
@@ -529,6 +550,7 @@ impl State {
         if let Some(contact) = self.remove_contact(id) {
             self.let_go(&contact);
             match contact.state {
+                _ if contact.is_placed() => {}
                 ContactState::Connected { since, .. } => self.count(contact.queue, |row, _| {
                     row.handled += 1;
                     row.talk += now.since(since);

@@ -82,7 +82,7 @@ impl State {
                 self.update_contact(id, |row| row.on_hold = Some(now));
             }
             (Hold::Ends, Some(_)) => {
-                let (queue, held) = (contact.queue, contact.held(now));
+                let (queue, held) = (contact.counted_in(), contact.held(now));
                 self.update_contact(id, |row| row.on_hold = None);
                 self.count(queue, |row, _| row.hold += held);
             }
@@ -119,8 +119,10 @@ impl State {
         let Some(contact) = self.contacts.get(&id) else { return };
         let ContactState::Connected { agent, since, .. } = contact.state else { return };
         let now = self.counters.now;
-        let (queue_id, held) = (contact.queue, contact.held(now));
-        let queue = self.queues.get(&queue_id);
+        let (queue_id, held) = (contact.counted_in(), contact.held(now));
+        // The queue has not counted a placed call yet.
+        let new_in = contact.is_placed().then_some(contact.queue);
+        let queue = self.queues.get(&contact.queue);
         let wrap_up = queue.map_or(Millis(0), |queue| queue.wrap_up);
         let wrap_up_max = queue.map_or(Millis(0), |queue| queue.rules.wrap_up_max);
         let then = match phone {
@@ -154,6 +156,9 @@ impl State {
             row.talk += now.since(since);
             row.hold += held;
         });
+        if let Some(queue) = new_in {
+            self.count(queue, |row, _| row.offered += 1);
+        }
         events.push(Event::ContactRequeued { contact: id, agent });
         events.push(Event::AgentChanged(agent));
         if self.agents.get(&agent).is_some_and(|row| self.is_available(row)) {

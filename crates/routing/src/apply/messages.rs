@@ -17,13 +17,16 @@ pub const MESSAGES_SINCE: u16 = 8;
 pub enum Listening {
     Voicemail,
     Supervising,
+    /// They are the caller of a colleague.
+    InternalCall,
 }
 
 impl Listening {
-    fn reason(self) -> NotReadyReason {
+    pub(super) fn reason(self) -> NotReadyReason {
         let code = match self {
             Self::Voicemail => "voicemail",
             Self::Supervising => "supervising",
+            Self::InternalCall => "internal-call",
         };
         NotReadyReason::Code(code.parse().expect("a valid name"))
     }

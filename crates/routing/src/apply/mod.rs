@@ -15,6 +15,7 @@ mod losses;
 mod messages;
 mod overflow;
 mod phones;
+mod placed;
 mod rebalance;
 mod retire;
 mod settings;
@@ -27,6 +28,7 @@ mod written;
 pub use flows::{Arrival, Comes};
 pub use losses::{AgentPhone, CallerLeg, Hold};
 pub use messages::{Listening, MESSAGES_SINCE};
+pub use placed::Parties;
 pub use settings::{NoOutcome, SettingsOutcome};
 pub use transfer::Destination;
 

@@ -8,8 +8,7 @@ use super::{contacts::widen_at, losses::CallerLeg};
 use crate::{
     command::{Event, Rejection, check},
     entity::{
-        Colleague, Contact, ContactState, EndReason, LoginState, LogoutAfter, Number, Preferred,
-        Queue, WorkItem, WorkState,
+        Colleague, Contact, ContactState, EndReason, Number, Preferred, Queue, WorkItem, WorkState,
     },
     ids::{AgentId, ContactId, GroupId, OfferNumber, QueueId},
     limits::CONTACTS_MAX,
@@ -40,6 +39,11 @@ impl Destination {
     pub fn number(number: &Number) -> Self {
         let requirement = number.requirement.clone();
         Self { queue: number.queue, requirement, priority: number.priority }
+    }
+
+    #[must_use]
+    pub const fn queue_id(&self) -> QueueId {
+        self.queue
     }
 
     #[must_use]
@@ -80,7 +84,7 @@ impl State {
         self.prepare_entry(&mut moved, to)?;
         self.replace_contact(id, |row| *row = moved);
         self.free_colleague(id, events);
-        self.count(before.queue, |row, _| row.handled += 1);
+        self.count(before.counted_in(), |row, _| row.handled += 1);
         self.pass_on(&before, agent, since, events);
         self.enter_line(id, to, events);
         self.remove_when_empty(before.queue);
@@ -169,11 +173,7 @@ impl State {
             answered: None,
         });
         self.update_agent(agent, |row| {
-            match (&row.work, row.login) {
-                (_, LoginState::LoggedOut) => row.logout_after = LogoutAfter::Contact,
-                (WorkState::NotReady(why), _) => row.next_not_ready = Some(why.clone()),
-                _ => {}
-            }
+            row.note_state_to_return_to();
             row.enter(WorkState::Offered(offer), now, turn);
         });
         self.has_one_more(agent);
@@ -214,6 +214,8 @@ impl State {
             (row.entered, row.on_hold) = (now, None);
             if let Some(queue) = &queue {
                 (row.queue, row.placed) = (queue.id, None);
+                // That queue has offered the call, even if an agent had placed it.
+                row.offers = row.offers.max(1);
                 row.own_requirement = BoundRequirement::anybody().into();
                 row.visited.clear();
                 row.follow(queue, now);
@@ -221,7 +223,7 @@ impl State {
         });
         // A queue counts one handled contact for each that it has answered.
         if let Some(queue) = &queue {
-            self.count(before.queue, |row, _| row.handled += 1);
+            self.count(before.counted_in(), |row, _| row.handled += 1);
             self.count(queue.id, |row, _| row.talk += colleague.talk(now));
         }
         self.pass_on(&before, agent, since, events);
@@ -278,7 +280,11 @@ impl State {
     }
 
     /// Sets the fields of a contact that enters a line, after that queue's overflow rules.
-    fn prepare_entry(&mut self, contact: &mut Contact, to: &Destination) -> Result<(), Rejection> {
+    pub(super) fn prepare_entry(
+        &mut self,
+        contact: &mut Contact,
+        to: &Destination,
+    ) -> Result<(), Rejection> {
         let now = self.counters.now;
         (contact.queue, contact.entered) = (to.queue, now);
         contact.own_requirement = to.requirement.clone();
@@ -294,7 +300,7 @@ impl State {
         Ok(())
     }
 
-    fn enter_line(&mut self, id: ContactId, to: &Destination, events: &mut Vec<Event>) {
+    pub(super) fn enter_line(&mut self, id: ContactId, to: &Destination, events: &mut Vec<Event>) {
         self.watch_staff(id);
         self.count(to.queue, |row, _| row.offered += 1);
         self.count_overflows(id, events);
@@ -311,14 +317,14 @@ impl State {
     ) {
         let (now, queue) = (self.counters.now, before.queue);
         let talk = now.since(since);
-        self.count(queue, |row, _| {
+        self.count(before.counted_in(), |row, _| {
             row.talk += talk;
             row.hold += before.held(now);
         });
         let rules = self.queues.get(&queue).map(|row| (row.wrap_up, row.rules.wrap_up_max));
         let (wrap_up, wrap_up_max) = rules.unwrap_or_default();
         let then = (wrap_up.0 > 0).then(|| WorkState::WrapUp(now + wrap_up));
-        self.finish(agent, before.id, then, (queue, wrap_up_max));
+        self.finish(agent, before.id, then, (before.counted_in(), wrap_up_max));
         events.push(Event::ContactTransferred { contact: before.id, agent, queue, talk });
         events.push(Event::AgentChanged(agent));
         self.add_work(WorkItem::Rematch);

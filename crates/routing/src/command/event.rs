@@ -75,6 +75,10 @@ pub enum Event {
     PlanStepped(Ordinal),
     /// An agent's row changed in a way that others may want to know.
     AgentChanged(AgentId),
+    /// An agent has placed a call. Its contact is in no line.
+    ContactPlaced(ContactId),
+    /// A placed call has not come about. The end of its contact follows.
+    CallFailed { contact: ContactId, why: Unreached },
 }
 
 /// How an offer ended. Appended to, never reordered: the position is the encoding.

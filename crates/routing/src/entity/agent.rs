@@ -355,6 +355,23 @@ impl Agent {
         self.after = None;
     }
 
+    /// Makes sure that they return to their state after a call that no queue has offered them.
+    pub(crate) fn note_state_to_return_to(&mut self) {
+        match (&self.work, self.login) {
+            (_, LoginState::LoggedOut) => self.logout_after = LogoutAfter::Contact,
+            (WorkState::NotReady(why), _) => self.next_not_ready = Some(why.clone()),
+            _ => {}
+        }
+    }
+
+    /// Gives them a call of their own, which counts as no answered offer.
+    pub(crate) fn place_call(&mut self, contact: ContactId, now: ClusterTime, turn: Ordinal) {
+        self.note_state_to_return_to();
+        let answered = self.count_in(now).answered;
+        self.enter(WorkState::Busy(contact), now, turn);
+        self.counted.answered = answered;
+    }
+
     /// Counts the time in the running work state, and what they begin.
     fn count_time(&mut self, next: &WorkState, now: ClusterTime) {
         let spent = now.since(self.work_since);

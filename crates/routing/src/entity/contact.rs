@@ -89,7 +89,7 @@ pub enum ContactState {
     },
     /// Its caller was to be called back and was not reached: keeps its place, and is not offered until then.
     Resting { until: ClusterTime },
-    /// An agent has taken it, and its caller is being called.
+    /// An agent has taken it or placed it, and its caller is being called.
     Calling {
         agent: AgentId,
         /// The offer that was accepted.
@@ -210,6 +210,18 @@ impl Contact {
     #[must_use]
     pub fn is_waiting(&self) -> bool {
         !matches!(self.state, ContactState::Connected { .. } | ContactState::Calling { .. })
+    }
+
+    /// True for a call that an agent has placed, unless it has entered a line since. Any other call was offered before it
+    /// had an agent.
+    #[must_use]
+    pub fn is_placed(&self) -> bool {
+        self.channel == Channel::Voice && self.offers == 0 && !self.is_waiting()
+    }
+
+    /// The queue in whose figures it counts. Those are about incoming contacts, so a placed call has an id that no queue has.
+    pub(crate) fn counted_in(&self) -> QueueId {
+        if self.is_placed() { QueueId::default() } else { self.queue }
     }
 
     /// The number that was called and the one that is called back: who calls so by themselves has the place.

@@ -1,9 +1,11 @@
 //! The settings of an agent. Their phone's password is not a setting, so no file and no export holds it.
 
 use super::{
-    ENCRYPTION_SINCE, Kind, Opt, Options, Order, RECORDING_SINCE, Setting, Shape,
+    ENCRYPTION_SINCE, Kind, OUTGOING_SINCE, Opt, Options, Order, RECORDING_SINCE, Setting, Shape,
     Shape::{List, Map, Name, OneOf, Record, Text, Whole, Written},
     Syntax,
+    emergency::EMERGENCY_TRUNK_NAMES,
+    outgoing::{BARRED, GRANTED_CLASSES, PREFIXES},
     trunk::POLICIES,
 };
 use crate::limits::{
@@ -66,6 +68,31 @@ settings! { AGENT:
         .default_word("if-offered").option("encryption").since(ENCRYPTION_SINCE);
     /// Lets the agent listen to any colleague of the tenant, by dialling `*56` and that colleague's number.
     MAY_SUPERVISE = Setting::new("may_supervise", Shape::Flag).option("may-supervise").since(RECORDING_SINCE);
+    /// The prefixes of outside numbers that the agent may call, as `+49`. A premium number needs a prefix inside its range.
+    OUTSIDE_NUMBERS = Setting::new("outside_numbers", PREFIXES).option("outside-number").since(OUTGOING_SINCE);
+    /// The classes of numbers that the agent may call, besides national ones.
+    OUTSIDE_CLASSES = Setting::new("outside_classes", GRANTED_CLASSES).option("outside-class").since(OUTGOING_SINCE);
+    /// Prefixes that are never called for this agent, whatever allows them: not by transfers, callbacks or flows either.
+    BARRED_NUMBERS = Setting::new("barred_numbers", PREFIXES).option("barred-number").since(OUTGOING_SINCE);
+    /// Classes of numbers that are never called for this agent, whatever allows them.
+    BARRED_CLASSES = Setting::new("barred_classes", BARRED).option("barred-class").since(OUTGOING_SINCE);
+    /// How many calls to outside numbers the agent may have at once, transfers and callbacks included.
+    OUTSIDE_CALLS_MAX = Setting::new("outside_calls_max", Whole(0, 1_000_000))
+        .unset_means("no limit").option("outside-calls-max").since(OUTGOING_SINCE);
+    /// How many minutes those calls may last together in one day of UTC.
+    OUTSIDE_MINUTES_MAX = Setting::new("outside_minutes_max", Whole(0, 100_000_000))
+        .unset_means("no limit").option("outside-minutes-max").since(OUTGOING_SINCE);
+    /// The queue for which the agent calls when they dial at their phone.
+    CALLS_FOR = Setting::new("calls_for", Name(None))
+        .unset_means("that of their wrap-up, or their oldest").option("calls-for").since(OUTGOING_SINCE);
+    /// The street address where the agent's own phone stands, for emergency calls.
+    ADDRESS = Setting::new("address", Text(300)).unset_means("the site's").option("address").since(OUTGOING_SINCE);
+    /// The trunks that carry emergency calls from the agent's own phone, in the order in which they are tried.
+    EMERGENCY_TRUNKS = Setting::new("emergency_trunks", EMERGENCY_TRUNK_NAMES)
+        .unset_means("the site's").option("emergency-trunk").since(OUTGOING_SINCE);
+    /// The number that those calls show. The carrier must know the address by it. A return call to it rings the phone.
+    EMERGENCY_SHOWN_NUMBER = Setting::new("emergency_shown_number", Written(Syntax::Number))
+        .unset_means("the site's").option("emergency-shown-number").since(OUTGOING_SINCE);
 }
 
 settings! { TIER_FIELDS:

@@ -1,9 +1,12 @@
 //! The settings of tenants, sites and calendars.
 
 use super::{
-    Kind, Order, RECORDING_SINCE, Setting, Shape,
+    Kind, OUTGOING_SINCE, Order, RECORDING_SINCE, Setting, Shape,
     Shape::List,
-    Shape::{Hours, Map, Millis, Name, OneOf, Whole},
+    Shape::{Hours, Map, Millis, Name, OneOf, Text, Whole, Written},
+    Syntax,
+    emergency::EMERGENCY_TRUNK_NAMES,
+    outgoing::{BARRED, GRANTED_CLASSES, PREFIXES},
     queue::HOUR_MS,
 };
 use crate::limits::SITE_WEIGHT_MAX;
@@ -47,6 +50,28 @@ settings! { TENANT:
         .option("recording-site").since(RECORDING_SINCE);
     /// Tells agents, by a beep and at their desk, when a supervisor listens.
     TELL_AGENTS = Setting::new("tell_agents", Shape::Flag).option("tell-agents").since(RECORDING_SINCE);
+    /// The countries whose numbers are national, as `+44`. Agents may call those, except premium numbers. Without a
+    /// country, every number is foreign.
+    COUNTRIES = Setting::new("countries", PREFIXES).option("country").since(OUTGOING_SINCE);
+    /// The prefixes of outside numbers that the tenant's agents may call, as `+49`. A premium number needs a prefix inside its range.
+    OUTSIDE_NUMBERS = Setting::new("outside_numbers", PREFIXES).option("outside-number").since(OUTGOING_SINCE);
+    /// The classes of numbers that the tenant's agents may call, besides national ones.
+    OUTSIDE_CLASSES = Setting::new("outside_classes", GRANTED_CLASSES).option("outside-class").since(OUTGOING_SINCE);
+    /// Prefixes that are never called for this tenant, whatever allows them: not by transfers, callbacks or flows either.
+    BARRED_NUMBERS = Setting::new("barred_numbers", PREFIXES).option("barred-number").since(OUTGOING_SINCE);
+    /// Classes of numbers that are never called for this tenant, whatever allows them.
+    BARRED_CLASSES = Setting::new("barred_classes", BARRED).option("barred-class").since(OUTGOING_SINCE);
+    /// A list of callers that are never called. `tandem callers add` fills it.
+    DO_NOT_CALL = Setting::new("do_not_call", Name(None)).option("do-not-call").since(OUTGOING_SINCE);
+    /// The calendar within whose hours promised callbacks may go to a prefix, as `+1=us-hours`. The longest prefix counts.
+    CALLING_HOURS = Setting::new("calling_hours", Map(&Written(Syntax::Prefix), &Name(None), 1_000))
+        .option_as("calling-hours", "PREFIX=CALENDAR").since(OUTGOING_SINCE);
+    /// How many calls to outside numbers the tenant may have at once, transfers and callbacks included.
+    OUTSIDE_CALLS_MAX = Setting::new("outside_calls_max", Whole(0, 1_000_000))
+        .unset_means("no limit").option("outside-calls-max").since(OUTGOING_SINCE);
+    /// How many minutes those calls may last together in one day of UTC.
+    OUTSIDE_MINUTES_MAX = Setting::new("outside_minutes_max", Whole(0, 100_000_000))
+        .unset_means("no limit").option("outside-minutes-max").since(OUTGOING_SINCE);
 }
 
 settings! { SITE:
@@ -66,6 +91,20 @@ settings! { SITE:
     /// silence if the site has died with its agents. 0: callers are moved to another site at once.
     KEEP_CONVERSATIONS_MS = Setting::new("keep_conversations_ms", Millis(0, 900_000))
         .default(0).option("keep-conversations").since(7);
+    /// The site's street address. It is reported with an emergency call from a phone that has none of its own.
+    ADDRESS = Setting::new("address", Text(300)).option("address").since(OUTGOING_SINCE);
+    /// The emergency numbers of the site's phones, besides 112, 911 and 999.
+    EMERGENCY_NUMBERS = Setting::new("emergency_numbers", List(&Written(Syntax::Digits), Order::Unique, 32))
+        .option("emergency-number").since(OUTGOING_SINCE);
+    /// The carrier's number for testing emergency calls, as `933`. It takes the same way, and raises no alert.
+    EMERGENCY_TEST_NUMBER = Setting::new("emergency_test_number", Written(Syntax::Digits))
+        .option("emergency-test-number").since(OUTGOING_SINCE);
+    /// The trunks that carry emergency calls from the site's phones, in the order in which they are tried.
+    EMERGENCY_TRUNKS = Setting::new("emergency_trunks", EMERGENCY_TRUNK_NAMES)
+        .unset_means("the site's outbound trunks").option("emergency-trunk").since(OUTGOING_SINCE);
+    /// The number that those calls show. The carrier must know the address by it. A return call to it rings the phone.
+    EMERGENCY_SHOWN_NUMBER = Setting::new("emergency_shown_number", Written(Syntax::Number))
+        .unset_means("the trunk's").option("emergency-shown-number").since(OUTGOING_SINCE);
 }
 
 settings! { CALENDAR:

@@ -28,9 +28,11 @@ pub mod trunk;
 mod change;
 mod current;
 mod definition;
+mod emergency;
 mod entry;
 mod fault;
 mod field;
+mod outgoing;
 mod read;
 mod recording;
 mod syntax;
@@ -46,11 +48,13 @@ pub use self::{
     change::{Change, Edit, IfMissing, SettingsSpec, add, edit},
     current::Spelling,
     definition::{Need, Opt, Options, Order, Preset, Setting, Shape, unmet_choice},
+    emergency::{EmergencyRoute, SOS, USUAL_EMERGENCY_NUMBERS},
     entry::{
         AgentEntry, CalendarEntry, Entry, FlowEntry, NumberEntry, PhoneEntry, QueueEntry,
         SiteEntry, TenantEntry, TrunkEntry, normal,
     },
     fault::Fault,
+    outgoing::{Ban, Door, Exit, Grant, OutsideLimits},
     read::Answering,
     recording::{Recorded, RecordingRules},
     syntax::Syntax,
@@ -70,6 +74,8 @@ pub const HISTORY_SINCE: u16 = 10;
 pub const ENCRYPTION_SINCE: u16 = 12;
 /// The machine version that brought recordings and supervisors, and took voicemail out of the log.
 pub const RECORDING_SINCE: u16 = 13;
+/// The machine version that brought agents' own calls, rules for outside numbers, and the notes of emergency calls.
+pub const OUTGOING_SINCE: u16 = 14;
 
 /// What has settings. Appended to, never reordered: the position is the encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

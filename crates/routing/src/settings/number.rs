@@ -1,7 +1,7 @@
 //! The settings of a called number.
 
 use super::{
-    FLOWS_SINCE, Kind, Opt, Options, Order, Setting,
+    FLOWS_SINCE, Kind, OUTGOING_SINCE, Opt, Options, Order, Setting,
     Shape::{Flag, List, Millis, Name, OneOf, Record, Requirement, Whole, Written},
     Syntax,
     queue::HOUR_MS,
@@ -38,6 +38,9 @@ settings! { NUMBER:
     /// The language in which callers hear prompts and announcements, as `de`.
     LANGUAGE = Setting::new("language", Written(Syntax::Language))
         .default_word("en").option("language").since(FLOWS_SINCE);
+    /// Makes this an agent's direct number. If they are not free or do not answer, the caller goes on to the number's flow
+    /// or queue. The agent must serve that queue.
+    DIRECT = Setting::new("direct", Name(None)).option_as("direct", "AGENT").since(OUTGOING_SINCE);
 }
 
 settings! { PREFER_FIELDS:

@@ -1,9 +1,10 @@
 //! The settings of a phone. The password is not a setting, so no file and no export holds it.
 
 use super::{
-    ENCRYPTION_SINCE, Kind, Setting,
-    Shape::{Name, OneOf, Text},
-    TELEPHONY_SINCE as SINCE,
+    ENCRYPTION_SINCE, Kind, OUTGOING_SINCE, Setting,
+    Shape::{Name, OneOf, Text, Written},
+    Syntax, TELEPHONY_SINCE as SINCE,
+    emergency::EMERGENCY_TRUNK_NAMES,
     trunk::POLICIES,
 };
 use crate::limits::DISPLAY_NAME_LEN_MAX;
@@ -16,10 +17,16 @@ settings! { PHONE:
     /// A name for people to read. It may have spaces and accents.
     DISPLAY_NAME = Setting::new("display_name", Text(DISPLAY_NAME_LEN_MAX))
         .option("display-name").since(SINCE);
-    /// The street address where the phone stands.
+    /// The street address where the phone stands, with floor and room. It is reported with an emergency call.
     ADDRESS = Setting::new("address", Text(300)).option("address").since(SINCE);
     /// Whether audio is encrypted by SRTP, which is possible only over TLS. With `always`, the phone cannot register or call
     /// in clear.
     ENCRYPTION = Setting::new("encryption", OneOf(&POLICIES))
         .default_word("if-offered").option("encryption").since(ENCRYPTION_SINCE);
+    /// The trunks that carry emergency calls from this phone, in the order in which they are tried.
+    EMERGENCY_TRUNKS = Setting::new("emergency_trunks", EMERGENCY_TRUNK_NAMES)
+        .unset_means("the site's").option("emergency-trunk").since(OUTGOING_SINCE);
+    /// The number that those calls show. The carrier must know the address by it. A return call to it rings the phone.
+    EMERGENCY_SHOWN_NUMBER = Setting::new("emergency_shown_number", Written(Syntax::Number))
+        .unset_means("the site's").option("emergency-shown-number").since(OUTGOING_SINCE);
 }

@@ -1,11 +1,12 @@
 //! The settings of a queue.
 
 use super::{
-    FLOWS_SINCE, HISTORY_SINCE, Kind, Options, Order, RECORDING_SINCE, Setting,
+    FLOWS_SINCE, HISTORY_SINCE, Kind, OUTGOING_SINCE, Options, Order, RECORDING_SINCE, Setting,
     Shape::{Flag, List, Map, Millis, Name, OneOf, Record, Requirement, Text, Whole, Written},
     Syntax,
     definition::words,
     flow::PROMPTS,
+    outgoing::{BARRED, GRANTED_CLASSES, PREFIXES},
 };
 use crate::{
     entity::SiteChoice,
@@ -116,8 +117,7 @@ settings! { QUEUE:
     /// How long a caller may be on hold before `tandem contact list --held-too-long` shows them.
     HOLD_MAX_MS = Setting::new("hold_max_ms", Millis(1_000, HOUR_MS))
         .default(120_000).option("hold-max").since(6);
-    /// The prefixes of outside numbers to which agents may transfer the queue's callers, as `+49`. Without one, they
-    /// cannot transfer outside.
+    /// The prefixes of outside numbers that agents may call for this queue, and transfer its callers to, as `+49`.
     OUTSIDE_NUMBERS = Setting::new(
         "outside_numbers", List(&Written(Syntax::Prefix), Order::Unique, OUTSIDE_NUMBERS_MAX),
     ).option("outside-number").since(6);
@@ -173,6 +173,15 @@ settings! { QUEUE:
     /// How long a pause of the recording lasts if nobody ends it.
     RECORD_PAUSE_MAX_MS = Setting::new("record_pause_max_ms", Millis(1_000, HOUR_MS))
         .default(180_000).option("record-pause-max").since(RECORDING_SINCE);
+    /// The classes of numbers that agents may call for this queue, besides national ones.
+    OUTSIDE_CLASSES = Setting::new("outside_classes", GRANTED_CLASSES).option("outside-class").since(OUTGOING_SINCE);
+    /// Prefixes that are never called for this queue, whatever allows them: not by transfers or callbacks either.
+    BARRED_NUMBERS = Setting::new("barred_numbers", PREFIXES).option("barred-number").since(OUTGOING_SINCE);
+    /// Classes of numbers that are never called for this queue, whatever allows them.
+    BARRED_CLASSES = Setting::new("barred_classes", BARRED).option("barred-class").since(OUTGOING_SINCE);
+    /// The number that agents' calls for this queue show. It must be one of the tenant's.
+    SHOWN_NUMBER = Setting::new("shown_number", Name(None))
+        .unset_means("the first number that leads to it").option("shown-number").since(OUTGOING_SINCE);
 }
 
 settings! { AFTER_DECLINE_FIELDS:

@@ -54,12 +54,11 @@ impl State {
         self.goes_by(crate::MESSAGES_SINCE) && self.of_queue(row, &queue::OFFER_MESSAGES).is_none()
     }
 
-    /// True when callers of this queue may be transferred to a number, which is written with its plus.
+    /// The agent whose direct number this is.
     #[must_use]
-    pub fn allows_outside(&self, row: &Queue, number: &str) -> bool {
-        let prefixes = self.of_queue(row, &queue::OUTSIDE_NUMBERS).and_then(Value::as_list);
-        let mut prefixes = prefixes.into_iter().flatten().filter_map(Value::as_text);
-        prefixes.any(|prefix| number.starts_with(prefix))
+    pub fn direct_agent(&self, row: &Number) -> Option<&Agent> {
+        let name = self.extra(Kind::Number, row.tenant, &row.number, &number::DIRECT)?.as_text()?;
+        self.agent_named(row.tenant, &name.parse().ok()?)
     }
 
     #[must_use]

@@ -60,7 +60,7 @@ settings! { TRUNK:
     /// The lifetime that a registration asks for, in seconds. It is refreshed at half the granted time.
     REGISTER_S = Setting::new("register_s", Whole(10, 86_400))
         .default(600).option("register-for").since(SINCE);
-    /// Lets callbacks and transfers call out through this trunk. It needs a host.
+    /// Lets agents, callbacks and transfers call out through this trunk. It needs a host.
     OUTBOUND = Setting::new("outbound", Flag).option("outbound").since(SINCE);
     /// The trunk's rank for outgoing calls. Trunks of a lower order are tried first.
     ORDER = Setting::new("order", Whole(1, 100)).default(1).option("order").since(SINCE);

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 14 } else { 13 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 15 } else { 14 };
 
 /// An entity of the replicated state that is kept as one row.
 ///
@@ -156,6 +156,13 @@ pub enum TableTag {
     StoredMessage = 88,
     /// Rows of the history, never of the state.
     Catalog = 89,
+    Outgoing = 90,
+    InternalLeg = 91,
+    OutsideLeg = 92,
+    Usage = 93,
+    OutgoingInterval = 94,
+    Promise = 95,
+    EmergencyCall = 96,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

@@ -131,7 +131,19 @@ fn rules_read_extras_with_their_defaults() {
         let sales = state.queue_named(TENANT, &name("sales")).unwrap();
         (
             state.hold_max(sales),
-            ["+49301234", "+44201234"].map(|number| state.allows_outside(sales, number)),
+            ["+49301234", "+44201234"].map(|number| {
+                state
+                    .judge_exit(
+                        crate::settings::Exit {
+                            door: crate::settings::Door::Transfer,
+                            tenant: sales.tenant,
+                            queue: Some(sales.id),
+                            agent: None,
+                        },
+                        &crate::name::CallerNumber::new(number),
+                    )
+                    .is_ok()
+            }),
             state.answering(state.numbers().get(&name("100")).unwrap()),
             state.break_reason(TENANT, '1'),
         )

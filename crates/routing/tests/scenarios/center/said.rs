@@ -80,8 +80,11 @@ impl Center {
                 let still = if plan.is_running() { ", more to come" } else { "" };
                 format!("the plan is at step {} of {}{still}", plan.taken, plan.steps)
             }
-            // Transfers need legs, so the tests of `crates/cluster` play them.
-            Event::ContactTransferred { .. } | Event::ColleagueReleased(_) => return None,
+            // Transfers and placed calls need legs, so the tests of `crates/cluster` play them.
+            Event::ContactTransferred { .. }
+            | Event::ColleagueReleased(_)
+            | Event::ContactPlaced(_)
+            | Event::CallFailed { .. } => return None,
             Event::AgentChanged(_) => return None,
         })
     }

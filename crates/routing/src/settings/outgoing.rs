@@ -1,0 +1,308 @@
+//! The rules for outside numbers: who may call what, when, and how much (invariant S4).
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    Kind, Order, Setting, Shape,
+    Shape::{List, OneOf, Written},
+    Syntax, Value, agent, center, queue,
+};
+use crate::{
+    entity::{Agent, Queue},
+    ids::{AgentId, QueueId, TenantId},
+    limits::OUTSIDE_NUMBERS_MAX,
+    name::{CallerNumber, Name},
+    number_class::{NumberClass, premium_range, without_trunk_zeros},
+    state::State,
+    time::UtcMillis,
+};
+
+pub(super) const PREFIXES: Shape =
+    List(&Written(Syntax::Prefix), Order::Unique, OUTSIDE_NUMBERS_MAX);
+pub(super) const GRANTED_CLASSES: Shape = List(&OneOf(&["foreign", "premium"]), Order::Unique, 2);
+pub(super) const BARRED: Shape =
+    List(&OneOf(&["national", "foreign", "premium"]), Order::Unique, 3);
+
+/// Shorter numbers are extensions of a telephone system.
+const SUBSCRIBER_DIGITS_MIN: usize = 7;
+
+/// Why an outside number is to be called.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Door {
+    /// An agent's own call, or a callback that was promised for a time.
+    Agent,
+    /// A consultation, a transfer or a redirect.
+    Transfer,
+    /// A waiting caller has asked for it.
+    Callback,
+    /// A step of a call flow.
+    Flow,
+}
+
+/// For whom an outside number is to be called.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Exit {
+    pub door: Door,
+    pub tenant: TenantId,
+    pub queue: Option<QueueId>,
+    pub agent: Option<AgentId>,
+}
+
+/// What allows a call. A `holder` is a tenant, a queue or an agent, as `queue sales`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Grant {
+    /// The door needs none.
+    Unneeded,
+    Prefix {
+        holder: String,
+        prefix: String,
+    },
+    Classes(Vec<NumberClass>),
+}
+
+/// What forbids a call. Appended to, never reordered.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum Ban {
+    #[error(
+        "the number's country is not known; write it as +442079460089, or give the nodes [sip] country"
+    )]
+    NoCountry,
+    #[error("{holder} bars the numbers that begin with {prefix}, by --barred-number")]
+    Prefix { holder: String, prefix: String },
+    #[error("{holder} bars {} numbers, by --barred-class", class.word())]
+    Class { holder: String, class: NumberClass },
+    #[error("the number is on the do-not-call list {0}")]
+    DoNotCall(Name),
+    #[error(
+        "the number is {class}, which neither the tenant, the queue nor the agent may call; allow it with --outside-number \
+         or --outside-class {class}, or name your own country with `tandem tenant set --country`",
+        class = .0.word()
+    )]
+    NotGranted(NumberClass),
+    #[error("that time is outside the hours of calendar {0}; choose a time within them")]
+    Hours(Name),
+    #[error(
+        "the tenant's calling hours name calendar {0}, which does not exist; add it with `tandem calendar put`"
+    )]
+    NoCalendar(Name),
+}
+
+/// The limits of one tenant or agent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct OutsideLimits {
+    pub calls: Option<u64>,
+    pub minutes: Option<u64>,
+}
+
+/// A tenant, a queue or an agent.
+#[derive(Clone, Copy)]
+struct Holder<'a> {
+    state: &'a State,
+    kind: Kind,
+    tenant: TenantId,
+    name: &'a Name,
+}
+
+impl<'a> Holder<'a> {
+    /// All three kinds have these settings under the same keys.
+    fn texts(self, setting: &Setting) -> impl Iterator<Item = &'a str> + use<'a> {
+        let list =
+            self.state.extra(self.kind, self.tenant, self.name, setting).and_then(Value::as_list);
+        list.into_iter().flatten().filter_map(Value::as_text)
+    }
+
+    fn title(self) -> String {
+        format!("{} {}", self.kind.word(), self.name)
+    }
+}
+
+impl State {
+    /// Decides whether a number may be called.
+    ///
+    /// # Errors
+    /// The first rule that forbids it.
+    pub fn judge_exit(&self, exit: Exit, number: &CallerNumber) -> Result<Grant, Ban> {
+        let (holders, text) = (self.holders(exit), number.expose());
+        let list = self
+            .of_tenant(exit.tenant, &center::DO_NOT_CALL)
+            .and_then(|it| it.as_text()?.parse::<Name>().ok());
+        let needs_grant = matches!(exit.door, Door::Agent | Door::Transfer);
+        if !text.starts_with('+') || text.starts_with("+0") {
+            // No bar could recognise it.
+            let bars = |it: &Holder<'_>| {
+                it.texts(&center::BARRED_NUMBERS).chain(it.texts(&center::BARRED_CLASSES)).count()
+                    > 0
+            };
+            let is_extension = exit.door == Door::Flow && text.len() < SUBSCRIBER_DIGITS_MIN;
+            let is_refused =
+                needs_grant || !is_extension && (list.is_some() || holders.iter().any(bars));
+            return if is_refused { Err(Ban::NoCountry) } else { Ok(Grant::Unneeded) };
+        }
+        let plain = without_trunk_zeros(text);
+        let countries = || holders.iter().flat_map(|it| it.texts(&center::COUNTRIES));
+        let mut classes = NumberClass::of(text, countries());
+        // In Italy the zero belongs to the number, and in the other countries it changes nothing.
+        if !classes.contains(&NumberClass::Premium)
+            && !text.starts_with("+39")
+            && premium_range(&plain).is_some()
+        {
+            classes.push(NumberClass::Premium);
+        }
+        for spelling in [text, &plain].into_iter().take(if text.starts_with("+39") { 1 } else { 2 })
+        {
+            if let Some(list) =
+                list.as_ref().filter(|list| self.reaches_listed(exit.tenant, list, spelling))
+            {
+                return Err(Ban::DoNotCall(list.clone()));
+            }
+            holders.iter().try_for_each(|holder| check_bars(*holder, spelling, &classes))?;
+        }
+        if needs_grant { grant(&holders, exit.door, text, classes) } else { Ok(Grant::Unneeded) }
+    }
+
+    /// Telephone networks ignore surplus digits, so a number also reaches the listed one with which it begins.
+    fn reaches_listed(&self, tenant: TenantId, list: &Name, number: &str) -> bool {
+        let shorter = (SUBSCRIBER_DIGITS_MIN + 1..number.len()).filter_map(|end| number.get(..end));
+        shorter.chain([number]).any(|start| self.is_listed(tenant, list, &CallerNumber::new(start)))
+    }
+
+    /// A lent agent's own rules are those of another tenant, who does not pay for this call.
+    fn holders(&self, Exit { tenant, queue, agent, .. }: Exit) -> Vec<Holder<'_>> {
+        let agent = agent.and_then(|id| self.agents.get(&id)).filter(|row| row.tenant == tenant);
+        let named = [
+            self.tenants.get(&tenant).map(|row| (Kind::Tenant, &row.name)),
+            queue.and_then(|id| self.queues.get(&id)).map(|row| (Kind::Queue, &row.name)),
+            agent.map(|row| (Kind::Agent, &row.name)),
+        ];
+        named
+            .into_iter()
+            .flatten()
+            .map(|(kind, name)| Holder { state: self, kind, tenant, name })
+            .collect()
+    }
+
+    /// Checks that a promised callback may go to a number at a time.
+    ///
+    /// # Errors
+    /// The calendar that is closed then, or missing.
+    pub fn check_calling_hours(
+        &self,
+        tenant: TenantId,
+        number: &CallerNumber,
+        at: UtcMillis,
+    ) -> Result<(), Ban> {
+        let all = self
+            .of_tenant(tenant, &center::CALLING_HOURS)
+            .and_then(Value::as_table)
+            .into_iter()
+            .flatten();
+        let nearest = all
+            .filter(|(prefix, _)| number.expose().starts_with(*prefix))
+            .max_by_key(|(prefix, _)| prefix.len());
+        let Some(name) = nearest.and_then(|(_, name)| name.as_text()?.parse::<Name>().ok()) else {
+            return Ok(());
+        };
+        let id = self.index.calendar_by_name.get(&(tenant, name.clone()));
+        match id.and_then(|id| self.calendars.get(id)) {
+            Some(calendar) if calendar.is_open(at) => Ok(()),
+            Some(_) => Err(Ban::Hours(name)),
+            None => Err(Ban::NoCalendar(name)),
+        }
+    }
+
+    /// The limits of an agent, or else of the tenant as a whole.
+    #[must_use]
+    pub fn outside_limits(&self, tenant: TenantId, agent: Option<AgentId>) -> OutsideLimits {
+        let whole = |setting| match agent {
+            None => self.of_tenant(tenant, setting)?.as_whole(),
+            Some(id) => {
+                self.extra(Kind::Agent, tenant, &self.agents.get(&id)?.name, setting)?.as_whole()
+            }
+        };
+        OutsideLimits {
+            calls: whole(&center::OUTSIDE_CALLS_MAX),
+            minutes: whole(&center::OUTSIDE_MINUTES_MAX),
+        }
+    }
+
+    /// The queue for which an agent calls unless they name one.
+    #[must_use]
+    pub fn calls_for(&self, row: &Agent) -> Option<&Queue> {
+        let chosen = self.extra(Kind::Agent, row.tenant, &row.name, &agent::CALLS_FOR);
+        let chosen =
+            chosen.and_then(|name| self.queue_named(row.tenant, &name.as_text()?.parse().ok()?));
+        let served =
+            row.after.map(|after| after.queue).into_iter().chain(row.queues.iter().copied());
+        let mut all = chosen.into_iter().chain(served.filter_map(|id| self.queues.get(&id)));
+        all.find(|queue| queue.tenant == row.tenant && queue.retiring.is_none())
+    }
+
+    /// The number that calls for a queue show. It is never another tenant's.
+    #[must_use]
+    pub fn shown_number(&self, row: &Queue) -> Option<Name> {
+        if let Some(chosen) = self.of_queue(row, &queue::SHOWN_NUMBER).and_then(Value::as_text) {
+            let number = self.numbers.get(&chosen.parse().ok()?)?;
+            return (number.tenant == row.tenant).then(|| number.number.clone());
+        }
+        let own = self.numbers.iter().filter(|it| it.queue == row.id && is_dialable(&it.number));
+        let own = own.min_by_key(|it| (self.direct_agent(it).is_some(), &it.number));
+        // No number leads to a queue for voicemail, and its callers are still called back.
+        own.map(|it| it.number.clone()).or_else(|| self.first_number(row.tenant))
+    }
+
+    pub(super) fn first_number(&self, tenant: TenantId) -> Option<Name> {
+        let mut own =
+            self.numbers.iter().filter(|it| it.tenant == tenant && is_dialable(&it.number));
+        own.find(|it| self.direct_agent(it).is_none()).map(|it| it.number.clone())
+    }
+}
+
+fn is_dialable(number: &Name) -> bool {
+    number.as_str().bytes().all(|byte| byte == b'+' || byte.is_ascii_digit())
+}
+
+fn check_bars(holder: Holder<'_>, number: &str, classes: &[NumberClass]) -> Result<(), Ban> {
+    if let Some(prefix) =
+        holder.texts(&center::BARRED_NUMBERS).find(|prefix| number.starts_with(prefix))
+    {
+        return Err(Ban::Prefix { holder: holder.title(), prefix: prefix.to_owned() });
+    }
+    let barred = classes
+        .iter()
+        .find(|class| holder.texts(&center::BARRED_CLASSES).any(|word| word == class.word()));
+    barred.map_or(Ok(()), |class| Err(Ban::Class { holder: holder.title(), class: *class }))
+}
+
+fn grant(
+    holders: &[Holder<'_>],
+    door: Door,
+    number: &str,
+    classes: Vec<NumberClass>,
+) -> Result<Grant, Ban> {
+    let has_class = |class: &NumberClass| {
+        *class == NumberClass::National
+            || holders
+                .iter()
+                .any(|it| it.texts(&center::OUTSIDE_CLASSES).any(|word| word == class.word()))
+    };
+    let is_premium = classes.contains(&NumberClass::Premium) && !has_class(&NumberClass::Premium);
+    let range = premium_range(number).map_or(usize::MAX, str::len);
+    // A queue's prefixes were once for transfers alone. They serve agents' own calls when the tenant has named its country.
+    let has_country = holders.iter().any(|it| it.texts(&center::COUNTRIES).next().is_some());
+    for holder in
+        holders.iter().filter(|it| has_country || door == Door::Transfer || it.kind != Kind::Queue)
+    {
+        // Transfers by a queue's prefixes are older than the classes, and reach what they always did.
+        let is_whole = !is_premium || door == Door::Transfer && holder.kind == Kind::Queue;
+        let mut prefixes = holder.texts(&center::OUTSIDE_NUMBERS);
+        if let Some(prefix) = prefixes
+            .find(|prefix| number.starts_with(prefix) && (is_whole || prefix.len() >= range))
+        {
+            return Ok(Grant::Prefix { holder: holder.title(), prefix: prefix.to_owned() });
+        }
+    }
+    match classes.iter().rfind(|class| !has_class(class)) {
+        Some(lacking) => Err(Ban::NotGranted(*lacking)),
+        None => Ok(Grant::Classes(classes)),
+    }
+}
