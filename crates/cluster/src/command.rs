@@ -32,6 +32,7 @@ use crate::{
     leg::{DialogRecord, Endpoint, MediaRecord},
     limits::{IDEMPOTENCY_MS, WINDOW_MAX},
     node::{RelayRecord, SipEndpoint},
+    outgoing::OutgoingCommand,
     oversight::SupervisorRequest,
     passed::Passes,
     phone::PhoneCommand,
@@ -129,7 +130,7 @@ pub enum Command {
     Converse { contact: ContactId, ask: AgentRequest },
     /// An agent's phone asks to hold, consult or transfer.
     LegAsks(LegFact<Box<PhoneAsks>>),
-    /// An agent's phone calls a third party.
+    /// An agent's phone calls somebody: a third party, if the agent has a call.
     AdmitSecondCall(Box<SecondCall>),
     /// Seats, PINs and feature codes.
     Phone(PhoneCommand),
@@ -173,6 +174,8 @@ pub enum Command {
     Supervise { contact: ContactId, supervisor: Name, ask: SupervisorRequest },
     /// A caller's relay has stopped for the pause that began at this time.
     LegPaused(LegFact<ClusterTime>),
+    /// Agents' own calls, promised callbacks, and reports of emergency calls.
+    Outgoing(Box<OutgoingCommand>),
 }
 
 impl Command {
@@ -201,6 +204,12 @@ impl From<HistoryCommand> for Command {
 impl From<RecordingCommand> for Command {
     fn from(command: RecordingCommand) -> Self {
         Self::Recording(Box::new(command))
+    }
+}
+
+impl From<OutgoingCommand> for Command {
+    fn from(command: OutgoingCommand) -> Self {
+        Self::Outgoing(Box::new(command))
     }
 }
 
@@ -409,6 +418,8 @@ pub enum Reply {
         begins_in: Millis,
         ends_in: Millis,
     },
+    /// The id of a promised callback.
+    Promised(crate::ids::Ordinal),
 }
 
 /// Why a command was not carried out.
@@ -650,6 +661,10 @@ pub enum Rejection {
         "queue {0} takes only calls that can be recorded, and no node can store them now, or the tenant's quota is used up"
     )]
     CallMustBeRecordable(Name),
+    #[error(
+        "there is no promised callback {0}; `tandem contact promises` lists those that are not due yet"
+    )]
+    PromiseMustExist(u64),
 }
 
 fn explain_malformed(stored: &str) -> String {

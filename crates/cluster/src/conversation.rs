@@ -232,7 +232,7 @@ pub enum RequestId {
     Refer(u32),
 }
 
-/// An agent's phone has made a second call, to consult.
+/// An agent's phone has dialled. Beside a call, that is a consultation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SecondCall {
     /// The id comes from the proposer's reserved block.
@@ -284,7 +284,7 @@ pub enum Refusal {
     CarrierTransfers,
     #[error(
         "this caller is still waiting, and can be transferred only to an outside number, before the call is answered, \
-         and if their trunk's returns_by is redirect or both; see \"Trunks\" in the manual"
+         and if their trunk's returns_by is redirect or both, and the tenant has no limits for outside calls; see \"Trunks\" in the manual"
     )]
     NoRedirect,
     #[error(
@@ -321,4 +321,24 @@ pub enum Refusal {
         "this agent may not listen to colleagues; allow it with `tandem agent set NAME --may-supervise`"
     )]
     AgentMayNotSupervise,
+    #[error(transparent)]
+    Banned(tandem_routing::settings::Ban),
+    #[error("{} has reached the limit for outside calls; try later, or raise --{}", agent.as_ref().map_or("the tenant".to_owned(), |name| format!("agent {name}")), limit.word())]
+    LimitIsReached { limit: crate::outgoing::Limit, agent: Option<Name> },
+    #[error(
+        "agent {0} is in a call, or their phone rings; try again afterwards, or use `tandem contact consult`"
+    )]
+    AgentIsInACall(Name),
+    #[error(
+        "a call is made for a queue, and there is none; name one, or give the agent one with --queue or --calls-for"
+    )]
+    NoQueueToCallFor,
+    #[error("the agent does not serve queue {0}, and cannot call for it; name one of theirs")]
+    NotTheirQueue(Name),
+    #[error(
+        "queue {0} has no number to show; give it one of the tenant's with `tandem queue set {0} --shown-number`"
+    )]
+    NoNumberToShow(Name),
+    #[error("a callback can be promised only for a time in the next 90 days; check the date")]
+    TimeIsOutOfReach,
 }

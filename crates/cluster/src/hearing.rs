@@ -124,6 +124,12 @@ impl Machine {
             Stage::Returning(_) => true,
         }
     }
+
+    /// True while the colleague who is the caller holds the call at their phone.
+    pub(crate) fn is_held_by_colleague(&self, contact: ContactId) -> bool {
+        let media = || self.callers_leg(contact).and_then(Leg::media);
+        self.is_internal(contact) && media().is_some_and(|media| is_deaf(media.direction))
+    }
 }
 
 /// A phone that receives no audio holds its call (RFC 3264 section 8.4).

@@ -74,6 +74,7 @@ pub(crate) struct Index {
     /// For each contact that holds an agent's place in line, the contact that this agent serves.
     pub(crate) consultations: BTreeMap<ContactId, ContactId>,
     pub(crate) seats: BTreeSet<(AgentId, PhoneId)>,
+    pub(crate) internal_legs: BTreeSet<(AgentId, LegId)>,
     /// No zeros are kept.
     pub(crate) calls_by_trunk: BTreeMap<Name, usize>,
     /// No zeros are kept.

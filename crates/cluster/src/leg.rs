@@ -31,9 +31,9 @@ pub struct Owner {
 /// Whose leg it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LegRole {
-    /// The caller's: they invited us, or asked to be called back and are invited.
+    /// The caller's: they invited us, or we invite them for a callback or for an agent's own call.
     Caller,
-    /// An agent's: we invite their phone.
+    /// An agent's: we invite their phone, unless they have dialled.
     Agent {
         /// The agent whose phone it is.
         agent: AgentId,
@@ -100,6 +100,8 @@ pub enum EndCause {
     Transferred,
     /// The caller's flow, voicemail or rating has come to its end.
     FlowOver,
+    /// The call that an agent has placed has not come about. They hear why before we hang up.
+    CallFailed(crate::outgoing::CallResult),
 }
 
 /// Whether the owner has the peer's word that the dialog lives.

@@ -297,3 +297,25 @@ const _: () = assert!(STORED_PER_COMMAND_MAX * (2 * STRETCHES_MAX * 8 + 200) <= 
 /// A node that has been down for this long no longer counts as having its copies of recordings, in milliseconds.
 /// At the limit: other nodes make new copies.
 pub const COPIES_AWAITED_MS: u64 = 3_600_000;
+
+/// Callbacks that one tenant has promised for a time.
+/// At the limit: a further promise is refused.
+pub const PROMISES_PER_TENANT_MAX: usize = 10_000;
+
+/// The same for all tenants together.
+/// At the limit: a further promise is refused.
+pub const PROMISES_MAX: usize = 50_000;
+
+/// How far ahead a callback can be promised, in milliseconds.
+/// At the limit: the promise is refused.
+pub const PROMISED_AHEAD_MS_MAX: u64 = 90 * 86_400_000;
+
+/// For how long after a refusal a limit for outside calls counts as reached, in milliseconds.
+pub const LIMIT_REPORTED_MS: u64 = 900_000;
+
+/// Emergency calls that are listed.
+/// At the limit: the oldest goes. Its events stay in the history.
+pub const EMERGENCY_CALLS_MAX: usize = 1_000;
+
+/// For how long after an emergency call began a call to its shown number rings its phone, in milliseconds.
+pub const EMERGENCY_RETURN_MS: u64 = 3 * 3_600_000;

@@ -29,6 +29,7 @@ use crate::{
     conversation::Conversation,
     conversion::Conversion,
     drill::{Drill, DrillSchedule, StepReport, TestCalls},
+    emergency::EmergencyCall,
     feed::{Draft, FEED_SINCE, FeedHead},
     figures::{NumberInterval, OpenQuarter},
     history::{EndedContact, clock::FormerClock, erasure::Erasure, record::Passage},
@@ -38,6 +39,7 @@ use crate::{
     limits::{DIGEST_EVERY, TAKEOVER_WORK_MAX},
     node::{Checkpoint, Duty, Header, IdempotencyRow, Node, OutboundTrunk, ReplyRow, Window},
     once::Admission,
+    outgoing::{InternalLeg, Outgoing, OutgoingInterval, OutsideLeg, Promise, Usage},
     oversight::{Observer, Oversight},
     passed::Passed,
     phone::{Pin, Seat},
@@ -171,6 +173,13 @@ tables! {
             pub(crate) recorded_days: RecordedDay,
             pub(crate) unfit_stores: UnfitStore,
             pub(crate) stored_messages: StoredMessage,
+            pub(crate) outgoing: Outgoing,
+            pub(crate) internal_legs: InternalLeg,
+            pub(crate) outside_legs: OutsideLeg,
+            pub(crate) usages: Usage,
+            pub(crate) outgoing_intervals: OutgoingInterval,
+            pub(crate) promises: Promise,
+            pub(crate) emergency_calls: EmergencyCall,
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,
@@ -290,7 +299,10 @@ impl Machine {
     #[must_use]
     pub fn next_deadline(&self) -> Option<ClusterTime> {
         let own = self.index.expiries.first().map(|(at, _)| *at);
-        [own, self.queue.next_deadline(), self.drain_deadline()].into_iter().flatten().min()
+        [own, self.queue.next_deadline(), self.drain_deadline(), self.promise_deadline()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// True when work is left that no deadline announces: the leader proposes `ContinueWork`.
@@ -437,6 +449,7 @@ impl Machine {
             self.compose(composed, events);
             self.follow_visits(events);
             self.follow_oversight(events);
+            self.follow_internal_legs(events);
             self.keep_records(events.get(event_count..).unwrap_or_default());
             if self.header().machine_version >= FEED_SINCE {
                 self.note(envelope, events.get(event_count..).unwrap_or_default(), outcome.is_ok());
@@ -464,6 +477,7 @@ impl Machine {
     /// Legs whose row, contact, or other side changed in this entry.
     fn changed_legs(&self) -> BTreeSet<LegId> {
         let mut changed: BTreeSet<LegId> = self.legs.touched().copied().collect();
+        changed.extend(self.outside_legs.touched().map(|(_, leg)| *leg));
         let mut contacts: BTreeSet<_> = self.queue.touched_contacts().collect();
         contacts.extend(self.conversations.touched());
         contacts.extend(self.visits.touched());
@@ -523,6 +537,7 @@ impl Machine {
         self.tokens.iter().for_each(|row| index.add_token(row));
         self.oversights.iter().for_each(|row| index.add_oversight(row));
         self.stored_messages.iter().for_each(|row| index.add_stored_message(row));
+        index.internal_legs.extend(self.internal_legs.iter().map(|row| (row.agent, row.leg)));
         self.index = index;
     }
 
@@ -648,6 +663,7 @@ impl Machine {
             }
             Command::LegPaused(fact) => self.leg_paused(proposer, fact),
             Command::Drill(command) => self.drill_command(proposer, command, events),
+            Command::Outgoing(command) => self.outgoing_command(proposer, command, events),
         }
         .map(|reply| match reply {
             Reply::Queue(tandem_routing::command::Reply::Done) => Reply::Done,

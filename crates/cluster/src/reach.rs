@@ -11,7 +11,7 @@ use tandem_routing::{
 use crate::{
     binding::PhoneTarget,
     ids::{AgentId, NodeId, TenantId},
-    leg::{DialogRecord, Leg, LegPhase, LegRole, Owner, Transport},
+    leg::{DialogRecord, Leg, LegPhase, Owner, Transport},
     machine::Machine,
     node::Node,
 };
@@ -35,12 +35,7 @@ impl Machine {
             return None;
         }
         let dialog = leg.dialog()?;
-        let phone = match leg.role {
-            LegRole::Agent { agent, .. }
-            | LegRole::SecondCall { agent }
-            | LegRole::Supervisor { agent } => self.phone_in_call(agent, &dialog),
-            LegRole::Caller | LegRole::Outside => None,
-        };
+        let phone = self.agent_on(leg).and_then(|agent| self.phone_in_call(agent, &dialog));
         let node = match (&phone, &leg.invitation) {
             (Some(phone), _) => self.nodes.get(&phone.edge.node),
             (None, Some(invitation)) => self.nodes.get(&invitation.by.node),

@@ -116,6 +116,7 @@ impl Machine {
         self.compose(0, &mut events);
         self.follow_visits(&mut events);
 
+        self.follow_internal_legs(&mut events);
         self.keep_records(&events);
         self.queue.commit();
     }

@@ -37,6 +37,10 @@ pub struct SipView {
     pub listener: Option<Box<Bridge>>,
     /// For the phones of an agent, while they ring.
     pub encryption: Option<Encryption>,
+    /// True for a caller's leg that goes to an agent's phone.
+    pub is_internal: bool,
+    /// True while this leg rings for a call that an agent has placed.
+    pub is_placed: bool,
 }
 
 /// What an agent learns of a call before they answer it.
@@ -70,7 +74,9 @@ impl Leg {
 impl Machine {
     pub(crate) fn sip_view(&self, leg: &Leg) -> SipView {
         let trunk = self.trunk_legs.get(&leg.id).cloned();
-        let view = SipView { trunk, passed: self.passed_to(leg), ..SipView::default() };
+        let is_internal = self.internal_legs.contains(&leg.id);
+        let view =
+            SipView { trunk, is_internal, passed: self.passed_to(leg), ..SipView::default() };
         if leg.phase != LegPhase::Inviting {
             return SipView { connected: self.connected(leg).map(Box::new), ..view };
         }
@@ -80,12 +86,11 @@ impl Machine {
             is_forwarded: self.rings_for_flow(leg.contact, leg.id).is_some(),
             caller_is_unanswered: caller.is_some_and(Leg::is_unanswered_caller),
             listener: self.listener_of(leg).map(Box::new),
-            encryption: match leg.role {
-                LegRole::Agent { agent, .. } | LegRole::Supervisor { agent } => {
-                    Some(self.encryption_of(Some(agent), self.seats_of(agent)))
-                }
-                LegRole::Caller | LegRole::Outside | LegRole::SecondCall { .. } => None,
-            },
+            encryption: self
+                .agent_on(leg)
+                .map(|agent| self.encryption_of(Some(agent), self.seats_of(agent))),
+            is_placed: leg.role == LegRole::Caller
+                && self.queue.contacts().get(&leg.contact).is_some_and(|row| row.is_placed()),
             ..view
         }
     }

@@ -19,6 +19,7 @@ use crate::{
     history::HistoryCommand,
     leg::{DialogRecord, Protection, Transport},
     node::DUTY_SINCE,
+    outgoing::{OUTGOING_SINCE, OutgoingCommand},
     oversight::{Mode, SupervisorRequest},
     passed::{LOOPS_SINCE, PassedHeader, PassedName},
     phone::{Code, PHONES_SINCE, PhoneCommand},
@@ -173,6 +174,13 @@ impl Command {
                 | ScheduleCommand::SetObstacle { .. } => HISTORY_SINCE,
             },
             Self::Reseal(_) => ENCRYPTION_SINCE,
+            Self::Outgoing(command) => match **command {
+                OutgoingCommand::Call { .. }
+                | OutgoingCommand::WrongNumber(_)
+                | OutgoingCommand::Promise { .. }
+                | OutgoingCommand::CancelPromise { .. }
+                | OutgoingCommand::NoteEmergency(_) => OUTGOING_SINCE,
+            },
             Self::Recording(command) => match **command {
                 RecordingCommand::ReportStored(_)
                 | RecordingCommand::Adopt(_)

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use tandem_routing::{name::Name, time::Millis};
+use tandem_routing::{entity::Contact, name::Name, time::Millis};
 
 use crate::{
     binding::PhoneTarget,
@@ -50,7 +50,7 @@ pub struct LegView {
     pub home: Option<Box<Home>>,
     /// For how long a new owner leaves a conversation on a relay that it cannot reach.
     pub stay: Option<Millis>,
-    /// How long a call to an outside number may last.
+    /// How long a call to an outside number may still last.
     pub length_max: Option<Millis>,
 }
 
@@ -146,16 +146,13 @@ impl Machine {
             oversight,
             home: self.home_of(leg).map(Box::new),
             stay: self.stay_of(leg),
-            length_max: (leg.role == LegRole::Outside)
-                .then(|| self.queue.outside_call_max(leg.tenant)),
+            length_max: self.length_left(leg),
         })
     }
 
     /// A phone that registers anew under another Contact has two bindings for a while, with one source: it rings once.
     fn other_phones(&self, leg: &Leg) -> Vec<PhoneTarget> {
-        let (LegRole::Agent { agent, .. } | LegRole::Supervisor { agent }, Some(invitation)) =
-            (leg.role, &leg.invitation)
-        else {
+        let (Some(agent), Some(invitation)) = (self.agent_on(leg), &leg.invitation) else {
             return Vec::new();
         };
         let first = &invitation.target;
@@ -222,7 +219,12 @@ impl Machine {
 
     fn agent_goal(&self, leg: &Leg) -> Goal {
         if self.being_called_for(leg.contact).is_some() {
-            return self.early_media(self.callers_leg(leg.contact)).unwrap_or(Goal::Treat);
+            let is_placed = self.queue.contacts().get(&leg.contact).is_some_and(Contact::is_placed);
+            let own_sound = if is_placed { Goal::RingBack } else { Goal::Treat };
+            return self.early_media(self.callers_leg(leg.contact)).unwrap_or(own_sound);
+        }
+        if self.is_held_by_colleague(leg.contact) {
+            return Goal::Treat;
         }
         let bridge = self.callers_leg(leg.contact).and_then(|other| self.bridge(other));
         bridge

@@ -99,6 +99,7 @@ impl Machine {
         self.forget_phone(agent.into(), events);
         self.leave_seats(agent, events);
         self.pins.remove(&agent);
+        self.forget_usages(|_, row| row.agent == Some(agent));
     }
 
     /// Removes the bindings, secret and seat of a removed phone.

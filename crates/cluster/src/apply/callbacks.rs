@@ -7,41 +7,22 @@ use std::net::{IpAddr, SocketAddr};
 
 use tandem_routing::{
     command::{Command as QueueCommand, Event, Rejection as QueueRejection},
-    entity::{ContactState, Unreached},
-    name::{CallerNumber, Name},
+    entity::{Contact, ContactState, Unreached},
+    name::CallerNumber,
+    settings::{Door, Exit},
 };
 
+use super::legs::renew;
 use crate::{
-    binding::PhoneTarget,
     command::{Answered, LegFact, Outcome, Rejection, Reply},
-    ids::{AgentId, ContactId, LegEpoch, LegId, OfferNumber, SiteId, TenantId},
-    leg::{
-        Control, EndCause, EndingFrom, Endpoint, Invitation, Leg, LegPhase, LegRole, Owner,
-        Transport,
-    },
+    conversation::Refusal,
+    ids::{AgentId, ContactId, LegId, OfferNumber},
+    leg::{EndCause, EndingFrom, Endpoint, Leg, LegPhase, LegRole, Owner},
     machine::Machine,
     node::OutboundTrunk,
-    records::Records,
-    trunk::TrunkLeg,
+    outgoing::{CallKind, OutgoingCall},
     view::{Goal, Ring},
 };
-
-use super::{legs::renew, trunks::Among};
-
-/// A call to an outside number.
-pub(crate) struct OutgoingCall {
-    pub(crate) tenant: TenantId,
-    pub(crate) contact: ContactId,
-    pub(crate) role: LegRole,
-    pub(crate) number: CallerNumber,
-    /// The center's number that the other side sees.
-    pub(crate) shown: Name,
-    /// The agent for whom it is made, and their site.
-    pub(crate) agent: Name,
-    pub(crate) site: SiteId,
-    /// The owner of that agent's leg, which makes the call if it can.
-    pub(crate) near: Option<Owner>,
-}
 
 impl Machine {
     pub(crate) fn set_outbound_trunk(
@@ -110,12 +91,26 @@ impl Machine {
         if self.queue.contacts().contains(&contact) && !self.can_call_out() {
             return Err(Rejection::Queue(QueueRejection::CallbackMustBePossible));
         }
+        if self.is_internal(contact) {
+            return Err(Rejection::Queue(QueueRejection::ContactMustBeACall(contact)));
+        }
+        if let Some(row) = self.queue.contacts().get(&contact) {
+            let number = to.as_ref().unwrap_or(&row.caller);
+            // The queue itself refuses what is no number.
+            if let Err(ban @ Refusal::Banned(_)) = self.check_exit(callback_exit(row, None), number)
+            {
+                return Err(Rejection::Conversation(ban));
+            }
+        }
         self.run_queue(&QueueCommand::CallBack { contact, to }, events)
     }
 
     /// The key that a waiting caller presses to ask for a callback.
     pub(crate) fn callback_key(&self, leg: &Leg) -> Option<char> {
-        if leg.role != LegRole::Caller || leg.phase != LegPhase::Active {
+        if leg.role != LegRole::Caller
+            || leg.phase != LegPhase::Active
+            || self.internal_legs.contains(&leg.id)
+        {
             return None;
         }
         let contact = self.queue.contacts().get(&leg.contact).filter(|row| row.is_waiting())?;
@@ -157,7 +152,7 @@ impl Machine {
         }
         let agent_leg = self.index.leg_by_offer.get(&offer).and_then(|leg| self.legs.get(leg));
         let call = OutgoingCall {
-            tenant: contact.tenant,
+            exit: callback_exit(contact, Some(agent)),
             contact: id,
             role: LegRole::Caller,
             number: callback.to.clone(),
@@ -166,71 +161,29 @@ impl Machine {
             site: row.site,
             near: agent_leg.map(|leg| leg.owner),
         };
-        if self.dial_out(call).is_none() {
+        if self.dial_out(call).is_err() {
             self.queue.unreached(id, Unreached::NotCalled, events);
         }
     }
 
-    /// Creates the leg of a call through a trunk; `None` when no running node has a trunk for it.
-    pub(crate) fn dial_out(&mut self, mut call: OutgoingCall) -> Option<LegId> {
-        // A test call tries one trunk, and shows the only number of its own that the carrier knows.
-        let tested = if call.tenant == TenantId::TESTS { self.test_calls() } else { None };
-        let tested = tested.and_then(|wanted| wanted.carrier.as_ref());
-        let only = tested.map(|carrier| &carrier.trunk);
-        if let Some(carrier) = tested {
-            call.shown = carrier.number.clone();
-        }
-        let number = call.number.expose();
-        // The owner finds the address of a configured trunk, and logs it with each INVITE.
-        let configured = |among| {
-            let (owner, trunk) = self.pick_trunk(call.near, call.site, among, only)?;
-            Some((owner, Some(trunk), format!("tel:{number}"), String::new()))
+    /// False when an agent would be rung in vain for a callback.
+    pub(crate) fn may_call_back(&mut self, id: ContactId, agent: AgentId) -> bool {
+        let Some(contact) = self.queue.contacts().get(&id) else { return false };
+        let Some(number) = contact.callback.as_ref().map(|callback| callback.to.clone()) else {
+            return true;
         };
-        let of_a_file = || {
-            only.is_none().then_some(())?;
-            let (owner, at) = self.nearest_outbound_trunk(call.near, call.site)?;
-            Some((owner, None, format!("sip:{number}@{at}"), at.to_string()))
-        };
-        let (owner, trunk, contact_uri, source) =
-            configured(Among::Working).or_else(of_a_file).or_else(|| configured(Among::All))?;
-        let target = PhoneTarget { contact_uri, transport: Transport::Udp, source, edge: owner };
-        let caller = CallerNumber::new(call.shown.as_str());
-        let invitation =
-            Invitation { target, agent: call.agent, caller, called: call.shown, by: owner };
-        let id = LegId { group: self.group, ordinal: self.queue.reserve_ordinals(1) };
-        self.insert_leg(Leg {
-            id,
-            tenant: call.tenant,
-            contact: call.contact,
-            role: call.role,
-            owner,
-            epoch: LegEpoch(1),
-            control: Control::Held,
-            phase: LegPhase::Inviting,
-            invitation: Some(Box::new(invitation)),
-            records: Records::default(),
-        });
-        if let Some(trunk) = trunk {
-            self.put_trunk_leg(TrunkLeg { leg: id, tenant: call.tenant, trunk, invite: None });
-        }
-        Some(id)
+        let is_promised =
+            self.outgoing.get(&id).is_some_and(|row| row.about.kind == CallKind::Promised);
+        let is_out_of_hours = is_promised
+            && self.queue.utc().is_some_and(|now| {
+                self.queue.check_calling_hours(contact.tenant, &number, now).is_err()
+            });
+        !is_out_of_hours
+            && self.can_call_out()
+            && self.admit_exit(callback_exit(contact, Some(agent)), &number).is_ok()
     }
 
-    fn nearest_outbound_trunk(
-        &self,
-        agent_node: Option<Owner>,
-        site: SiteId,
-    ) -> Option<(Owner, SocketAddr)> {
-        let agent_node = agent_node.filter(|owner| self.outbound_trunk(*owner).is_some());
-        let owner = agent_node.or_else(|| {
-            self.pick_node_that(site, |node| {
-                self.outbound_trunk(Owner { node: node.id, epoch: node.epoch }).is_some()
-            })
-        })?;
-        Some((owner, socket(self.outbound_trunk(owner)?)?))
-    }
-
-    /// The goal of a leg that calls a caller back.
+    /// The goal of a leg that calls a caller back, or the other party of a placed call.
     pub(crate) fn call_goal(&self, leg: &Leg) -> Option<Goal> {
         let contact = self.queue.contacts().get(&leg.contact)?;
         let ContactState::Calling { offer, .. } = contact.state else { return None };
@@ -303,7 +256,11 @@ impl Machine {
     }
 }
 
-fn socket(at: &Endpoint) -> Option<SocketAddr> {
+pub(crate) fn socket(at: &Endpoint) -> Option<SocketAddr> {
     let address: IpAddr = at.address.parse().ok()?;
     (at.port > 0).then_some(SocketAddr::new(address, at.port))
+}
+
+fn callback_exit(contact: &Contact, agent: Option<AgentId>) -> Exit {
+    Exit { door: Door::Callback, tenant: contact.tenant, queue: Some(contact.queue), agent }
 }

@@ -7,10 +7,10 @@ use tandem_routing::{
     entity::{Channel, Contact, ContactState, EndReason, WorkState},
     limits::OFFER_BACKSTOP_MS,
     name::{CallerNumber, Name},
+    settings::{Door, Exit},
     time::Millis,
 };
 
-use super::callbacks::OutgoingCall;
 use crate::{
     command::{LegFact, Outcome, Rejection, Reply},
     conversation::{
@@ -20,6 +20,7 @@ use crate::{
     ids::{AgentId, ContactId, LegEpoch, LegId, QueueId, TenantId},
     leg::{Control, EndCause, Leg, LegPhase, LegRole, Owner},
     machine::Machine,
+    outgoing::{Callee, OUTGOING_SINCE, OutgoingCall},
     oversight::SUPERVISE_CODE,
     recording::RECORDING_SINCE,
     records::Records,
@@ -27,13 +28,6 @@ use crate::{
 
 /// The machine version since which a transfer to the one whom the agent has called completes that consultation.
 const PLAIN_REFER_SINCE: u16 = 8;
-
-/// A target, looked up.
-enum Found {
-    Agent(AgentId),
-    Queue(Destination),
-    Outside(CallerNumber),
-}
 
 /// A call in which an agent talks.
 struct Call {
@@ -46,6 +40,13 @@ struct Call {
 }
 
 impl Machine {
+    /// An agent who dials a queue does not gain its rights.
+    fn exit_of(&self, call: &Call) -> Exit {
+        let own = || self.queue.calls_for(self.queue.agents().get(&call.agent)?).map(|row| row.id);
+        let queue = if self.is_internal(call.contact) { own() } else { Some(call.queue) };
+        Exit { door: Door::Transfer, tenant: call.tenant, queue, agent: Some(call.agent) }
+    }
+
     /// An operator or application asks, for a contact's agent.
     pub(crate) fn converse(
         &mut self,
@@ -78,6 +79,15 @@ impl Machine {
         let (contact, role) = (leg.contact, leg.role);
         if leg.phase != LegPhase::Active {
             return Err(Rejection::LegPhaseMustFit { leg: fact.leg });
+        }
+        if let Some(row) = self.internal_legs.get(&fact.leg)
+            && matches!(
+                fact.fact.ask,
+                AgentRequest::Hold | AgentRequest::Transfer(_) | AgentRequest::Consult(_)
+            )
+            && let Err(refusal) = self.change_sides(row.agent, events)
+        {
+            return Ok(Reply::Refused(refusal));
         }
         let is_main = self.agents_leg(contact).is_some_and(|main| main.id == fact.leg);
         if let LegRole::Supervisor { .. } = role {
@@ -118,7 +128,7 @@ impl Machine {
         true
     }
 
-    /// An agent's phone calls a third party while it holds the caller.
+    /// An agent's phone has dialled: a third party while it holds the caller, or else a call of its own.
     pub(crate) fn admit_second_call(
         &mut self,
         proposer: Owner,
@@ -131,6 +141,19 @@ impl Machine {
             && self.header().machine_version >= RECORDING_SINCE
         {
             let admitted = self.admit_observer(proposer, second, number, events);
+            return admitted
+                .map(|contact| Reply::CallAdmitted { contact })
+                .map_err(Rejection::Conversation);
+        }
+        let has_call = self
+            .queue
+            .agents()
+            .get(&second.agent)
+            .is_none_or(|row| matches!(row.work, WorkState::Busy(_)));
+        if !has_call && self.internal_leg_of(second.agent).is_some() {
+            self.change_sides(second.agent, events).map_err(Rejection::Conversation)?;
+        } else if !has_call && self.header().machine_version >= OUTGOING_SINCE {
+            let admitted = self.admit_own_call(proposer, second, events);
             return admitted
                 .map(|contact| Reply::CallAdmitted { contact })
                 .map_err(Rejection::Conversation);
@@ -211,8 +234,10 @@ impl Machine {
                 self.complete(id, third, events)?;
             }
             (AgentRequest::Transfer(target), _) => match self.find(&call, target)? {
-                Found::Queue(to) => self.transfer_to_queue(id, &to, events)?,
-                Found::Outside(number) if self.may_refer(id) => {
+                Callee::Queue(to) => self.transfer_to_queue(id, &to, events)?,
+                Callee::Outside(number)
+                    if self.may_refer(id) && !self.has_outside_limits(self.exit_of(&call)) =>
+                {
                     self.begin_return(id, number, ReturnStep::Refer);
                 }
                 found => self.begin_third(&call, found, Purpose::Transfer, events)?,
@@ -256,13 +281,13 @@ impl Machine {
             return false;
         }
         let leg = third.party.leg().and_then(|leg| self.legs.get(&leg));
-        match (self.look_up(call, target), third.party) {
-            (Ok(Found::Agent(id)), _) => leg
+        match (self.look_up_for(call, target), third.party) {
+            (Ok(Callee::Agent(id)), _) => leg
                 .is_some_and(|leg| matches!(leg.role, LegRole::Agent { agent, .. } if agent == id)),
-            (Ok(Found::Outside(number)), _) => {
+            (Ok(Callee::Outside(number)), _) => {
                 leg.is_some_and(|leg| leg.calls_outside(number.expose()))
             }
-            (Ok(Found::Queue(to)), Party::Queued(waiting)) => {
+            (Ok(Callee::Queue(to)), Party::Queued(waiting)) => {
                 self.queue.contacts().get(&waiting).is_some_and(|it| to.is_queue_of(it))
             }
             _ => false,
@@ -270,9 +295,9 @@ impl Machine {
     }
 
     /// Looks a target up, for a call without a third party.
-    fn find(&self, call: &Call, target: &Target) -> Result<Found, Refusal> {
+    fn find(&self, call: &Call, target: &Target) -> Result<Callee, Refusal> {
         self.check_plain_talk(call.contact)?;
-        self.look_up(call, target)
+        self.look_up_for(call, target)
     }
 
     /// Checks that a caller has their agent and nobody else.
@@ -285,20 +310,30 @@ impl Machine {
         }
     }
 
-    fn look_up(&self, call: &Call, target: &Target) -> Result<Found, Refusal> {
-        // An agent who serves another tenant's queue dials their colleagues at home. The API names that tenant's agents.
+    fn look_up_for(&self, call: &Call, target: &Target) -> Result<Callee, Refusal> {
         let home = self.queue.agents().get(&call.agent).map_or(call.tenant, |row| row.tenant);
+        let callee = self.look_up([call.tenant, home], target)?;
+        if let Callee::Outside(number) = &callee {
+            self.check_exit(self.exit_of(call), number)?;
+        }
+        Ok(callee)
+    }
+
+    /// An agent who serves another tenant's queue dials their colleagues at `home`. The API names that tenant's agents.
+    pub(crate) fn look_up(
+        &self,
+        [tenant, home]: [TenantId; 2],
+        target: &Target,
+    ) -> Result<Callee, Refusal> {
         let agent = |tenant, name: &Name| {
-            self.queue.agent_named(tenant, name).map(|row| Found::Agent(row.id))
+            self.queue.agent_named(tenant, name).map(|row| Callee::Agent(row.id))
         };
         let queue = |name: &Name| {
-            self.queue
-                .queue_named(call.tenant, name)
-                .map(|row| Found::Queue(Destination::queue(row)))
+            self.queue.queue_named(tenant, name).map(|row| Callee::Queue(Destination::queue(row)))
         };
         let (text, number) = match target {
             Target::Agent(name) => {
-                return agent(call.tenant, name)
+                return agent(tenant, name)
                     .ok_or(Refusal::Queue(QueueRejection::AgentMustExist(name.clone())));
             }
             Target::Queue(name) => {
@@ -308,35 +343,21 @@ impl Machine {
             Target::Dialled { text, number } => (text.expose(), number),
         };
         let name: Option<Name> = text.parse().ok();
-        let own_number = |name: &Name| {
-            let row = self.queue.numbers().get(name).filter(|row| row.tenant == call.tenant);
-            row.map(|row| Found::Queue(Destination::number(row)))
-        };
-        let outside =
-            || self.check_outside(call.queue, number).map(|()| Found::Outside(number.clone()));
-        (self.queue.agent_numbered(home, text).map(|row| Found::Agent(row.id)))
+        let own_number =
+            |name: &Name| {
+                let row = self.queue.numbers().get(name).filter(|row| row.tenant == tenant)?;
+                Some(self.queue.direct_agent(row).map_or_else(
+                    || Callee::Queue(Destination::number(row)),
+                    |it| Callee::Agent(it.id),
+                ))
+            };
+        (self.queue.agent_numbered(home, text).map(|row| Callee::Agent(row.id)))
             .or_else(|| name.as_ref().and_then(own_number))
             .or_else(|| number.expose().parse().ok().as_ref().and_then(own_number))
             .or_else(|| name.as_ref().and_then(|name| agent(home, name)))
             .or_else(|| name.as_ref().and_then(queue))
-            .map_or_else(outside, Ok)
-    }
-
-    /// Checks that a queue allows an outside number. Otherwise any agent's phone could run up a bill.
-    pub(super) fn check_outside(
-        &self,
-        queue: QueueId,
-        number: &CallerNumber,
-    ) -> Result<(), Refusal> {
-        if !number.is_dialable() {
-            return Err(Refusal::UnknownTarget);
-        }
-        let queue = self.queue.queues().get(&queue).ok_or(Refusal::UnknownTarget)?;
-        if self.queue.allows_outside(queue, number.expose()) {
-            Ok(())
-        } else {
-            Err(Refusal::NumberIsNotAllowed(queue.name.clone()))
-        }
+            .or_else(|| number.is_dialable().then(|| Callee::Outside(number.clone())))
+            .ok_or(Refusal::UnknownTarget)
     }
 
     /// Calls an outside number for a caller whom the carrier does not take back. Their agent may have hung up.
@@ -355,13 +376,13 @@ impl Machine {
             return Err(Refusal::NoConversation);
         };
         let call = Call { contact: id, tenant, queue, agent, owner: leg.owner };
-        self.begin_third(&call, Found::Outside(number), Purpose::Transfer, events)
+        self.begin_third(&call, Callee::Outside(number), Purpose::Transfer, events)
     }
 
     fn begin_third(
         &mut self,
         call: &Call,
-        found: Found,
+        found: Callee,
         purpose: Purpose,
         events: &mut Vec<Event>,
     ) -> Result<(), Refusal> {
@@ -376,17 +397,17 @@ impl Machine {
     fn call_third(
         &mut self,
         call: &Call,
-        found: Found,
+        found: Callee,
         purpose: Purpose,
         events: &mut Vec<Event>,
     ) -> Result<Party, Refusal> {
         let leg = match found {
-            Found::Queue(to) => {
+            Callee::Queue(to) => {
                 let waiting = self.queue.wait_for_colleague(self.group, call.contact, &to, events);
                 return waiting.map(Party::Queued).map_err(Refusal::Queue);
             }
-            Found::Agent(colleague) => self.call_colleague(call, colleague, purpose, events)?,
-            Found::Outside(number) => self.call_outside(call, number).ok_or(Refusal::NoTrunk)?,
+            Callee::Agent(colleague) => self.call_colleague(call, colleague, purpose, events)?,
+            Callee::Outside(number) => self.call_outside(call, number)?,
         };
         let ring = self.legs.get(&leg).map_or(Millis(0), |leg| self.ring_time(leg));
         Ok(Party::Ringing { leg, until: self.queue.now() + ring + Millis(OFFER_BACKSTOP_MS) })
@@ -409,7 +430,7 @@ impl Machine {
             true => named(colleague.name.clone()),
             false => Refusal::ColleagueAbroadIsUnavailable,
         };
-        if !colleague.has_room(Channel::Voice) {
+        if !colleague.has_room(Channel::Voice) || self.internal_leg_of(id).is_some() {
             return Err(refusal(Refusal::ColleagueIsBusy));
         }
         // The display names the one whom the colleague will hear first.
@@ -424,14 +445,24 @@ impl Machine {
         Ok(self.ring_agent(tenant, call.contact, LegRole::Agent { agent: id, offer }, invitation))
     }
 
-    fn call_outside(&mut self, call: &Call, number: CallerNumber) -> Option<LegId> {
-        let agent = self.queue.agents().get(&call.agent)?;
+    fn call_outside(&mut self, call: &Call, number: CallerNumber) -> Result<LegId, Refusal> {
+        let rows =
+            self.queue.agents().get(&call.agent).zip(self.queue.contacts().get(&call.contact));
+        let (agent, contact) = rows.ok_or(Refusal::NoTrunk)?;
+        // A call between agents has no number that was called.
+        let queue =
+            self.queue.queues().get(&call.queue).filter(|queue| {
+                queue.name == contact.called && self.outgoing.contains(&contact.id)
+            });
+        let shown = queue
+            .and_then(|queue| self.queue.shown_number(queue))
+            .unwrap_or_else(|| contact.called.clone());
         self.dial_out(OutgoingCall {
-            tenant: call.tenant,
+            exit: self.exit_of(call),
             contact: call.contact,
             role: LegRole::Outside,
             number,
-            shown: self.queue.contacts().get(&call.contact)?.called.clone(),
+            shown,
             agent: agent.name.clone(),
             site: agent.site,
             near: Some(call.owner),
@@ -540,7 +571,7 @@ impl Machine {
     }
 
     /// Tells the queue whether a caller is on hold, for statistics and supervisors.
-    pub(super) fn follow_hold(&mut self, contact: ContactId) {
+    pub(crate) fn follow_hold(&mut self, contact: ContactId) {
         let hold = if self.is_on_hold(contact) { Hold::Begins } else { Hold::Ends };
         self.queue.set_hold(contact, hold);
     }

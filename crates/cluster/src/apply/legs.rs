@@ -125,6 +125,7 @@ impl Machine {
     ) -> Outcome {
         let answered = &fact.fact;
         check_dialog(&answered.dialog)?;
+        self.outside_leg_answered((self.owned(proposer, fact)?.tenant, fact.leg));
         let leg = self.owned(proposer, fact)?;
         if leg.role == LegRole::Caller {
             let leg = leg.clone();
@@ -158,6 +159,9 @@ impl Machine {
                 _ => LegPhase::Active,
             };
         });
+        if inviting && self.agent_is_on_the_line(contact, events) {
+            return Ok(Reply::Done);
+        }
         let accept = QueueCommand::Accept { offer: answered.offer, contact };
         match self.queue.apply(self.group, &accept, events) {
             Ok(reply) => {
@@ -208,7 +212,10 @@ impl Machine {
         cause: DeclineCause,
         events: &mut Vec<Event>,
     ) {
-        if self.queue.offers().contains(&offer) {
+        if self.being_called_for(contact) == Some(offer) {
+            // The agent has not taken the call that their click has made.
+            self.queue.unreached(contact, Unreached::AgentGone, events);
+        } else if self.queue.offers().contains(&offer) {
             let decline = QueueCommand::Decline { offer, contact, cause };
             if let Err(rejection) = self.queue.apply(self.group, &decline, events) {
                 debug_assert!(false, "a standing offer is declined: {rejection}");
@@ -318,10 +325,13 @@ impl Machine {
                 }
                 Event::CallerReturned(contact) => self.stop_calling(contact),
                 Event::ContactConnected { contact, offer, .. } => {
+                    self.outgoing_answered(contact);
                     self.colleague_found(contact, offer, events);
                 }
                 Event::ColleagueReleased(contact) => self.third_failed(contact, events),
+                Event::CallFailed { contact, why } => self.placed_call_failed(contact, why),
                 Event::CallerReached(_)
+                | Event::ContactPlaced(_)
                 | Event::ContactEnqueued(_)
                 | Event::ContactMoved { .. }
                 | Event::ContactTransferred { .. }
@@ -344,6 +354,9 @@ impl Machine {
         if self.index.leg_by_offer.contains_key(&offer) || !self.queue.offers().contains(&offer) {
             return;
         }
+        if !self.may_call_back(contact, agent) {
+            return self.queue.unreached(contact, Unreached::NotCalled, events);
+        }
         let (Some(row), Some(call)) =
             (self.queue.agents().get(&agent), self.queue.contacts().get(&contact))
         else {
@@ -353,10 +366,7 @@ impl Machine {
             // A written contact rings no phone; the agent answers through the API.
             return;
         }
-        if call.callback.is_some() && !self.can_call_out() {
-            // Do not ring an agent for a caller whom no node can call.
-            return self.queue.unreached(contact, Unreached::NotCalled, events);
-        }
+
         match self.invitation(row, call.caller.clone(), call.called.clone()) {
             Some(invitation) => {
                 self.ring_agent(row.tenant, contact, LegRole::Agent { agent, offer }, invitation);
@@ -467,7 +477,7 @@ impl Machine {
         }
     }
 
-    pub(super) fn end_agent_legs(&mut self, contact: ContactId, cause: EndCause) {
+    pub(crate) fn end_agent_legs(&mut self, contact: ContactId, cause: EndCause) {
         let legs: Vec<LegId> = self
             .legs_of(contact)
             .filter(|leg| leg.role != LegRole::Caller)
@@ -515,8 +525,9 @@ impl Machine {
     pub(crate) fn remove_leg(&mut self, id: LegId) {
         if let Some(leg) = self.legs.remove(&id) {
             self.index.remove_leg(leg);
-            let contact = leg.contact;
+            let (contact, tenant) = (leg.contact, leg.tenant);
             self.forget_passed(contact, id);
+            self.release_outside_leg((tenant, id));
         }
         if let Some(row) = self.trunk_legs.remove(&id) {
             self.index.remove_trunk_leg(row);

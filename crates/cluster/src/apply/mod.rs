@@ -1,7 +1,7 @@
 //! What each command does, by family. Each function checks before it changes anything.
 
 mod bindings;
-mod callbacks;
+pub(crate) mod callbacks;
 mod configuration;
 mod conversations;
 mod endings;
@@ -11,5 +11,5 @@ mod parties;
 mod returns;
 mod seats;
 mod takeover;
-mod trunks;
+pub(crate) mod trunks;
 pub(crate) mod visits;

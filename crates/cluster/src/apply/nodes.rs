@@ -312,6 +312,7 @@ impl Machine {
         if self.drain_deadline().is_some_and(|at| at <= self.queue.now()) {
             self.reopen_drained_site(events);
         }
+        self.keep_due_promises(events);
         while let Some((at, expiry)) = self.index.expiries.first().cloned() {
             if at > self.queue.now() || !self.queue.take_step() {
                 break;

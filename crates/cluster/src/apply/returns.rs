@@ -10,6 +10,7 @@ use tandem_routing::{
     entity::{Contact, ContactState, EndReason},
     limits::OFFER_BACKSTOP_MS,
     name::{CallerNumber, Name},
+    settings::{Door, Exit},
     time::Millis,
     trunk::ReturnsBy,
 };
@@ -58,7 +59,16 @@ impl Machine {
         {
             return Err(Refusal::NoRedirect);
         }
-        self.check_outside(contact.queue, number)?;
+        let exit = Exit {
+            door: Door::Transfer,
+            tenant: contact.tenant,
+            queue: Some(contact.queue),
+            agent: None,
+        };
+        self.check_exit(exit, number)?;
+        if self.has_outside_limits(exit) {
+            return Err(Refusal::NoRedirect);
+        }
         self.begin_return(id, number.clone(), ReturnStep::Redirect);
         Ok(())
     }

@@ -123,6 +123,9 @@ impl Machine {
             (LegRole::Agent { offer, agent }, LegPhase::Inviting) => {
                 self.queue.offer_owner_lost(offer, events);
                 self.queue.set_device(agent, DeviceState::Recovering, events);
+                if self.being_called_for(leg.contact) == Some(offer) {
+                    self.queue.unreached(leg.contact, Unreached::OwnerLost, events);
+                }
             }
             (LegRole::Supervisor { .. }, LegPhase::Inviting) => {
                 self.end_leg(leg.id, EndCause::Failed)

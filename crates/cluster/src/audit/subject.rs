@@ -21,6 +21,7 @@ use crate::{
     ids::{ContactId, NodeId, TenantId},
     machine::Machine,
     node::Duty,
+    outgoing::OutgoingCommand,
     phone::PhoneCommand,
     prompt::PromptCommand,
     recording::{RecordingCommand, Stretch},
@@ -68,7 +69,8 @@ impl Subject {
             Self::Drill(id) => Thing::named("drill", id, []),
             Self::New(thing) => {
                 let name = match reply {
-                    Reply::Queue(QueueReply::Enqueued { contact, .. }) => contact.to_string(),
+                    Reply::Queue(QueueReply::Enqueued { contact, .. })
+                    | Reply::CallAdmitted { contact } => contact.to_string(),
                     Reply::Queue(QueueReply::PlanBegun { plan }) => plan.0.to_string(),
                     Reply::DrillBegun(id) => id.to_string(),
                     _ => String::new(),
@@ -207,6 +209,27 @@ impl Machine {
                 let asked = [("supervision", text(ask.word())), ("supervisor", text(supervisor))];
                 (self.tenant_of_contact(*contact), named("contact", contact, asked))
             }
+            Command::Outgoing(command) => match &**command {
+                // The numbers are personal data.
+                OutgoingCommand::Call { tenant, agent, .. } => (
+                    *tenant,
+                    Subject::New(Thing::named("contact", "", [("placed_by", text(agent))])),
+                ),
+                OutgoingCommand::Promise { tenant, due, .. } => (
+                    *tenant,
+                    named(
+                        "promise",
+                        self.queue.counters().ordinal.0,
+                        [("due_utc_ms", Value::Whole(due.0))],
+                    ),
+                ),
+                OutgoingCommand::CancelPromise { tenant, id, .. } => {
+                    (*tenant, named("promise", id.0, []))
+                }
+                OutgoingCommand::WrongNumber(_) | OutgoingCommand::NoteEmergency(_) => {
+                    return (TenantId::CLUSTER, Vec::new());
+                }
+            },
             Command::Recording(command) => match **command {
                 RecordingCommand::Hold { tenant, contact } => {
                     (tenant, named("recording", contact, [("hold", text("set"))]))

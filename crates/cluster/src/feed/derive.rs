@@ -171,14 +171,19 @@ impl<'a> Noting<'a> {
             Event::ContactTransferred { contact, agent, queue, talk } => {
                 self.transferred(*contact, *agent, *queue, *talk)
             }
-            Event::ColleagueReleased(_) => None,
+            Event::ColleagueReleased(_) | Event::ContactPlaced(_) | Event::CallFailed { .. } => {
+                None
+            }
             Event::ContactUnconfirmed(id) => self.contact(*id).map(|seen| {
                 (seen.row.tenant, What::ContactUnconfirmed { contact: *id, queue: seen.queue })
             }),
             Event::ContactConfirmed(id) => self.contact(*id).map(|seen| {
                 (seen.row.tenant, What::ContactConfirmed { contact: *id, queue: seen.queue })
             }),
-            Event::ContactEnded { contact, reason } => Some(self.ended(contact, *reason)),
+            // A placed call has records of its own, so that nobody counts it as an incoming one.
+            Event::ContactEnded { contact, reason } => {
+                (!contact.is_placed()).then(|| self.ended(contact, *reason))
+            }
             Event::CallbackPromised(id) => self.promised(*id),
             Event::CallbackBegun { contact, agent, .. } => self.callback_begun(*contact, *agent),
             Event::CallbackFailed { contact, agent, why } => self.contact(*contact).map(|seen| {
@@ -343,7 +348,7 @@ impl<'a> Noting<'a> {
         offer: OfferNumber,
         agent: AgentId,
     ) -> Option<(TenantId, What)> {
-        let Seen { row, queue } = self.contact(id)?;
+        let Seen { row, queue } = self.contact(id).filter(|seen| !seen.row.is_placed())?;
         let (agent, site) = self.agent_name(agent);
         // Who made the phone ring knows best for how long.
         let ring = match &self.envelope.command {

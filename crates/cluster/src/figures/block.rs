@@ -27,10 +27,15 @@ pub enum Subject {
     Agent = 2,
     /// A called number.
     Number = 3,
+    /// The calls that agents have placed for a queue.
+    QueuesCalls = 4,
+    /// The same by agent.
+    AgentsCalls = 5,
 }
 
 impl Subject {
-    pub const ALL: [Self; 4] = [Self::Queue, Self::Site, Self::Agent, Self::Number];
+    pub const ALL: [Self; 6] =
+        [Self::Queue, Self::Site, Self::Agent, Self::Number, Self::QueuesCalls, Self::AgentsCalls];
 }
 
 /// How long a block's period is. Hours and days are those of UTC. The numbers stand in keys.

@@ -174,6 +174,18 @@ impl Machine {
                     rows.map(|row| (row.sums.tenant, row.number.as_str(), row.sums.clone())),
                 )
             }
+            Subject::QueuesCalls | Subject::AgentsCalls => {
+                let from = (start, place.subject as u8, TenantId(0), String::new());
+                let rows = self
+                    .outgoing_intervals
+                    .iter_from(&from)
+                    .take_while(|row| (row.start, row.subject) == (from.0, from.1));
+                place.blocks(
+                    self.group,
+                    now,
+                    rows.map(|row| (row.tenant, row.name.as_str(), row.sums.clone())),
+                )
+            }
             Subject::Site => {
                 let counted =
                     |site| state.site_intervals().get(&(start, site)).cloned().unwrap_or_default();

@@ -88,6 +88,7 @@ impl Erasure {
             | What::CallerReached { contact, caller, .. }
             | What::CallerReturned { contact, caller, .. }
             | What::ContactTransferred { contact, caller, .. }
+            | What::OutgoingBegun { contact, caller, .. }
             | What::FlowEntered { contact, caller, .. } = &mut record.what
                 && (theirs.contains(contact) || self.is_about(record.tenant, caller, row.head.time))
             {
@@ -128,6 +129,7 @@ impl Machine {
             return Err(Rejection::LimitReached { what, limit: ERASURES_MAX as u64 });
         }
         spellings.iter().for_each(|caller| self.queue.forget_caller(tenant, caller));
+        self.cancel_promises(|row| row.tenant == tenant && spellings.contains(&row.number));
         let (id, asked, spellings) =
             (self.queue.counters().ordinal, self.now(), spellings.to_vec());
         self.erasures.insert(Erasure { id, tenant, spellings, asked, done_at: BTreeSet::new() });

@@ -26,6 +26,7 @@ use crate::{
 /// The formats of [`EndedContact`] that this program writes.
 const WITHOUT_RECORD: u8 = 2;
 const WITH_RECORD: u8 = 3;
+const OUTGOING: u8 = 4;
 
 /// Changes of the history. Appended to, never reordered.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,9 +72,15 @@ pub struct EndedContact {
 impl EndedContact {
     #[must_use]
     pub fn stored(&self, group: GroupId) -> RowChange {
-        let mut value = vec![if self.record.is_some() { WITH_RECORD } else { WITHOUT_RECORD }];
+        let outgoing = self.record.as_ref().map(|record| record.outgoing.as_ref());
+        let mut value = vec![match outgoing {
+            None => WITHOUT_RECORD,
+            Some(None) => WITH_RECORD,
+            Some(Some(_)) => OUTGOING,
+        }];
         append(self, &mut value);
         self.record.iter().for_each(|record| append(record, &mut value));
+        outgoing.flatten().into_iter().for_each(|about| append(about, &mut value));
         RowChange {
             key: history_key(group, self.contact.id),
             value: Some(value),
@@ -88,6 +95,10 @@ impl EndedContact {
             (&WITH_RECORD, body) => {
                 whole(body).map(|(row, record)| Self { record: Some(record), ..row })
             }
+            (&OUTGOING, body) => whole(body).map(|(row, record, about)| Self {
+                record: Some(Record { outgoing: Some(about), ..record }),
+                ..row
+            }),
             (&WITHOUT_RECORD, body) => whole(body),
             (1, body) => whole::<EndedContactV1>(body).map(Self::from),
             _ => None,

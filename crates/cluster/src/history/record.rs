@@ -15,6 +15,7 @@ use crate::{
     ids::{AgentId, ContactId, QueueId, TenantId},
     limits::RECORD_ENTRIES_MAX,
     machine::Machine,
+    outgoing::About,
     rows::rows,
 };
 
@@ -29,6 +30,9 @@ pub struct Record {
     pub way: Way,
     /// Its caller was erased.
     pub is_erased: bool,
+    /// Stored behind the record, in a format of its own.
+    #[serde(skip)]
+    pub outgoing: Option<About>,
 }
 
 /// The queues and the conversations of a contact, in their order.
@@ -104,6 +108,7 @@ impl Machine {
                 began: self.utc_at(contact.admitted),
                 ended: self.utc_at(ended.ended),
                 is_erased: false,
+                outgoing: None,
                 site: self.queue.sites().get(&contact.ingress).map(|row| row.name.clone()),
                 way: self.way_of(contact, ended.ended),
             }
@@ -151,7 +156,8 @@ impl Machine {
         let found =
             self.history.iter().rposition(|row| row.contact.id == id && row.record.is_none());
         if let Some(at) = found {
-            let record = self.record_of(&self.history[at]);
+            let mut record = self.record_of(&self.history[at]);
+            record.outgoing = self.close_outgoing(id, self.history[at].reason, record.way.talked());
             let EndedContact { contact, reason, ended, .. } = &self.history[at];
             let (tenant, called) = (contact.tenant, contact.called.clone());
             let target =
@@ -165,8 +171,8 @@ impl Machine {
                 sums.count_answer(waited, Millis(0), target);
                 sums.handled = 1;
             }
-            // An agent who waits for a colleague has called no number.
-            if *reason != EndReason::Consultation {
+            // An agent who waits for a colleague has called no number, nor has anybody whom we have called.
+            if *reason != EndReason::Consultation && record.outgoing.is_none() {
                 self.count_number(tenant, &called, &sums);
             }
             // Without a clock the record gets its time when it is read.

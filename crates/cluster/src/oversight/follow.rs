@@ -77,9 +77,13 @@ impl Machine {
             && self.rules_of(row.id).is_some()
     }
 
-    /// How the queue of a live call records.
+    /// How the queue of a live call records. Calls between agents are never recorded.
     pub(crate) fn rules_of(&self, id: ContactId) -> Option<RecordingRules> {
-        let contact = self.queue.contacts().get(&id).filter(|row| row.channel == Channel::Voice)?;
+        let contact = self
+            .queue
+            .contacts()
+            .get(&id)
+            .filter(|row| row.channel == Channel::Voice && !self.is_internal(id))?;
         self.queue.recording_rules(self.queue.queues().get(&contact.queue)?)
     }
 

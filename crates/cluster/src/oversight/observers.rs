@@ -146,7 +146,9 @@ impl Machine {
         let (Some((contact, _)), Some(row)) = (rows, self.queue.agents().get(&agent)) else {
             return Err(Refusal::NoConversation);
         };
-        if !row.has_room(Channel::Voice) || self.observers.iter().any(|other| other.agent == agent)
+        if !row.has_room(Channel::Voice)
+            || self.internal_leg_of(agent).is_some()
+            || self.observers.iter().any(|other| other.agent == agent)
         {
             return Err(Refusal::SupervisorIsBusy(row.name.clone()));
         }

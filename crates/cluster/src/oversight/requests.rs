@@ -97,7 +97,7 @@ impl Machine {
     }
 
     /// An agent's name as a tenant may know it; `None` for one whom another tenant has lent.
-    pub(super) fn name_for(&self, tenant: TenantId, agent: AgentId) -> Option<Name> {
+    pub(crate) fn name_for(&self, tenant: TenantId, agent: AgentId) -> Option<Name> {
         self.queue
             .agents()
             .get(&agent)

@@ -202,6 +202,7 @@ impl Machine {
             let gone: Vec<TenantId> =
                 announcing.filter(|tenant| !self.has_tenant(*tenant)).collect();
             gone.into_iter().for_each(|tenant| self.set_announcement(tenant, None));
+            self.forget_usages(|machine, row| !machine.has_tenant(row.tenant));
         }
     }
 

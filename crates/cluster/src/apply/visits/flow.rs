@@ -55,10 +55,14 @@ impl World for Caller<'_> {
 
 impl Machine {
     /// The visit of a new caller who hears something before any queue: a flow, or the announcement for everybody.
+    /// The caller of a direct number has one too.
     pub(crate) fn visit_before_queue(&self, call: &AdmitCall) -> Result<Option<Visit>, Rejection> {
         let Some(number) = self.queue.numbers().get(&call.called) else { return Ok(None) };
         let tenant = number.tenant;
-        if self.queue.flow_of_number(number).is_none() && self.announcement(tenant).is_none() {
+        if self.queue.flow_of_number(number).is_none()
+            && self.announcement(tenant).is_none()
+            && self.queue.direct_agent(number).is_none()
+        {
             return Ok(None);
         }
         let in_flows = self.index.callers_in_flows.get(&tenant).copied().unwrap_or(0);
@@ -93,8 +97,11 @@ impl Machine {
         flow.leads_to_announce(&Caller { state: &self.queue, tenant: *tenant, number: caller })
     }
 
-    /// Sends a caller to the flow of their number, or else to its queue.
+    /// Sends a caller to the agent of their number, or else to its flow, or else to its queue.
     pub(super) fn follow_number(&mut self, visit: &mut Visit, events: &mut Vec<Event>) {
+        if self.ring_directly(visit, events) {
+            return;
+        }
         if self.enter_flow_of_number(visit) {
             self.walk_on(visit, Input::GoOn, events);
         } else {
@@ -231,6 +238,13 @@ impl Machine {
     /// A queue has ended a caller's wait. True when their flow takes them back.
     pub(super) fn sent_away(&mut self, contact: ContactId, events: &mut Vec<Event>) -> bool {
         let visit = self.line_of(contact).and_then(|leg| self.visit_of(leg));
+        if let Some(mut visit) = visit.filter(|visit| self.has_flow_behind_agent(visit)).cloned() {
+            self.go_on_without_contact(&mut visit, VisitState::Gone);
+            self.enter_flow_of_number(&mut visit);
+            self.walk_on(&mut visit, Input::GoOn, events);
+            self.put_visit(visit);
+            return true;
+        }
         let Some(mut visit) = visit.filter(|visit| self.has_way_out_of_queue(visit)).cloned()
         else {
             return false;

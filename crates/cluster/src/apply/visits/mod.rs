@@ -3,6 +3,7 @@
 //! Each function works on a copy of the row, and whoever took the copy puts it back.
 
 pub(crate) mod aside;
+mod direct;
 mod flow;
 mod listening;
 mod marks;
@@ -231,6 +232,9 @@ impl Machine {
         let Some(leg) = self.line_of(id).map(|leg| leg.id) else {
             return self.caller_left(visit, events);
         };
+        if self.has_missed_agent(&visit) {
+            return self.end_contact(id, EndReason::Overflowed, events);
+        }
         if visit.leg != leg {
             // They were called back, or have called again.
             (visit.leg, visit.heard) = (leg, HeardSoFar::default());
@@ -281,7 +285,10 @@ impl Machine {
         events: &mut Vec<Event>,
     ) -> bool {
         match reason {
-            EndReason::AgentHungUp => self.ask_for_rating(contact),
+            // Only those who have called us are asked.
+            EndReason::AgentHungUp if !contact.is_placed() && !self.is_internal(contact.id) => {
+                self.ask_for_rating(contact)
+            }
             EndReason::WaitedTooLong | EndReason::Overflowed => self.sent_away(contact.id, events),
             _ => false,
         }

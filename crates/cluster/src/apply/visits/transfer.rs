@@ -5,17 +5,18 @@ use tandem_routing::{
     command::Event,
     limits::OFFER_BACKSTOP_MS,
     name::CallerNumber,
+    settings::{Door, Exit},
     time::{ClusterTime, Millis},
 };
 
 use super::{flow::Line, stop_playback};
 use crate::{
-    apply::callbacks::OutgoingCall,
     conversation::{Conversation, LastRequests, Stage},
     ids::{ContactId, LegId, TenantId},
     leg::{EndCause, LegPhase, LegRole},
     limits::{LOOP_ROUNDS_WITHHELD_MAX, TRANSFERS_PER_CALLER_MAX},
     machine::Machine,
+    outgoing::OutgoingCall,
     passed::LOOPS_SINCE,
     visit::{Visit, VisitState},
 };
@@ -88,15 +89,12 @@ impl Machine {
 
     fn dial_for_flow(&mut self, visit: &Visit, to: &str) -> Option<LegId> {
         let number = CallerNumber::new(to);
-        if !number.is_dialable()
-            || self.has_too_many_outside_calls(visit)
-            || self.has_come_back(visit, to)
-        {
+        if self.has_too_many_outside_calls(visit) || self.has_come_back(visit, to) {
             return None;
         }
         let site = self.queue.site_named(&visit.ingress)?.id;
         self.dial_out(OutgoingCall {
-            tenant: visit.tenant,
+            exit: Exit { door: Door::Flow, tenant: visit.tenant, queue: None, agent: None },
             contact: visit.contact,
             role: LegRole::Outside,
             number,
@@ -105,6 +103,7 @@ impl Machine {
             site,
             near: self.legs.get(&visit.leg).map(|leg| leg.owner),
         })
+        .ok()
     }
 
     fn has_too_many_outside_calls(&self, visit: &Visit) -> bool {

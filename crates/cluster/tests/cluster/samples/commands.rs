@@ -138,6 +138,7 @@ pub(crate) fn label(command: &Command) -> &'static str {
         Command::Recording(_) => "recording",
         Command::Supervise { .. } => "supervise",
         Command::LegPaused(_) => "leg_paused",
+        Command::Outgoing(_) => "outgoing",
     }
 }
 

@@ -193,6 +193,7 @@ fn the_history_keeps_its_encoding() {
         is_erased: true,
         site: Some(name("lon")),
         way: way(),
+        outgoing: None,
     });
     let ended = EndedContact { contact, reason: EndReason::CallerHungUp, ended: TIME, record };
     let kept = Samples::read("history-since-10.hex")

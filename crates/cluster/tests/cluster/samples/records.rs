@@ -53,6 +53,13 @@ pub(crate) fn record_label(what: &What) -> &'static str {
         What::Recording { .. } => "recording",
         What::Supervision { .. } => "supervision",
         What::HelpAsked { .. } => "help_asked",
+        // And these in `outgoing`.
+        What::OutgoingBegun { .. } => "outgoing_begun",
+        What::OutgoingAnswered { .. } => "outgoing_answered",
+        What::OutgoingEnded { .. } => "outgoing_ended",
+        What::LimitReached { .. } => "limit_reached",
+        What::Promise { .. } => "promise",
+        What::Emergency { .. } => "emergency",
     }
 }
 
