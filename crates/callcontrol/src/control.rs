@@ -41,6 +41,8 @@ pub struct CallControl {
     pub(crate) registrar: Registrar,
     pub(crate) invites: Rate,
     pub(crate) registers: Rate,
+    /// INVITEs to emergency numbers, which a flood of others must not keep out.
+    pub(crate) emergency_invites: Rate,
 }
 
 impl CallControl {
@@ -57,6 +59,7 @@ impl CallControl {
         Self {
             invites: Rate::per_second(settings.rates.invites),
             registers: Rate::per_second(settings.rates.registers),
+            emergency_invites: Rate::per_second(settings.rates.invites),
             core: Core::new(settings, sip, prng),
             legs: BTreeMap::new(),
             calls: BTreeMap::new(),
@@ -70,6 +73,7 @@ impl CallControl {
         self.take(now, input);
         self.drain_sip(now);
         self.follow_phones(now);
+        self.follow_emergencies(now);
         while let Some(id) = self.core.turns.next() {
             self.with_leg(id, |core, leg| {
                 if leg.takeover.as_ref().is_some_and(|t| t.step == TakeoverStep::Waiting) {
@@ -328,9 +332,10 @@ impl CallControl {
 
     /// Forgets a leg that the log has forgotten too, or never had.
     fn close_told(&mut self, id: LegId) {
-        let known = self.legs.get(&id).filter(|leg| leg.view.is_some()).map(|leg| leg.epoch);
-        if let Some(epoch) = known {
-            self.core.former.is_over(id, epoch);
+        // The log would never end the entry of an emergency call's leg.
+        let known = self.legs.get(&id).filter(|leg| leg.view.is_some() && !leg.is_local());
+        if let Some(leg) = known {
+            self.core.former.is_over(id, leg.epoch);
         }
         self.close(id);
     }
@@ -401,7 +406,12 @@ impl CallControl {
         let known = self.legs.get(&id).map(|leg| leg.epoch);
         if known == Some(view.leg.epoch) {
             return self.with_leg(id, |core, leg| {
+                let has_new_length =
+                    leg.view.as_ref().is_some_and(|old| old.length_max != view.length_max);
                 leg.view = Some(view);
+                if has_new_length && leg.is_established() {
+                    core.limit_length(now, leg);
+                }
                 core.reconcile(now, leg);
                 core.correct_the_log(leg);
             });

@@ -22,6 +22,7 @@ use tandem_sip::{
 };
 
 use crate::{
+    emergency::Emergencies,
     former::Former,
     incarnation::Incarnation,
     io::{Note, Output, Ticket},
@@ -75,6 +76,7 @@ pub(crate) struct Core {
     pub(crate) moved_phones: Vec<(AgentId, String, Flow)>,
     pub(crate) missed_byes: BTreeMap<AgentId, MissedBye>,
     pub(crate) wrong_pins: WrongPins,
+    pub(crate) emergencies: Emergencies,
     pub(crate) timers: Timers<(LegId, TimerKind)>,
     pub(crate) tickets: BTreeMap<Ticket, TicketUse>,
     next_ticket: u64,
@@ -160,6 +162,7 @@ impl Core {
             moved_phones: Vec::new(),
             missed_byes: BTreeMap::new(),
             wrong_pins: WrongPins::default(),
+            emergencies: Emergencies::default(),
             timers: Timers::default(),
             tickets: BTreeMap::new(),
             next_ticket: 1,

@@ -48,6 +48,13 @@ impl CallControl {
 
     fn is_over_rate(&mut self, now: Now, source: &Flow, request: &Request) -> bool {
         let rate = match request.method {
+            Method::Invite
+                if request.to_tag().is_none()
+                    && (self.core.may_be_emergency(request)
+                        || self.core.may_be_return_call(request)) =>
+            {
+                &mut self.emergency_invites
+            }
             Method::Invite if request.to_tag().is_none() => &mut self.invites,
             Method::Register => &mut self.registers,
             _ => return false,

@@ -38,16 +38,17 @@ enum Asking {
 
 impl CallControl {
     /// An epoch began or ended. Whatever belonged to the one before is another's now: it is dropped
-    /// without a word. Only who waits for a promise of ours hears that there will be none.
+    /// without a word. Only who waits for a promise of ours hears that there will be none. Emergency calls go on.
     pub(crate) fn new_incarnation(&mut self, now: Now, grant: Option<Grant>) {
-        for leg in self.legs.values() {
+        for leg in self.legs.values().filter(|leg| !leg.is_local()) {
             if let Some(pending) = leg.stage.pending()
                 && pending.cancelled == Cancelled::No
             {
                 self.core.refuse_busy(now, pending.server_tx, "the life of this node ended");
             }
         }
-        let legs: Vec<LegId> = self.legs.keys().copied().collect();
+        let legs: Vec<LegId> =
+            self.legs.values().filter(|leg| !leg.is_local()).map(|leg| leg.id).collect();
         for id in legs {
             self.abandon(id);
         }

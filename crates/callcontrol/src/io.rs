@@ -19,6 +19,7 @@ use std::{
 use tandem_cluster::{
     binding::{Binding, Credential, PhoneTarget},
     command::{Command, Outcome},
+    emergency::EmergencyCall,
     ids::{AgentId, ContactId, Epoch, LegEpoch, LegId, NodeId, PhoneId, TenantId},
     leg::{Codec, EndingFrom, Endpoint, LegPhase, MediaDirection, StreamOrigin},
     machine::Machine,
@@ -32,6 +33,7 @@ use tandem_flow::play::{Audio, Play};
 use tandem_routing::{
     entity::SiteState,
     name::Name,
+    settings::EmergencyRoute,
     time::ClusterTime,
     trunk::{Encryption, HostName},
 };
@@ -214,6 +216,9 @@ pub struct PhoneAccount {
     pub credential: Option<Credential>,
     pub bindings: Vec<Binding>,
     pub encryption: Encryption,
+    pub emergency: EmergencyRoute,
+    /// The name of the agent who is signed in at it.
+    pub signed_in: Option<Name>,
 }
 
 impl PhoneAccount {
@@ -223,12 +228,15 @@ impl PhoneAccount {
         let own = machine.queue().agent_of_user(user).map(|agent| (agent.id.into(), agent.tenant));
         let shared = || machine.queue().phone_of_user(user).map(|phone| (phone.id, phone.tenant));
         let (phone, tenant) = own.or_else(shared)?;
-        let seated = machine.agent_at(phone).map(|agent| agent.id);
+        let agent = machine.agent_at(phone);
+        let seated = agent.map(|agent| agent.id);
         Some(Box::new(Self {
             phone,
             tenant,
             seated,
             encryption: machine.encryption_of(seated, [phone]),
+            emergency: machine.emergency_route(phone),
+            signed_in: agent.map(|agent| agent.name.clone()),
             credential: machine.credentials().get(&phone).cloned(),
             bindings: machine.bindings_at(phone).cloned().collect(),
         }))
@@ -287,6 +295,8 @@ pub enum Output {
     Ask { ticket: Ticket, question: Box<Question>, secrets: Secrets },
     /// The result of [`Input::TestTrunk`].
     TrunkTested { id: TrialId, findings: Vec<Finding> },
+    /// An emergency call has come so far. Notify somebody, write it to the journal, and tell the log when that is possible.
+    Emergency(Box<EmergencyCall>),
     /// Something to log and count.
     Note(Note),
 }
@@ -459,6 +469,8 @@ pub enum Tone {
     Done,
     Refused,
     RingBack,
+    Busy,
+    WrongNumber,
 }
 
 /// Another party's session.

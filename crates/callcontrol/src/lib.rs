@@ -16,6 +16,7 @@ mod control;
 mod core;
 mod derive;
 pub mod duties;
+mod emergency;
 mod events;
 mod former;
 mod incarnation;

@@ -302,3 +302,20 @@ pub const FLOW_TIMER_S: u32 = 25;
 
 /// How long an agent hears the beep that confirms a pause, or tells of a supervisor.
 pub const CUE_LASTS: Duration = Duration::from_millis(300);
+
+/// How long an agent hears why their call has not come about, before we hang up.
+pub const FAILURE_TONE: Duration = Duration::from_secs(3);
+
+const _: () =
+    assert!(FAILURE_TONE.as_millis() < tandem_routing::limits::FAILED_CALL_WRAP_UP_MS as u128);
+
+/// Emergency calls of one phone at one node. They come on top of all other limits.
+/// At the limit: the oldest of them is hung up, and a further return call hears busy.
+pub const EMERGENCY_CALLS_PER_PHONE_MAX: usize = 4;
+
+/// How long an emergency call may ring.
+/// At the limit: it is cancelled.
+pub const EMERGENCY_RING: Duration = Duration::from_secs(600);
+/// Time for a trunk to say more than `100 Trying` to an emergency call, while another address is left to try.
+/// At the limit: that address is tried.
+pub const EMERGENCY_RINGS_WITHIN: Duration = Duration::from_secs(8);

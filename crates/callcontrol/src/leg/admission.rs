@@ -44,6 +44,7 @@ use super::{
 use crate::{
     CallControl,
     core::{Core, TicketUse},
+    emergency::Incoming,
     io::{NoOutcome, Note, Now, Output},
     limits::{ADMIT_WITHIN, LEGS_MAX},
     replies::{Described, SDP, address_of, described},
@@ -75,6 +76,27 @@ impl CallControl {
         let Some(incoming) = incoming else {
             return self.core.refuse_stranger(now, server_tx);
         };
+        let dialect = self.core.dialect(incoming.configured.as_ref());
+        if self.core.awaits_return_calls()
+            && let Some(first) = self.call_to_return(now, &called(&request, &dialect))
+            && let Some(policy) = self.core.encryption_for(&incoming, source)
+        {
+            let (kind, caller) = (
+                Kind::Caller(incoming.own.map(|(trunk, _)| trunk)),
+                caller(&request, incoming.trust, &dialect),
+            );
+            let id = self.return_invite(
+                now,
+                (Incoming { server_tx, request, source, to_tag }, policy),
+                kind,
+                caller,
+                first,
+            );
+            if let Some(leg) = id.and_then(|id| self.legs.get_mut(&id)) {
+                leg.trunk.name = incoming.configured;
+            }
+            return;
+        }
         let is_full =
             incoming.own.is_some_and(|(trunk, calls_max)| self.calls_of(trunk) >= calls_max);
         if is_full || self.legs.len() >= LEGS_MAX {
@@ -177,7 +199,7 @@ pub(crate) struct Checked {
 
 impl Core {
     /// Validates an INVITE, and sends the refusal if it is unacceptable.
-    pub(super) fn check_invite(
+    pub(crate) fn check_invite(
         &mut self,
         now: Now,
         server_tx: ServerTx,
@@ -237,7 +259,7 @@ impl Core {
         }
     }
 
-    pub(super) fn incoming_leg(
+    pub(crate) fn incoming_leg(
         &mut self,
         now: Now,
         id: LegId,
@@ -288,6 +310,10 @@ impl Core {
         if pending.cancelled == Cancelled::Yes {
             self.pending.remove(&pending.server_tx);
             return self.forget_caller(leg);
+        }
+        if leg.is_local() {
+            leg.stage = Stage::Admitting(pending);
+            return self.welcome(now, leg);
         }
         if leg.kind == Kind::FeatureCode {
             leg.stage = Stage::Admitting(pending);

@@ -37,13 +37,11 @@ impl Leg {
     /// True for the legs from which an agent can hold and transfer.
     pub(crate) fn may_ask(&self) -> bool {
         let role = self.view.as_ref().map(|view| view.leg.role);
-        self.is_established()
-            && matches!(
-                role,
-                Some(
-                    LegRole::Agent { .. } | LegRole::SecondCall { .. } | LegRole::Supervisor { .. }
-                )
-            )
+        let is_agents = matches!(
+            role,
+            Some(LegRole::Agent { .. } | LegRole::SecondCall { .. } | LegRole::Supervisor { .. })
+        );
+        self.is_established() && !self.is_local() && (is_agents || self.is_internal())
     }
 }
 
@@ -159,6 +157,7 @@ pub(crate) fn status_of(refusal: &Refusal) -> StatusCode {
     match refusal {
         Refusal::UnknownTarget => StatusCode::NOT_FOUND,
         Refusal::ColleagueIsBusy(_)
+        | Refusal::AgentIsInACall(_)
         | Refusal::ThirdPartyIsThere
         | Refusal::CarrierTransfers
         | Refusal::CallerIsAside
@@ -170,11 +169,17 @@ pub(crate) fn status_of(refusal: &Refusal) -> StatusCode {
         | Refusal::ColleagueAbroadIsUnavailable
         | Refusal::NotAnsweredYet
         | Refusal::NoTrunk
+        | Refusal::LimitIsReached { .. }
         | Refusal::NoStore
         | Refusal::RecordingQuotaIsUsed => StatusCode::TEMPORARILY_UNAVAILABLE,
         // RFC 3891 section 3.
         Refusal::NoThirdParty => StatusCode::CALL_OR_TRANSACTION_DOES_NOT_EXIST,
         Refusal::NoConversation
+        | Refusal::Banned(_)
+        | Refusal::NoQueueToCallFor
+        | Refusal::NotTheirQueue(_)
+        | Refusal::NoNumberToShow(_)
+        | Refusal::TimeIsOutOfReach
         | Refusal::NoRedirect
         | Refusal::NotTheirCaller
         | Refusal::QueueDoesNotRecord

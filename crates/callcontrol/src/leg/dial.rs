@@ -25,7 +25,9 @@ use super::{
 use crate::{
     core::Core,
     derive,
+    emergency::Route,
     io::Now,
+    limits::EMERGENCY_RINGS_WITHIN,
     limits::{TRUNK_INVITES_MAX, TRUNK_REACTS_WITHIN},
     replies::address_of,
     trunks::{TrunkState, is_challenge, is_server_failure, numbers::written},
@@ -36,6 +38,8 @@ use crate::{
 pub(crate) struct TrunkSide {
     /// The configured trunk, if this node admitted or dialled the call.
     pub(crate) name: Option<Name>,
+    /// Present on the outgoing leg of an emergency call.
+    pub(crate) emergency: Option<Box<Route>>,
     dialling: Option<Box<Dialling>>,
     pub(crate) provisionals: Provisionals,
     pub(super) returning: Option<Box<Returning>>,
@@ -135,8 +139,10 @@ impl Core {
         let has_failed = |name: &Name, at: SocketAddr| {
             failed.iter().any(|(trunk, peer)| trunk == name && peer.is_none_or(|peer| peer == at))
         };
-        let (trunk, at) =
-            self.next_route(now, leg.trunk_name()?, |name, at| !has_failed(name, at))?;
+        let (trunk, at) = match &leg.trunk.emergency {
+            Some(route) => self.emergency_peer(now, route, |name, at| !has_failed(name, at))?,
+            None => self.next_route(now, leg.trunk_name()?, |name, at| !has_failed(name, at))?,
+        };
         let line = self.trunks.get(&trunk)?;
         let invitation = leg.view.as_ref()?.leg.invitation.as_ref()?;
         let from = match line.trunk.shown_in {
@@ -164,7 +170,9 @@ impl Core {
     /// The number that the called party is to see.
     pub(super) fn shown_uri(&self, leg: &Leg, line: &TrunkState) -> Option<Uri> {
         let dialled = leg.view.as_ref()?.leg.invitation.as_ref()?.caller.expose();
-        self.number_uri(line, line.trunk.shown_number.as_deref().unwrap_or(dialled))
+        // The rescuers find the address by it.
+        let of_place = leg.trunk.emergency.as_ref().and_then(|route| route.shown_number.as_deref());
+        self.number_uri(line, of_place.or(line.trunk.shown_number.as_deref()).unwrap_or(dialled))
     }
 
     /// Puts the number to show where the trunk wants it. Such a carrier checks identities against the account, so it does
@@ -250,9 +258,12 @@ impl Core {
         let (Stage::Inviting(invite), Some(dialling)) = (&leg.stage, &leg.trunk.dialling) else {
             return false;
         };
+        if response.is_some_and(|it| it.status.code() < 300) {
+            return false;
+        }
         let (trunk, mut failed) = (dialling.dials.trunk.clone(), dialling.failed.clone());
-        // The called phone must not ring twice.
-        if invite.rang.is_some() {
+        // The called phone must not ring twice. An emergency call is tried wherever it can be.
+        if invite.rang.is_some() && !leg.is_local() {
             return false;
         }
         if let Some(challenge) = response.filter(|response| is_challenge(response.status)) {
@@ -282,6 +293,10 @@ impl Core {
         }
         let at = leg.sip.peer;
         let how = response.map_or("no answer".to_owned(), |it| it.status.code().to_string());
+        if leg.is_local() && !is_server_failure(response) {
+            failed.push((trunk, Some(at)));
+            return self.dial_next(now, leg, failed);
+        }
         if !is_server_failure(response) {
             // The other refusals are about the called number.
             if response.is_some_and(|it| matches!(it.status.code(), 300..=403 | 420..=423 | 488)) {
@@ -315,7 +330,7 @@ impl Core {
     }
 
     /// The first Contact of a redirect that has the same number at the same carrier. Another number would get round the
-    /// queue's `outside_numbers`, and another host would be given the trunk's credentials.
+    /// rules for outside numbers, and another host would be given the trunk's credentials.
     fn redirected_to(&self, leg: &Leg, response: &Response) -> Option<(String, SocketAddr)> {
         let (line, dialling) = (self.trunk_state(leg)?, leg.trunk.dialling.as_ref()?);
         let asked = Uri::parse(&dialling.dials.invite.to).ok()?;
@@ -339,9 +354,22 @@ impl Core {
 
     /// Leaves an address that has not responded at all. True when another INVITE follows.
     pub(crate) fn leaves_silent_trunk(&mut self, now: Now, leg: &mut Leg) -> bool {
-        let is_silent = matches!(&leg.stage, Stage::Inviting(it) if it.heard == Heard::Nothing);
-        if !is_silent || leg.trunk.dialling.is_none() {
+        let (Stage::Inviting(invite), Some(failed)) = (&leg.stage, failed_here(leg)) else {
             return false;
+        };
+        if invite.heard == Heard::Something {
+            // An emergency call does not wait for minutes behind a proxy that has only said 100.
+            let due = invite.sent + EMERGENCY_RINGS_WITHIN;
+            if !leg.is_local()
+                || invite.rang.is_some()
+                || self.next_invite(now, leg, &failed).is_none()
+            {
+                return false;
+            }
+            if now.instant < due {
+                self.set_timer(leg.id, TimerKind::Unheard, due);
+                return false;
+            }
         }
         self.orphan_invite(now, leg);
         self.dials_again(now, leg, None)

@@ -1,6 +1,6 @@
 //! Ends legs, because the log says so or because this node decides it.
 
-use tandem_cluster::{command::LegEnd, leg::EndCause, view::Goal};
+use tandem_cluster::{command::LegEnd, leg::EndCause, outgoing::CallResult, view::Goal};
 use tandem_sip::{
     dialog::{Dialog, RequestParts, Security},
     message::{CSeq, CallId, HeaderName, Method, Reason, Request, Response, StatusCode},
@@ -15,7 +15,7 @@ use super::{
 use crate::{
     core::{Core, NO_OWNER},
     io::{Note, Now},
-    limits::{END_TONE, PRACKS_MAX},
+    limits::{END_TONE, FAILURE_TONE, PRACKS_MAX},
 };
 
 impl Core {
@@ -52,18 +52,20 @@ impl Core {
         }
     }
 
-    /// Plays a tone before we hang up on a caller who asked for a callback, so that it does not sound like a
-    /// dropped call. A phone whose transfer has succeeded gets that time to hang up by itself. True when the time is over.
+    /// Plays a tone before we hang up on a caller who asked for a callback, or on an agent whose call has failed, so that
+    /// it does not sound like a dropped call. A phone whose transfer has succeeded gets that time to hang up by itself. True when
+    /// the time is over.
     fn has_played_end_tone(&mut self, now: Now, leg: &mut Leg, cause: EndCause) -> bool {
+        let length = match cause {
+            EndCause::CallFailed(_) => FAILURE_TONE,
+            EndCause::CallbackPromised => END_TONE,
+            _ if matches!(leg.asks.reported, Some((_, StatusCode::OK))) => END_TONE,
+            _ => return true,
+        };
         match leg.end_tone_until {
-            _ if cause != EndCause::CallbackPromised
-                && !matches!(leg.asks.reported, Some((_, StatusCode::OK))) =>
-            {
-                true
-            }
             Some(until) => now.instant >= until,
             None => {
-                let until = now.instant + END_TONE;
+                let until = now.instant + length;
                 leg.end_tone_until = Some(until);
                 self.set_timer(leg.id, TimerKind::EndTone, until);
                 self.sync_media(leg);
@@ -258,9 +260,13 @@ pub(crate) fn reason(cause: EndCause) -> Reason {
         EndCause::OfferWithdrawn | EndCause::AnsweredElsewhere => {
             Reason::sip(StatusCode::OK, "Call completed elsewhere")
         }
-        EndCause::NotAnswered | EndCause::NotReached => Reason::q850(19),
+        EndCause::NotAnswered
+        | EndCause::NotReached
+        | EndCause::CallFailed(CallResult::NotAnswered) => Reason::q850(19),
+        EndCause::CallFailed(CallResult::Busy) => Reason::q850(17),
+        EndCause::CallFailed(CallResult::WrongNumber) => Reason::q850(1),
         EndCause::WaitedTooLong => Reason::q850(102),
         EndCause::Operator => Reason::q850(31),
-        EndCause::PeerLost | EndCause::Failed => Reason::q850(41),
+        EndCause::PeerLost | EndCause::Failed | EndCause::CallFailed(_) => Reason::q850(41),
     }
 }

@@ -7,6 +7,7 @@ use tandem_cluster::{
     command::{Answered, Command, LegEnd, LegFact, Outcome, Rejection, Reply, Report, Ringing},
     conversation::ReturnReport,
     leg::LegRole,
+    outgoing::OutgoingCommand,
     passed::{PassedIn, Passes},
 };
 use tandem_routing::{command::DeclineCause, time::ClusterTime};
@@ -32,6 +33,8 @@ pub(crate) enum Fact {
     Answered { ring_ms: u64 },
     /// The phone did not take the call.
     Failed(DeclineCause),
+    /// The carrier knows no such number as an agent has dialled.
+    WrongNumber,
     /// Dialog or media changed, or more numbers are needed.
     Report,
     /// The peer confirmed its new owner.
@@ -72,6 +75,16 @@ pub(crate) struct Telling {
     reserved: Option<Reserved>,
 }
 
+impl Leg {
+    /// Makes the numbers up to these usable.
+    pub(crate) fn reserve(&mut self, reserved: Reserved) {
+        if let Some(dialog) = self.sip.dialog.as_mut() {
+            dialog.reserve(reserved.cseq);
+        }
+        self.sip.description.reserve(reserved.sdp_version);
+    }
+}
+
 impl Core {
     /// Queues a fact for the log.
     pub(crate) fn tell(&mut self, leg: &mut Leg, fact: Fact) {
@@ -79,6 +92,16 @@ impl Core {
             if is_last(fact) {
                 self.stop_listening(leg);
                 leg.ownership = Ownership::Over;
+            }
+            return;
+        }
+        if leg.is_local() {
+            self.local_leg_failed(leg.id, fact);
+            if is_last(fact) {
+                leg.ownership = Ownership::Over;
+            } else if matches!(fact, Fact::Dials | Fact::Report) && !leg.facts.contains(&fact) {
+                // `emergency/views` takes these.
+                leg.facts.push_back(fact);
             }
             return;
         }
@@ -96,7 +119,7 @@ impl Core {
 
     /// Proposes the oldest fact, unless one is in flight.
     pub(crate) fn tell_next(&mut self, leg: &mut Leg) {
-        if leg.telling.is_some() || self.incarnation.is_none() {
+        if leg.telling.is_some() || self.incarnation.is_none() || leg.is_local() {
             return;
         }
         while let Some(fact) = leg.facts.pop_front() {
@@ -133,6 +156,9 @@ impl Core {
                 Command::LegAnswered(LegFact { leg: id, epoch, fact })
             }
             Fact::Failed(cause) => Command::LegFailed(LegFact { leg: id, epoch, fact: cause }),
+            Fact::WrongNumber => {
+                OutgoingCommand::WrongNumber(LegFact { leg: id, epoch, fact: () }).into()
+            }
             Fact::Report => {
                 let fact = Box::new(report(leg, ahead));
                 Command::LegReport(LegFact { leg: id, epoch, fact })
@@ -237,7 +263,7 @@ impl Core {
     fn never_taken(&mut self, leg: &mut Leg, fact: Fact) {
         match fact {
             // The log considers the leg answered, so report the failure as its end.
-            Fact::Failed(_) => self.tell(leg, Fact::Ended(LegEnd::Failed)),
+            Fact::Failed(_) | Fact::WrongNumber => self.tell(leg, Fact::Ended(LegEnd::Failed)),
             Fact::Ended(_) => leg.ownership = Ownership::Over,
             Fact::Visits => {
                 self.visit_told(leg, false);
@@ -250,13 +276,10 @@ impl Core {
     fn taken(&mut self, now: Now, leg: &mut Leg, told: &Telling, reply: &Reply) {
         leg.tell_again = FACT_AGAIN;
         if let Some(reserved) = told.reserved {
-            if let Some(dialog) = leg.sip.dialog.as_mut() {
-                dialog.reserve(reserved.cseq);
-            }
-            leg.sip.description.reserve(reserved.sdp_version);
+            leg.reserve(reserved);
         }
         match told.fact {
-            Fact::Ended(_) | Fact::Failed(_) => leg.ownership = Ownership::Over,
+            Fact::Ended(_) | Fact::Failed(_) | Fact::WrongNumber => leg.ownership = Ownership::Over,
             Fact::GivenAway | Fact::SentHome => {
                 leg.ownership = Ownership::Lost;
                 return;
@@ -303,7 +326,7 @@ fn report(leg: &Leg, ahead: Option<Reserved>) -> Report {
 
 /// True for facts after which the log removes the leg.
 fn is_last(fact: Fact) -> bool {
-    matches!(fact, Fact::Ended(_) | Fact::Failed(_))
+    matches!(fact, Fact::Ended(_) | Fact::Failed(_) | Fact::WrongNumber)
 }
 
 fn is_settled(leg: &Leg) -> bool {

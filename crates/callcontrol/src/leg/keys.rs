@@ -95,7 +95,8 @@ impl Leg {
             done: done - u64::from(self.witness() == Some(done)),
             numbered: logged.max(*seen),
             signalled: signalled.clone(),
-            has_commands: matches!(self.kind, Kind::Agent(_) | Kind::SecondCall),
+            has_commands: matches!(self.kind, Kind::Agent(_) | Kind::SecondCall)
+                && !self.is_local(),
         }
     }
 

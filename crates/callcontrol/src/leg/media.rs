@@ -11,6 +11,7 @@ use tandem_cluster::{
     ids::LegEpoch,
     leg::{Codec, EndCause, Endpoint, LegPhase, MediaDirection},
     node::RelayRecord,
+    outgoing::CallResult,
     view::{Bridge, Goal},
     visit::VisitEvent,
 };
@@ -424,7 +425,7 @@ impl Core {
     /// The session as it should be now, with revision zero.
     pub(crate) fn wanted_session(&self, leg: &Leg) -> SessionSpec {
         let trunk = match leg.kind {
-            Kind::Agent(_) | Kind::SecondCall | Kind::FeatureCode => None,
+            Kind::Agent(_) | Kind::SecondCall | Kind::FeatureCode | Kind::Emergency => None,
             Kind::Caller(trunk) => trunk,
             Kind::CalledBack(_) => {
                 self.settings.trunk_of(leg.sip.peer.ip()).map(|(trunk, _)| trunk)
@@ -487,7 +488,7 @@ fn learn_from(leg: &Leg) -> Option<String> {
     let remote = leg.media.remote.as_ref();
     let signalling = leg.sip.peer.ip();
     let is_outer = match leg.kind {
-        Kind::Agent(_) | Kind::SecondCall | Kind::FeatureCode => true,
+        Kind::Agent(_) | Kind::SecondCall | Kind::FeatureCode | Kind::Emergency => true,
         Kind::Caller(_) | Kind::CalledBack(_) => remote
             .and_then(|remote| remote.address.parse().ok())
             .is_some_and(|stated| is_behind_nat(stated, signalling)),
@@ -526,7 +527,10 @@ pub(crate) fn source(leg: &Leg, at: &Name) -> Source {
         Some(Goal::Ring(_)) => Source::Beep,
         Some(Goal::RingBack) => Source::Tone(Tone::RingBack),
         // On hold, whatever the other phone sends meanwhile.
-        Some(Goal::Talk(bridge)) if is_deaf(bridge.media.direction) && !leg.kind.is_a_phones() => {
+        Some(Goal::Talk(bridge))
+            if is_deaf(bridge.media.direction)
+                && (!leg.kind.is_a_phones() || leg.is_internal()) =>
+        {
             treatment()
         }
         Some(Goal::Talk(bridge)) => {
@@ -534,6 +538,11 @@ pub(crate) fn source(leg: &Leg, at: &Name) -> Source {
         }
         Some(Goal::Confer(bridges)) => peers(bridges, at),
         Some(Goal::End { cause: EndCause::CallbackPromised, .. }) => Source::Beep,
+        Some(Goal::End { cause: EndCause::CallFailed(result), .. }) => Source::Tone(match result {
+            CallResult::Busy => Tone::Busy,
+            CallResult::WrongNumber => Tone::WrongNumber,
+            _ => Tone::Refused,
+        }),
         Some(Goal::End { .. } | Goal::Silence) | None => Source::Silence,
     }
 }

@@ -88,16 +88,18 @@ pub(crate) enum Kind {
     Agent(OfferNumber),
     /// Our call through a trunk: to a caller who is called back, for the agent of this offer, or to an outside party.
     CalledBack(OfferNumber),
-    /// The call that an agent's phone makes to consult, or to supervise.
+    /// A call that an agent's phone makes: their own, to consult, or to supervise.
     SecondCall,
     /// A phone's call to a feature code. The log does not have it.
     FeatureCode,
+    /// A phone's call to an emergency number. The log does not have it either.
+    Emergency,
 }
 
 impl Kind {
     /// True when the peer is an agent's phone, not a trunk.
     pub(crate) fn is_a_phones(self) -> bool {
-        matches!(self, Self::Agent(_) | Self::SecondCall | Self::FeatureCode)
+        matches!(self, Self::Agent(_) | Self::SecondCall | Self::FeatureCode | Self::Emergency)
     }
 }
 
@@ -396,6 +398,11 @@ impl Leg {
     /// True when the dialog is established and not ending.
     pub(crate) fn is_established(&self) -> bool {
         matches!(self.stage, Stage::Established)
+    }
+
+    /// True for a caller's leg that goes to an agent's phone.
+    pub(crate) fn is_internal(&self) -> bool {
+        self.view.as_ref().is_some_and(|view| view.sip.is_internal)
     }
 
     /// The stream as the log has it.

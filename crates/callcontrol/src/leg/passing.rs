@@ -215,6 +215,13 @@ impl Core {
         if matches!(leg.kind, Kind::CalledBack(_)) {
             invite.headers.set(HeaderName::Supported, SipText::from_static("timer, 100rel"));
             self.show_number(leg, &mut invite.headers);
+            if leg.is_local() {
+                // RFC 3261 section 20.26.
+                invite.headers.push(
+                    HeaderName::Other(SipText::from_static("Priority")),
+                    SipText::from_static("emergency"),
+                );
+            }
         }
         leg.offer_attended_transfer(&mut invite.headers);
         let Some(shown) = leg.view.as_ref().and_then(|view| view.sip.shown.as_ref()) else {

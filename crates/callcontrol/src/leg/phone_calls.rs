@@ -1,4 +1,4 @@
-//! Calls that agents' phones make: a feature code, or a second call to consult a third party.
+//! Calls that agents' phones make: a feature code, a call of their own, or a second call to consult a third party.
 //!
 //! A feature code's call is never in the log. We answer it, propose what the code asks for, play a tone for the result,
 //! and hang up. If this node is lost meanwhile, the agent dials again.
@@ -27,6 +27,7 @@ use super::{
 use crate::{
     CallControl,
     core::{Core, TicketUse},
+    emergency::digits_of,
     io::{AgentPin, NoOutcome, Note, Now, Output, Source, Tone},
     limits::{
         ADMIT_WITHIN, KEYS_PER_COMMAND_MAX, LEGS_MAX, PIN_LOCK, PIN_TRIES_MAX, PIN_WITHIN,
@@ -111,6 +112,11 @@ impl Dialled {
 impl CallControl {
     /// An INVITE from a phone that has proved who it is.
     pub(crate) fn phone_invites(&mut self, now: Now, invite: PhoneInvite) {
+        if let Some(number) =
+            digits_of(&invite.request).filter(|it| invite.account.emergency.takes(it))
+        {
+            return self.emergency_invite(now, invite, number);
+        }
         let PhoneInvite { server_tx, request, source, to_tag, user, account } = invite;
         let core = &mut self.core;
         if !core.may_act(now) || self.legs.len() >= LEGS_MAX {
@@ -125,11 +131,11 @@ impl CallControl {
             }
             (None, Some(agent)) if !text.starts_with('*') || text.starts_with(SUPERVISE_CODE) => (
                 Kind::SecondCall,
-                Dialled::Third { agent, target: core.target(&text) },
+                Dialled::Third { agent, target: core.target(text.trim_end_matches('#')) },
                 String::new(),
             ),
             (None, _) => {
-                let why = "a phone dialled no feature code, and has no call to transfer";
+                let why = "a phone dialled no feature code, and nobody is signed in at it";
                 return core.refuse_call(now, server_tx, StatusCode::NOT_FOUND, why);
             }
         };

@@ -46,7 +46,10 @@ impl Core {
             return self.hang_up(now, leg, LegEnd::PeerSilent);
         }
         // Without a lease we cannot ask, and during a takeover the re-INVITE asks.
-        if leg.sip.probe.is_none() && self.may_act(now) && !leg.is_being_taken_over() {
+        if leg.sip.probe.is_none()
+            && (self.may_act(now) || leg.is_local())
+            && !leg.is_being_taken_over()
+        {
             if leg.sip.stated.is_none() {
                 self.reinvite(now, leg, ReinviteReason::NewMedia);
             }

@@ -116,9 +116,11 @@ impl Core {
         }
     }
 
-    /// Nobody is heard at the other end before it answers.
+    /// Nobody is heard at the other end before it answers. Some emergency services talk without ever answering.
     fn listen_early(&mut self, now: Now, leg: &mut Leg) {
-        leg.media.turn(now, leg.epoch, MediaDirection::ReceiveOnly, &mut self.prng);
+        if !leg.is_local() {
+            leg.media.turn(now, leg.epoch, MediaDirection::ReceiveOnly, &mut self.prng);
+        }
         self.sync_media(leg);
     }
 
@@ -183,6 +185,7 @@ impl Core {
         });
         let peer = named.unwrap_or(leg.sip.peer);
         let hop = self.hop(sip_transport(leg.sip.transport), peer, leg.sip.connection);
+        let hop = Hop { passes_gate: leg.is_local(), ..hop };
         self.send_next_prack(now, leg, prack, hop);
     }
 

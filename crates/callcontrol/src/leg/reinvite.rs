@@ -359,8 +359,10 @@ impl Core {
     /// True when this node is draining and should hand the leg over. A phone on a connection stays, because
     /// only this node can reach it while the connection lasts. So does one behind a NAT, once it has come back.
     pub(crate) fn gives_away(&self, leg: &Leg) -> bool {
-        let may_go =
-            leg.view.is_some() && leg.sip.ok.is_none() && leg.sip.transport == Transport::Udp;
+        let may_go = leg.view.is_some()
+            && !leg.is_local()
+            && leg.sip.ok.is_none()
+            && leg.sip.transport == Transport::Udp;
         self.duty != Duty::Serving && may_go && !leg.sip.admits_no_other
     }
 

@@ -56,6 +56,7 @@ impl Core {
             LegRole::Agent { .. } | LegRole::SecondCall { .. } | LegRole::Supervisor { .. } => {
                 (Kind::Agent(ring.offer), Reach::BySource)
             }
+            LegRole::Caller if view.sip.is_internal => (Kind::Agent(ring.offer), Reach::BySource),
             LegRole::Caller | LegRole::Outside => (Kind::CalledBack(ring.offer), Reach::ByContact),
         };
         let mut sip = SipSide::new(now, transport, peer, reach, description);
@@ -342,7 +343,17 @@ impl Core {
             return self.tell(leg, Fact::Ended(LegEnd::Done));
         }
         let status = invite.refused.or(status).map(StatusCode::code);
+        // Telephone networks say 408 and 480 when nobody has answered (RFC 3398 section 8.2.6.1).
+        let is_placed =
+            !leg.is_internal() && leg.view.as_ref().is_some_and(|view| view.sip.is_placed);
+        if is_placed
+            && invite.cancel.is_none()
+            && matches!(status, Some(404 | 410 | 484 | 485 | 604))
+        {
+            return self.tell(leg, Fact::WrongNumber);
+        }
         let cause = match (invite.cancel, status) {
+            (None, Some(408 | 480)) if is_placed => DeclineCause::NotAnswered,
             (Some(_), _) => DeclineCause::NotAnswered,
             // The phone's own ring timeout expired, or our timer C did (RFC 3261).
             (None, Some(487)) => DeclineCause::NotAnswered,
@@ -443,9 +454,9 @@ pub(super) fn fit_to_transport(invite: &mut Request, transport: LegTransport) {
 
 /// True for a leg that we began through a trunk.
 fn is_callers(leg: &Leg) -> bool {
-    leg.view
-        .as_ref()
-        .is_some_and(|view| matches!(view.leg.role, LegRole::Caller | LegRole::Outside))
+    leg.view.as_ref().is_some_and(|view| {
+        matches!(view.leg.role, LegRole::Caller | LegRole::Outside) && !view.sip.is_internal
+    })
 }
 
 /// The CSeq block of a dialog that our INVITE begins. The INVITE and its PRACKs have used the first numbers.
@@ -508,6 +519,7 @@ fn unreachable_call_id() -> CallId {
 /// The route to a leg's phone.
 pub(crate) fn hop_of(core: &Core, leg: &Leg) -> Hop {
     let hop = core.hop(sip_transport(leg.sip.transport), leg.sip.peer, leg.sip.connection);
+    let hop = Hop { passes_gate: leg.is_local(), ..hop };
     if leg.sip.transport == LegTransport::Udp {
         return hop;
     }

@@ -24,7 +24,7 @@ impl Core {
         }
     }
 
-    /// Starts the time of a call to an outside number. A new owner starts it anew.
+    /// Waits for the end of the time that a call to an outside number has left.
     pub(crate) fn limit_length(&mut self, now: Now, leg: &Leg) {
         if let Some(length) = leg.view.as_ref().and_then(|view| view.length_max) {
             self.set_timer(
@@ -46,7 +46,11 @@ impl Core {
     /// A refresh is due, or overdue.
     pub(crate) fn session_due(&mut self, now: Now, leg: &mut Leg) {
         let Some(timer) = leg.sip.timer else { return };
-        let acting_since = if self.may_act(now) { self.acting_since } else { None };
+        let acting_since = match () {
+            () if leg.is_local() => Some(leg.sip.refreshed),
+            () if self.may_act(now) => self.acting_since,
+            () => None,
+        };
         let Some(acting_since) = acting_since else {
             // Without a lease we cannot refresh, so a missing refresh must not end the session.
             return self.set_timer(leg.id, TimerKind::Session, now.instant + REFRESH_AGAIN);

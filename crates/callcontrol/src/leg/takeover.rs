@@ -80,6 +80,7 @@ impl Core {
         let media = self.adopted_media(now, &view);
         let row = &view.leg;
         let kind = match row.role {
+            LegRole::Caller if view.sip.is_internal => Kind::Agent(OfferNumber::default()),
             LegRole::Caller => {
                 Kind::Caller(self.settings.trunk_of(sip.peer.ip()).map(|(trunk, _)| trunk))
             }
@@ -128,6 +129,7 @@ impl Core {
             registered.or(known).or(invited).unwrap_or((self.settings.udp, Transport::Udp));
         let next_hop = dialog.as_ref().and_then(|dialog| address_of(dialog.next_hop()));
         let reach = match row.role {
+            _ if view.sip.is_internal => Reach::BySource,
             LegRole::Caller | LegRole::Outside => Reach::of_trunk(next_hop, peer),
             LegRole::Agent { .. } | LegRole::SecondCall { .. } | LegRole::Supervisor { .. } => {
                 Reach::BySource

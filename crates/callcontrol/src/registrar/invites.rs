@@ -1,5 +1,6 @@
 //! INVITEs from phones, which prove themselves as they do for REGISTER. Only an address that the phone has registered from
-//! is challenged, so a stranger learns nothing about users.
+//! is challenged, so a stranger learns nothing about users. An emergency call is challenged from anywhere, whoever
+//! it names.
 
 use tandem_routing::name::Name;
 use tandem_sip::{
@@ -11,6 +12,7 @@ use tandem_sip::{
 use super::{Open, OpenStage, Registrar, user_in};
 use crate::{
     core::Core,
+    emergency::digits_of,
     io::{Now, PhoneAccount},
     limits::REGISTERS_OPEN_MAX,
 };
@@ -33,7 +35,9 @@ impl Registrar {
             return false;
         }
         user_in(&request.from).is_some_and(|user| {
-            self.watch.has(&user, from) || core.incoming_trunk(from, request).is_none()
+            self.watch.has(&user, from)
+                || core.may_be_emergency(request)
+                || core.incoming_trunk(from, request).is_none()
         })
     }
 
@@ -47,7 +51,9 @@ impl Registrar {
         to_tag: &SipText,
     ) {
         match user_in(&request.from) {
-            Some(user) if self.open.len() < REGISTERS_OPEN_MAX => {
+            Some(user)
+                if self.open.len() < REGISTERS_OPEN_MAX || core.may_be_emergency(&request) =>
+            {
                 let stage = OpenStage::Inviting(to_tag.clone());
                 self.look_up(core, Open { server_tx, request, source: *source, user, stage });
             }
@@ -64,12 +70,22 @@ impl Registrar {
         to_tag: SipText,
         account: Option<Box<PhoneAccount>>,
     ) -> Option<PhoneInvite> {
-        let account = account.filter(|it| it.is_registered_from(open.source.remote.ip()));
-        let Some(account) = account else {
+        let is_registered =
+            account.as_ref().is_some_and(|it| it.is_registered_from(open.source.remote.ip()));
+        let is_emergency = account
+            .as_ref()
+            .zip(digits_of(&open.request))
+            .is_some_and(|(it, digits)| it.emergency.takes(&digits));
+        if !is_registered && !is_emergency && !core.may_be_emergency(&open.request) {
+            core.refuse_stranger(now, open.server_tx);
+            return None;
+        }
+        self.authentic(core, now, &open, account.as_deref())?;
+        // Digits that are an emergency number at another site only open no door to other calls.
+        let Some(account) = (is_registered || is_emergency).then_some(account).flatten() else {
             core.refuse_stranger(now, open.server_tx);
             return None;
         };
-        self.authentic(core, now, &open, Some(&account))?;
         let Open { server_tx, request, source, user, .. } = open;
         Some(PhoneInvite { server_tx, request, source, to_tag, user, account })
     }

@@ -29,6 +29,7 @@ use tandem_sip::{
         ChallengeKind, CountVerdict, DigestServer, NoCredentials, NonceCounts, NonceKeys,
         Rejection as DigestRejection, Staleness, Verdict, WallSeconds,
     },
+    message::Method,
     message::{HeaderName, NameAddr, Request, SipUri, StatusCode},
     text::SipText,
     transaction::{ConnectionId, Flow, ServerTx},
@@ -270,7 +271,9 @@ impl Registrar {
         let is_registered =
             account.is_some_and(|it| it.is_registered_from(open.source.remote.ip()));
         let named = (source, open.user.clone());
-        let is_slowed = self.wrong_passwords.is_used_up(now.instant, &source)
+        let is_urgent =
+            open.request.method == Method::Invite && core.may_be_emergency(&open.request);
+        let is_slowed = !is_urgent && self.wrong_passwords.is_used_up(now.instant, &source)
             || self.wrong_for_name.is_used_up(now.instant, &named);
         if is_slowed && !is_registered {
             let why = "too many wrong passwords have come from this address";

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 
 use tandem_cluster::{
+    emergency::EmergencyCall,
     ids::NodeId,
     machine::Machine,
     node::Node,
@@ -20,6 +21,16 @@ pub struct Directory {
     pub(super) trunks: Vec<(Trunk, Listing)>,
     /// Where the other nodes speak SIP, running or not. Empty unless this node registers a trunk.
     pub(super) other_nodes: Vec<SocketAddr>,
+    pub(super) emergency: EmergencyDirectory,
+}
+
+/// What call control must know of emergency calls before it has looked a phone up.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct EmergencyDirectory {
+    pub(crate) numbers: Vec<String>,
+    pub(crate) awaiting_return: Vec<EmergencyCall>,
+    /// The trunk of this node's own settings.
+    pub(crate) own_trunk: Option<SocketAddr>,
 }
 
 /// What the log says about one trunk and this node.
@@ -51,13 +62,23 @@ impl Directory {
         let others = machine.nodes().iter().filter(|row| registers && row.id != node);
         let other_nodes = sip_addresses(others);
         let known = self.trunks.iter().map(|(trunk, listing)| (trunk, listing));
+        let numbers = machine.queue().emergency_numbers();
+        let own_trunk = machine.last_outbound_trunk(node).and_then(record::socket);
         let is_same = machine_version == self.machine_version
+            && numbers == self.emergency.numbers
+            && own_trunk == self.emergency.own_trunk
+            && machine.awaiting_return().eq(&self.emergency.awaiting_return)
             && other_nodes == self.other_nodes
             && known.eq(trunks.iter().map(|(trunk, listing)| (*trunk, listing)));
         (!is_same).then(|| Self {
             machine_version,
             trunks: trunks.into_iter().map(|(trunk, listing)| (trunk.clone(), listing)).collect(),
             other_nodes,
+            emergency: EmergencyDirectory {
+                numbers: numbers.into_iter().map(str::to_owned).collect(),
+                awaiting_return: machine.awaiting_return().cloned().collect(),
+                own_trunk,
+            },
         })
     }
 }

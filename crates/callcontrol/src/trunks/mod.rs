@@ -32,7 +32,7 @@ use tandem_sip::{
 };
 
 pub use directory::Directory;
-use directory::{Listing, Role};
+use directory::{EmergencyDirectory, Listing, Role};
 pub use findings::{Check, Finding, Verdict};
 use names::Lookup;
 pub use names::{Family, Found, Query, Resolved};
@@ -51,6 +51,7 @@ use crate::{
 #[derive(Debug, Default)]
 pub(crate) struct Trunks {
     pub(crate) machine_version: u16,
+    pub(crate) emergency: EmergencyDirectory,
     other_nodes: Vec<SocketAddr>,
     lines: BTreeMap<Name, TrunkState>,
     /// Trunks as they were, until the carrier has answered the REGISTER that removes our Contact.
@@ -149,7 +150,8 @@ impl TrunkState {
 
 impl Core {
     pub(crate) fn directory_changed(&mut self, now: Now, directory: Directory) {
-        let Directory { machine_version, trunks, other_nodes } = directory;
+        let Directory { machine_version, trunks, other_nodes, emergency } = directory;
+        self.trunks.emergency = emergency;
         (self.trunks.machine_version, self.trunks.other_nodes) = (machine_version, other_nodes);
         let mut known = std::mem::take(&mut self.trunks.lines);
         let registers = |name: &Name| {
@@ -204,7 +206,12 @@ impl Core {
 
     /// Does what is due for all trunks. A node without a lease sends nothing, so it could judge nothing either.
     pub(crate) fn tend_trunks(&mut self, now: Now) {
-        if self.trunks.due.is_none_or(|due| now.instant < due) || !self.may_act(now) {
+        if self.trunks.due.is_none_or(|due| now.instant < due) {
+            return;
+        }
+        if !self.may_act(now) {
+            // An emergency call needs the addresses all the same.
+            self.look_up_names(now);
             return;
         }
         let mut due = vec![self.tend_trials(now), self.look_up_names(now)];

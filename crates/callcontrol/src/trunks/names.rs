@@ -9,7 +9,7 @@ use std::{
 use tandem_routing::trunk::{Host, HostName};
 use tandem_sip::transaction::Transport;
 
-use super::{Peer, Role, TrunkState};
+use super::{Peer, TrunkState};
 use crate::{
     core::Core,
     io::{Now, Output},
@@ -180,10 +180,9 @@ impl Core {
     }
 
     fn queries<'a>(&'a self, line: &'a TrunkState) -> impl Iterator<Item = Query> + 'a {
-        // Any node may take over a call, and must then know whose certificate to expect at an address.
-        let is_needed = line.listing.role != Role::Bystander || line.transport() == Transport::Tls;
-        let hosts = if is_needed { &line.trunk.hosts[..] } else { &[] };
-        hosts.iter().filter_map(|host| self.query(line, host))
+        // Any node may take over a call, and must then know whose certificate to expect at an address. Any node may also get the
+        // emergency call of a phone from the trunk's site.
+        line.trunk.hosts.iter().filter_map(|host| self.query(line, host))
     }
 
     fn query(&self, line: &TrunkState, host: &Host) -> Option<Query> {

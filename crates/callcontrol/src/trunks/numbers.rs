@@ -75,7 +75,12 @@ pub(crate) fn written(number: &str, format: NumberFormat, plan: &NumberPlan) -> 
         NumberFormat::PlusE164 => global.expose().to_owned(),
         NumberFormat::E164 => digits.to_owned(),
         NumberFormat::National => {
-            let dialled = plan.spellings(&global).into_iter().next();
+            // Without a national prefix, some spellings would be read as a foreign or a short number.
+            let leads_back = |text: &String| {
+                PhoneNumber::normalise(text.as_bytes())
+                    .is_some_and(|it| plan.of_caller(&it) == global)
+            };
+            let dialled = plan.spellings(&global).into_iter().next().filter(leads_back);
             dialled.unwrap_or_else(|| format!("{}{digits}", plan.international_prefix))
         }
     }
@@ -108,5 +113,22 @@ mod tests {
             assert_eq!(read.expose(), number, "{format:?}");
         }
         assert_eq!(written("03012345678", NumberFormat::PlusE164, &plan), "+493012345678");
+    }
+
+    // Goal: without a national prefix, no national number is written so that it reads as a foreign or a short one.
+    #[test]
+    fn a_national_spelling_means_the_same_number() {
+        let rome = NumberPlan {
+            country: Some("39".into()),
+            national_prefix: String::new(),
+            ..NumberPlan::default()
+        };
+        for (number, text) in [
+            ("+390612345678", "0612345678"),
+            ("+390088123456789", "00390088123456789"),
+            ("+39112", "0039112"),
+        ] {
+            assert_eq!(written(number, NumberFormat::National, &rome), text);
+        }
     }
 }

@@ -64,7 +64,7 @@ impl Peer {
 
 impl TrunkState {
     /// The best address among those that pass a filter: one that works, of the lowest rank, by weight (RFC 2782).
-    pub(super) fn pick_peer(
+    pub(crate) fn pick_peer(
         &self,
         now: Now,
         prng: &mut Prng,
@@ -85,7 +85,7 @@ impl TrunkState {
         drawn.map(|peer| peer.at)
     }
 
-    pub(super) fn works_at(&self, now: Now, at: SocketAddr) -> bool {
+    pub(crate) fn works_at(&self, now: Now, at: SocketAddr) -> bool {
         self.peers.iter().any(|peer| peer.at == at && !peer.fails(now))
     }
 

@@ -102,7 +102,7 @@ fn one_status_for_each_reason() {
     type Row = (&'static str, Prepare, &'static str, Vec<(&'static str, String)>, Body, u16);
     let rows: Vec<Row> = vec![
         ("fine", plain, NUMBER, vec![], Body::Sdp, 200),
-        ("unknown number", plain, "999", vec![], Body::Sdp, 404),
+        ("unknown number", plain, "998", vec![], Body::Sdp, 404),
         ("full queue", full, NUMBER, vec![], Body::Sdp, 486),
         ("closed site", closed, NUMBER, vec![], Body::Sdp, 503),
         ("draining site", draining, NUMBER, vec![], Body::Sdp, 200),

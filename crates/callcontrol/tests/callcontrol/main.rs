@@ -5,16 +5,20 @@
 
 mod audio;
 mod callbacks;
+mod calling_out;
 mod calls;
 mod changes;
 mod connections;
 mod conversations;
 mod door;
+mod emergency;
 mod encryption;
+mod exits;
 mod facts;
 mod feature_codes;
 mod flows;
 mod kept_seeds;
+mod outside_limits;
 mod phones;
 mod planned;
 mod reach;

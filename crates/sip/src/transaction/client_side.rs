@@ -35,6 +35,7 @@ struct ClientEntry {
     owner: Owner,
     flow: Flow,
     reconnect: Option<SocketAddr>,
+    passes_gate: bool,
     /// `None` after the final response: from then on the transaction only absorbs copies.
     request: Option<Box<Unanswered>>,
     ack: Option<Bytes>,
@@ -89,6 +90,7 @@ struct NewClient {
     bytes: Bytes,
     flow: Flow,
     reconnect: Option<SocketAddr>,
+    passes_gate: bool,
     owner: Owner,
     reporting: Reporting,
 }
@@ -195,6 +197,7 @@ impl TransactionLayer {
             bytes,
             flow: hop.flow,
             reconnect: hop.reconnect,
+            passes_gate: hop.passes_gate,
             owner,
             reporting: Reporting::ToCore,
         });
@@ -241,7 +244,7 @@ impl TransactionLayer {
 
     /// Sends an ACK again, for a repeated 2xx.
     pub fn repeat_ack(&mut self, ack: &Bytes, hop: &Hop) -> Sent {
-        if self.gate == Gate::Held {
+        if self.gate == Gate::Held && !hop.passes_gate {
             self.counters.withheld += 1;
             return Sent::Withheld;
         }
@@ -266,10 +269,16 @@ impl TransactionLayer {
         own.len()
     }
 
-    /// Drops all client transactions without sending or reporting anything: the node was fenced. Returns
-    /// how many.
+    /// Drops the client transactions without sending or reporting anything: the node was fenced. Those that pass the gate
+    /// stay. Returns how many.
     pub fn drop_all_client_transactions(&mut self) -> usize {
-        let all: Vec<ClientTx> = self.clients.entries.keys().copied().collect();
+        let all: Vec<ClientTx> = self
+            .clients
+            .entries
+            .iter()
+            .filter(|(_, entry)| !entry.passes_gate)
+            .map(|(tx, _)| *tx)
+            .collect();
         for tx in &all {
             self.forget_client(*tx);
         }
@@ -362,6 +371,7 @@ impl TransactionLayer {
             bytes,
             flow,
             reconnect,
+            passes_gate: hop.passes_gate,
             owner,
             reporting,
         });
@@ -396,6 +406,7 @@ impl TransactionLayer {
             owner: new.owner,
             flow: new.flow,
             reconnect: new.reconnect,
+            passes_gate: new.passes_gate,
             request: Some(Box::new(Unanswered {
                 skeleton: new.request.skeleton(),
                 bytes: new.bytes,
@@ -497,7 +508,7 @@ impl TransactionLayer {
     /// Sends a transaction's request or ACK, or notes that the gate holds it back.
     fn send_client(&mut self, tx: ClientTx, what: Originated) {
         let Some(entry) = self.clients.entries.get_mut(&tx) else { return };
-        if self.gate == Gate::Held {
+        if self.gate == Gate::Held && !entry.passes_gate {
             entry.withheld = Some(what);
             self.clients.withheld.insert(tx);
             self.counters.withheld += 1;
@@ -548,7 +559,8 @@ impl TransactionLayer {
         let Some(request) = entry.request.as_ref() else { return };
         entry.cancel = CancelState::Sent;
         let cancel = build_cancel(&request.skeleton, reasons);
-        let (hop, owner) = (Hop::from_flow(entry.flow), entry.owner);
+        let (hop, owner) =
+            (Hop { passes_gate: entry.passes_gate, ..Hop::from_flow(entry.flow) }, entry.owner);
         let actions = machine.step(invite_client::Input::CancelSent, &self.config.timers);
         self.run_client(now, tx, actions, None);
         // The table may be full, or the core may have sent a CANCEL with this branch by itself: then the

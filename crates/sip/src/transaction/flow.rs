@@ -85,6 +85,8 @@ pub struct Hop {
     pub sent_by_port: Option<u16>,
     /// Where the peer takes a new connection when the stream's connection is gone.
     pub reconnect: Option<SocketAddr>,
+    /// Its requests leave although the gate is held, and outlive a fencing. For emergency calls.
+    pub passes_gate: bool,
 }
 
 impl Hop {
@@ -95,6 +97,7 @@ impl Hop {
             sent_by_host: Host::from_address(flow.local.ip()),
             sent_by_port: Some(flow.local.port()),
             reconnect: None,
+            passes_gate: false,
         }
     }
 

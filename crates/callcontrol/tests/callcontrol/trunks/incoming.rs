@@ -74,7 +74,7 @@ fn names_are_followed() {
     let after = |play: &mut Play, ms, statuses: [u16; 2]| {
         play.run(ms);
         for (from, status) in [A, B].into_iter().zip(statuses) {
-            play.call(from, 1, "999", &[], &sdp(from)).gets(play, status);
+            play.call(from, 1, "998", &[], &sdp(from)).gets(play, status);
         }
     };
     play.set(Kind::Trunk, "a", &[("hosts", list(&["sip.carrier.example"]))]);

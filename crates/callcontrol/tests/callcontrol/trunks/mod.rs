@@ -14,6 +14,7 @@ use std::{
 };
 
 use sha2::{Digest, Sha256};
+use tandem_callcontrol::settings::Settings;
 use tandem_cluster::{
     command::Command,
     seal::{ClusterKey, seal},
@@ -26,6 +27,7 @@ use tandem_routing::{
 
 use crate::world::{
     World,
+    agents::authorization,
     checks::{assert_at_rest, unexpected},
     log::{TENANT, name},
     net::Net,
@@ -34,13 +36,13 @@ use crate::world::{
 };
 
 /// Two addresses of a carrier. The nodes' own settings admit neither.
-const A: &str = "203.0.113.1:5060";
-const B: &str = "203.0.113.2:5060";
+pub const A: &str = "203.0.113.1:5060";
+pub const B: &str = "203.0.113.2:5060";
 const CALLER: &str = "+442079460001";
 const USER: &str = "acme";
 const PASSWORD: &str = "open sesame";
 
-fn at(text: &str) -> SocketAddr {
+pub fn at(text: &str) -> SocketAddr {
     text.parse().unwrap()
 }
 
@@ -48,7 +50,7 @@ fn list(items: &[&str]) -> Value {
     Value::List(items.iter().map(|item| (*item).into()).collect())
 }
 
-fn sdp(host: &str) -> String {
+pub fn sdp(host: &str) -> String {
     let ip = at(host).ip();
     format!(
         "v=0\r\no=- 1 1 IN IP4 {ip}\r\ns=-\r\nc=IN IP4 {ip}\r\nt=0 0\r\nm=audio 4000 RTP/AVP 0\r\n"
@@ -57,21 +59,21 @@ fn sdp(host: &str) -> String {
 
 /// A message from a node, and where it went.
 #[derive(Debug, Clone)]
-struct Sent {
-    to: SocketAddr,
-    msg: Msg,
+pub struct Sent {
+    pub to: SocketAddr,
+    pub msg: Msg,
 }
 
 /// How a registrar answers a REGISTER that has the right credentials. `None` accepts it.
 type Policy = fn(&Play, &Sent) -> Option<(u16, &'static [(&'static str, &'static str)])>;
 
 /// The world, and the devices that a test plays. They answer OPTIONS and REGISTER by themselves.
-struct Play {
-    world: World,
+pub struct Play {
+    pub world: World,
     /// Messages that no test step has taken yet, without copies of requests.
-    waiting: Vec<Sent>,
+    pub waiting: Vec<Sent>,
     requests: BTreeSet<(SocketAddr, String, String)>,
-    dead: BTreeSet<SocketAddr>,
+    pub dead: BTreeSet<SocketAddr>,
     /// The carrier's bindings: Contact, and the address that took it last.
     bindings: BTreeMap<String, SocketAddr>,
     /// When each REGISTER with the right credentials came.
@@ -84,7 +86,7 @@ struct Play {
 }
 
 impl Play {
-    fn new(seed: u64) -> Self {
+    pub fn new(seed: u64) -> Self {
         let mut world = World::center(seed, Net::clean());
         world.by_hand = Some(Vec::new());
         world.run(200);
@@ -129,12 +131,12 @@ impl Play {
     }
 
     /// An agent whose phone the test plays.
-    fn add_played_agent(&mut self, agent: &str, node: u64) {
+    pub fn add_played_agent(&mut self, agent: &str, node: u64) {
         self.world.add_agent(agent, node);
         self.world.ua(agent).addr.set_port(1);
     }
 
-    fn run(&mut self, ms: u64) {
+    pub fn run(&mut self, ms: u64) {
         for _ in 0..ms.div_ceil(20) {
             self.world.run(20);
             for (to, bytes) in self.world.by_hand.replace(Vec::new()).unwrap() {
@@ -143,7 +145,7 @@ impl Play {
         }
     }
 
-    fn until(&mut self, ms: u64, what: &str, holds: impl Fn(&Self) -> bool) {
+    pub fn until(&mut self, ms: u64, what: &str, holds: impl Fn(&Self) -> bool) {
         let end = self.world.now + ms;
         while !holds(self) {
             let (seed, waiting) = (self.world.seed, &self.waiting);
@@ -191,18 +193,18 @@ impl Play {
         self.respond(sent, 200, &headers, "");
     }
 
-    fn has(&self, start: &str) -> bool {
+    pub fn has(&self, start: &str) -> bool {
         self.waiting.iter().any(|sent| sent.msg.start.starts_with(start))
     }
 
     /// Waits for the next message whose first line begins like this.
-    fn take(&mut self, start: &str) -> Sent {
+    pub fn take(&mut self, start: &str) -> Sent {
         self.until(30_000, start, |play| play.has(start));
         let place = self.waiting.iter().position(|sent| sent.msg.start.starts_with(start));
         self.waiting.remove(place.unwrap())
     }
 
-    fn respond(&mut self, to: &Sent, status: u16, extra: &[(&str, &str)], body: &str) {
+    pub fn respond(&mut self, to: &Sent, status: u16, extra: &[(&str, &str)], body: &str) {
         self.respond_as(to, "far", status, extra, body);
     }
 
@@ -235,7 +237,7 @@ impl Play {
     }
 
     /// A call from this address to a node.
-    fn call(
+    pub fn call(
         &mut self,
         from: &str,
         node: u64,
@@ -262,8 +264,48 @@ impl Play {
         call
     }
 
+    /// A phone at this address dials a URI at a node, and answers the challenge. Returns the final response, which it has
+    /// acknowledged.
+    pub fn dial_uri(&mut self, (phone, from): (&str, SocketAddr), node: u64, uri: &str) -> Msg {
+        let mut invite = |extra: &[(&str, &str)]| {
+            self.calls += 1;
+            let mut call = Call {
+                from,
+                node: self.world.nodes[&node].udp,
+                uri: uri.to_owned(),
+                local: format!("<sip:{phone}@tandem.example>;tag=near"),
+                remote: format!("<{uri}>"),
+                id: format!("call-{}", self.calls),
+                cseq: 0,
+            };
+            call.send(self, "INVITE", extra, &sdp(&from.to_string()));
+            let is_final = |sent: &Sent| sent.msg.call_id() == call.id && sent.msg.status() >= 200;
+            self.until(5_000, uri, |play| play.waiting.iter().any(is_final));
+            let response = self.waiting.remove(self.waiting.iter().position(is_final).unwrap()).msg;
+            call.remote = response.get("To");
+            call.send(self, "ACK", &[], "");
+            response
+        };
+        let first = invite(&[]);
+        match authorization(phone, uri, &first) {
+            Some(proof) => invite(&[("Authorization", &proof)]),
+            None => first,
+        }
+    }
+
+    /// Gives every node other settings, by starting it anew.
+    pub fn restart_with(&mut self, change: impl Fn(&mut Settings)) {
+        for node in [1, 2, 3] {
+            self.world.crash_node(node, true);
+            change(&mut self.world.nodes.get_mut(&node).unwrap().settings);
+            self.run(100);
+            self.world.start_node(node);
+            self.run(400);
+        }
+    }
+
     /// Lets every transaction end, and checks that nothing is left.
-    fn end(mut self) {
+    pub fn end(mut self) {
         let trunks = self.world.log.machine.queue().trunks().map(|trunk| trunk.name.clone());
         for trunk in trunks.collect::<Vec<_>>() {
             self.until(60_000, "the trunk is free", |play| play.status(trunk.as_str()).calls == 0);
@@ -277,7 +319,7 @@ impl Play {
 }
 
 /// A dialog at a device that the test plays.
-struct Call {
+pub struct Call {
     from: SocketAddr,
     node: SocketAddr,
     uri: String,
@@ -289,7 +331,7 @@ struct Call {
 
 impl Call {
     /// The dialog of a node's INVITE that the test has answered.
-    fn answered(invite: &Sent) -> Self {
+    pub fn answered(invite: &Sent) -> Self {
         let (msg, uri) = (&invite.msg, invite.msg.contact().unwrap());
         let (local, remote) = (format!("{};tag=far", msg.get("To")), msg.get("From"));
         let node = socket_of(&uri).unwrap();
@@ -297,7 +339,7 @@ impl Call {
     }
 
     /// Takes the next response with this status, and learns the dialog from it.
-    fn gets(&mut self, play: &mut Play, status: u16) -> Msg {
+    pub fn gets(&mut self, play: &mut Play, status: u16) -> Msg {
         let response = play.take(&format!("SIP/2.0 {status}")).msg;
         assert_eq!(response.call_id(), self.id);
         self.remote = response.get("To");
@@ -332,7 +374,7 @@ impl Call {
         play.world.send_datagram(self.from, self.node, bytes);
     }
 
-    fn hang_up(&mut self, play: &mut Play) {
+    pub fn hang_up(&mut self, play: &mut Play) {
         self.send(play, "BYE", &[], "");
         assert_eq!(self.gets(play, 200).method(), "BYE");
     }
