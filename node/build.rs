@@ -46,12 +46,35 @@ fn pack_console(root: &Path, out: &Path) -> Result<(), Box<dyn Error>> {
     let mut list = String::from("&[\n");
     for (at, file) in files.iter().enumerate() {
         let mut packer = GzEncoder::new(Vec::new(), Compression::best());
-        packer.write_all(&fs::read(file)?)?;
+        if file.extension().is_some_and(|ending| ending == "js") {
+            packer.write_all(without_annotations(&fs::read_to_string(file)?).as_bytes())?;
+        } else {
+            packer.write_all(&fs::read(file)?)?;
+        }
         fs::write(out.join(format!("console-{at}.gz")), packer.finish()?)?;
         let path = format!("/{}", file.strip_prefix(root)?.display());
         list += &format!("({path:?}, include_bytes!(\"console-{at}.gz\")),\n");
     }
     Ok(fs::write(out.join("console.rs"), list + "]")?)
+}
+
+/// Empties the lines that hold only a `/** */` comment, which no browser needs. The others keep their numbers.
+fn without_annotations(script: &str) -> String {
+    let (mut kept, mut rest) = (String::new(), script);
+    while let Some(line) = rest.split_inclusive('\n').next() {
+        let end = line.trim_start().starts_with("/**").then(|| rest.find("*/")).flatten();
+        match end.map(|at| rest.split_at(at + "*/".len())) {
+            Some((comment, after)) if after.starts_with('\n') => {
+                kept.extend(comment.matches('\n'));
+                rest = after;
+            }
+            _ => {
+                kept += line;
+                rest = &rest[line.len()..];
+            }
+        }
+    }
+    kept
 }
 
 fn find(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {

@@ -10,8 +10,8 @@ const TAKEOVERS: &[f64] = &[0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
 
 /// Everything that a node serves.
 pub const GROUPS: &[Group] = &[
-    QUEUES, PROMISES, SITES, VOICEMAIL, RECORDINGS, TRUNKS, WEBHOOKS, DRILLS, MEMBERS, NODE, TESTS,
-    API, CONSENSUS, DISK, SIP, PROCESS,
+    QUEUES, PROMISES, SITES, VOICEMAIL, RECORDINGS, OUTGOING, TRUNKS, WEBHOOKS, DRILLS, MEMBERS,
+    NODE, TESTS, API, CONSENSUS, DISK, SIP, PROCESS,
 ];
 
 // Fifteen series for each queue on each node: one more takes 1,000 queues on three nodes to the limit of 50,000.
@@ -78,6 +78,14 @@ declare!(RECORDINGS, "Recordings", Cluster {
         "From this length on, no further recording begins. Absent without a quota.";
 });
 
+declare!(OUTGOING, "Outgoing calls", Cluster {
+    OUTGOING_CALLS: Counter "tandem_outgoing_calls_total" [tenant, result]
+        "Calls that agents have placed to outside numbers: answered, busy, not-answered, wrong-number, failed, cancelled.";
+    OUTSIDE_CALLS: Gauge "tandem_outside_calls" [tenant] "Calls to outside numbers that ring or talk, transfers and callbacks included.";
+    OUTSIDE_LIMIT_REACHED: Gauge "tandem_outside_limit_reached" [tenant, limit]
+        "1 when this limit, of the tenant or of one of its agents, has refused a call in the last 15 minutes; absent otherwise.";
+});
+
 declare!(TRUNKS, "Configured trunks", Cluster {
     TRUNK_CHANNELS: Gauge "tandem_trunk_channels" [trunk] "Calls in both directions, at all nodes.";
     TRUNK_CHANNELS_MAX: Gauge "tandem_trunk_channels_max" [trunk] "The setting calls_max.";
@@ -130,6 +138,8 @@ declare!(NODE, "A node's service", Process {
     MEDIA_MOVES: Counter "tandem_media_moves_total" [cause] "Legs whose audio went to another relay: planned, or relay-lost.";
     BUGS: Counter "tandem_bugs_total" [] "Commands that met a bug and were undone on every node.";
     CLOCK_OFFSET: Gauge "tandem_clock_offset_seconds" [] "This machine's clock - the log's, which follows the middle clock of all nodes.";
+    EMERGENCY_CALLS: Counter "tandem_emergency_calls_total" [kind] "Emergency calls that began at this node: emergency, test, or return.";
+    EMERGENCY_CALLS_FAILED: Counter "tandem_emergency_calls_failed_total" [kind] "Those of them that no trunk or phone has taken.";
     ASKS: Counter "tandem_flow_asks_total" [outcome] "Requests to the programs of call flows: answered, or failed.";
     SPANS: Counter "tandem_otlp_spans_total" [outcome] "Spans for the OpenTelemetry collector: sent, or dropped because it was slow, missing or refused them.";
 });

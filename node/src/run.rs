@@ -20,13 +20,16 @@ use tokio::{
     net::TcpListener,
     runtime::{Builder, Handle},
     signal::unix::{SignalKind, signal},
-    sync::watch,
+    sync::{mpsc, watch},
 };
 use tonic::{service::interceptor::InterceptedService, transport::Server};
 use tower::ServiceExt;
 
 use crate::{
-    api::gate::{Gate, grpc},
+    api::{
+        dialling::emergencies,
+        gate::{Gate, grpc},
+    },
     backups,
     cluster::{
         server::{Membership, PeerService, RaftService},
@@ -142,6 +145,11 @@ where
     let gate =
         Gate::start(Arc::clone(&membership), drills, Arc::clone(&recordings), &settings, outbound);
     serve_operators(Arc::clone(&gate), &tls, api, &failed);
+    let (reports, reported) = mpsc::unbounded_channel();
+    membership.run_vital(
+        "the journal of emergency calls",
+        emergencies::keep(Arc::clone(&gate), reported),
+    );
     if let Some(web) = web {
         web.serve(gate);
     }
@@ -151,8 +159,13 @@ where
         api = %config.api.listen,
         "the node runs"
     );
-    let calls =
-        serve_calls(Arc::clone(&membership), Arc::clone(&recordings), settings, sockets, thread);
+    let calls = serve_calls(
+        Arc::clone(&membership),
+        (Arc::clone(&recordings), reports),
+        settings,
+        sockets,
+        thread,
+    );
     membership.run_vital("the part that serves calls", calls);
     tokio::spawn(supervisor::tell(Arc::clone(&membership)));
     tokio::spawn(backups::keep(Arc::clone(&membership), recordings));
@@ -193,7 +206,7 @@ async fn first(exits: &mut watch::Receiver<Option<Exit>>) -> Exit {
 /// Calls are served once this node is a member.
 async fn serve_calls(
     membership: Arc<Membership>,
-    recordings: Arc<recordings::Store>,
+    (recordings, reports): (Arc<recordings::Store>, emergencies::Reports),
     settings: Settings,
     sockets: Sockets,
     thread: Handle,
@@ -205,7 +218,7 @@ async fn serve_calls(
     tokio::spawn(web_address::keep(Arc::clone(&core), config.web.origin()));
     let witness = relay::keep_witness(Arc::clone(&core), config, membership.registrations());
     tokio::spawn(witness);
-    let driver = Driver::new(core, recordings, settings, sockets);
+    let driver = Driver::new(core, recordings, reports, settings, sockets);
     if let Err(error) = thread.spawn(driver.run(membership.registrations())).await
         && let Ok(panic) = error.try_into_panic()
     {

@@ -30,6 +30,7 @@ clients! {
     config_client::ConfigClient,
     contacts_client::ContactsClient,
     conversations_client::ConversationsClient,
+    dialling_client::DiallingClient,
     drills_client::DrillsClient,
     flows_client::FlowsClient,
     hosts_client::HostsClient,

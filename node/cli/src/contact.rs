@@ -10,7 +10,7 @@ use tandem_proto::api::v1::{
 };
 
 use super::{
-    CliError, Connection, Reading,
+    CliError, Connection, Reading, calling,
     connect::{ApiChannel, Session, block_on},
     conversation, flow,
     output::{self, duration, or_dash},
@@ -109,6 +109,8 @@ enum Command {
     },
     #[command(flatten)]
     Conversation(conversation::Command),
+    #[command(flatten)]
+    Calling(calling::Command),
     #[command(flatten)]
     Records(records::Command),
     /// Add a chat, an e-mail or a task. It waits in the queue that its address leads to.
@@ -261,6 +263,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 output::print(form, &reply, |_| "done".to_owned())
             }
             Command::Conversation(command) => conversation::run(&session, form, &command).await,
+            Command::Calling(command) => calling::run(&session, form, command).await,
             Command::Records(command) => records::run(&session, form, command).await,
             Command::Add { to, channel, from, site } => {
                 let request = AddContactRequest {
@@ -348,6 +351,7 @@ fn table(reply: &ListContactsReply) -> String {
                 }
                 Some(what) => what,
                 None if contact.callback.is_some() => format!("{}, callback", contact.state),
+                None if is_placed(contact) => format!("{}, {}", contact.state, contact.direction),
                 None => contact.state.clone(),
             },
             or_dash(&contact.agent),
@@ -369,6 +373,7 @@ fn show(contact: &Contact) -> String {
     let facts = [
         ("contact", contact.id.clone()),
         ("channel", contact.channel.clone()),
+        ("direction", if is_placed(contact) { contact.direction.clone() } else { String::new() }),
         ("queue", contact.queue.clone()),
         ("state", contact.state.clone()),
         ("ended because", contact.end_reason.clone()),
@@ -442,6 +447,10 @@ pub(super) fn besides_talking(contact: &Contact) -> Option<String> {
         .chain(third_party(contact))
         .chain(contact.oversight.iter().flat_map(crate::supervise::notes))
         .reduce(|held, third| format!("{held}, {third}"))
+}
+
+fn is_placed(contact: &Contact) -> bool {
+    !matches!(contact.direction.as_str(), "" | "incoming")
 }
 
 fn third_party(contact: &Contact) -> Option<String> {

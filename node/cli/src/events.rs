@@ -343,7 +343,8 @@ fn json(event: &Event) -> Value {
     let stays = ["index", "position", "number"];
     fields.retain(|name, value| {
         stays.contains(&name.as_str())
-            || !(value.as_u64() == Some(0)
+            || !(value.is_null()
+                || value.as_u64() == Some(0)
                 || value.as_str() == Some("")
                 || value.as_array().is_some_and(Vec::is_empty))
     });
@@ -378,6 +379,10 @@ pub(super) fn details(event: &Event) -> String {
         words.extend((!to.is_empty()).then(|| format!("{what} {to}")));
     }
     words.extend((!event.reason.is_empty()).then(|| format!("({})", event.reason)));
+    if let Some(call) = &event.emergency {
+        words.push(format!("{} at phone {}", call.kind, call.phone));
+        words.extend((!call.address.is_empty()).then(|| format!("in {}", call.address)));
+    }
     let thing = if event.kind == "announcement" { "with prompt" } else { &event.thing };
     for (what, text) in [("from", &event.caller), (thing, &event.name)] {
         words.extend((!text.is_empty()).then(|| format!("{what} {text}")));

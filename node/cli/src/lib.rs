@@ -12,6 +12,7 @@ mod audit;
 mod calendar;
 mod caller_files;
 mod callers;
+mod calling;
 mod certs;
 mod clients;
 mod cluster;
@@ -21,6 +22,7 @@ mod contact;
 mod conversation;
 mod credential;
 mod demo;
+mod dial;
 mod draining;
 mod drill;
 mod events;
@@ -50,6 +52,7 @@ mod sign_on;
 mod site;
 mod skill;
 mod stats;
+mod stats_cells;
 mod supervise;
 mod tenant;
 mod tls;
@@ -128,6 +131,8 @@ enum Command {
     Trunk(trunk::Arguments),
     /// Show and control contacts: calls, chats, e-mails and tasks.
     Contact(contact::Arguments),
+    /// Test what agents may call, and list emergency calls.
+    Dial(dial::Arguments),
     /// Find, export, hold and erase the recordings of calls, and pause one that runs.
     Recording(recording::Arguments),
     /// Let a supervisor listen to a call, whisper to its agent, join it or take it over.
@@ -159,7 +164,7 @@ enum Command {
     /// Show statistics of queues, sites, agents, numbers and tenants: service level, waits and handling times, by
     /// quarters of an hour or by longer periods.
     #[command(
-        after_help = "Examples:\n  tandem stats\n  tandem stats --queue sales --last 96 --output json\n  tandem stats --agent amy --last 32\n  tandem stats --agents\n  tandem stats --from 2026-11-01 --to 2026-11-30 --by day --csv\n  tandem stats --tenants --by month\n  tandem stats flows --from today\n  tandem stats ratings --queue sales"
+        after_help = "Examples:\n  tandem stats\n  tandem stats --queue sales --last 96 --output json\n  tandem stats --agent amy --last 32\n  tandem stats --agents\n  tandem stats --outgoing --by day\n  tandem stats --from 2026-11-01 --to 2026-11-30 --by day --csv\n  tandem stats --tenants --by month\n  tandem stats flows --from today\n  tandem stats ratings --queue sales"
     )]
     Stats(stats::Arguments),
     /// Print the center's events as text, as JSON or as Asterisk's queue_log.
@@ -323,6 +328,7 @@ pub fn run(arguments: Arguments) -> u8 {
         Command::Phone(arguments) => phone::run(arguments),
         Command::Trunk(arguments) => trunk::run(arguments),
         Command::Contact(arguments) => contact::run(arguments),
+        Command::Dial(arguments) => dial::run(arguments),
         Command::Recording(arguments) => recording::run(arguments),
         Command::Supervise(arguments) => supervise::run(arguments),
         Command::Explain(arguments) => explain::run(arguments),

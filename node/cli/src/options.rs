@@ -96,6 +96,12 @@ fn change(notation: &Notation, verb: Verb, text: &str) -> Result<Change, String>
             let prefix = notation.read(&format!("+{}", rest.strip_prefix('+').unwrap_or(rest)))?;
             if sign == "+" { Edit::Add(prefix) } else { Edit::Remove(prefix) }
         }
+        Some(("+", rest))
+            if matches!(shape, Shape::Map(Shape::Written(Syntax::Prefix), ..))
+                && !rest.starts_with('+') =>
+        {
+            Edit::Add(notation.read(text)?)
+        }
         Some(("-", rest)) if is_signed => Edit::Remove(notation.read_removal(rest)?),
         Some(("+", rest)) if is_signed => Edit::Add(notation.read(rest)?),
         _ if matches!(shape, Shape::List(..) | Shape::Map(..) | Shape::Record(_)) => {

@@ -15,7 +15,8 @@ use super::{
     CliError, Form, Reading,
     connect::Session,
     output::{self, duration, or_dash},
-    stats::{self, seconds, utc_ms},
+    stats::{self, utc_ms},
+    stats_cells::seconds,
 };
 
 /// Records that are shown without --limit. CSV and totals have all.
@@ -80,6 +81,9 @@ pub(super) struct Search {
     /// Only contacts with this outcome code, or with this end, as abandoned.
     #[arg(long, value_name = "CODE")]
     outcome: Option<String>,
+    /// Only contacts of this direction.
+    #[arg(long, value_parser = ["incoming", "outgoing", "internal", "promised"])]
+    direction: Option<String>,
     /// Only this caller's contacts. This needs the right caller-numbers, and is audited.
     #[arg(long, value_name = "NUMBER")]
     caller: Option<String>,
@@ -222,6 +226,7 @@ async fn search(session: &Session, form: Form, asked: Search) -> Result<(), CliE
         agent: asked.agent.unwrap_or_default(),
         outcome: asked.outcome.unwrap_or_default(),
         caller: asked.caller.unwrap_or_default(),
+        direction: asked.direction.unwrap_or_default(),
         caller_numbers: numbers.into(),
         ..<_>::default()
     };
@@ -305,7 +310,11 @@ fn table(reply: &api::SearchContactsReply) -> String {
             or_dash(&row.agents.join(" > ")),
             duration(row.waited_ms),
             duration(row.talked_ms),
-            row.end_reason.clone(),
+            if row.result.is_empty() {
+                row.end_reason.clone()
+            } else {
+                format!("{}, {}", row.direction, row.result)
+            },
             or_dash(&row.outcome),
             row.note.clone(),
         ]
@@ -319,7 +328,7 @@ fn table(reply: &api::SearchContactsReply) -> String {
     )
 }
 
-const COLUMNS: [&str; 16] = [
+const COLUMNS: [&str; 19] = [
     "contact",
     "tenant",
     "began",
@@ -336,9 +345,12 @@ const COLUMNS: [&str; 16] = [
     "end",
     "outcome",
     "note",
+    "direction",
+    "result",
+    "placed_by",
 ];
 
-fn cells(row: api::ContactRecord) -> [String; 16] {
+fn cells(row: api::ContactRecord) -> [String; 19] {
     [
         row.id,
         row.tenant,
@@ -356,5 +368,8 @@ fn cells(row: api::ContactRecord) -> [String; 16] {
         row.end_reason,
         row.outcome,
         row.note,
+        row.direction,
+        row.result,
+        row.placed_by,
     ]
 }

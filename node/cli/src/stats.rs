@@ -3,8 +3,7 @@
 use clap::{Args, ValueEnum};
 use jiff::{Timestamp, ZonedDateTime, civil};
 use tandem_proto::api::v1::{
-    AgentInterval, IntervalsReply, IntervalsRequest, QueueInterval, ReportRequest, SiteInterval,
-    SumsRequest,
+    IntervalsReply, IntervalsRequest, OutgoingInterval, QueueInterval, ReportRequest, SumsRequest,
 };
 use tandem_routing::limits::{INTERVAL_MS, INTERVALS_KEPT_MS};
 
@@ -13,6 +12,10 @@ use super::{
     connect::{Session, block_on},
     flow_stats::{self, Subject},
     output::{self, duration, or_dash},
+    stats_cells::{
+        AGENT_COLUMNS, OUTGOING_COLUMNS, QUEUE_COLUMNS, SITE_COLUMNS, agent_cells, cell_of_time,
+        outgoing_cells, queue_cells, seconds, site_cells,
+    },
 };
 use tandem_node::rpc::statistics_client::StatisticsClient;
 
@@ -53,6 +56,9 @@ pub(super) struct Arguments {
     /// Show one row for each tenant instead of its queues: of all tenants, or of --tenant.
     #[arg(long, conflicts_with_all = ["queue", "agent", "agents", "sites", "numbers", "number"])]
     tenants: bool,
+    /// Show the calls that agents have placed instead: by queue, or with --agent and --agents by agent.
+    #[arg(long, conflicts_with_all = ["subject", "sites", "numbers", "number", "tenants"])]
+    outgoing: bool,
     /// Add the figures up by these periods, in this computer's time zone or that of TZ. Without --from, hours begin
     /// today, days a week ago, and longer periods with the oldest figures.
     #[arg(long, value_enum, value_name = "PERIOD")]
@@ -175,6 +181,29 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         };
         let form = (!arguments.csv).then_some(form);
         return block_on(flow_stats::run(&session, subject, &request, form));
+    }
+    if arguments.outgoing {
+        let name = if of_agents { "agent" } else { "queue" };
+        let reply = block_on(report(&session, &arguments, &format!("outgoing-{name}")))?;
+        let mut head = OUTGOING_COLUMNS;
+        head[1] = name;
+        if arguments.csv {
+            let cells = |row: &OutgoingInterval| {
+                outgoing_cells(row, cell_of_time(row.start_utc_ms), |ms| seconds(Some(ms)))
+            };
+            return output::csv(head, reply.outgoing.iter().map(cells));
+        }
+        let (began, head) = (
+            Began::of(&reply, arguments.by),
+            head.map(|title| title.trim_end_matches("_s").replace('_', " ")),
+        );
+        let rows = reply
+            .outgoing
+            .iter()
+            .map(|row| outgoing_cells(row, began.tell(row.start_utc_ms, 0), duration));
+        return output::print(form, &reply, |_| {
+            output::table(head.each_ref().map(String::as_str), rows)
+        });
     }
     let called = match (arguments.tenants, arguments.numbers || arguments.number.is_some()) {
         (true, _) => "tenant",
@@ -311,7 +340,7 @@ async fn report(
     };
     let mut all = session.look(&request, StatisticsClient::report).await?;
     while !all.next_page_token.is_empty() {
-        if all.queues.len() + all.agents.len() > ROWS_MAX {
+        if all.queues.len() + all.agents.len() + all.outgoing.len() > ROWS_MAX {
             return Err(CliError::Refused(format!(
                 "{TOO_LONG} {ROWS_MAX} rows; ask for less time, or for longer periods"
             )));
@@ -321,6 +350,7 @@ async fn report(
         all.queues.extend(page.queues);
         all.sites.extend(page.sites);
         all.agents.extend(page.agents);
+        all.outgoing.extend(page.outgoing);
         (all.next_page_token, all.incomplete) =
             (page.next_page_token, all.incomplete || page.incomplete);
     }
@@ -329,7 +359,11 @@ async fn report(
             "warning: this node is still fetching figures that it has missed; ask another node for all of them",
         );
     }
-    if !request.name.is_empty() && all.queues.is_empty() && all.agents.is_empty() {
+    if !request.name.is_empty()
+        && all.queues.is_empty()
+        && all.agents.is_empty()
+        && all.outgoing.is_empty()
+    {
         output::say(&format!(
             "note: nothing was counted for {subject} {} in this time; is it spelled so?",
             request.name
@@ -343,6 +377,7 @@ async fn report(
             .chain(all.sites.iter_mut().map(|row| &mut row.site));
         names
             .chain(all.agents.iter_mut().map(|row| &mut row.agent))
+            .chain(all.outgoing.iter_mut().map(|row| &mut row.name))
             .for_each(|name| "(all)".clone_into(name));
     }
     Ok(all)
@@ -455,7 +490,7 @@ fn text(reply: &IntervalsReply, called: &str, by: Option<By>) -> String {
 }
 
 /// What was removed has figures still, and no name.
-fn or_removed(name: &str) -> String {
+pub(super) fn or_removed(name: &str) -> String {
     if name.is_empty() { "(removed)".to_owned() } else { name.to_owned() }
 }
 
@@ -492,143 +527,6 @@ fn agents(reply: &IntervalsReply, by: Option<By>) -> String {
         "not ready",
     ];
     output::table(head, rows)
-}
-
-const QUEUE_COLUMNS: [&str; 28] = [
-    "began",
-    "queue",
-    "offered",
-    "overflowed_in",
-    "overflowed_out",
-    "answered",
-    "answered_in_time",
-    "abandoned",
-    "abandoned_in_time",
-    "abandoned_short",
-    "sent_away",
-    "callbacks",
-    "called_back",
-    "refused_full",
-    "refused_closed",
-    "refused_away",
-    "service_level_percent",
-    "service_level_2_percent",
-    "speed_of_answer_s",
-    "longest_wait_s",
-    "handled",
-    "handle_time_s",
-    "talk_s",
-    "hold_s",
-    "wrap_up_s",
-    "ringing_s",
-    "offers_failed",
-    "given_back",
-];
-
-fn queue_cells(row: &QueueInterval) -> [String; 28] {
-    [
-        cell_of_time(row.start_utc_ms),
-        or_removed(&row.queue),
-        row.offered.to_string(),
-        row.overflowed_in.to_string(),
-        row.overflowed_out.to_string(),
-        row.answered.to_string(),
-        row.answered_in_time.to_string(),
-        row.abandoned.to_string(),
-        row.abandoned_in_time.to_string(),
-        row.abandoned_short.to_string(),
-        row.ended_waiting.to_string(),
-        row.callbacks.to_string(),
-        row.called_back.to_string(),
-        row.refused_full.to_string(),
-        row.refused_closed.to_string(),
-        row.refused_away.to_string(),
-        share(row.service_level_ppm),
-        share(row.service_level_2_ppm),
-        seconds(row.speed_of_answer_ms),
-        seconds(Some(row.wait_max_ms)),
-        row.handled.to_string(),
-        seconds(row.handle_time_ms),
-        seconds(Some(row.talk_ms)),
-        seconds(Some(row.hold_ms)),
-        seconds(Some(row.wrap_up_ms)),
-        seconds(Some(row.ringing_ms)),
-        row.offers_failed.to_string(),
-        row.requeued.to_string(),
-    ]
-}
-
-const SITE_COLUMNS: [&str; 10] = [
-    "began",
-    "site",
-    "answered",
-    "from_elsewhere",
-    "occupancy_percent",
-    "talk_s",
-    "wrap_up_s",
-    "ringing_s",
-    "ready_s",
-    "not_ready_s",
-];
-
-fn site_cells(row: &SiteInterval) -> [String; 10] {
-    [
-        cell_of_time(row.start_utc_ms),
-        or_removed(&row.site),
-        row.answered.to_string(),
-        row.from_elsewhere.to_string(),
-        share(row.occupancy_ppm),
-        seconds(Some(row.talk_ms)),
-        seconds(Some(row.wrap_up_ms)),
-        seconds(Some(row.ringing_ms)),
-        seconds(Some(row.available_ms)),
-        seconds(Some(row.not_ready_ms)),
-    ]
-}
-
-const AGENT_COLUMNS: [&str; 12] = [
-    "began",
-    "agent",
-    "site",
-    "offers",
-    "answered",
-    "missed",
-    "occupancy_percent",
-    "talk_s",
-    "wrap_up_s",
-    "ringing_s",
-    "ready_s",
-    "not_ready_s",
-];
-
-fn agent_cells(row: &AgentInterval) -> [String; 12] {
-    [
-        cell_of_time(row.start_utc_ms),
-        or_removed(&row.agent),
-        row.site.clone(),
-        row.offers.to_string(),
-        row.answered.to_string(),
-        row.missed.to_string(),
-        share(row.occupancy_ppm),
-        seconds(Some(row.talk_ms)),
-        seconds(Some(row.wrap_up_ms)),
-        seconds(Some(row.ringing_ms)),
-        seconds(Some(row.available_ms)),
-        seconds(Some(row.not_ready_ms)),
-    ]
-}
-
-fn cell_of_time(utc_ms: u64) -> String {
-    local(utc_ms).map(|at| at.strftime("%Y-%m-%d %H:%M").to_string()).unwrap_or_default()
-}
-
-/// Whole seconds: a spreadsheet takes a decimal point for what it is only in some countries.
-pub(super) fn seconds(ms: Option<u64>) -> String {
-    ms.map(|ms| ((ms + 500) / 1_000).to_string()).unwrap_or_default()
-}
-
-fn share(ppm: Option<u64>) -> String {
-    ppm.map(|ppm| ((ppm + 5_000) / 10_000).to_string()).unwrap_or_default()
 }
 
 /// What the mean handling time is made of; `talk_ms` holds the time on hold.

@@ -167,14 +167,15 @@ fn code_of(rejection: &Rejection) -> Code {
         Rejection::Conversation(Refusal::UnknownTarget)
         | Rejection::PromptMustExist { .. }
         | Rejection::ScheduleMustExist(_)
+        | Rejection::PromiseMustExist(_)
         | Rejection::NodeMustBeMember(_)
         | Rejection::Prompt(
             PromptRejection::PromptMustExist(_) | PromptRejection::TenantMustExist,
         )
         | Rejection::AgentMustExist => Code::NotFound,
-        Rejection::Prompt(PromptRejection::LengthMustFit { .. }) | Rejection::Malformed(_) => {
-            Code::InvalidArgument
-        }
+        Rejection::Prompt(PromptRejection::LengthMustFit { .. })
+        | Rejection::Conversation(Refusal::TimeIsOutOfReach)
+        | Rejection::Malformed(_) => Code::InvalidArgument,
         Rejection::Prompt(PromptRejection::StoreMustHaveRoom { .. })
         | Rejection::LimitReached { .. } => Code::ResourceExhausted,
         // The command was undone on every node: nothing was changed.
@@ -227,6 +228,12 @@ fn code_of(rejection: &Rejection) -> Code {
             | Refusal::TooManySupervisors
             | Refusal::AnotherSupervisorSpeaks
             | Refusal::AgentMayNotSupervise
+            | Refusal::Banned(..)
+            | Refusal::LimitIsReached { .. }
+            | Refusal::AgentIsInACall(..)
+            | Refusal::NoQueueToCallFor
+            | Refusal::NotTheirQueue(..)
+            | Refusal::NoNumberToShow(..)
             | Refusal::ColleagueAbroadIsUnavailable,
         )
         | Rejection::Prompt(

@@ -108,7 +108,7 @@ impl Desk for Api {
     }
 }
 
-fn find<'a>(view: View<'a>, agent: &Name) -> Result<&'a Agent, Status> {
+pub(super) fn find<'a>(view: View<'a>, agent: &Name) -> Result<&'a Agent, Status> {
     view.machine
         .queue()
         .agent_named(view.tenant, agent)

@@ -10,6 +10,7 @@ mod change;
 pub mod cluster;
 mod contacts;
 mod desk;
+pub(crate) mod dialling;
 mod drills;
 mod events;
 mod flows;

@@ -21,6 +21,7 @@ use tandem_routing::{
 };
 
 use super::settings::wire;
+use crate::api::contacts::records::direction;
 
 /// The state with the time at which it is looked at.
 #[derive(Debug, Clone, Copy)]
@@ -244,6 +245,8 @@ impl View<'_> {
             held_too_long: self.is_held_too_long(contact),
             conversation: self.conversation(contact.id),
             oversight: self.oversight(contact),
+            direction: direction(self.machine.outgoing().get(&contact.id).map(|row| &row.about))
+                .to_owned(),
             ..self.contact_base(contact)
         }
     }
@@ -275,6 +278,8 @@ impl View<'_> {
             waited_ms: waited.0,
             talked_ms: talked.0,
             end_reason: end_reason(ended.reason).to_owned(),
+            direction: direction(ended.record.as_ref().and_then(|record| record.outgoing.as_ref()))
+                .to_owned(),
             ..self.contact_base(contact)
         }
     }

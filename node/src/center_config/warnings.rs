@@ -9,8 +9,9 @@ use tandem_routing::{
     name::Name,
     preview::Consequences,
     requirement::{NamedRequirement, Requirement},
-    settings::{Kind, QueueEntry, trunk},
+    settings::{Entry, Kind, QueueEntry, Value, center, trunk},
     state::State,
+    trunk::Trunk,
 };
 
 use super::{
@@ -70,12 +71,34 @@ pub(super) fn of(
         );
         warnings.push(Problem { place: None, message });
     }
+    warnings
+        .extend(without_emergency_trunk(target).map(|message| Problem { place: None, message }));
     if plan.after.is_none() {
         let message = "this configuration is too large to be kept in the history: `tandem config rollback` cannot \
             return to it, so keep your files";
         warnings.push(Problem { place: None, message: message.to_owned() });
     }
     warnings
+}
+
+/// The sites from which agents can call out, though their emergency calls would find no trunk.
+fn without_emergency_trunk(target: &Whole) -> impl Iterator<Item = String> {
+    let trunks: Vec<Trunk> =
+        target.trunks.iter().map(|(name, row)| Trunk::of(name.clone(), &row.values())).collect();
+    let can_call_out = trunks.iter().any(|trunk| trunk.outbound);
+    let staffed: BTreeSet<&Name> = target.agents.values().map(|row| &row.spec.site).collect();
+    target.sites.iter().filter_map(move |(site, row)| {
+        let named = row.extras.get(center::EMERGENCY_TRUNKS.key).and_then(Value::as_list).unwrap_or_default();
+        let exists = |name: &&str| trunks.iter().any(|trunk| trunk.name.as_str() == *name && !trunk.hosts.is_empty());
+        // Only the documents of the tenant `default` have trunks.
+        if let Some(missing) = named.iter().filter_map(Value::as_text).find(|name| !trunks.is_empty() && !exists(name)) {
+            return Some(format!("site {site} names the emergency trunk {missing}, which does not exist or has no host"));
+        }
+        let has_trunk = !named.is_empty() || trunks.iter().any(|trunk| trunk.outbound && trunk.serves(site));
+        (can_call_out && staffed.contains(site) && !has_trunk).then(|| {
+            format!("agents at site {site} can call out, but cannot reach an emergency number: give the site emergency_trunks")
+        })
+    })
 }
 
 /// Whom a change leaves with nobody who could serve them, queue by queue.

@@ -162,6 +162,8 @@ fn source(source: &Source) -> wire::session::Source {
                 Tone::Done => wire::Tone::Unspecified,
                 Tone::Refused => wire::Tone::Refused,
                 Tone::RingBack => wire::Tone::Ringing,
+                Tone::Busy => wire::Tone::Busy,
+                Tone::WrongNumber => wire::Tone::WrongNumber,
             };
             // The serial tells it from the plain beep, which may have come just before.
             To::Beep(wire::Beep { tone: tone.into(), serial: 1 })

@@ -16,7 +16,7 @@ use tandem_callcontrol::{
     limits::LEGS_MAX,
     settings::Settings,
 };
-use tandem_cluster::{ids::LegId, leg::Owner, machine::Machine};
+use tandem_cluster::{emergency::EmergencyCall, ids::LegId, leg::Owner, machine::Machine};
 use tandem_routing::{entity::SiteState, name::Name};
 use tandem_sip::{
     auth::WallSeconds,
@@ -53,6 +53,7 @@ pub struct Driver {
     sockets: Sockets,
     relays: Relays,
     recordings: Arc<recordings::Store>,
+    emergencies: mpsc::UnboundedSender<EmergencyCall>,
     inbox: Inbox,
     inputs: mpsc::Receiver<Input>,
     /// This node and its current epoch, as call control knows them.
@@ -78,6 +79,7 @@ impl Driver {
     pub fn new(
         core: Arc<Core>,
         recordings: Arc<recordings::Store>,
+        emergencies: mpsc::UnboundedSender<EmergencyCall>,
         settings: Settings,
         sockets: Sockets,
     ) -> Self {
@@ -94,6 +96,7 @@ impl Driver {
             sockets,
             relays,
             recordings,
+            emergencies,
             inbox,
             inputs,
             owner: None,
@@ -117,6 +120,8 @@ impl Driver {
         let mut applied = observed.applied.subscribe();
         let mut inputs = Vec::with_capacity(INPUTS_PER_TURN);
         registrations.mark_changed();
+        // An emergency call needs its trunks also while no entry is applied.
+        applied.mark_changed();
         let mut idle_ticks = ticks::every(TURN_EVERY);
         loop {
             #[cfg(feature = "next")]
@@ -342,6 +347,14 @@ impl Driver {
                 self.sockets.tcp.explain(&mut findings, since);
                 // The operator may have stopped waiting.
                 operator.send(findings).ok();
+                None
+            }
+            Output::Emergency(call) => {
+                if self.emergencies.send(*call).is_err() {
+                    tracing::error!(
+                        "nobody is told of an emergency call, because this node is stopping"
+                    );
+                }
                 None
             }
             Output::Note(note) => {

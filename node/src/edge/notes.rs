@@ -3,10 +3,7 @@
 use std::{sync::Arc, time::Instant};
 
 use tandem_callcontrol::io::Note;
-use tandem_cluster::{
-    ids::LegId,
-    leg::{Endpoint, LegRole},
-};
+use tandem_cluster::{ids::LegId, leg::Endpoint};
 use tandem_common::journal;
 use tandem_routing::name::Name;
 
@@ -86,12 +83,8 @@ impl Notes {
     fn whose(&self, leg: LegId) -> (Option<String>, Option<String>) {
         self.core.store.read(|replica, _| {
             let Some(leg) = replica.0.legs().get(&leg) else { return (None, None) };
-            let agent = match leg.role {
-                LegRole::Agent { agent, .. }
-                | LegRole::SecondCall { agent }
-                | LegRole::Supervisor { agent } => replica.0.queue().agents().get(&agent),
-                LegRole::Caller | LegRole::Outside => None,
-            };
+            let agent =
+                replica.0.agent_on(leg).and_then(|agent| replica.0.queue().agents().get(&agent));
             (Some(leg.contact.to_string()), agent.map(|agent| agent.name.to_string()))
         })
     }
@@ -186,7 +179,7 @@ fn log(note: &Note) {
         | Note::AudioFromElsewhere { .. }
         | Note::AudioRefused { .. } => {}
         Note::LastedTooLong { leg } => {
-            tracing::warn!(%leg, "an outside call has reached its tenant's outside_call_max_ms: it is hung up")
+            tracing::warn!(%leg, "an outside call has reached outside_call_max_ms, or the day's last minute: it is hung up")
         }
         Note::TransferRefused { leg, why } => {
             tracing::info!(%leg, why, "an agent's request was refused")

@@ -3,12 +3,16 @@
 //! The state is read in short looks, because decisions wait for each (`api/paging.rs`). Only a node that is current serves
 //! these series: the figures of one that is cut off would stand beside the true ones and could not be told from them.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use tandem_cluster::{
     drill::Kind,
     machine::Machine,
     node::{NodeState, Verdict},
+    outgoing::CallResult,
     trunk::{Health, Registration},
 };
 use tandem_common::{
@@ -181,6 +185,7 @@ impl Center {
             write_trunks(&replica.0, page);
             write_voicemail(&replica.0, &seen, page);
             write_recordings(&replica.0, &seen, page);
+            write_outgoing(&replica.0, &seen, page);
             write_drills(&replica.0, page);
         });
         true
@@ -299,6 +304,32 @@ fn write_voicemail(machine: &Machine, seen: &Seen, page: &mut Page) {
         let (room, labels) = (machine.voicemail_room(tenant), &[seen.tenant(tenant)]);
         page.millis(&m::VOICEMAIL_USED, labels, room.used.0);
         page.millis(&m::VOICEMAIL_MAX, labels, room.most.0);
+    }
+}
+
+fn write_outgoing(machine: &Machine, seen: &Seen, page: &mut Page) {
+    let mut running = BTreeMap::from([(TenantId::DEFAULT, 0)]);
+    machine.outside_legs().iter().for_each(|row| *running.entry(row.tenant).or_default() += 1);
+    let mut reached = BTreeSet::new();
+    for row in machine.usages().iter() {
+        running.entry(row.tenant).or_default();
+        reached.extend(
+            row.refused
+                .keys()
+                .filter(|limit| row.has_reached(**limit, machine.now()))
+                .map(|limit| (row.tenant, *limit)),
+        );
+    }
+    for (tenant, calls) in running {
+        page.number(&m::OUTSIDE_CALLS, &[seen.tenant(tenant)], calls);
+        let results = machine.usages().get(&(tenant, None)).map(|row| &row.results);
+        for result in CallResult::ALL {
+            let count = results.and_then(|all| all.get(&result)).copied().unwrap_or(0);
+            page.number(&m::OUTGOING_CALLS, &[seen.tenant(tenant), result.word()], count);
+        }
+    }
+    for (tenant, limit) in reached {
+        page.flag(&m::OUTSIDE_LIMIT_REACHED, &[seen.tenant(tenant), limit.word()], true);
     }
 }
 

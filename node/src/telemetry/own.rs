@@ -1,6 +1,7 @@
 //! Metrics of this node's consensus and disk.
 
 use openraft::type_config::async_runtime::watch::WatchReceiver;
+use tandem_cluster::emergency::EmergencyKind;
 use tandem_common::telemetry::Page;
 use tandem_raft_store::LogId;
 
@@ -29,6 +30,8 @@ pub(super) fn announce(config: &Config) {
         (m::MEDIA_MOVES, &["planned", "relay-lost"]),
         (m::SIP_OVER_RATE, &["INVITE", "REGISTER"]),
         (m::ASKS, &["answered", "failed"]),
+        (m::EMERGENCY_CALLS, &EmergencyKind::ALL.map(EmergencyKind::word)),
+        (m::EMERGENCY_CALLS_FAILED, &EmergencyKind::ALL.map(EmergencyKind::word)),
         (m::WEBHOOK_REQUESTS, &["acknowledged", "failed"]),
         (m::API_REFUSED, &crate::access::notes::Refused::ALL.map(|why| why.label())),
         (m::SPANS, &["sent", "dropped"]),

@@ -177,6 +177,8 @@ impl Session {
             Source::Tone(Tone::Done) => "plays a beep".to_owned(),
             Source::Tone(Tone::Refused) => "plays the tone of a refusal".to_owned(),
             Source::Tone(Tone::RingBack) => "plays ring-back".to_owned(),
+            Source::Tone(Tone::Busy) => "plays the busy tone".to_owned(),
+            Source::Tone(Tone::WrongNumber) => "plays the tone of a wrong number".to_owned(),
             Source::Peers(peers) => {
                 let named = |peer: &Peer| match peer.link {
                     None => peer.leg.to_string(),

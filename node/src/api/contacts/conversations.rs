@@ -117,7 +117,7 @@ fn split(
 }
 
 /// A number as a phone would dial it.
-fn dialled(text: &str, numbers: &NumberPlan) -> Result<Target, Status> {
+pub(in crate::api) fn dialled(text: &str, numbers: &NumberPlan) -> Result<Target, Status> {
     let number = match numbers.read(text) {
         Ok(read) => CallerNumber::new(read.number.expose()),
         // A number of the center may be any name.

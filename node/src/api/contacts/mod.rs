@@ -81,7 +81,7 @@ impl Api {
     }
 
     /// A contact, live or ended, with the time from its admission to its end or to now; `None` for an id without one.
-    async fn subject(
+    pub(super) async fn subject(
         &self,
         tenant: &str,
         consistency: i32,

@@ -14,6 +14,8 @@ use tandem_cluster::{
     history::{EndedContact, HistoryCommand, outcome::Outcome, record::Record},
     ids::{ContactId, Ordinal, TenantId},
     machine::history_key,
+    outgoing::About,
+    outgoing::CallKind,
 };
 use tandem_proto::api::v1 as api;
 use tandem_raft_store::{Order, StoreError};
@@ -29,7 +31,7 @@ use crate::{
     access::notes::Refused,
     api::{
         Api, HISTORY_PAGE_WITHIN,
-        access::tenant_text,
+        access::{one_of, tenant_text},
         name_if_any,
         paging::{PAGE_BYTES_MAX, Page},
         read::{View, end_reason},
@@ -127,6 +129,7 @@ struct Wanted {
     queue: Option<Name>,
     agent: Option<Name>,
     outcome: Option<Name>,
+    direction: Option<&'static str>,
     spellings: Option<Vec<CallerNumber>>,
     numbers: api::CallerNumbers,
 }
@@ -143,13 +146,19 @@ impl Wanted {
         record: Record,
     ) -> Result<Option<api::ContactRecord>, StoreError> {
         let (contact, way) = (&row.contact, &record.way);
+        let (outgoing, direction) = (record.outgoing.as_ref(), direction(record.outgoing.as_ref()));
+        let placed_by = outgoing.and_then(|about| about.agent.as_ref());
         // An agent who has waited for a colleague is no caller.
         let is_wanted = row.reason != EndReason::Consultation
             && self
                 .queue
                 .as_ref()
                 .is_none_or(|queue| way.queues.iter().any(|own| is_like(queue, own.as_str())))
-            && self.agent.as_ref().is_none_or(|agent| way.has_agent(agent.as_str()))
+            && self
+                .agent
+                .as_ref()
+                .is_none_or(|agent| way.has_agent(agent.as_str()) || placed_by == Some(agent))
+            && self.direction.is_none_or(|wanted| wanted == direction)
             && self.spellings.as_ref().is_none_or(|spellings| spellings.contains(&contact.caller));
         let Some(tenant) = self.tenants.get(&contact.tenant).filter(|_| is_wanted) else {
             return Ok(None);
@@ -157,8 +166,14 @@ impl Wanted {
         let given = row_at(store, &Outcome::key(GROUP, contact.id), Outcome::read)?;
         let (code, note) = given.map(|(_, given)| (given.code, given.note)).unwrap_or_default();
         let reason = end_reason(row.reason);
+        let result = outgoing.and_then(|about| about.result).map(|result| result.word());
         if self.outcome.as_ref().is_some_and(|wanted| {
-            !code.iter().map(Name::as_str).chain([reason]).any(|own| is_like(wanted, own))
+            !code
+                .iter()
+                .map(Name::as_str)
+                .chain([reason])
+                .chain(result)
+                .any(|own| is_like(wanted, own))
         }) {
             return Ok(None);
         }
@@ -170,7 +185,8 @@ impl Wanted {
             began_utc_ms: record.began.0,
             ended_utc_ms: record.ended.0,
             channel: contact.channel.to_string(),
-            caller: if is_shown {
+            // A colleague's name is no caller's number.
+            caller: if is_shown || outgoing.is_some_and(|about| about.kind == CallKind::Internal) {
                 contact.caller.expose().to_owned()
             } else {
                 contact.caller.to_string()
@@ -184,6 +200,9 @@ impl Wanted {
             billable_s: way.billable_s(),
             end_reason: reason.to_owned(),
             outcome: code.map(|code| code.to_string()).unwrap_or_default(),
+            direction: direction.to_owned(),
+            result: result.unwrap_or_default().to_owned(),
+            placed_by: placed_by.map(Name::to_string).unwrap_or_default(),
             has_note: !note.is_empty(),
             note: if is_shown { note } else { String::new() },
         }))
@@ -214,6 +233,16 @@ impl Api {
             queue: name_if_any("queue", &asked.queue)?,
             agent: name_if_any("agent", &asked.agent)?,
             outcome: name_if_any("outcome", &asked.outcome)?,
+            direction: (!asked.direction.is_empty())
+                .then(|| {
+                    one_of(
+                        "direction",
+                        &asked.direction,
+                        &["incoming", "outgoing", "internal", "promised"],
+                        |word| word,
+                    )
+                })
+                .transpose()?,
             spellings: (!asked.caller.is_empty())
                 .then(|| self.spellings_of(&asked.caller))
                 .transpose()?,
@@ -273,7 +302,7 @@ impl Api {
             let is_calling = |name| matches!(contact.state, ContactState::Calling { agent, .. } if view.agent_name(agent) == name);
             if let Some(agent) = agent
                 .as_ref()
-                .filter(|agent| !way.has_agent(agent.as_str()) && !is_calling(agent.as_str()))
+                .filter(|agent| !subject.has_had(view, agent) && !is_calling(agent.as_str()))
             {
                 let text = format!(
                     "agent {agent} has not had {id}, and may give an outcome only to their own contacts"
@@ -318,4 +347,27 @@ impl Api {
 pub(crate) async fn outcome_of(core: &Core, id: ContactId) -> Result<Option<Outcome>, Status> {
     let row = history_row(core, Outcome::key, id).await?;
     Ok(row.and_then(|value| Outcome::read(&value)).map(|(_, outcome)| outcome))
+}
+
+impl Subject {
+    /// True when this agent has talked with the contact, or has placed it.
+    pub(crate) fn has_had(&self, view: View<'_>, agent: &Name) -> bool {
+        let (way, outgoing) = match self {
+            Self::Live(row) => (
+                view.machine.way_of(row, view.now),
+                view.machine.outgoing().get(&row.id).map(|row| row.about.clone()),
+            ),
+            Self::Ended(row) => {
+                let record = view.machine.record_of(row);
+                (record.way, record.outgoing)
+            }
+        };
+        way.has_agent(agent.as_str())
+            || outgoing.is_some_and(|about| about.agent.as_ref() == Some(agent))
+    }
+}
+
+/// The direction of a contact, as the API says it.
+pub(crate) fn direction(outgoing: Option<&About>) -> &'static str {
+    outgoing.map_or("incoming", |about| about.kind.word())
 }

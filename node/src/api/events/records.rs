@@ -1,10 +1,13 @@
 //! Records of the feed as the API says them.
 
 use tandem_cluster::{
+    emergency::{EmergencyCall, Progress},
     feed::{
         ConsultationStep, Consulted, FeedRow, FlowExit, OverflowCause, Recipient, Record, Standing,
         Thing, What,
     },
+    ids::ContactId,
+    outgoing::{About, PromiseStep},
     recording::{Missed, RecordingEvent},
 };
 use tandem_proto::api::v1::{CallerNumbers, Event};
@@ -20,7 +23,7 @@ use crate::api::{
 };
 
 /// The name of each kind.
-pub(crate) const KINDS: [&str; 44] = [
+pub(crate) const KINDS: [&str; 51] = [
     "contact-entered",
     "contact-overflowed",
     "contact-moved",
@@ -65,6 +68,13 @@ pub(crate) const KINDS: [&str; 44] = [
     "recording-erased",
     "supervision",
     "help-asked",
+    "outgoing-begun",
+    "outgoing-answered",
+    "outgoing-ended",
+    "limit-reached",
+    "promise",
+    "emergency-call",
+    "emergency-ended",
 ];
 
 /// The events of a stored row.
@@ -436,10 +446,81 @@ fn said(what: What, numbers: CallerNumbers) -> Event {
                 .to_owned(),
             ..event
         },
+        What::OutgoingBegun { contact, about, caller } => {
+            Event { caller: number(&caller), ..outgoing(contact, about, event) }
+        }
+        What::OutgoingAnswered { contact, about } => outgoing(contact, about, event),
+        What::OutgoingEnded { contact, about, talk } => {
+            Event { talk_ms: talk.0, ..outgoing(contact, about, event) }
+        }
+        What::LimitReached { limit, agent } => {
+            Event { agent: or_empty(agent), reason: limit.word().to_owned(), ..event }
+        }
+        What::Promise { id, queue, agent, due, step } => {
+            let (reason, contact) = match step {
+                PromiseStep::Made => ("made", String::new()),
+                PromiseStep::Cancelled => ("cancelled", String::new()),
+                PromiseStep::Due(contact) => ("due", contact.to_string()),
+                PromiseStep::Lapsed => ("lapsed", String::new()),
+            };
+            let (name, queue, agent) = (id.0.to_string(), or_empty(queue), or_empty(agent));
+            Event {
+                name,
+                queue,
+                agent,
+                contact,
+                due_utc_ms: due.0,
+                reason: reason.to_owned(),
+                ..event
+            }
+        }
+        What::Emergency(call) => emergency_event(&call),
         What::AnnouncementSwitched { prompt } => {
             let to = if prompt.is_some() { "on" } else { "off" }.to_owned();
             Event { name: prompt.map(|it| it.to_string()).unwrap_or_default(), to, ..event }
         }
+    }
+}
+
+fn or_empty(name: Option<Name>) -> String {
+    name.map(|name| name.to_string()).unwrap_or_default()
+}
+
+fn outgoing(
+    contact: ContactId,
+    About { kind, agent, queue, result }: About,
+    event: Event,
+) -> Event {
+    Event {
+        contact: contact.to_string(),
+        queue: queue.to_string(),
+        agent: or_empty(agent),
+        direction: kind.word().to_owned(),
+        reason: result.map(|result| result.word()).unwrap_or_default().to_owned(),
+        ..event
+    }
+}
+
+pub(crate) fn emergency_event(call: &EmergencyCall) -> Event {
+    let shown = crate::api::dialling::emergencies::shown(call);
+    let (kind, agent, site) =
+        (emergency_kind(call).to_owned(), shown.agent.clone(), shown.site.clone());
+    Event {
+        kind,
+        agent,
+        site,
+        called: shown.dialled.clone(),
+        reason: shown.kind.clone(),
+        emergency: Some(shown),
+        ..Event::default()
+    }
+}
+
+fn emergency_kind(call: &EmergencyCall) -> &'static str {
+    if matches!(call.progress, Progress::Ended { .. }) {
+        "emergency-ended"
+    } else {
+        "emergency-call"
     }
 }
 
@@ -493,6 +574,12 @@ fn kind(what: &What) -> &'static str {
         },
         What::Supervision { .. } => "supervision",
         What::HelpAsked { .. } => "help-asked",
+        What::OutgoingBegun { .. } => "outgoing-begun",
+        What::OutgoingAnswered { .. } => "outgoing-answered",
+        What::OutgoingEnded { .. } => "outgoing-ended",
+        What::LimitReached { .. } => "limit-reached",
+        What::Promise { .. } => "promise",
+        What::Emergency(call) => emergency_kind(call),
     }
 }
 

@@ -111,6 +111,7 @@ impl Api {
             contacts_server::ContactsServer,
             conversations_server::ConversationsServer,
             desk_server::DeskServer,
+            dialling_server::DiallingServer,
             drills_server::DrillsServer,
             events_server::EventsServer,
             flows_server::FlowsServer,

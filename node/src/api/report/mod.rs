@@ -18,6 +18,7 @@ use tandem_cluster::{
         block::{self, Grain, Place, Subject, Sums, Unreadable},
     },
     ids::TenantId,
+    outgoing::OutgoingSums,
 };
 use tandem_proto::api::v1 as api;
 use tandem_raft_store::{Order, StoreError};
@@ -78,6 +79,8 @@ impl Api {
             "" | "queue" | "tenant" => Subject::Queue,
             "agent" => Subject::Agent,
             "number" => Subject::Number,
+            "outgoing-queue" => Subject::QueuesCalls,
+            "outgoing-agent" => Subject::AgentsCalls,
             "site" if self.caller.limit().is_some() => {
                 return Err(self.deny(
                     Refused::OtherTenant,
@@ -87,7 +90,7 @@ impl Api {
             "site" => Subject::Site,
             _ => {
                 return Err(Status::invalid_argument(
-                    "subject must be queue, site, agent, number or tenant",
+                    "subject must be queue, site, agent, number, tenant, outgoing-queue or outgoing-agent",
                 ));
             }
         };
@@ -153,6 +156,23 @@ impl Api {
     }
 }
 
+fn outgoing_sums(sums: &OutgoingSums) -> api::OutgoingInterval {
+    let [answered, busy, not_answered, wrong_number, failed, cancelled] = sums.results;
+    api::OutgoingInterval {
+        calls: sums.results.iter().sum(),
+        answered,
+        busy,
+        not_answered,
+        wrong_number,
+        failed,
+        cancelled,
+        talk_ms: sums.talk.0,
+        internal: sums.internal,
+        internal_talk_ms: sums.internal_talk.0,
+        ..<_>::default()
+    }
+}
+
 /// Gives rows the fields that they have in `Statistics.Intervals`.
 fn as_intervals(reply: &mut api::IntervalsReply, view: View<'_>, now_ms: u64) {
     let start_ms = |utc_ms: u64| (view.now.0 + utc_ms).saturating_sub(now_ms);
@@ -187,6 +207,9 @@ impl Reading {
         }
         let next = match self.subject {
             Subject::Queue | Subject::Number => fill!(queues, QueueInterval, queue, queue_sums),
+            Subject::QueuesCalls | Subject::AgentsCalls => {
+                fill!(outgoing, OutgoingInterval, name, outgoing_sums)
+            }
             Subject::Site => fill!(sites, SiteInterval, site, site_sums),
             Subject::Agent => fill!(agents, AgentInterval, agent, agent_sums),
         };

@@ -1,7 +1,10 @@
 //! `Webhooks`: endpoints that are sent the events. A webhook is a position in the feed, and no queue of its own.
 
+mod emergency;
 mod message;
 mod sender;
+
+pub(crate) use self::emergency::notify_of_emergency;
 
 use std::time::Instant;
 

@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use tandem_cluster::{
     access::Origin,
     command::{Command, DutySpec},
+    emergency::{EmergencyCall, Progress},
     ids::NodeId,
     leg::Owner,
     machine::Machine,
@@ -75,7 +76,12 @@ fn judge(machine: &Machine, node: NodeId, wanted: DutySpec) -> Result<bool, Stat
 fn has(machine: &Machine, node: NodeId) -> (u64, Option<RelayRecord>) {
     let Some(row) = machine.nodes().get(&node) else { return (0, None) };
     let legs = machine.legs_owned_by(Owner { node, epoch: row.epoch }).count();
-    (legs as u64, row.relay.clone())
+    // No other node could take an emergency call over.
+    let runs_here = |call: &&EmergencyCall| {
+        call.node == node && !matches!(call.progress, Progress::Ended { .. })
+    };
+    let emergencies = machine.emergency_calls().iter().filter(runs_here).count();
+    ((legs + 2 * emergencies) as u64, row.relay.clone())
 }
 
 /// The number of audio sessions on a relay; `None` when it does not answer.

@@ -92,7 +92,9 @@ impl Observed {
                 tally.last_offer = Instant::now();
             }
             Event::ContactEnded { contact, reason } => {
-                *self.tally.lock().ended.entry(*reason).or_default() += 1;
+                if !contact.is_placed() {
+                    *self.tally.lock().ended.entry(*reason).or_default() += 1;
+                }
                 self.traces.contact_ended(contact, *reason);
             }
             _ => {}

@@ -7,6 +7,7 @@ use std::{collections::BTreeMap, ops::ControlFlow, ops::Range};
 use tandem_cluster::{
     figures::block::{self, Grain, Place, Subject, Sums},
     ids::TenantId,
+    outgoing::OutgoingSums,
 };
 use tandem_raft_store::{Order, Row, StoreError};
 use tandem_routing::{
@@ -133,6 +134,7 @@ fn next_day(
             Vec::new()
         }
         Subject::Queue | Subject::Number => add_up::<QueueInterval>(store, subject, day)?,
+        Subject::QueuesCalls | Subject::AgentsCalls => add_up::<OutgoingSums>(store, subject, day)?,
         Subject::Site => add_up::<SiteInterval>(store, subject, day)?,
         Subject::Agent => add_up::<AgentInterval>(store, subject, day)?,
     };

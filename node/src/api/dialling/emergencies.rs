@@ -1,0 +1,187 @@
+//! What a node does about its emergency calls besides making them: it notifies people, and keeps a journal until the log has
+//! the call. Nothing here can delay a call, and only the last step needs a majority.
+
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    io::{self, Write},
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
+
+use parking_lot::Mutex;
+use tandem_cluster::{
+    emergency::{EmergencyCall, Progress},
+    outgoing::{CallResult, OutgoingCommand},
+};
+use tandem_proto::api::v1 as api;
+use tandem_routing::{name::Name, time::Millis};
+use tokio::sync::{Notify, mpsc};
+
+use crate::{
+    api::{gate::Gate, webhooks},
+    cluster::consensus::Core,
+    metrics::{EMERGENCY_CALLS, EMERGENCY_CALLS_FAILED},
+};
+
+/// The journal's folder in the data directory. It has one file for each call.
+const JOURNAL: &str = "emergency-calls";
+const REPORT_WITHIN: Duration = Duration::from_secs(2);
+
+/// Call control's way here. Each call sends three messages at most.
+pub(crate) type Reports = mpsc::UnboundedSender<EmergencyCall>;
+
+pub(crate) fn shown(call: &EmergencyCall) -> api::EmergencyCall {
+    let (state, talked) = match call.progress {
+        Progress::Dialled => ("ringing", Millis(0)),
+        Progress::Answered => ("talking", Millis(0)),
+        Progress::Ended { result, talked } => (result.word(), talked),
+    };
+    let text = |name: &Option<Name>| name.as_ref().map(Name::to_string).unwrap_or_default();
+    api::EmergencyCall {
+        id: format!("{:x}", call.id),
+        began_utc_ms: call.began.0,
+        kind: call.kind.word().to_owned(),
+        phone: call.origin.phone.to_string(),
+        agent: text(&call.origin.agent),
+        site: call.origin.site.clone(),
+        address: call.origin.address.clone(),
+        dialled: call.dialled.clone(),
+        shown_number: call.origin.shown_number.clone(),
+        trunk: text(&call.trunk),
+        state: state.to_owned(),
+        talked_ms: talked.0,
+    }
+}
+
+/// Runs as long as the node.
+pub(crate) async fn keep(gate: Arc<Gate>, mut reports: mpsc::UnboundedReceiver<EmergencyCall>) {
+    let core = gate.membership.until_member().await;
+    let folder = gate.membership.config().node.data_dir.join(JOURNAL);
+    let left = on_disk(&folder, read_journal).await.unwrap_or_default();
+    let (untold, news) = (Mutex::new(left), Notify::new());
+    // A slow disk must not delay the notice of the next call.
+    let (announced, mut unwritten) = mpsc::unbounded_channel();
+    let notify = async {
+        while let Some(call) = reports.recv().await {
+            announce(&gate, &core, &call);
+            if announced.send(call).is_err() {
+                break;
+            }
+        }
+    };
+    let note = async {
+        while let Some(call) = unwritten.recv().await {
+            let copy = call.clone();
+            on_disk(&folder, move |folder| write(folder, &copy)).await;
+            untold.lock().insert(call.id, call);
+            news.notify_one();
+        }
+    };
+    let tell = async {
+        loop {
+            let calls: Vec<EmergencyCall> = untold.lock().values().cloned().collect();
+            if calls.is_empty() {
+                news.notified().await;
+            }
+            for call in calls {
+                let command = OutgoingCommand::NoteEmergency(Box::new(call.clone())).into();
+                if !matches!(core.propose(command, REPORT_WITHIN).await, Ok(Ok(_))) {
+                    tokio::time::sleep(REPORT_WITHIN).await;
+                    break;
+                }
+                untold.lock().retain(|_, known| *known != call);
+                if matches!(call.progress, Progress::Ended { .. }) {
+                    on_disk(&folder, move |folder| fs::remove_file(file_of(folder, &call))).await;
+                }
+            }
+        }
+    };
+    tokio::join!(notify, note, tell);
+}
+
+fn announce(gate: &Gate, core: &Core, call: &EmergencyCall) {
+    let api::EmergencyCall { id, kind, phone, site, trunk, state, .. } = shown(call);
+    match call.progress {
+        Progress::Dialled => {
+            EMERGENCY_CALLS.count(&[&kind]);
+            tracing::warn!(id, kind, phone, site, "an emergency call begins");
+            webhooks::notify_of_emergency(gate, core, call);
+        }
+        Progress::Answered => tracing::info!(id, kind, trunk, "an emergency call is answered"),
+        Progress::Ended { result: CallResult::Answered | CallResult::Cancelled, .. } => {
+            tracing::info!(id, kind, state, "an emergency call has ended");
+        }
+        Progress::Ended { .. } => {
+            EMERGENCY_CALLS_FAILED.count(&[&kind]);
+            tracing::error!(
+                id,
+                kind,
+                phone,
+                site,
+                trunk,
+                state,
+                "an emergency call has reached nobody; check the site's emergency trunks"
+            );
+        }
+    }
+}
+
+/// A journal that fails must not keep a call from the log.
+async fn on_disk<T: Send + 'static>(
+    folder: &Path,
+    work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
+) -> Option<T> {
+    let own = folder.to_owned();
+    let done = tokio::task::spawn_blocking(move || work(&own))
+        .await
+        .unwrap_or_else(|error| Err(error.into()));
+    done.inspect_err(|error| tracing::error!(%error, folder = %folder.display(), "the journal of emergency calls cannot be used")).ok()
+}
+
+fn file_of(folder: &Path, call: &EmergencyCall) -> PathBuf {
+    folder.join(format!("{:x}.json", call.id))
+}
+
+fn write(folder: &Path, call: &EmergencyCall) -> io::Result<()> {
+    fs::create_dir_all(folder)?;
+    let (target, draft) = (file_of(folder, call), folder.join("draft"));
+    let mut file = File::create(&draft)?;
+    file.write_all(&serde_json::to_vec(call)?)?;
+    file.sync_all()?;
+    fs::rename(draft, target)?;
+    [Some(folder), folder.parent()]
+        .into_iter()
+        .flatten()
+        .try_for_each(|folder| File::open(folder)?.sync_all())
+}
+
+/// The calls that an earlier process has left. Those that still ran have ended with it.
+fn read_journal(folder: &Path) -> io::Result<BTreeMap<u64, EmergencyCall>> {
+    let mut calls = BTreeMap::new();
+    if !folder.try_exists()? {
+        return Ok(calls);
+    }
+    for entry in fs::read_dir(folder)? {
+        let path = entry?.path();
+        if path.extension().is_none_or(|extension| extension != "json") {
+            continue;
+        }
+        match serde_json::from_slice::<EmergencyCall>(&fs::read(&path)?) {
+            Ok(mut call) => {
+                let ended = |result| Progress::Ended { result, talked: Millis(0) };
+                call.progress = match call.progress {
+                    Progress::Dialled => ended(CallResult::Failed),
+                    Progress::Answered => ended(CallResult::Answered),
+                    known @ Progress::Ended { .. } => known,
+                };
+                calls.insert(call.id, call);
+            }
+            Err(error) => {
+                tracing::error!(%error, file = %path.display(), "an emergency call in the journal cannot be read")
+            }
+        }
+    }
+    Ok(calls)
+}
