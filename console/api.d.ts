@@ -1,4 +1,18 @@
 // Generated from api.proto by `UPDATE=1 cargo test -p tandem-node types`.
+export interface CallRequest { agent: string; number?: string; to_agent?: string; to_queue?: string; contact?: string; queue: string; idempotency_key: string; tenant: string; }
+export interface CallReply { id: string; }
+export interface DialTestRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; agent: string; number: string; queue: string; }
+export interface DialTestReply { as_of?: AsOf; verdict: string; reason: string; to: string; queue: string; shown_number: string; trunks: string[]; length_max_ms: number; }
+export interface AgentsListRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; agent: string; }
+export interface PromiseRequest { agent: string; number?: string; contact?: string; queue: string; due_utc_ms: number; idempotency_key: string; tenant: string; }
+export interface PromiseReply { id: number; }
+export interface CancelPromiseRequest { id: number; agent: string; idempotency_key: string; tenant: string; }
+export interface Promise { id: number; due_utc_ms: number; number: string; queue: string; agent: string; }
+export interface ListPromisesReply { as_of?: AsOf; promises: Promise[]; }
+export interface ListEmergencyCallsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
+export interface EmergencyCall { id: string; began_utc_ms: number; kind: string; phone: string; agent: string; site: string; address: string; dialled: string; shown_number: string; trunk: string; state: string; talked_ms: number; }
+export interface ListEmergencyCallsReply { as_of?: AsOf; calls: EmergencyCall[]; }
+export interface OutgoingInterval { start_utc_ms: number; name: string; calls: number; answered: number; busy: number; not_answered: number; wrong_number: number; failed: number; cancelled: number; talk_ms: number; internal: number; internal_talk_ms: number; }
 export interface Access { roles: ("WHO_UNSPECIFIED" | "ADMIN" | "ENGINEER" | "SUPERVISOR" | "AGENT" | "VIEWER" | "ANYBODY")[]; scope: ("SCOPE_UNSPECIFIED" | "CLUSTER" | "TENANT" | "SELF"); right: ("NO_RIGHT" | "CALLER_NUMBERS" | "RECORDINGS"); agent_field: string; contact_field: string; }
 export interface AsOf { node: number; index: number; cluster_time_ms: number; leader: number; silent_ms: number; last_index: number; }
 export interface InitRequest { }
@@ -121,9 +135,9 @@ export interface SeatReply { }
 export interface RemovePhoneRequest { name: string; idempotency_key: string; tenant: string; }
 export interface ListContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); queue: string; limit: number; tenant: string; page_token: string; held_too_long: boolean; voicemail: boolean; voicemail_for: string; }
 export interface ListContactsReply { as_of?: AsOf; contacts: Contact[]; more: boolean; next_page_token: string; }
-export interface SearchContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; all_tenants: boolean; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; outcome: string; caller: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); page_size: number; page_token: string; }
+export interface SearchContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; all_tenants: boolean; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; outcome: string; caller: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); page_size: number; page_token: string; direction: string; }
 export interface SearchContactsReply { as_of?: AsOf; records: ContactRecord[]; next_page_token: string; incomplete: boolean; }
-export interface ContactRecord { id: string; tenant: string; began_utc_ms: number; ended_utc_ms: number; channel: string; caller: string; called: string; site: string; queues: string[]; agents: string[]; waited_ms: number; talked_ms: number; billable_s: number; end_reason: string; outcome: string; has_note: boolean; note: string; }
+export interface ContactRecord { id: string; tenant: string; began_utc_ms: number; ended_utc_ms: number; channel: string; caller: string; called: string; site: string; queues: string[]; agents: string[]; waited_ms: number; talked_ms: number; billable_s: number; end_reason: string; outcome: string; has_note: boolean; note: string; direction: string; result: string; placed_by: string; }
 export interface SetOutcomeRequest { id: string; code?: string; note?: string; agent: string; idempotency_key: string; tenant: string; }
 export interface SetOutcomeReply { }
 export interface EraseCallerRequest { caller: string; idempotency_key: string; tenant: string; }
@@ -131,7 +145,7 @@ export interface EraseCallerReply { lists: string[]; tenant: string; had_records
 export interface ListErasuresRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
 export interface ListErasuresReply { as_of?: AsOf; erasures: Erasure[]; }
 export interface Erasure { id: number; ago_ms: number; nodes_behind: string[]; }
-export interface Contact { id: string; queue: string; state: string; agent: string; caller: string; called: string; priority: number; requirement: string; waited_ms: number; talked_ms: number; ingress_site: string; serving_site: string; offers: number; end_reason: string; legs: Leg[]; step: number; reserve_levels: number; urgent: boolean; waits_for: string; placed: boolean; visited: string[]; also: string[]; channel: string; callback?: Callback; on_hold_ms?: number; held_too_long: boolean; conversation?: Conversation; visit?: Visit; oversight?: Oversight; }
+export interface Contact { id: string; queue: string; state: string; agent: string; caller: string; called: string; priority: number; requirement: string; waited_ms: number; talked_ms: number; ingress_site: string; serving_site: string; offers: number; end_reason: string; legs: Leg[]; step: number; reserve_levels: number; urgent: boolean; waits_for: string; placed: boolean; visited: string[]; also: string[]; channel: string; callback?: Callback; on_hold_ms?: number; held_too_long: boolean; conversation?: Conversation; visit?: Visit; oversight?: Oversight; direction: string; }
 export interface Visit { flow: string; step: string; language: string; attributes: Record<string, string>; rating: number; voicemail_ms?: number; continued_as: string; }
 export interface TrailMark { at_ms: number; kind: string; text: string; }
 export interface Voicemail { contact: string; length_ms: number; audio: string; caller: string; }
@@ -163,7 +177,7 @@ export interface ContactPlacedReply { }
 export interface CallBackRequest { id: string; to: string; idempotency_key: string; tenant: string; }
 export interface CallBackReply { }
 export interface IntervalsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); queue: string; last: number; tenant: string; agent: string; agents: boolean; from_utc_ms: number; to_utc_ms: number; page_size: number; page_token: string; }
-export interface IntervalsReply { as_of?: AsOf; interval_ms: number; queues: QueueInterval[]; sites: SiteInterval[]; agents: AgentInterval[]; next_page_token: string; incomplete: boolean; }
+export interface IntervalsReply { as_of?: AsOf; interval_ms: number; queues: QueueInterval[]; sites: SiteInterval[]; agents: AgentInterval[]; next_page_token: string; incomplete: boolean; outgoing: OutgoingInterval[]; }
 export interface ReportRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; subject: string; name: string; from_utc_ms: number; to_utc_ms: number; by: string; time_zone: string; together: boolean; page_token: string; }
 export interface QueueInterval { start_ms: number; queue: string; offered: number; answered: number; answered_in_time: number; abandoned: number; abandoned_in_time: number; abandoned_short: number; ended_waiting: number; turned_away: number; wait_answered_ms: number; wait_abandoned_ms: number; wait_max_ms: number; handled: number; talk_ms: number; wrap_up_ms: number; offers: number; offers_failed: number; requeued: number; service_level_ppm?: number; service_level_2_ppm?: number; speed_of_answer_ms?: number; handle_time_ms?: number; overflowed_in: number; overflowed_out: number; refused_full: number; refused_closed: number; refused_away: number; ringing_ms: number; ring_time_ms?: number; callbacks: number; called_back: number; hold_ms: number; start_utc_ms: number; }
 export interface SiteInterval { start_ms: number; site: string; answered: number; from_elsewhere: number; talk_ms: number; wrap_up_ms: number; ringing_ms: number; available_ms: number; not_ready_ms: number; occupancy_ppm?: number; start_utc_ms: number; }
@@ -243,7 +257,7 @@ export interface ConfigExportRequest { consistency: ("CONSISTENCY_LOCAL" | "CONS
 export interface ConfigExport { as_of?: AsOf; version: number; document: string; }
 export interface WatchEventsRequest { start: ("EVENT_START_NOW" | "EVENT_START_OLDEST" | "EVENT_START_AT"); index: number; position: number; end: ("EVENT_END_NEVER" | "EVENT_END_NOW"); tenant: string; kinds: string[]; queue: string; agent: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); }
 export interface EventBatch { as_of?: AsOf; events: Event[]; next_index: number; next_position: number; caught_up: boolean; }
-export interface Event { index: number; position: number; number: number; cluster_time_ms: number; utc_ms: number; tenant: string; kind: string; contact: string; queue: string; to_queue: string; agent: string; site: string; to_site: string; offer: number; caller: string; called: string; reason: string; waited_ms: number; in_queue_ms: number; ring_ms: number; talk_ms: number; place: number; came_as: number; priority: number; from: string; to: string; lasted_ms: number; queues: string[]; left_queues: string[]; thing: string; name: string; plan: number; came_as_to: number; channel: string; tries: number; to_agent: string; flow: string; step: string; rating: number; }
+export interface Event { index: number; position: number; number: number; cluster_time_ms: number; utc_ms: number; tenant: string; kind: string; contact: string; queue: string; to_queue: string; agent: string; site: string; to_site: string; offer: number; caller: string; called: string; reason: string; waited_ms: number; in_queue_ms: number; ring_ms: number; talk_ms: number; place: number; came_as: number; priority: number; from: string; to: string; lasted_ms: number; queues: string[]; left_queues: string[]; thing: string; name: string; plan: number; came_as_to: number; channel: string; tries: number; to_agent: string; flow: string; step: string; rating: number; direction: string; due_utc_ms: number; emergency?: EmergencyCall; }
 export interface Flow { name: string; numbers: string[]; exit_queues: string[]; steps: FlowStep[]; }
 export interface FlowStep { name: string; does: string; callers: number; settings: string; ways: FlowWay[]; }
 export interface FlowWay { when: string; to: string; }
@@ -421,6 +435,13 @@ export interface Calls {
   "Conversations.Transfer": [ThirdPartyRequest, ConversationReply];
   "Desk.Directory": [DirectoryRequest, DirectoryReply];
   "Desk.Watch": [WatchDeskRequest, DeskState];
+  "Dialling.Call": [CallRequest, CallReply];
+  "Dialling.CancelPromise": [CancelPromiseRequest, PromiseReply];
+  "Dialling.ListAbandoned": [AgentsListRequest, SearchContactsReply];
+  "Dialling.ListEmergencyCalls": [ListEmergencyCallsRequest, ListEmergencyCallsReply];
+  "Dialling.ListPromises": [AgentsListRequest, ListPromisesReply];
+  "Dialling.Promise": [PromiseRequest, PromiseReply];
+  "Dialling.Test": [DialTestRequest, DialTestReply];
   "Drills.List": [ListDrillsRequest, ListDrillsReply];
   "Drills.MakeTestCalls": [MakeTestCallsRequest, TestCallsReply];
   "Drills.Preview": [DrillRequest, DrillPreview];

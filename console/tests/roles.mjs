@@ -103,7 +103,10 @@ async function supervisor(sam, call) {
   await sam.reach(sam.page.getByLabel("Show whole numbers"));
   await sam.page.keyboard.press("Space");
   await sam.sees(MARKUP);
-  assert.match(await exported(sam), /,'\+442079468100,8100,lon,gold,amy > bob,.*,sold,'=1\+1 <b>bold<\/b>\r\n/);
+  assert.match(
+    await exported(sam),
+    /,'\+442079468100,8100,lon,gold,amy > bob,.*,sold,'=1\+1 <b>bold<\/b>,incoming,,\r\n/,
+  );
 
   const letters = [];
   for (const from of ["first", "second"])

@@ -62,6 +62,12 @@ export const word = (value) =>
   Object.hasOwn(t.words, value) ? t.words[/** @type {keyof typeof t.words} */ (value)] : value;
 
 /**
+ * Whether a contact of this direction was begun by an agent, and so has waited for nobody.
+ * @param {string} direction
+ */
+export const isPlaced = (direction) => ["outgoing", "internal"].includes(direction);
+
+/**
  * A command for a shell. Options without a value are left out, and typed values stay one word.
  * @param {string} words
  * @param {Record<string, string | string[]>} [options] Under the empty name stand values without an option.

@@ -2,21 +2,23 @@
 
 import { center, longestWaitMs, worstFirst } from "../lib/center.js";
 import { bar, sparkline } from "../lib/charts.js";
-import { count, duration, percent, word } from "../lib/format.js";
-import { address } from "../lib/route.js";
+import { count, dateAndTime, duration, NONE, percent, word } from "../lib/format.js";
+import { useCall } from "../lib/reading.js";
+import { address, tenant } from "../lib/route.js";
 import { may } from "../lib/session.js";
 import { useStore } from "../lib/store.js";
 import { figure, table } from "../lib/table.js";
 import { badge, card, empty, html, loading, page, verdict } from "../lib/ui.js";
 import { t } from "../texts.js";
 
-/** @import { Load, Site, TrendPoint } from "../../api" */
+/** @import { EmergencyCall, Load, Site, TrendPoint } from "../../api" */
 /** @import { Center } from "../lib/center.js" */
 /** @import { Column } from "../lib/table.js" */
 /** @import { Tone } from "../lib/ui.js" */
 
 const QUEUES_SHOWN = 10;
 const QUEUES_ON_THE_WALL = 6;
+const EMERGENCIES_SHOWN_MS = 86_400_000;
 
 /**
  * Everything that somebody should act on, the most urgent first.
@@ -184,12 +186,33 @@ function overview(shown, queues) {
     )}</div>`;
 }
 
+/** @type {Column<EmergencyCall>[]} */
+const EMERGENCY_COLUMNS = [
+  { title: t.contacts.began, cell: (call) => dateAndTime(call.began_utc_ms) },
+  { title: t.contacts.called, cell: (call) => `${call.dialled} ${t.emergencies.kinds[call.kind] ?? ""}` },
+  { title: t.common.state, cell: ({ state }) => badge(t.results[state] ?? state, state === "answered" ? "" : "bad") },
+  { title: t.agents.phone, cell: (call) => call.phone },
+  { title: t.common.agent, cell: (call) => call.agent || NONE },
+  { title: t.emergencies.where, kind: "wide", cell: (call) => [call.site, call.address].filter(Boolean).join(" · ") },
+];
+
+function EmergencyCalls() {
+  const list = useCall("Dialling.ListEmergencyCalls", { tenant: tenant() }, { everyMs: 5_000 });
+  const rows = list.data?.calls.filter((call) => Date.now() - call.began_utc_ms < EMERGENCIES_SHOWN_MS) ?? [];
+  if (rows.length === 0) return null;
+  const { title } = t.emergencies;
+  return card(
+    { title, isFlush: true },
+    table({ label: title, columns: EMERGENCY_COLUMNS, rows, id: (call) => call.id, none: "" }),
+  );
+}
+
 export function CenterPage() {
   const shown = useStore(center);
   const actions = html`<a class="button" href=${address("wallboard")}>${t.center.wallboard}</a>`;
   return page(
     { title: t.center.title, command: may("Sites.List") ? "tandem top" : "tandem queue list", actions },
-    shown ? overview(shown, QUEUES_SHOWN) : loading(),
+    html`${may("Dialling.ListEmergencyCalls") && html`<${EmergencyCalls} />`}${shown ? overview(shown, QUEUES_SHOWN) : loading()}`,
   );
 }
 

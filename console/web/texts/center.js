@@ -9,15 +9,23 @@ export const figures = {
   abandoned: "Abandoned",
   answered: "Answered",
   atWork: "At work",
+  busy: "Busy",
   callbacks: "Callbacks",
+  cancelled: "Cancelled",
+  failed: "Failed",
   freeAgents: "Free agents",
   handled: "Contacts",
   handleTime: "Handling time",
+  internalCalls: "Internal calls",
+  internalTalk: "Internal talk",
   longestWait: "Longest wait",
   missed: "Missed",
+  notAnswered: "Not answered",
   notReady: "Not ready",
   occupancy: "Occupancy",
   offered: "Offered",
+  outsideCalls: "Outside calls",
+  reached: "Answered",
   ready: "Ready",
   serviceLevel: "Service level",
   speedOfAnswer: "Mean wait",
@@ -25,22 +33,32 @@ export const figures = {
   talking: "Talking",
   waiting: "Waiting",
   wrapUp: "Wrap-up",
+  wrongNumber: "Wrong number",
 };
 
 export const definitions = {
   abandoned: "Callers who hung up while they waited, however short the wait.",
   answered: "Contacts that an agent took. One that is transferred to a queue is answered again there.",
+  busy: "Outside calls whose other party was busy, or declined.",
+  cancelled: "Outside calls in which the agent hung up first, or did not answer their own phone.",
+  failed: "Outside calls that a carrier, a node or a phone could not carry out.",
   handleTime: "Talk, hold and wrap-up, divided by the conversations that ended (AHT).",
+  internalCalls: "Calls to colleagues and queues.",
+  internalTalk: "The time of all internal calls.",
   longestWait: "The longest wait of a contact that was answered.",
   missed: "Offers that the agent or their phone did not take.",
+  notAnswered: "Outside calls that rang in vain.",
   notReady: "The time that agents were logged in and on a break.",
   occupancy: "Talk and wrap-up, as a share of those and of the time spent ready.",
   offered: "Contacts that entered the queue. Each figure counts in the period in which it happened.",
+  outsideCalls: "Calls that agents placed to outside numbers. Each counts in the period in which it ended.",
+  reached: "Outside calls that the other party answered.",
   ready: "The time that agents waited for a contact.",
   serviceLevel: "Contacts answered within the queue's target, as a share of all that were answered.",
   speedOfAnswer: "The waits of answered contacts, divided by their number (ASA).",
   talk: "The time of all conversations, with holding.",
   wrapUp: "The time of all work after a contact.",
+  wrongNumber: "Outside calls to a number that does not exist.",
 };
 
 export const center = {
@@ -70,6 +88,12 @@ export const center = {
   wallboard: "Wallboard",
   /** @type {Amount} */ withCallbacks: (amount) => (amount > 0 ? `with ${some(amount, "callback")}` : "in all queues"),
   worstFirst: "Queues, the worst first",
+};
+
+export const emergencies = {
+  title: "Emergency calls of the last 24 hours",
+  /** @type {Record<string, string>} */ kinds: { return: "(return call)", test: "(test)" },
+  where: "Where",
 };
 
 export const queues = {
@@ -117,6 +141,7 @@ export const contacts = {
   caller: "Caller",
   channel: "Channel",
   contact: "Contact",
+  direction: "Direction",
   end: "End",
   endAbout: "This ends the contact. A call is hung up on both sides.",
   ended: "End",
@@ -176,7 +201,15 @@ export const story = {
   neverOffered: "It ended before any agent was free for it.",
   noEvents: "Its events are no longer kept.",
   reason: "Reason",
-  stages: { menu: "Menu", wait: "Wait", offer: "Offer", talk: "Talk", hold: "Hold", consultation: "Consultation" },
+  stages: {
+    menu: "Menu",
+    dial: "Call",
+    wait: "Wait",
+    offer: "Offer",
+    talk: "Talk",
+    hold: "Hold",
+    consultation: "Consultation",
+  },
   timeline: "Timeline",
   trail: "What the caller heard and pressed",
   why: "Why it went there",
@@ -247,6 +280,32 @@ export const reports = {
   /** @type {Amount} */ range: (days) => (days === 1 ? "Today" : days === 365 ? "Year" : `${days} days`),
   removed: "(removed)",
   subject: "Figures of",
+};
+
+export const calling = {
+  abandoned: "Abandoned calls",
+  call: "Call",
+  /** @type {Text} */ cancelPromise: (number) => `Cancel the callback to ${number}`,
+  /** @type {Record<string, string>} */
+  failures: {
+    busy: "Your last call was not taken: the other party is busy.",
+    failed: "Your last call could not be put through. Tell a supervisor if it happens again.",
+    "not-answered": "Your last call was not answered.",
+    "wrong-number": "The number of your last call does not exist.",
+  },
+  forQueue: "On behalf of",
+  internal: "You are in an internal call. Answer and end it on your phone.",
+  noneAbandoned: "No caller of the last 24 hours is left to call back",
+  number: "Number",
+  promise: "Promise a callback",
+  /** @type {Text} */ promised: (time) => `The callback is promised for ${time}.`,
+  promiseNow: "Promise",
+  promises: "Promised callbacks",
+  shownNumber: "Number shown",
+  underWay: "Answer your phone if it rings. The other party is called next.",
+  usualQueue: "My usual queue",
+  when: "Date and time",
+  whenHint: "The time is that of this computer's time zone.",
 };
 
 export const desk = {

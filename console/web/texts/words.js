@@ -19,7 +19,7 @@ export const words = {
   "caller-hung-up": "Caller hung up",
   "caller-leg-lost": "Caller lost",
   "caller-numbers": "Callers' numbers",
-  calling: "Calling back",
+  calling: "Calling",
   change: "Change",
   chat: "Chat",
   closed: "Closed",
@@ -44,6 +44,9 @@ export const words = {
   full: "full",
   hour: "Hour",
   "in-flow": "In a flow",
+  incoming: "Incoming",
+  internal: "Internal",
+  "internal-call": "internal call",
   late: "Over target",
   leader: "Leader",
   learner: "Learner",
@@ -66,6 +69,9 @@ export const words = {
   offered: "Offered",
   open: "Open",
   operator: "Ended by staff",
+  outgoing: "Outgoing",
+  "outgoing-agent": "Outgoing, by agent",
+  "outgoing-queue": "Outgoing, by queue",
   overflowed: "Sent away",
   passed: "Passed",
   paused: "Paused",
@@ -73,6 +79,7 @@ export const words = {
   phone: "Phone",
   "phone-busy": "phone busy",
   "phone-failed": "phone failed",
+  promised: "Promised",
   quarter: "15 minutes",
   queue: "Queue",
   queued: "Waiting",
@@ -121,4 +128,19 @@ export const words = {
   withdrawn: "Withdrawn",
   "wrap-up": "Wrap-up",
   yes: "Yes",
+};
+
+/**
+ * How far an outgoing call has come. Some of these words mean something else for an agent.
+ * @type {Record<string, string>}
+ */
+export const results = {
+  answered: "Answered",
+  busy: "Busy",
+  cancelled: "Cancelled",
+  failed: "Failed",
+  "not-answered": "Not answered",
+  ringing: "Ringing",
+  talking: "Talking",
+  "wrong-number": "Wrong number",
 };

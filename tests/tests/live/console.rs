@@ -1,15 +1,15 @@
 //! The console in a real browser. This file sets the centers up, and the scripts in `console/tests` play the people.
 
-use std::{fs, path::Path, process::Command, time::Duration};
+use std::{fs, net::SocketAddr, path::Path, process::Command, time::Duration};
 
 use tandem_chaos::{
-    center::{self, AgentSetup},
+    center::{self, AgentSetup, QueueSetup},
     demo::busy,
 };
-use tandem_phone::{AnswerPolicy, CallPlan, World, WorldOptions};
+use tandem_phone::{AnswerPolicy, CallPlan, PhoneConfig, World, WorldOptions};
 
 use crate::{
-    access::{operator, said, start},
+    access::{operator, prepare, said, start},
     support::{Lab, PATIENCE_MS},
 };
 
@@ -84,6 +84,49 @@ async fn people_work_in_their_roles() {
     let callers = tokio::spawn(tandem_drill::crowd::call_for_ever(trunks, 2 * AGENTS, 1));
     play(&lab, "roles.mjs").await;
     callers.abort();
+    world.stop(5_000).await.unwrap();
+    lab.end();
+}
+
+// Goal: an agent calls a caller who has hung up, a number and a busy colleague from their desk, and promises a callback. A
+// supervisor finds those calls apart from the incoming ones, and sees an emergency call.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_agent_calls_from_the_desk() {
+    let mut lab = prepare();
+    let [a, b, _, _] = lab.cluster.plan().sites[0].address.octets();
+    let carrier = SocketAddr::from(([a, b, 9, 200], 5060));
+    lab.set("calls_max", &format!("calls_to = \"{carrier}\"\ncalls_max"));
+    lab.cluster.found().await.unwrap();
+    let cluster = &lab.cluster;
+    let agent = |name: &str, site| AgentSetup {
+        name: name.to_owned(),
+        site,
+        skills: Vec::new(),
+        queues: vec!["sales".to_owned()],
+    };
+    let agents = [agent("amy", 0), agent("bob", 1)];
+    center::configure(cluster, &[QueueSetup::new("sales", "8000", "")], &agents).await.unwrap();
+    operator(&lab, "tenant set default --country +44");
+    operator(&lab, "agent login bob --not-ready training");
+    add_users(&lab, &["sam --role supervisor", "amy --role agent"]);
+
+    let world = World::start(WorldOptions::default()).await.unwrap();
+    let (answers, home) = (AnswerPolicy::answer_after(300), "+441632960001");
+    let _amy = center::phones(cluster, &world, &agents[..1], &answers).await.unwrap();
+    let bob = center::phones(cluster, &world, &agents[1..], &AnswerPolicy::busy()).await.unwrap();
+    // They answer late enough for the desk to show the ringing.
+    let late = AnswerPolicy::answer_after(3_000);
+    let outsider = |number| PhoneConfig::new(number, number, carrier).with_policy(late.clone());
+    let _home = world.phone(outsider(home)).await.unwrap();
+    let _rescue = world.phone(outsider("112")).await.unwrap();
+    let trunk = center::trunk(cluster, &world, 0).await.unwrap();
+    let caller = trunk.call(CallPlan::to("8000").from(home)).await.unwrap();
+    let emergency = bob[0].call(CallPlan::to("112")).await.unwrap();
+    for call in [emergency, caller] {
+        call.wait_established(PATIENCE_MS).await.unwrap();
+        call.hang_up().await.unwrap();
+    }
+    play(&lab, "calling.mjs").await;
     world.stop(5_000).await.unwrap();
     lab.end();
 }

@@ -2,7 +2,18 @@
 
 import { useState } from "preact/hooks";
 import { change, pages } from "../../lib/api.js";
-import { action, button, checkbox, dateInput, dialogForm, field, input, openDialog } from "../../lib/controls.js";
+import {
+  action,
+  button,
+  checkbox,
+  dateInput,
+  dialogForm,
+  field,
+  input,
+  openDialog,
+  optionsOf,
+  select,
+} from "../../lib/controls.js";
 import { saveCsv, wholeSeconds } from "../../lib/files.js";
 import { command, count, dateAndTime, daysAgo, duration, midnight, NONE, sortable, word } from "../../lib/format.js";
 import { useReading } from "../../lib/reading.js";
@@ -22,17 +33,22 @@ import { Story } from "./story.js";
 
 const RECORDS_READ = 200;
 const RECORDS_EXPORTED_MAX = 200_000;
+const DIRECTIONS = ["incoming", "outgoing", "internal", "promised"];
 
 /** @type {Column<ContactRecord>[]} */
 const COLUMNS = [
   { title: t.contacts.contact, cell: (record) => contactLink(record.id) },
   { title: t.contacts.began, cell: (record) => dateAndTime(record.began_utc_ms) },
+  { title: t.contacts.direction, cell: (record) => word(record.direction) },
   { title: t.contacts.caller, cell: (record) => record.caller || NONE },
   { title: t.queues.title, cell: (record) => record.queues.join(" → ") },
-  { title: t.agents.title, cell: (record) => record.agents.join(" → ") || NONE },
+  { title: t.agents.title, cell: (record) => record.agents.join(" → ") || record.placed_by || NONE },
   figure(t.contacts.waited, (record) => record.waited_ms, duration),
   figure(t.contacts.talked, (record) => record.talked_ms || undefined, duration),
-  { title: t.contacts.ended, cell: (record) => word(record.end_reason) },
+  {
+    title: t.contacts.ended,
+    cell: ({ result, end_reason }) => (result !== "answered" && t.results[result]) || word(end_reason),
+  },
   { title: t.contacts.outcome, cell: (record) => record.outcome || NONE },
 ];
 
@@ -63,7 +79,7 @@ async function exportRecords(request) {
   if (hasMore) throw new Error(t.common.tooManyRows(count(RECORDS_EXPORTED_MAX)));
   if (isIncomplete) throw new Error(t.common.incomplete);
   const head =
-    "contact tenant began ended channel caller called site queues agents waited_s talked_s billable_s end outcome note";
+    "contact tenant began ended channel caller called site queues agents waited_s talked_s billable_s end outcome note direction result placed_by";
   const rows = records.map((row) => [
     ...[
       row.id,
@@ -82,7 +98,7 @@ async function exportRecords(request) {
       wholeSeconds(row.talked_ms),
       row.billable_s,
     ],
-    ...[row.end_reason, row.outcome, row.note],
+    ...[row.end_reason, row.outcome, row.note, row.direction, row.result, row.placed_by],
   ]);
   saveCsv("contacts.csv", [head.split(" "), ...rows]);
 }
@@ -106,6 +122,7 @@ const filterAsked = () => ({
   queue: asked("queue").trim(),
   agent: asked("agent").trim(),
   outcome: asked("outcome").trim(),
+  direction: asked("direction"),
 });
 
 function Records() {
@@ -152,6 +169,10 @@ function Records() {
         t.contacts.outcome,
         input(asked("outcome"), (outcome) => ask({ outcome })),
       )}
+      ${field(
+        t.contacts.direction,
+        select(names.direction, (direction) => ask({ direction }), optionsOf(DIRECTIONS, t.common.all, word)),
+      )}
       ${seesNumbers() && field(t.contacts.caller, input(caller, setCaller))}
     </div>
     ${card(
@@ -167,8 +188,10 @@ function Records() {
 export function ContactsPage() {
   const [tab, id] = [asked("tab") || "live", asked("id")];
   const isRecordings = tab === "recordings";
-  const { outcome, ...filter } = filterAsked();
-  const past = isRecordings ? command("recording list", filter) : command("contact search", { ...filter, outcome });
+  const { outcome, direction, ...filter } = filterAsked();
+  const past = isRecordings
+    ? command("recording list", filter)
+    : command("contact search", { ...filter, outcome, direction });
   const same = tab === "live" ? command("contact list", { queue: asked("queue") }) : past;
   const live = html`
     <div class="filters">${field(

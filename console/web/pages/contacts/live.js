@@ -62,7 +62,10 @@ export function LiveContacts({ queue, isNarrow, selected }) {
   const columns = [
     { title: t.contacts.contact, cell: (contact) => contactLink(contact.id) },
     !isNarrow && { title: t.contacts.caller, cell: (contact) => contact.caller || NONE },
-    !isNarrow && { title: t.contacts.channel, cell: (contact) => word(contact.channel) },
+    !isNarrow && {
+      title: t.contacts.channel,
+      cell: ({ channel, direction }) => word(direction === "incoming" ? channel : direction),
+    },
     !isNarrow && { title: t.common.queue, cell: (contact) => contact.queue, sort: (contact) => contact.queue },
     { title: t.common.state, cell: contactState },
     !isNarrow && { title: t.common.agent, cell: (contact) => contact.agent || NONE },

@@ -2,7 +2,7 @@
 
 import { call } from "../../lib/api.js";
 import { player } from "../../lib/controls.js";
-import { duration, timeOfDay, word } from "../../lib/format.js";
+import { duration, isPlaced, timeOfDay, word } from "../../lib/format.js";
 import { useCall } from "../../lib/reading.js";
 import { tenant } from "../../lib/route.js";
 import { may, seesNumbers } from "../../lib/session.js";
@@ -15,13 +15,13 @@ import { Supervise } from "./oversight.js";
 import { RecordingOf } from "./recording.js";
 
 /** @import { Event, Explanation } from "../../../api" */
-/** @typedef {"menu" | "wait" | "offer" | "talk" | "hold" | "consultation"} Stage */
+/** @typedef {"menu" | "dial" | "wait" | "offer" | "talk" | "hold" | "consultation"} Stage */
 /** @typedef {{ stage: Stage, who: string, fromMs: number, toMs: number }} Stretch */
 
 /** What the node says in place of a note. */
 const HIDDEN = "…";
 
-const OVER = ["contact-left", "contact-completed", "callback-ended"];
+const OVER = ["contact-left", "contact-completed", "callback-ended", "outgoing-ended"];
 
 /**
  * The events that begin and end each stage.
@@ -29,13 +29,18 @@ const OVER = ["contact-left", "contact-completed", "callback-ended"];
  */
 const STAGES = [
   ["menu", ["flow-entered"], ["flow-left"]],
+  ["dial", ["outgoing-begun"], ["outgoing-answered", "contact-entered", ...OVER]],
   [
     "wait",
     ["contact-entered", "contact-overflowed", "contact-requeued", "contact-transferred"],
     ["contact-connected", "contact-overflowed", ...OVER],
   ],
   ["offer", ["offer-made", "callback-begun"], ["offer-ended", "callback-failed", "contact-connected", ...OVER]],
-  ["talk", ["contact-connected", "contact-transferred"], ["contact-requeued", "contact-transferred", ...OVER]],
+  [
+    "talk",
+    ["contact-connected", "contact-transferred", "outgoing-answered"],
+    ["contact-requeued", "contact-transferred", ...OVER],
+  ],
   ["hold", ["hold-begun"], ["hold-ended", ...OVER]],
   ["consultation", ["consultation-begun"], ["consultation-ended", ...OVER]],
 ];
@@ -45,11 +50,13 @@ const STAGES = [
  * @param {Stage} stage
  * @param {Event} event
  */
-function whoOf(stage, { kind, flow, queue, to_queue, agent, to_agent }) {
+function whoOf(stage, { kind, flow, queue, to_queue, agent, to_agent, direction }) {
+  // A promised callback has the events of any other callback as well.
+  if (direction === "promised") return undefined;
   const isTransfer = kind === "contact-transferred";
   if (stage === "wait") return isTransfer && to_agent ? undefined : to_queue || queue;
   if (stage === "talk") return isTransfer ? to_agent || undefined : agent;
-  return { menu: flow, offer: agent, hold: "", consultation: to_agent || to_queue }[stage];
+  return { menu: flow, dial: agent, offer: agent, hold: "", consultation: to_agent || to_queue }[stage];
 }
 
 /**
@@ -159,6 +166,7 @@ export function Story({ id }) {
       ${facts([
         [t.common.state, contact.state === "ended" ? word(contact.end_reason) : contactState(contact)],
         [t.contacts.channel, word(contact.channel)],
+        [t.contacts.direction, word(contact.direction)],
         [t.contacts.caller, contact.caller],
         [t.contacts.called, contact.called],
         [t.common.queue, [...contact.visited, contact.queue].join(" → ")],
@@ -184,7 +192,7 @@ export function Story({ id }) {
       <${Supervise} contact=${contact} />
       ${contact.channel === "voice" && may("Recordings.Show") && html`<${RecordingOf} id=${id} />`}
       ${card({ title: t.story.timeline }, html`${story.story_is_cut && notice(t.story.isCut, "warn")}${timeline(story)}`)}
-      ${contact.queue && card({ title: t.story.why }, why(story))}
+      ${contact.queue && (!isPlaced(contact.direction) || contact.offers > 0) && card({ title: t.story.why }, why(story))}
       ${trail.length > 0 && card({ title: t.story.trail }, html`<ol class="events">${trail.map((mark) => html`<li><span class="muted">${duration(mark.at_ms)}</span> ${mark.text}</li>`)}</ol>`)}
       ${mayJudge && card({ title: t.contacts.outcome }, html`<${Outcome} id=${id} queue=${contact.queue} code=${outcome} note=${note} />`)}`;
   });

@@ -12,12 +12,15 @@ import { card, empty, html, loaded, loading, notice, page } from "../../lib/ui.j
 import { t } from "../../texts.js";
 import { agentState } from "../agents.js";
 import { OutcomeForm } from "../contacts/outcome.js";
+import { Calling, failure } from "./calling.js";
 import { contactCard } from "./contact.js";
-import { Recent, Voicemails } from "./lists.js";
+import { Recent, useRecent, Voicemails } from "./lists.js";
 
 /** @import { DeskContact, DeskState } from "../../../api" */
 
 const MORE_TIME_MS = 60_000;
+/** The reason of the pause of an agent whose colleague has the call on their desk. */
+const INTERNAL_CALL = "internal-call";
 
 /** A supervisor can open any agent's desk. */
 export const deskAgent = () => ownAgent() || asked("agent");
@@ -54,7 +57,7 @@ function State({ desk: { agent, wrap_up_left_ms, queues } }) {
       ${!isOut && html`<span class="timer">${wrap_up_left_ms === undefined ? duration(agent.in_state_ms) : t.desk.left(duration(wrap_up_left_ms))}</span>`}
     </div>
     ${!!agent.capacity.voice && agent.device !== "registered" && notice(t.desk.noPhone, "warn")}
-    <div class="row nowrap">${actions}</div>
+    <div class="row nowrap">${agent.reason === INTERNAL_CALL ? html`<span class="muted">${t.calling.internal}</span>` : actions}</div>
     <div class="row nowrap">
       <p class="hint grow">${queues.length > 0 && `${t.desk.waitingIn} ${queues.map((queue) => `${queue.name} ${count(queue.waiting)}`).join(" · ")}`}</p>
       ${!isOut && agent.then !== "logged-out" && logOut}
@@ -94,6 +97,8 @@ function Desk({ agent }) {
     return () => stop.abort();
   }, [agent, ofTenant]);
   useAlert(desk?.contacts.find(({ contact }) => contact?.state === "offered"));
+  // A call may fail before the desk has seen it, but its wrap-up is seen.
+  const recent = useRecent(agent, [desk?.agent?.work, desk?.contacts.map((one) => one.contact?.id)].join());
 
   // A contact's form stays after its end, with what was typed, until it is saved or put away.
   const open = useRef(/** @type {Map<string, DeskContact>} */ (new Map())).current;
@@ -116,12 +121,16 @@ function Desk({ agent }) {
       html`<${OutcomeForm} id=${id} agent=${agent} codes=${outcomes} code=${code} note=${has_note ? undefined : ""} saved=${saved} />`,
     )}</div>`;
   };
+  const isInCall =
+    desk.agent?.reason === INTERNAL_CALL || desk.contacts.some((one) => one.contact?.channel === "voice");
   const mayAsk = globalThis.Notification?.permission === "default";
   return html`
     <div class="stack live"><${State} desk=${desk} />${desk.contacts.map((one) => contactCard(one, agent))}</div>
+    ${!isInCall && failure(recent.data?.records[0])}
     ${[...open].map(outcome)}
+    <${Calling} agent=${agent} queues=${desk.queues} isInCall=${isInCall} />
     <${Voicemails} agent=${agent} />
-    <${Recent} agent=${agent} queues=${desk.queues} ended=${desk.contacts.map((one) => one.contact?.id).join()} />
+    <${Recent} agent=${agent} queues=${desk.queues} list=${recent} />
     ${mayAsk && html`<p>${button(t.desk.notify, () => Notification.requestPermission().then(() => redraw({})), "small")}</p>`}`;
 }
 

@@ -9,8 +9,10 @@ import { tenant } from "../../lib/route.js";
 import { card, html, loaded } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { OutcomeForm } from "../contacts/outcome.js";
+import { callBack, hasNumber } from "./calling.js";
 
 /** @import { ContactRecord, DeskQueue } from "../../../api" */
+/** @import { Reading } from "../../lib/reading.js" */
 
 const SHIFT_MS = 12 * 3_600_000;
 const ROWS = 5;
@@ -27,9 +29,10 @@ export function Voicemails({ agent }) {
   return card(
     { title: t.desk.voicemails },
     html`<ul class="list">${waiting.map(
-      ({ id, queue, waited_ms, visit }) => html`
+      ({ id, queue, caller, waited_ms, visit }) => html`
     <li class="row nowrap" key=${id}>
       <span class="grow">${queue} <span class="muted">${duration(visit?.voicemail_ms)} · ${t.common.ago(duration(waited_ms))}</span></span>
+      ${hasNumber(caller) && callBack(id, agent)}
       ${action(t.desk.take, () => change("Contacts.Accept", { id, agent, tenant: tenant() }), "small")}
     </li>`,
     )}</ul>`,
@@ -37,13 +40,27 @@ export function Voicemails({ agent }) {
 }
 
 /**
- * `ended` changes whenever a contact comes or goes.
- * @param {{ agent: string, queues: DeskQueue[], ended: string }} props
+ * @param {string} agent
+ * @param {string} ended Changes whenever a contact comes or goes.
  */
-export function Recent({ agent, queues, ended }) {
+export function useRecent(agent, ended) {
   // A new time asks again.
   const from_utc_ms = useMemo(() => Date.now() - SHIFT_MS, [ended]);
-  const list = useCall("Contacts.Search", { agent, tenant: tenant(), from_utc_ms, page_size: ROWS }, { afterMs: 300 });
+  return useCall("Contacts.Search", { agent, tenant: tenant(), from_utc_ms, page_size: ROWS }, { afterMs: 300 });
+}
+
+/** @param {ContactRecord} record */
+const summary = ({ channel, caller, direction, result, talked_ms }) =>
+  [
+    direction !== "incoming" && word(direction),
+    channel === "voice" ? caller : word(channel),
+    result === "" || result === "answered" ? duration(talked_ms) : t.results[result],
+  ]
+    .filter(Boolean)
+    .join(" · ");
+
+/** @param {{ agent: string, queues: DeskQueue[], list: Reading<{ records: ContactRecord[] }> }} props */
+export function Recent({ agent, queues, list }) {
   /** @param {ContactRecord} record */
   const judge = ({ id, outcome, has_note, queues: passed }) => {
     const codes = queues.filter((queue) => passed.includes(queue.name)).flatMap((queue) => queue.outcomes);
@@ -60,7 +77,8 @@ export function Recent({ agent, queues, ended }) {
         : html`<ul class="list">${records.map(
             (record) => html`
           <li class="row nowrap" key=${record.id}>
-            <span class="grow">${timeOfDay(record.began_utc_ms)} <span class="muted">${record.channel === "voice" ? record.caller : word(record.channel)} · ${duration(record.talked_ms)}</span></span>
+            <span class="grow">${timeOfDay(record.began_utc_ms)} <span class="muted">${summary(record)}</span></span>
+            ${record.channel === "voice" && hasNumber(record.caller) && record.direction !== "internal" && callBack(record.id, agent)}
             ${button(record.outcome || t.desk.addOutcome, () => judge(record), "small")}
           </li>`,
           )}</ul>`,

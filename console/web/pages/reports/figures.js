@@ -4,8 +4,8 @@ import { wholeSeconds } from "../../lib/files.js";
 import { count, duration, percent } from "../../lib/format.js";
 import { t } from "../../texts.js";
 
-/** @import { AgentInterval, QueueInterval, SiteInterval } from "../../../api" */
-/** @typedef {Partial<QueueInterval & AgentInterval & SiteInterval> & { start_utc_ms: number }} Row */
+/** @import { AgentInterval, OutgoingInterval, QueueInterval, SiteInterval } from "../../../api" */
+/** @typedef {Partial<QueueInterval & AgentInterval & SiteInterval & OutgoingInterval> & { start_utc_ms: number }} Row */
 /** @typedef {{ [K in keyof Row]-?: Row[K] extends number | undefined ? K : never }[keyof Row]} Field */
 /** @typedef {keyof typeof t.definitions} Name */
 /** @typedef {{ field: Field, title: string, about: string }} Figure */
@@ -34,13 +34,26 @@ export const OF_STAFF = [
   figure("not_ready_ms", "notReady"),
 ];
 
+export const OF_OUTGOING = [
+  figure("calls", "outsideCalls"),
+  figure("answered", "reached"),
+  figure("busy", "busy"),
+  figure("not_answered", "notAnswered"),
+  figure("talk_ms", "talk"),
+  figure("wrong_number", "wrongNumber"),
+  figure("failed", "failed"),
+  figure("cancelled", "cancelled"),
+  figure("internal", "internalCalls"),
+  figure("internal_talk_ms", "internalTalk"),
+];
+
 export const MISSED = figure("missed", "missed");
 
 /** @param {Field} field */
 export const shown = (field) => (field.endsWith("_ppm") ? percent : field.endsWith("_ms") ? duration : count);
 
 /** @param {Row} row */
-export const nameOf = (row) => row.queue ?? row.agent ?? row.site ?? "";
+export const nameOf = (row) => row.queue ?? row.agent ?? row.site ?? row.name ?? "";
 
 /**
  * Where `tandem stats --csv` has another name than the API.

@@ -11,7 +11,7 @@ import { may } from "../../lib/session.js";
 import { figure, table } from "../../lib/table.js";
 import { card, empty, facts, html, loaded, notice, page } from "../../lib/ui.js";
 import { t } from "../../texts.js";
-import { exported, MISSED, nameOf, OF_CONTACTS, OF_STAFF, shown } from "./figures.js";
+import { exported, MISSED, nameOf, OF_CONTACTS, OF_OUTGOING, OF_STAFF, shown } from "./figures.js";
 
 /** @import { Request } from "../../lib/api.js" */
 /** @import { Column } from "../../lib/table.js" */
@@ -28,6 +28,10 @@ const PERIODS = /** @type {Record<string, number>} */ ({
   month: 30.44 * DAY_MS,
 });
 const ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
+const OUTGOING = ["outgoing-queue", "outgoing-agent"];
+
+/** What the names in a report are of. */
+const kindOf = (/** @type {string} */ subject) => subject.replace("outgoing-", "");
 
 /**
  * @param {Request<"Statistics.Report">} request
@@ -39,7 +43,7 @@ async function read(request, signal) {
     "Statistics.Report",
     request,
     (page) => {
-      found.rows = found.rows.concat(page.queues, page.sites, page.agents);
+      found.rows = found.rows.concat(page.queues, page.sites, page.agents, page.outgoing);
       found.isIncomplete ||= page.incomplete;
       return found.rows.length < ROWS_MAX;
     },
@@ -55,7 +59,7 @@ async function exportReport(request) {
   if (isIncomplete) throw new Error(t.common.incomplete);
   const { head, cells } = exported(rows);
   saveCsv("report.csv", [
-    ["began", request.subject, ...head],
+    ["began", kindOf(request.subject ?? ""), ...head],
     ...rows.map((row) => [sortable(row.start_utc_ms).slice(0, 16), nameOf(row), ...cells(row)]),
   ]);
 }
@@ -102,11 +106,17 @@ function periodNames(by, isOneDay) {
  * @param {Row[]} rows
  * @param {(row: Row) => string} periodOf
  * @param {boolean} isOfStaff
+ * @param {boolean} isOutgoing
  */
-function charts(rows, periodOf, isOfStaff) {
+function charts(rows, periodOf, isOfStaff, isOutgoing) {
   const periods = rows.map(periodOf);
   /** @type {(name: string, look: "accent" | "soft" | "warn", field: Field) => import("../../lib/charts.js").Series} */
   const series = (name, look, field) => ({ name, look, values: rows.map((row) => row[field]) });
+  if (isOutgoing) {
+    const label = t.figures.outsideCalls;
+    const calls = [series(label, "soft", "calls"), series(t.figures.reached, "accent", "answered")];
+    return html`<div class="columns">${card({ title: label }, chart({ label, periods, series: calls, show: count, asLines: periods.length > 100 }))}</div>`;
+  }
   const answered = series(t.figures.answered, "accent", "answered");
   const volume = isOfStaff
     ? [answered]
@@ -163,11 +173,16 @@ export function ReportsPage() {
   const content = loaded(report, ({ periods, total, names, isIncomplete, request: { subject, by }, days }) => {
     if (!total) return card({}, empty(t.reports.nothing, days < 1 ? t.reports.backwards : t.reports.nothingAdvice));
     const isOfStaff = ["site", "agent"].includes(subject);
-    const figures = isOfStaff ? [...OF_STAFF, ...(subject === "agent" ? [MISSED] : [])] : OF_CONTACTS;
+    const [isOutgoing, kind] = [OUTGOING.includes(subject), word(kindOf(subject))];
+    const figures = isOutgoing
+      ? OF_OUTGOING
+      : isOfStaff
+        ? [...OF_STAFF, ...(subject === "agent" ? [MISSED] : [])]
+        : OF_CONTACTS;
     const periodOf = periodNames(by, days <= 1);
     /** @type {Column<Row>} */
     const named = {
-      title: word(subject),
+      title: kind,
       cell: (row) =>
         nameOf(row) === ""
           ? t.reports.removed
@@ -180,23 +195,27 @@ export function ReportsPage() {
     return html`
       ${isIncomplete && notice(t.common.incomplete, "warn")}
       <div class="tiles">${figures.slice(0, 5).map(({ field, title }) => html`<div class="tile"><p class="name">${title}</p><p class="value">${shown(field)(total[field])}</p></div>`)}</div>
-      ${charts(withGaps(periods, PERIODS[by] ?? DAY_MS), periodOf, isOfStaff)}
-      ${card({ title: t.reports.byName(word(subject)), isFlush: true }, table({ label: t.reports.byName(word(subject)), columns: [named, ...columnsOf(figures)], rows: names, id: nameOf, none: "" }))}
+      ${charts(withGaps(periods, PERIODS[by] ?? DAY_MS), periodOf, isOfStaff, isOutgoing)}
+      ${card({ title: t.reports.byName(kind), isFlush: true }, table({ label: t.reports.byName(kind), columns: [named, ...columnsOf(figures)], rows: names, id: nameOf, none: "" }))}
       ${card({ title: t.reports.byPeriod, isFlush: true }, table({ label: t.reports.byPeriod, columns: [began, ...columnsOf(figures)], rows: periods, id: (row) => `${row.start_utc_ms}`, none: "" }))}
       ${card({ title: t.reports.definitions, about: subject === "number" ? t.reports.ofNumbers : "" }, html`<div class="definitions">${facts(figures.map(({ title, about }) => [title, about]))}</div>`)}`;
   });
-  const subjects = ["queue", "agent", "number", ...(may("Sites.List") ? ["site", "tenant"] : [])];
+  const subjects = ["queue", "agent", "number", ...(may("Sites.List") ? ["site", "tenant"] : []), ...OUTGOING];
   const range = (/** @type {number} */ days) =>
     button(t.reports.range(days), () => ask({ from: daysAgo(days - 1), to: "", by: "" }));
+  const kind = kindOf(subject);
   const which =
     name && subject !== "site"
-      ? command("stats", { [subject]: name })
-      : `tandem stats${["agent", "number", "site", "tenant"].includes(subject) ? ` --${subject}s` : ""}`;
+      ? command("stats", { [kind]: name })
+      : `tandem stats${["agent", "number", "site", "tenant"].includes(kind) ? ` --${kind}s` : ""}`;
   return page(
     {
       title: t.reports.title,
       about: t.reports.about(ZONE),
-      command: which + command("", { from, to, by }).replace("tandem ", ""),
+      command:
+        which +
+        (OUTGOING.includes(subject) ? " --outgoing" : "") +
+        command("", { from, to, by }).replace("tandem ", ""),
       actions: action(t.common.exportCsv, () => exportReport(request)),
     },
     html`
