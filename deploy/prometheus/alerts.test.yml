@@ -336,6 +336,54 @@ tests:
               runbook: docs/alerts/TandemBugMet.md
       - { eval_time: 20m, alertname: TandemBugMet, exp_alerts: [] }
 
+  - name: a test of the emergency number wakes nobody, and the first real call does
+    interval: 1m
+    input_series:
+      - { series: 'tandem_emergency_calls_total{node="lon-1", site="lon", kind="test"}', values: 0 1x23 }
+      - { series: 'tandem_emergency_calls_total{node="lon-1", site="lon", kind="emergency"}', values: 0x3 1x20 }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: TandemEmergencyCallMade, exp_alerts: [] }
+      - eval_time: 4m
+        alertname: TandemEmergencyCallMade
+        exp_alerts:
+          - exp_labels: { severity: critical, node: lon-1, site: lon }
+            exp_annotations:
+              summary: Somebody has dialled an emergency number at node lon-1.
+              runbook: docs/alerts/TandemEmergencyCallMade.md
+      - { eval_time: 20m, alertname: TandemEmergencyCallMade, exp_alerts: [] }
+
+  - name: a test of the emergency number reaches nobody
+    interval: 1m
+    input_series:
+      - { series: 'tandem_emergency_calls_failed_total{node="lon-1", site="lon", kind="test"}', values: 0x3 1x20 }
+      - { series: 'tandem_emergency_calls_failed_total{node="lon-1", site="lon", kind="emergency"}', values: 0x24 }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: TandemEmergencyCallFailed, exp_alerts: [] }
+      - eval_time: 4m
+        alertname: TandemEmergencyCallFailed
+        exp_alerts:
+          - exp_labels: { severity: critical, node: lon-1, site: lon, kind: test }
+            exp_annotations:
+              summary: At node lon-1, an emergency call, its test or its return call has reached nobody.
+              runbook: docs/alerts/TandemEmergencyCallFailed.md
+      - { eval_time: 20m, alertname: TandemEmergencyCallFailed, exp_alerts: [] }
+
+  - name: a limit refuses an outside call; two nodes say so, and it is one alert
+    interval: 1m
+    input_series:
+      - { series: 'tandem_outside_limit_reached{tenant="acme", limit="outside-minutes-max", instance="a"}', values: _x3 1x14 stale }
+      - { series: 'tandem_outside_limit_reached{tenant="acme", limit="outside-minutes-max", instance="b"}', values: _x3 1x14 stale }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: TandemOutsideLimitReached, exp_alerts: [] }
+      - eval_time: 3m
+        alertname: TandemOutsideLimitReached
+        exp_alerts:
+          - exp_labels: { severity: warning, tenant: acme, limit: outside-minutes-max }
+            exp_annotations:
+              summary: In tenant acme, the limit outside-minutes-max has refused an outside call.
+              runbook: docs/alerts/TandemOutsideLimitReached.md
+      - { eval_time: 19m, alertname: TandemOutsideLimitReached, exp_alerts: [] }
+
   - name: a detour lasts
     interval: 1m
     input_series:

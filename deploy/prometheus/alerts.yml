@@ -175,6 +175,35 @@ groups:
           summary: Node {{ $labels.node }} refuses {{ $labels.method }} requests of an address that sends too many.
           runbook: docs/alerts/TandemRateLimited.md
 
+  - name: tandem-outgoing
+    rules:
+      # Each node counts its own, even without a majority. A test or a return call wakes nobody.
+      - alert: TandemEmergencyCallMade
+        expr: sum by (node, site) (increase(tandem_emergency_calls_total{kind="emergency"}[10m])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: Somebody has dialled an emergency number at node {{ $labels.node }}.
+          runbook: docs/alerts/TandemEmergencyCallMade.md
+
+      # A failed test counts, because a real call would take the same trunks.
+      - alert: TandemEmergencyCallFailed
+        expr: sum by (node, site, kind) (increase(tandem_emergency_calls_failed_total[10m])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: At node {{ $labels.node }}, an emergency call, its test or its return call has reached nobody.
+          runbook: docs/alerts/TandemEmergencyCallFailed.md
+
+      # The series lasts for 15 minutes after the latest refusal.
+      - alert: TandemOutsideLimitReached
+        expr: max by (tenant, limit) (tandem_outside_limit_reached) == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: In tenant {{ $labels.tenant }}, the limit {{ $labels.limit }} has refused an outside call.
+          runbook: docs/alerts/TandemOutsideLimitReached.md
+
   - name: tandem-cluster
     rules:
       - alert: TandemNoQuorum

@@ -26,7 +26,7 @@ use super::{
 };
 use crate::prompts::upload_three_minutes;
 use crate::{
-    support::NUMBER,
+    support::{NUMBER, QUEUE},
     upgrade::{becomes_next, changes},
 };
 
@@ -35,6 +35,8 @@ use crate::{
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_are_lost() {
     let mut rig = Rig::start().await;
+    // The check of the dashboards needs every metric of a rule, and one is served only after a refusal.
+    calls_do_not_get_out(&mut rig).await;
     rig.open().await;
     let leader = rig.lab.cluster.leader().await.unwrap();
     let name = rig.lab.cluster.name(leader);
@@ -75,6 +77,26 @@ async fn nodes_are_lost() {
     rig.prometheus.until_quiet().await;
     a_host_keeps_failing(&mut rig).await;
     rig.end(Run::Losses).await;
+}
+
+/// An emergency call finds no trunk. Then there is one, and an agent's limit allows no call.
+async fn calls_do_not_get_out(rig: &mut Rig) {
+    rig.dials_in_vain("112").await;
+    rig.prometheus.until_fired("TandemEmergencyCallMade", r#"node="lon-1""#).await;
+    rig.prometheus.until_fired("TandemEmergencyCallFailed", r#"kind="emergency""#).await;
+
+    let nobody = SocketAddr::new(rig.lab.cluster.sip(0).ip(), 5_999);
+    rig.tandem(&format!("trunk put out --host {nobody} --outbound --check-every 0"));
+    rig.tandem(&format!("agent put eve --site lon --queue {QUEUE}"));
+    rig.tandem("agent set eve --outside-number +44 --outside-calls-max 0");
+    let refused = rig.lab.tandem(&[0], &["contact", "call", "--agent", "eve", "+442079460089"]);
+    let said = String::from_utf8_lossy(&refused.stderr);
+    assert!(said.contains("outside-calls-max"), "{said}");
+    rig.prometheus.until_fired("TandemOutsideLimitReached", r#"limit="outside-calls-max""#).await;
+    // The refusal is forgotten with its agent, which saves 15 minutes.
+    rig.tandem("agent remove eve");
+    rig.tandem("trunk remove out");
+    rig.prometheus.until_quiet().await;
 }
 
 /// A node is killed three times, and comes back with a clock that is a minute ahead.

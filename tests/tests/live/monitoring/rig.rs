@@ -17,7 +17,7 @@ use tandem_lab::{
     wan::{LinkSettings, Party},
 };
 use tandem_phone::{
-    AnswerPolicy, Call, CallPlan, Caller, CallerConfig, HangUp, Patience, Server, World,
+    AnswerPolicy, Call, CallPlan, Caller, CallerConfig, HangUp, Patience, Phone, Server, World,
     WorldOptions,
 };
 use tokio::task::{JoinSet, block_in_place};
@@ -46,6 +46,7 @@ pub(super) struct Rig {
     pub(super) lab: Lab,
     world: World,
     trunks: Vec<Caller>,
+    phones: Vec<Phone>,
     hosts: Arc<Hosts>,
     disks: Vec<Disk>,
     _mounts: tempfile::TempDir,
@@ -83,7 +84,8 @@ impl Rig {
         let (cluster, agents) = (&lab.cluster, agents(AGENTS));
         center::configure(cluster, &[], &agents).await.unwrap();
         let world = World::start(WorldOptions::default()).await.unwrap();
-        center::phones(cluster, &world, &agents, &AnswerPolicy::answer_after(200)).await.unwrap();
+        let policy = AnswerPolicy::answer_after(200);
+        let phones = center::phones(cluster, &world, &agents, &policy).await.unwrap();
         let mut trunks = Vec::new();
         for site in 0..3 {
             trunks.push(center::trunk(cluster, &world, site).await.unwrap());
@@ -91,7 +93,7 @@ impl Rig {
         let address = SocketAddr::from(([127, number, 0, 1], 9_090));
         let prometheus = Prometheus::start(cluster, address).await;
         let calls = JoinSet::new();
-        Self { calls, prometheus, lab, world, trunks, hosts, disks, _mounts: mounts }
+        Self { calls, prometheus, lab, world, trunks, phones, hosts, disks, _mounts: mounts }
     }
 
     /// The agents log in, and callers come to all sites from now on; returns when audio crosses all links.
@@ -122,6 +124,12 @@ impl Rig {
     /// Somebody calls a number at the first site, and is refused.
     pub(super) async fn calls_in_vain(&self, number: &str) {
         let call = self.trunks[0].call(CallPlan::to(number)).await.unwrap();
+        call.wait_ended(PATIENCE_MS).await.unwrap();
+    }
+
+    /// An agent of the first site dials a number, and Tandem ends the call.
+    pub(super) async fn dials_in_vain(&self, number: &str) {
+        let call = self.phones[0].call(CallPlan::to(number)).await.unwrap();
         call.wait_ended(PATIENCE_MS).await.unwrap();
     }
 
