@@ -25,6 +25,7 @@ pub enum Room {
     Drills,
     Encryption,
     Oversight,
+    Calling,
 }
 
 /// Switches the bug off when dropped.

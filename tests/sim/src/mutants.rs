@@ -4,7 +4,8 @@
 pub use tandem_routing::planted::{Planted, Room};
 
 use crate::plan::{
-    Plan, Report, conversations, drills, encryption, flows, oversight, run::run_planted, trunks,
+    Plan, Report, calling, conversations, drills, encryption, flows, oversight, run::run_planted,
+    trunks,
 };
 
 /// Runs within which a planted fault must show. The rarest show in about one run of 200, and each change to the
@@ -30,6 +31,7 @@ pub fn first_catch(planted: Planted, runs_max: u64) -> Option<Catch> {
         Room::Drills => drills::FIRST_SEED,
         Room::Encryption => encryption::FIRST_SEED,
         Room::Oversight => oversight::FIRST_SEED,
+        Room::Calling => calling::FIRST_SEED,
         _ => 0,
     };
     (0..runs_max).find_map(|run| {

@@ -2,7 +2,7 @@
 //! some judge must catch.
 
 use tandem_sim::plan::{
-    Plan, Report, conversations, drills, encryption, flows, oversight, run, shrink, trunks,
+    Plan, Report, calling, conversations, drills, encryption, flows, oversight, run, shrink, trunks,
 };
 
 /// Seeds that every test run plays.
@@ -98,6 +98,13 @@ fn seeds_with_oversight() {
         Vec::from_iter(overseen),
         ["collect", "declined", "join", "pause", "take-over", "whisper"]
     );
+}
+
+// Goal: agents call out, and call for help, while things fail.
+#[test]
+fn seeds_with_outgoing_calls() {
+    let reached = play(calling::FIRST_SEED + first_seed(), SEEDS / 4).overseen;
+    assert_eq!(Vec::from_iter(reached), ["emergency", "internal", "limit", "outgoing"]);
 }
 
 /// Returns the sums of what the tests count.

@@ -1,5 +1,7 @@
 //! Real clusters on this machine: processes that are killed, phones and callers that judge.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
+// The compiler follows the state of a cluster through deeply nested futures.
+#![recursion_limit = "256"]
 
 mod access;
 mod callbacks;

@@ -11,7 +11,8 @@ use super::Entry;
 #[derive(Debug, Default)]
 pub struct Kept {
     open: BTreeSet<ContactId>,
-    /// Contacts that were ever enqueued.
+    placed: BTreeSet<ContactId>,
+    /// Contacts that were ever enqueued or placed.
     pub enqueued: u64,
     /// Conversations that began.
     pub connected: u64,
@@ -29,7 +30,12 @@ impl Kept {
         let mut ended = 0;
         for event in &entry.events {
             match event {
-                Event::ContactEnqueued(contact) => {
+                // An agent who has called a queue enters it with the contact that they have placed.
+                Event::ContactEnqueued(contact) if self.placed.remove(contact) => {}
+                Event::ContactEnqueued(contact) | Event::ContactPlaced(contact) => {
+                    if let Event::ContactPlaced(_) = event {
+                        self.placed.insert(*contact);
+                    }
                     self.enqueued += 1;
                     if !self.open.insert(*contact) {
                         found.push(format!("T1: {contact} is enqueued twice"));

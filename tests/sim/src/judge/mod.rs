@@ -102,6 +102,8 @@ impl Entry {
             | Event::CallerReturned(contact)
             | Event::ColleagueReleased(contact)
             | Event::ContactTransferred { contact, .. }
+            | Event::ContactPlaced(contact)
+            | Event::CallFailed { contact, .. }
             | Event::CallbackBegun { contact, .. }
             | Event::CallbackFailed { contact, .. }
             | Event::ContactMoved { contact, .. }

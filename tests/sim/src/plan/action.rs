@@ -26,6 +26,8 @@ pub enum Action {
     Flow { what: Happening },
     /// One of the conversations is recorded, paused or supervised: by the API of this node, or else by keys.
     Oversee { which: u64, deed: Deed, node: Option<u64> },
+    /// An agent calls out, or something happens to such a call.
+    Dial { deed: super::calling::Deed },
     /// An agent's phone behaves so from now on.
     Phone { who: String, manner: Manner },
     /// How somebody answers re-INVITEs from now on: a status, 200, or 0 for silence.
@@ -119,6 +121,9 @@ impl Action {
         if let Self::Flow { what } = self {
             return matches!(what, Happening::Strikes(_));
         }
+        if let Self::Dial { deed } = self {
+            return matches!(deed, super::calling::Deed::Strikes { .. });
+        }
         if let Self::Oversee { deed, .. } = self {
             return matches!(deed, Deed::Strikes(_));
         }
@@ -157,7 +162,10 @@ impl Action {
             | Self::Wish { by: Means::Command(node), .. }
             | Self::Drift { node, .. }
             | Self::Jump { node, .. } => vec![*node],
-            Self::Oversee { node, .. } => node.iter().copied().collect(),
+            Self::Oversee { node, .. }
+            | Self::Dial { deed: super::calling::Deed::Calls { node, .. } } => {
+                node.iter().copied().collect()
+            }
             Self::Site { site: a, node: b, .. }
             | Self::Drill { site: a, node: b, .. }
             | Self::Drain { node: a, by: b, .. }
@@ -169,7 +177,8 @@ impl Action {
             | Self::RelayUncut { relay }
             | Self::RelayFull { relay }
             | Self::RelayRoomy { relay } => vec![*relay],
-            Self::HangUp { .. }
+            Self::Dial { .. }
+            | Self::HangUp { .. }
             | Self::Hold { .. }
             | Self::Phone { .. }
             | Self::Wish { .. }

@@ -52,6 +52,9 @@ pub struct Features {
     /// The queue records, and agents supervise each other.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recording: Option<super::oversight::Rules>,
+    /// Agents call out, within a bar and a limit.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub calling: bool,
 }
 
 /// How datagrams fare.

@@ -141,6 +141,7 @@ fn features(chance: &mut Chance) -> Features {
         encrypted: false,
         carrier: None,
         recording: None,
+        calling: false,
     }
 }
 

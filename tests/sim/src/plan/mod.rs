@@ -2,6 +2,7 @@
 //! is readable JSON, can be cut shorter, and has the same trace on every run.
 
 pub mod action;
+pub mod calling;
 pub mod conversations;
 pub mod drills;
 pub mod encryption;
@@ -61,7 +62,8 @@ impl Plan {
             trunks::FIRST_SEED..drills::FIRST_SEED => trunks::add_to(plan),
             drills::FIRST_SEED..encryption::FIRST_SEED => drills::add_to(plan),
             encryption::FIRST_SEED..oversight::FIRST_SEED => encryption::add_to(plan),
-            oversight::FIRST_SEED.. => oversight::add_to(plan),
+            oversight::FIRST_SEED..calling::FIRST_SEED => oversight::add_to(plan),
+            calling::FIRST_SEED.. => calling::add_to(plan),
         }
     }
 

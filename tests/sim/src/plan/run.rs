@@ -54,7 +54,7 @@ pub struct Report {
     /// What has befallen which drill in which phase.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub blows: BTreeSet<(&'static str, Phase, Blow)>,
-    /// What has happened to recorded and supervised calls.
+    /// What has happened to recorded, supervised and outgoing calls.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub overseen: BTreeSet<&'static str>,
     /// Virtual time, in ms.
@@ -147,7 +147,7 @@ fn report(seed: u64, world: &World) -> Report {
         encrypted: (world.checks.srtp.legs(), world.checks.srtp.continued),
         steps: flows::steps_entered(world),
         blows: world.drills.dealt.clone(),
-        overseen: world.checks.oversight.reached.clone(),
+        overseen: &world.checks.oversight.reached | &world.checks.calling.reached,
         virtual_ms: at,
         digest: trace.digest(),
         state: if violations.is_empty() { String::new() } else { world.describe() },
@@ -214,6 +214,9 @@ fn build(seed: u64, features: &Features) -> World {
     }
     if let Some(rules) = features.recording {
         super::oversight::build(&mut world, rules);
+    }
+    if features.calling {
+        super::calling::build(&mut world);
     }
     if let Some(manners) = features.carrier {
         trunks::build(&mut world, manners);

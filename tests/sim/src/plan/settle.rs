@@ -288,7 +288,11 @@ fn end_all(world: &mut World, features: &Features) -> bool {
     for caller in &CALLERS[..features.callers] {
         world.ua(caller).hang_up();
     }
-    if features.flows {
+    if features.calling {
+        // Calls between agents have no caller who could end them.
+        AGENTS.iter().for_each(|agent| world.ua(agent).hang_up());
+    }
+    if features.flows || features.calling {
         // It stands for the callers who were called back, too.
         world.ua(OUTSIDE).hang_up();
     }

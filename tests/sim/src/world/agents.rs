@@ -143,15 +143,17 @@ impl World {
     }
 }
 
-/// RFC 7616 section 3.4, with MD5.
-fn authorization(user: &str, uri: &str, challenge: &Msg) -> Option<String> {
+/// A phone's answer to a challenge: RFC 7616 section 3.4, with MD5.
+#[must_use]
+pub fn authorization(user: &str, uri: &str, challenge: &Msg) -> Option<String> {
     let header = challenge.all("WWW-Authenticate").find(|header| header.contains("MD5"))?;
     let nonce = header.split_once("nonce=\"")?.1.split('"').next()?;
     // Each digest is of parts that are joined by colons, as HA1 is.
     let hash = |a: &str, b: &str, c: &str| {
         Ha1::compute(Algorithm::Md5, a.as_bytes(), b.as_bytes(), c.as_bytes()).expose_hex()
     };
-    let ha2 = hash("INVITE", "sip", uri.strip_prefix("sip:")?);
+    let (scheme, rest) = uri.split_once(':')?;
+    let ha2 = hash("INVITE", scheme, rest);
     let response =
         hash(&hash(user, REALM, PASSWORD), nonce, &format!("00000001:0a4f113b:auth:{ha2}"));
     Some(format!(

@@ -17,6 +17,7 @@
 //! | a drill's fault is over by its deadline (G1) | [`super::drills`] |
 //! | an encrypted leg never goes on in clear (E1), and repeats no numbers under one key (E2) | [`super::srtp`] |
 //! | recordings lack nothing (V1) and have nothing of a pause (V2); supervisors are heard as they chose | [`oversight`] |
+//! | no barred number is called (S4), no call is dialled twice, limits hold | [`calling`] |
 //! | all is released when all is over | [`at_rest`] |
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,7 +39,7 @@ use tandem_sip::transaction::Transmit;
 use crate::judge::Judge;
 
 use super::{
-    OnViolation, World,
+    OnViolation, World, calling,
     conversations::{self, Consulting},
     oversight,
     relays::{Relay, StreamUse},
@@ -57,6 +58,8 @@ pub struct Checks {
     pub srtp: super::srtp::Judge,
     /// The judges of recordings and supervisors.
     pub oversight: oversight::Judge,
+    /// The judges of outgoing calls.
+    pub calling: calling::Judge,
     /// What broke, in the words of its check.
     pub violations: Vec<String>,
     /// Until when each life may originate.
@@ -171,7 +174,8 @@ fn judge_request(
             wrong.push(format!("{} is owned by {:?}", leg.id, leg.owner));
         }
     }
-    if method == "ACK" || again {
+    wrong.extend(calling::sent(msg));
+    if method == "ACK" || again || calling::is_of_an_emergency(world, msg) {
         return;
     }
     let epoch = world.nodes[&node].process.as_ref().and_then(|process| process.epoch);
@@ -215,6 +219,7 @@ pub fn after_apply(world: &mut World) {
         machine.header().machine_version < CONVERSATIONS_SINCE && !talking.is_empty();
     wrong.extend(conversations::after_entry(machine, !world.checks.had_old_calls));
     wrong.extend(world.checks.oversight.after_entry(machine));
+    wrong.extend(world.checks.calling.after_entry(machine));
     world.checks.consulting.follow(&world.log.machine);
     world.checks.violations.append(&mut wrong);
 }
@@ -344,7 +349,7 @@ fn bridged(world: &World, leg: &Leg, other: &Leg) -> Result<(), String> {
     match &session.spec.source {
         Source::Peers(peers) if is_only(peers) => {}
         Source::Music | Source::Play(_)
-            if leg.role == LegRole::Caller && !hears(theirs.direction) => {}
+            if world.log.machine.agent_on(other).is_some() && !hears(theirs.direction) => {}
         source => return Err(format!("{id}: the source is {source:?}, not {}", other.id)),
     }
     if session.spec.epoch != leg.epoch || session.at != media.local {
@@ -394,6 +399,7 @@ pub fn at_rest(world: &World) -> Vec<String> {
     left.extend(machine.conversations().iter().map(|row| format!("{row:?} is in the log")));
     left.extend(visits::left_over(machine));
     left.extend(oversight::left_over(machine));
+    left.extend(calling::left_over(machine));
     for (id, node) in &world.nodes {
         let Some(process) = &node.process else { continue };
         let load = process.control.load();

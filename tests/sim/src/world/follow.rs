@@ -98,7 +98,7 @@ impl World {
     }
 
     /// Tells call control when its site opens or closes, and when a node is being emptied.
-    fn watch_site(&mut self, node: u64, process: u64) {
+    pub(super) fn watch_site(&mut self, node: u64, process: u64) {
         let Some(known) = self.nodes.get_mut(&node) else { return };
         let Some(running) = known.process.as_mut() else { return };
         let site = running.replica.machine.queue().site_named(&known.settings.site);

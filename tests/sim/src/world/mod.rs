@@ -5,6 +5,7 @@
 //! clients, feeding of views) follows `tandem_callcontrol::io`'s contract and nothing more.
 
 pub mod agents;
+pub mod calling;
 pub mod carrier;
 pub mod center;
 pub mod checks;

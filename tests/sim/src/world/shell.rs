@@ -32,6 +32,8 @@ impl World {
         };
         let process = Process::new(number, settings, prng, replica);
         known.process = Some(process);
+        // An emergency call needs the trunks before any further entry is applied.
+        self.watch_site(node, number);
         self.tell_of_log(node);
         self.at(20, Ev::Register { node, process: number });
     }
@@ -253,6 +255,10 @@ impl World {
             }
             Output::TrunkTested { findings, .. } => {
                 self.findings = Some(findings);
+                None
+            }
+            Output::Emergency(call) => {
+                self.checks.calling.emergencies.insert(call.id, *call);
                 None
             }
             Output::Note(note) => {

@@ -113,6 +113,11 @@ impl Floor {
         address(&self.lab, network, host, port)
     }
 
+    /// Where outsiders' phones are.
+    pub(super) fn carrier(&self) -> SocketAddr {
+        carrier(&self.lab)
+    }
+
     fn voice_hz(&self) -> u16 {
         let index = self.voices.replace(self.voices.get() + 1);
         assert!(index < VOICES, "too many people for one cluster");
@@ -164,7 +169,7 @@ impl Floor {
         self.person(PhoneConfig::new("outsider", &number, carrier(&self.lab))).await
     }
 
-    async fn person(&self, config: PhoneConfig) -> Person {
+    pub(super) async fn person(&self, config: PhoneConfig) -> Person {
         let (name, hz) = (config.user.clone(), self.voice_hz());
         let audio = AudioConfig { sent: SentAudio::Tone { hz }, ..AudioConfig::default() };
         let config = PhoneConfig { audio, ..config.with_policy(AnswerPolicy::ring()) };

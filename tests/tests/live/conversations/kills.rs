@@ -201,7 +201,7 @@ async fn each<'a, T>(
 }
 
 /// Whether a call of this person is signalled by that node.
-async fn is_at(person: &Person, node: SocketAddr) -> bool {
+pub(super) async fn is_at(person: &Person, node: SocketAddr) -> bool {
     for call in person.calls().await {
         if call.report().await.unwrap().remote_target == Some(node.to_string()) {
             return true;

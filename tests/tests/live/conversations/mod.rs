@@ -9,6 +9,8 @@ mod encrypted_kills;
 mod floor;
 mod kills;
 mod operations;
+mod outgoing;
+mod outgoing_kills;
 mod peers;
 mod programs;
 mod recording_kills;

@@ -55,10 +55,7 @@ pub(super) async fn baresip(floor: &Floor, transport: &str, site: usize) {
 
     amy.command("hold", "");
     hear("baresip holds", &[(caller, Music)]).await;
-    amy.command("resume", "");
-    // A hold restarts its player, which parts it from the source of the echo.
-    amy.command("ausrc", "aubridge,after-hold");
-    amy.command("auplay", "aubridge,after-hold");
+    amy.resumes();
     echoes("baresip resumes").await;
 
     amy.command("transfer", "nobody");

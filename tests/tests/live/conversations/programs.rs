@@ -147,6 +147,13 @@ impl Baresip {
         .await;
     }
 
+    pub(super) fn resumes(&self) {
+        self.command("resume", "");
+        // A hold restarts its player, which parts it from the source of the echo.
+        self.command("ausrc", "aubridge,after-hold");
+        self.command("auplay", "aubridge,after-hold");
+    }
+
     pub(super) async fn answers(&self) {
         self.reports("CALL_INCOMING").await;
         self.command("accept", "");

@@ -41,7 +41,7 @@ async fn dial(at: &Person, code: &str, keys: &str) -> Signal {
 }
 
 /// The pitch of each beep.
-fn beeps(report: &CallReport) -> Vec<u16> {
+pub(super) fn beeps(report: &CallReport) -> Vec<u16> {
     let pitch = |span: &HeardSpan| match span.heard {
         Heard::Tone { hz } => Some(hz),
         _ => None,
