@@ -25,7 +25,7 @@ async fn agents_call_out() {
     let floor = Floor::open().await;
     let proxy = floor.address(9, 40, 5060);
     let behind = format!("sip:{}", floor.carrier());
-    let _kamailio = Program::kamailio(&floor, proxy, "disable_tcp=yes", &behind);
+    let kamailio = Program::kamailio(&floor, proxy, "disable_tcp=yes", &behind);
     floor.tandem(&["trunk", "put", "carrier", "--host", &proxy.to_string(), "--outbound"]);
     floor.tandem(&["tenant", "set", "default", "--country", "+44"]);
     let all = cases![
@@ -37,6 +37,8 @@ async fn agents_call_out() {
         direct_number(&floor),
     ];
     side_by_side(all).await;
+    // It needs its folder to end its children.
+    drop(kamailio);
     floor.close().await;
 }
 
