@@ -11,8 +11,8 @@ pub enum ProposeError {
     NotDone,
     /// It may or may not have been carried out.
     #[error(
-        "the command was sent but its outcome is not known: ask again with the same idempotency \
-         key, or look whether it was done"
+        "the command was sent but its outcome is not known: look whether it was done \
+         before you ask again; a program may repeat it with the same idempotency key"
     )]
     Unknown,
     /// Too many commands are pending.
