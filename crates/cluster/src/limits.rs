@@ -139,6 +139,8 @@ pub const POSITION_COUNTED_MAX: usize = 1_000;
 /// CSeq numbers that come with the ownership of a leg: a taker uses the last so many of the reserved
 /// ones. `crates/sip` reserves in blocks of the same size (`callcontrol` asserts it).
 pub const CSEQ_BLOCK: u32 = 64;
+/// CSeq numbers that the majority leaves to a lone site, which asks a peer with them for half a day.
+pub const CSEQ_LEFT_TO_A_SITE: u32 = 1 << 12;
 /// SDP versions that come with the ownership of a leg.
 pub const SDP_VERSION_BLOCK: u64 = 64;
 

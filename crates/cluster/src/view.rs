@@ -55,6 +55,8 @@ pub struct LegView {
     pub length_max: Option<Millis>,
     /// Present while another side may have the leg too.
     pub contested: Option<Contested>,
+    /// Its audio passes a site that may serve alone, and it is not contested.
+    pub may_be_kept_alone: bool,
 }
 
 /// What the owner of a leg should make true.
@@ -151,6 +153,7 @@ impl Machine {
             stay: self.stay_of(leg),
             length_max: self.length_left(leg),
             contested: self.contested(leg),
+            may_be_kept_alone: self.may_be_kept_alone(leg),
         })
     }
 

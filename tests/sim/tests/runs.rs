@@ -42,6 +42,9 @@ const KEPT: &[(&str, &str)] = &[
     ("site-ends-a-foreign-phone", include_str!("../plans/site-ends-a-foreign-phone.json")),
     ("spent-account-comes-again", include_str!("../plans/spent-account-comes-again.json")),
     ("moved-unbeknown", include_str!("../plans/moved-unbeknown.json")),
+    ("stale-account-after-a-merge", include_str!("../plans/stale-account-after-a-merge.json")),
+    ("agent-of-a-rival-site", include_str!("../plans/agent-of-a-rival-site.json")),
+    ("caller-of-a-rival-site", include_str!("../plans/caller-of-a-rival-site.json")),
     (
         "held-before-the-answer-commits",
         include_str!("../plans/held-before-the-answer-commits.json"),

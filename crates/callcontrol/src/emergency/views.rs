@@ -194,6 +194,7 @@ impl Core {
             stay: None,
             length_max: None,
             contested: None,
+            may_be_kept_alone: false,
         }
     }
 

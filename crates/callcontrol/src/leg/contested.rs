@@ -3,10 +3,15 @@
 //! A peer sends its audio to one address. So a side that hears a caller has them, and one that does not must do nothing
 //! that would disturb the other.
 
-use tandem_cluster::{alone::Contested, command::LegEnd, ids::LegId, leg::LegRole, view::LegView};
+use tandem_cluster::{
+    alone::Contested, command::LegEnd, ids::LegId, leg::LegRole, limits::CSEQ_LEFT_TO_A_SITE,
+    view::LegView,
+};
 use tandem_sip::message::StatusCode;
 
-use super::{AudioState, CancelledFor, Ending, Kind, Leg, Stage, TimerKind, facts::Fact};
+use super::{
+    AudioState, CancelledFor, Ending, Kind, Leg, Stage, TimerKind, facts::Fact, record::Reserved,
+};
 use crate::{
     CallControl,
     core::Core,
@@ -45,6 +50,18 @@ impl Leg {
     /// False while a BYE could end a call of the other side.
     pub(crate) fn may_be_hung_up(&self) -> bool {
         !self.is_in_doubt() || self.is_heard() || self.sip.has_accepted_us
+    }
+
+    /// The numbers that a report reserves. A site whose relay the leg has left may be cut off, and not hear of that. Its
+    /// OPTIONS would then raise the peer's CSeq above ours, and the peer would refuse our BYE.
+    pub(super) fn numbers_to_reserve(&self) -> Option<Reserved> {
+        let ahead = Reserved::ahead(&self.sip, self.sip.dialog.as_ref()?);
+        let has_left = self.view.as_ref().is_some_and(|view| {
+            view.may_be_kept_alone
+                && view.relay.as_ref().is_some_and(|relay| relay.id != self.media.relay.id)
+        });
+        let left_to_site = if has_left { CSEQ_LEFT_TO_A_SITE } else { 0 };
+        Some(Reserved { cseq: ahead.cseq.saturating_add(left_to_site), ..ahead })
     }
 
     /// True when this node has got its own leg again, and knows more than its row: a caller who is not answered yet, or an

@@ -124,7 +124,7 @@ impl Core {
             return;
         }
         while let Some(fact) = leg.facts.pop_front() {
-            let ahead = leg.sip.dialog.as_ref().map(|dialog| Reserved::ahead(&leg.sip, dialog));
+            let ahead = leg.numbers_to_reserve();
             let Some(command) = self.command_of(leg, fact, ahead) else {
                 // The ringing or the silence stopped before this fact was sent.
                 continue;

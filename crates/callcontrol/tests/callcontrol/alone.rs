@@ -94,3 +94,36 @@ fn a_single_failure_of_a_proxy_drops_nobody() {
     }
     assert_eq!(requests(&world, "carol", "BYE"), 0);
 }
+
+// Goal: the majority moves a phone's audio off a site's relay before it knows that the site is away. The site still has that call, and
+// asks its peers. They must go on listening to the majority.
+#[test]
+fn a_phone_that_has_left_the_site_is_hung_up() {
+    let mut world = World::center(4, Net::clean());
+    world.set(Kind::Site, "lon", "when_cut_off", Value::from("serve"));
+    world.add_caller("carol", 1);
+    world.add_agent("amy", 1);
+    world.ua("carol").invite(NUMBER);
+    world.expect(10_000, "they talk", |w| w.connected() == 1 && w.see("carol").is_up());
+    world.crash_node(1, true);
+    world.ua("carol").plan.sends = false;
+    world.run(NOTICED_MS);
+    world.start_node(1);
+    world.run(NOTICED_MS);
+    world.relay(1).cut_from.extend([2, 3]);
+    // The relay does not answer when it is told of the hold, and is given up a second later.
+    world.ua("amy").reinvite(0, "sendonly");
+    world.run(700);
+    world.isolated.insert(1);
+    let asked = requests(&world, "amy", "OPTIONS");
+    world.expect(30_000, "the site asks", |w| {
+        w.lone(1).is_some() && requests(w, "amy", "OPTIONS") > asked
+    });
+    assert!(
+        world.log.machine.contests().iter().all(|row| row.legs.len() == 1),
+        "{}",
+        world.describe()
+    );
+    world.ua("carol").hang_up();
+    world.expect(10_000, "the agent is told", |w| !w.see("amy").is_up());
+}

@@ -10,12 +10,12 @@ use tandem_routing::{
     time::ClusterTime,
 };
 
-use super::{Absence, Figure, Past, Sums};
+use super::{Absence, Figure, Past, RIVALS_SINCE, Sums};
 use crate::{
     command::LegEnd,
     ids::{ContactId, LegId, NodeId, Ordinal, SiteId, TenantId},
     leg::{Control, EndingFrom, Leg, LegPhase, LegRole},
-    limits::WITHHELD_MAX,
+    limits::{CSEQ_LEFT_TO_A_SITE, WITHHELD_MAX},
     machine::Machine,
     rows::rows,
 };
@@ -30,8 +30,8 @@ struct Leap {
 
 impl Leap {
     const NONE: Self = Self { epochs: 0, numbers: 0 };
-    /// Leaves room for a lone site that only asks, for half a day.
-    const MAJORITY: Self = Self { epochs: 32, numbers: 1 << 12 };
+    /// Leaves room for a lone site that only asks.
+    const MAJORITY: Self = Self { epochs: 32, numbers: CSEQ_LEFT_TO_A_SITE };
     /// Passes all that the majority uses for the leg.
     const CLAIM: Self = Self { epochs: 256, numbers: 1 << 16 };
 
@@ -115,6 +115,13 @@ rows! {
     Contest by ContactId: |row| (row.tenant, row.contact), |id| contact_bytes(*id);
 }
 
+impl Contest {
+    /// True while its side has never heard the caller, and no site is known to have.
+    pub(super) fn is_unheard(&self) -> bool {
+        self.evidence == Evidence::None && self.claims == 0
+    }
+}
+
 impl Leg {
     /// True when both ends have the dialog, and the log wants it to go on.
     pub(super) fn stands(&self) -> bool {
@@ -133,6 +140,10 @@ impl Machine {
         &self.contests
     }
 
+    pub(super) fn minds_rivals(&self) -> bool {
+        self.header().machine_version >= RIVALS_SINCE
+    }
+
     pub(crate) fn contested(&self, leg: &Leg) -> Option<Contested> {
         let row = self.contests.get(&leg.contact).filter(|row| row.legs.contains(&leg.id))?;
         match (row.evidence, self.is_alone()) {
@@ -140,6 +151,13 @@ impl Machine {
             (_, false) => Some(Contested::UnheardByMajority),
             (_, true) => Some(Contested::UnheardAlone),
         }
+    }
+
+    /// True when a site would keep this leg if it were cut off now, and the leg's numbers leave it no room yet.
+    pub(crate) fn may_be_kept_alone(&self, leg: &Leg) -> bool {
+        !self.standbys.is_empty()
+            && self.contested(leg).is_none()
+            && self.site_of_audio(leg).is_some_and(|site| self.standby_of(site).is_some())
     }
 
     /// True when another side may have a leg that is gone here, so this node must not hang it up.
@@ -299,7 +317,10 @@ impl Machine {
 
     /// Moves a leg of the site past the numbers that the majority has used for it, before it ended the leg.
     pub(super) fn pass_own_numbers(&mut self, leg: LegId) {
-        (0..2).for_each(|_| self.leap(leg, Leap::MAJORITY));
+        // The majority leaps once more for each further site that is away.
+        let leaps =
+            if self.minds_rivals() { Leap::CLAIM.epochs / Leap::MAJORITY.epochs } else { 2 };
+        (0..leaps).for_each(|_| self.leap(leg, Leap::MAJORITY));
     }
 
     /// Drops the majority's contests from a new copy. A replica that has heard of its own site's absence has the numbers that
@@ -500,8 +521,9 @@ impl Machine {
             absence.is_standby_out
                 && (first < absence.id || arrival.is_some_and(|at| at <= absence.since))
         };
-        let is_unheard = row.evidence == Evidence::None && row.claims == 0;
-        let mut others = self.standbys.iter().filter(|other| is_unheard && other.site != row.site);
+
+        let mut others =
+            self.standbys.iter().filter(|other| row.is_unheard() && other.site != row.site);
         others.find_map(|other| Some((other.site, other.absence.filter(may_know)?.id)))
     }
 }

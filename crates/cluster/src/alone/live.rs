@@ -18,7 +18,7 @@ use crate::{
     command::Rejection,
     conversation::Conversation,
     history::record::Passage,
-    ids::{AgentId, ContactId, LegId, Ordinal},
+    ids::{AgentId, ContactId, LegId, Ordinal, SiteId},
     leg::{Control, EndCause, Leg, LegRole, Owner},
     machine::Machine,
     outgoing::{InternalLeg, Outgoing, OutsideLeg},
@@ -281,6 +281,14 @@ impl Machine {
         self.site_of(edge) == self.site_of(standby) && !self.is_current_epoch(edge)
     }
 
+    /// True for an agent whose phone another site has, which is still away.
+    fn is_left_to_a_rival(&self, agent: AgentId, standby: Owner) -> bool {
+        let Some(away) = self.away_agents.get(&agent) else { return false };
+        self.minds_rivals()
+            && away.site != self.site_of(standby)
+            && self.last_edge_of(agent).is_some_and(|edge| self.site_of(edge) == away.site)
+    }
+
     /// Gives an agent the phones that they have at the site.
     fn take_seats(
         &mut self,
@@ -290,6 +298,10 @@ impl Machine {
         events: &mut Vec<Event>,
     ) -> Result<(), Rejection> {
         let (seats, bindings) = (rows.all::<Seat>()?, rows.all::<Binding>()?);
+        if self.is_left_to_a_rival(id, standby) {
+            return Ok(());
+        }
+
         let own: Vec<&Seat> = seats.iter().filter(|seat| seat.agent == id).collect();
         if !self.seats_of(id).eq(own.iter().map(|seat| seat.phone)) {
             self.leave_seats(id, events);
@@ -338,7 +350,7 @@ impl Machine {
             Claim { evidence: theirs.evidence, is_live: contact.is_some() || caller.is_some() };
         // Otherwise the cluster has ended and counted it, before it knew that the site was away.
         let is_open = is_new || claim.evidence == Evidence::Heard && claim.is_live;
-        let our_claim = self.claim_to(rival);
+        let our_claim = self.claim_to(rival, site);
         // An earlier try has decided on all that such an account had, so it would replace ours with nothing.
         let is_spent = !claim.is_live
             && merged.tries > 0
@@ -367,11 +379,20 @@ impl Machine {
             |event| !matches!(event, Event::ContactRequeued { contact, .. } if *contact == id),
         );
         self.forget_call(id, events);
+        let standing = legs.iter().filter(|leg| leg.stands()).map(|leg| leg.id).collect();
         let stale =
             self.replace_legs((standby, merged.stint), (&theirs, ours.as_ref()), legs, events);
         self.withhold_figures();
         (account.site, account.absence) =
             (site, self.absence_of(site).map(|absence| absence.id).unwrap_or_default());
+        if self.minds_rivals()
+            && theirs.is_unheard()
+            && ours.as_ref().is_some_and(Contest::is_unheard)
+            && self.sites_apart() > 1
+        {
+            // A third side may have the caller, so the contest must outlast this merge.
+            (account.evidence, account.legs) = (Evidence::None, standing);
+        }
         self.put_contest(account);
         self.take_rows_of_call(id, rows)?;
         if let Some(contact) = contact {
@@ -389,12 +410,16 @@ impl Machine {
     }
 
     /// What the majority says of a contact; `None` if it has neither the contact nor an account of it.
-    fn claim_to(&self, id: ContactId) -> Option<Claim> {
+    fn claim_to(&self, id: ContactId, site: SiteId) -> Option<Claim> {
         let line = self.line_of(id);
         let is_live = self.is_live(id);
-        let is_held =
-            line.is_none_or(|leg| leg.control == Control::Held && self.is_current_epoch(leg.owner));
-        let uncontested = is_live.then_some(if is_held { Evidence::Heard } else { Evidence::None });
+        // The merge of another site may just have brought the caller, and their peer is still being asked.
+        let is_elsewhere =
+            |leg: &Leg| self.minds_rivals() && self.site_of_audio(leg).is_some_and(|it| it != site);
+        let is_ours = line.is_none_or(|leg| {
+            leg.control == Control::Held && self.is_current_epoch(leg.owner) || is_elsewhere(leg)
+        });
+        let uncontested = is_live.then_some(if is_ours { Evidence::Heard } else { Evidence::None });
         self.contests
             .get(&id)
             .map(|row| row.evidence)

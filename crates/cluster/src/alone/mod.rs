@@ -34,6 +34,9 @@ use crate::{
     machine::Machine,
 };
 
+/// From this machine version on, a merge leaves another site that is still away its callers and agents.
+const RIVALS_SINCE: u16 = 16;
+
 const LANE_BITS: u32 = 48;
 
 /// The ordinals that a site gives out while it is alone. Site 0 stands for the cluster itself.

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 16 } else { 15 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 17 } else { 16 };
 
 /// An entity of the replicated state that is kept as one row.
 ///

@@ -65,9 +65,14 @@ impl CseqBlock {
     }
 
     /// A block up to `until` was committed. Smaller ends change nothing, so that repeated or late
-    /// confirmations do no harm.
+    /// confirmations do no harm. A block that does not adjoin the present one is used at once.
     pub fn reserve(&mut self, until: u32) {
-        self.reserved_until = self.reserved_until.max(until.min(CSEQ_MAX));
+        let until = until.min(CSEQ_MAX);
+        let before_block = until.saturating_sub(CSEQ_BLOCK);
+        if before_block > self.reserved_until {
+            self.next = before_block + 1;
+        }
+        self.reserved_until = self.reserved_until.max(until);
     }
 }
 
