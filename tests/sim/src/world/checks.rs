@@ -174,10 +174,7 @@ fn judge_request(
         }
         let used = world.checks.used.entry(leg.id).or_default();
         used.0 = used.0.max(number);
-        if !again
-            && leg.owner.node != NodeId(node)
-            && !super::alone::judge::is_overtaken_by_a_merge(world, node, leg, number)
-        {
+        if !again && leg.owner.node != NodeId(node) {
             wrong.push(format!("{} is owned by {:?}", leg.id, leg.owner));
         }
     }
