@@ -43,8 +43,8 @@ const KEPT: &[(&str, &str)] = &[
     ("spent-account-comes-again", include_str!("../plans/spent-account-comes-again.json")),
     ("moved-unbeknown", include_str!("../plans/moved-unbeknown.json")),
     ("stale-account-after-a-merge", include_str!("../plans/stale-account-after-a-merge.json")),
-    ("agent-of-a-rival-site", include_str!("../plans/agent-of-a-rival-site.json")),
-    ("caller-of-a-rival-site", include_str!("../plans/caller-of-a-rival-site.json")),
+    ("agent-of-another-away-site", include_str!("../plans/agent-of-another-away-site.json")),
+    ("caller-of-another-away-site", include_str!("../plans/caller-of-another-away-site.json")),
     (
         "held-before-the-answer-commits",
         include_str!("../plans/held-before-the-answer-commits.json"),

@@ -10,7 +10,7 @@ use tandem_routing::{
     time::ClusterTime,
 };
 
-use super::{Absence, Figure, Past, RIVALS_SINCE, Sums};
+use super::{Absence, Figure, OTHER_SITES_SINCE, Past, Sums};
 use crate::{
     command::LegEnd,
     ids::{ContactId, LegId, NodeId, Ordinal, SiteId, TenantId},
@@ -140,8 +140,8 @@ impl Machine {
         &self.contests
     }
 
-    pub(super) fn minds_rivals(&self) -> bool {
-        self.header().machine_version >= RIVALS_SINCE
+    pub(super) fn minds_other_sites(&self) -> bool {
+        self.header().machine_version >= OTHER_SITES_SINCE
     }
 
     pub(crate) fn contested(&self, leg: &Leg) -> Option<Contested> {
@@ -319,7 +319,7 @@ impl Machine {
     pub(super) fn pass_own_numbers(&mut self, leg: LegId) {
         // The majority leaps once more for each further site that is away.
         let leaps =
-            if self.minds_rivals() { Leap::CLAIM.epochs / Leap::MAJORITY.epochs } else { 2 };
+            if self.minds_other_sites() { Leap::CLAIM.epochs / Leap::MAJORITY.epochs } else { 2 };
         (0..leaps).for_each(|_| self.leap(leg, Leap::MAJORITY));
     }
 

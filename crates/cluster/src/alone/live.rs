@@ -282,9 +282,9 @@ impl Machine {
     }
 
     /// True for an agent whose phone another site has, which is still away.
-    fn is_left_to_a_rival(&self, agent: AgentId, standby: Owner) -> bool {
+    fn is_at_another_away_site(&self, agent: AgentId, standby: Owner) -> bool {
         let Some(away) = self.away_agents.get(&agent) else { return false };
-        self.minds_rivals()
+        self.minds_other_sites()
             && away.site != self.site_of(standby)
             && self.last_edge_of(agent).is_some_and(|edge| self.site_of(edge) == away.site)
     }
@@ -298,7 +298,7 @@ impl Machine {
         events: &mut Vec<Event>,
     ) -> Result<(), Rejection> {
         let (seats, bindings) = (rows.all::<Seat>()?, rows.all::<Binding>()?);
-        if self.is_left_to_a_rival(id, standby) {
+        if self.is_at_another_away_site(id, standby) {
             return Ok(());
         }
 
@@ -385,7 +385,7 @@ impl Machine {
         self.withhold_figures();
         (account.site, account.absence) =
             (site, self.absence_of(site).map(|absence| absence.id).unwrap_or_default());
-        if self.minds_rivals()
+        if self.minds_other_sites()
             && theirs.is_unheard()
             && ours.as_ref().is_some_and(Contest::is_unheard)
             && self.sites_apart() > 1
@@ -414,8 +414,9 @@ impl Machine {
         let line = self.line_of(id);
         let is_live = self.is_live(id);
         // The merge of another site may just have brought the caller, and their peer is still being asked.
-        let is_elsewhere =
-            |leg: &Leg| self.minds_rivals() && self.site_of_audio(leg).is_some_and(|it| it != site);
+        let is_elsewhere = |leg: &Leg| {
+            self.minds_other_sites() && self.site_of_audio(leg).is_some_and(|it| it != site)
+        };
         let is_ours = line.is_none_or(|leg| {
             leg.control == Control::Held && self.is_current_epoch(leg.owner) || is_elsewhere(leg)
         });

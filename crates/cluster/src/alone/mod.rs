@@ -35,7 +35,7 @@ use crate::{
 };
 
 /// From this machine version on, a merge leaves another site that is still away its callers and agents.
-const RIVALS_SINCE: u16 = 16;
+const OTHER_SITES_SINCE: u16 = 16;
 
 const LANE_BITS: u32 = 48;
 
