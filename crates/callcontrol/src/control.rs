@@ -165,6 +165,7 @@ impl CallControl {
             }
             Input::LegFound { ticket, state } => match self.core.tickets.remove(&ticket) {
                 Some(TicketUse::Unowned(leg)) => self.core.unowned_found(now, leg, &state),
+                Some(TicketUse::Former(leg)) => self.core.former_found(leg, &state),
                 Some(TicketUse::Stray(server_tx)) => self.core.stray_found(now, server_tx, &state),
                 Some(TicketUse::Home(leg)) => {
                     self.with_leg(leg, |core, leg| core.home_found(now, leg, &state));
@@ -431,6 +432,7 @@ impl CallControl {
         if self.legs.get(&id).is_some_and(|leg| leg.cannot_be_adopted(&view)) {
             return self.with_leg(id, |core, leg| core.go_on_under(now, leg, view));
         }
+        let had_two_owners = self.legs.get(&id).is_some_and(|leg| leg.has_had_two_owners());
         // It left us and came back: what we knew of it is out of date.
         self.abandon(id);
         let held = view.leg.control == Control::Held;
@@ -455,7 +457,8 @@ impl CallControl {
                 self.with_leg(id, |core, leg| core.tell(leg, Fact::Ended(ended)));
             }
             _ => {
-                let leg = self.core.adopted_leg(now, view);
+                let mut leg = self.core.adopted_leg(now, view);
+                leg.sip.may_follow_late_offer = had_two_owners;
                 self.insert(leg);
                 self.with_leg(id, |core, leg| core.adopt(now, leg));
                 self.leg_has_come(now, id);

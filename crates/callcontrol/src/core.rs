@@ -114,6 +114,8 @@ pub(crate) enum TicketUse {
     Unowned(LegId),
     /// The node that the peer of this leg knows.
     Home(LegId),
+    /// A leg whose session was left standing while this node served alone.
+    Former(LegId),
     /// The leg that a request in an unknown dialog names.
     Stray(ServerTx),
     /// Nobody waits for the answer.

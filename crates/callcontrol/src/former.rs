@@ -1,6 +1,6 @@
 //! Legs that this node used to own: which views of them are stale, and which relay sessions remain.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use tandem_cluster::{
     ids::{LegEpoch, LegId},
@@ -8,7 +8,11 @@ use tandem_cluster::{
     view::LegView,
 };
 
-use crate::{core::Core, limits::DEPARTED_MAX};
+use crate::{
+    core::{Core, TicketUse},
+    io::{LegState, Output, Side},
+    limits::{DEPARTED_MAX, UNOWNED_AT_ONCE},
+};
 
 /// What is remembered of them. The log's last word about a leg, that its row is gone, ends each entry.
 #[derive(Debug, Default)]
@@ -17,11 +21,20 @@ pub(crate) struct Former {
     over: BTreeMap<LegId, LegEpoch>,
     /// Sessions that the next owner goes on with, or moves away from.
     sessions: BTreeMap<LegId, (RelayRecord, LegEpoch)>,
+    /// Sessions at other relays whose legs a lone site's copy does not have. The majority may go on with them.
+    undecided: VecDeque<Undecided>,
+}
+
+#[derive(Debug)]
+struct Undecided {
+    leg: LegId,
+    relay: RelayRecord,
+    epoch: LegEpoch,
 }
 
 impl Former {
     pub(crate) fn len(&self) -> usize {
-        self.over.len() + self.sessions.len()
+        self.over.len() + self.sessions.len() + self.undecided.len()
     }
 
     /// The log has said that our ownership of a leg is over: with the leg, or because another node has it.
@@ -58,7 +71,40 @@ impl Core {
         if self.former.sessions.get(&leg).is_some_and(unused)
             && let Some((relay, epoch)) = self.former.sessions.remove(&leg)
         {
-            self.remove_session(relay, leg, epoch);
+            let is_beyond_the_copy =
+                self.side == Side::Alone && view.is_none() && relay.id != self.home_relay().id;
+            if !is_beyond_the_copy {
+                self.remove_session(relay, leg, epoch);
+            } else if self.former.undecided.len() < DEPARTED_MAX {
+                self.former.undecided.push_back(Undecided { leg, relay, epoch });
+            }
+        }
+    }
+
+    /// Asks the cluster's log about the next few sessions on which a lone site could not decide.
+    pub(crate) fn look_up_next_undecided(&mut self) {
+        if self.side == Side::Alone {
+            return;
+        }
+        for _ in 0..self.former.undecided.len().min(UNOWNED_AT_ONCE) {
+            let Some(session) = self.former.undecided.pop_front() else { return };
+            let ticket = self.ticket(TicketUse::Former(session.leg));
+            self.output(Output::LookUpLeg { ticket, leg: session.leg });
+            self.former.undecided.push_back(session);
+        }
+    }
+
+    /// Ends such a session when its leg uses it no more. Its owner may never take it up, so we ask until then.
+    pub(crate) fn former_found(&mut self, leg: LegId, state: &LegState) {
+        let Some(at) = self.former.undecided.iter().rposition(|it| it.leg == leg) else { return };
+        let relay = &self.former.undecided[at].relay.id;
+        let may_be_used = match state {
+            LegState::Answered(view) => view.leg.media().is_some_and(|it| it.relay == *relay),
+            LegState::Unanswered => true,
+            LegState::Gone { .. } => self.side == Side::Alone,
+        };
+        if !may_be_used && let Some(session) = self.former.undecided.remove(at) {
+            self.remove_session(session.relay, leg, session.epoch);
         }
     }
 }

@@ -82,6 +82,7 @@ impl Core {
             self.lease = self.lease.max(Some(until));
             self.judge_lease(now);
             self.look_up_next_unowned();
+            self.look_up_next_undecided();
             self.look_for_failed_phones(now);
         }
     }

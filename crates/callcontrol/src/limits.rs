@@ -40,7 +40,7 @@ pub const REMOVALS_MAX: usize = 20_000;
 /// Calls that may belong to nobody, remembered until the log says so; further ones are not, and end when the peer repeats its
 /// answer, or by hand.
 pub const UNOWNED_MAX: usize = 4_096;
-/// How many calls that may belong to nobody are looked up with each renewal of the lease.
+/// How many calls that may belong to nobody are looked up with each renewal of the lease, and how many such sessions.
 pub const UNOWNED_AT_ONCE: usize = 50;
 
 /// Time to admit a caller.

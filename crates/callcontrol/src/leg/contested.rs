@@ -52,6 +52,17 @@ impl Leg {
         !self.is_in_doubt() || self.is_heard() || self.sip.has_accepted_us
     }
 
+    /// True when another side has acted for this leg, or may have.
+    pub(crate) fn has_had_two_owners(&self) -> bool {
+        self.contested().is_some() || self.sip.may_follow_late_offer
+    }
+
+    /// True once after a contest, for a peer whose audio is missing. The other side's last re-INVITE may have come after
+    /// ours, and a peer that checks no CSeq follows it.
+    pub(super) fn needs_our_offer_again(&mut self) -> bool {
+        self.contested().is_none() && std::mem::take(&mut self.sip.may_follow_late_offer)
+    }
+
     /// The numbers that a report reserves. A site whose relay the leg has left may be cut off, and not hear of that. Its
     /// OPTIONS would then raise the peer's CSeq above ours, and the peer would refuse our BYE.
     pub(super) fn numbers_to_reserve(&self) -> Option<Reserved> {

@@ -47,12 +47,16 @@ fn requests(world: &World, who: &str, wanted: &str) -> usize {
     world.see(who).call().requests.iter().filter(|(_, method, _)| method == wanted).count()
 }
 
-fn merge_and_end(mut world: World) {
+fn merge(world: &mut World) {
     for node in [2, 3] {
         world.start_node(node);
     }
     world.quorum = true;
     world.expect(60_000, "the site has merged", |w| w.lone(1).is_none());
+}
+
+fn merge_and_end(mut world: World) {
+    merge(&mut world);
     world.ua("carol").hang_up();
     all_over(&mut world);
 }
@@ -126,4 +130,41 @@ fn a_phone_that_has_left_the_site_is_hung_up() {
     );
     world.ua("carol").hang_up();
     world.expect(10_000, "the agent is told", |w| !w.see("amy").is_up());
+}
+
+// Goal: a caller who checks no CSeq follows the majority's last re-INVITE, although it comes after the merge. They are brought back.
+#[test]
+fn a_caller_who_follows_a_late_offer_is_heard_again() {
+    let mut world = left_alone(5, true);
+    merge(&mut world);
+    world.run(1_000);
+    let port = |world: &World| world.see("carol").call().peer_sdp.as_ref().unwrap().port;
+    let ours = port(&world);
+    world.ua("carol").calls[0].peer_sdp.as_mut().unwrap().port += 1_000;
+    world.expect(NOTICED_MS, "the caller sends to the leg's session", |w| port(w) == ours);
+    world.ua("carol").hang_up();
+    all_over(&mut world);
+}
+
+// Goal: a node that goes alone leaves a conversation on another site's relay as it is, since the majority may go on with it. What
+// the majority has ended meanwhile is gone after the merge.
+#[test]
+fn sessions_at_another_site_wait_for_the_merge() {
+    let mut world = World::center(6, Net::clean());
+    world.set(Kind::Site, "lon", "when_cut_off", Value::from("serve"));
+    world.add_caller("carol", 2);
+    world.add_agent("amy", 2);
+    world.ua("carol").invite(NUMBER);
+    world.expect(10_000, "they talk", |w| w.connected() == 1 && w.see("carol").is_up());
+    world.crash_node(2, true);
+    world.run(NOTICED_MS);
+    assert!(world.log.machine.legs().iter().any(|leg| leg.owner.node.0 == 1));
+    world.crash_node(3, false);
+    world.quorum = false;
+    world.expect(20_000, "node 1 serves alone", |w| w.lone(1).is_some());
+    world.run(NOTICED_MS);
+    assert_eq!(world.relay(2).sessions.len(), 2, "{}", world.describe());
+    world.ua("carol").hang_up();
+    merge(&mut world);
+    all_over(&mut world);
 }
