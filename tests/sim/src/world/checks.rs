@@ -6,7 +6,7 @@
 //! | what is reserved never shrinks while a leg lives | [`after_apply`] |
 //! | a leg's new owner has a higher epoch (S2) | [`after_apply`] |
 //! | only a node whose life is current and whose lease runs originates requests (S2) | [`sent`] |
-//! | a request within a dialog comes from the leg's owner in the log | [`sent`] |
+//! | a request within a dialog comes from the leg's owner in the log, unless a merge has just overtaken it | [`sent`] |
 //! | no agent has two conversations (R2) | [`after_apply`] |
 //! | no two relay processes send a stream under the same count (M1) | [`Checks::stream_used`] |
 //! | peers never see a CSeq twice, a lower SDP version, another `o=` line | the user agents |
@@ -169,12 +169,16 @@ fn judge_request(
         && method != "CANCEL"
     {
         let dialog = leg.dialog().expect("found by its dialog");
-        if number > dialog.local_cseq_reserved {
+        // A copy may leave after a merge, when another machine is in force than the one that has reserved its number.
+        if !again && number > dialog.local_cseq_reserved {
             wrong.push(format!("CSeq {number} is not reserved ({})", dialog.local_cseq_reserved));
         }
         let used = world.checks.used.entry(leg.id).or_default();
         used.0 = used.0.max(number);
-        if !again && leg.owner.node != NodeId(node) {
+        if !again
+            && leg.owner.node != NodeId(node)
+            && !super::alone::judge::is_overtaken_by_a_merge(world, node, leg, number)
+        {
             wrong.push(format!("{} is owned by {:?}", leg.id, leg.owner));
         }
     }

@@ -10,6 +10,7 @@ use tandem_cluster::{
     history::EndedContact,
     ids::{AgentId, ContactId, NodeId},
     leg::{Leg, LegRole},
+    limits::CSEQ_BLOCK,
     machine::{Applied, Effect, Machine},
 };
 use tandem_routing::{
@@ -183,6 +184,25 @@ pub(in crate::world) fn sent_alone(world: &World, leg: &Leg, method: &str) -> Op
     let is_disturbing = leg.role == LegRole::Caller && matches!(method, "INVITE" | "BYE");
     let goes_to = is_disturbing.then(|| other_sides_socket(world, leg))??;
     Some(format!("I1: the caller of {} talks to the other side at {goes_to}", leg.contact))
+}
+
+/// True for a request of a node that has yet to apply the merge which has taken a contested leg from it. No lease orders
+/// those two. Its number is below all of the new owner's, who asks the peer again.
+pub(in crate::world) fn is_overtaken_by_a_merge(
+    world: &World,
+    node: u64,
+    leg: &Leg,
+    number: u32,
+) -> bool {
+    let Some(known) = world.nodes[&node].process.as_ref().map(|it| it.machine()) else {
+        return false;
+    };
+    let log = &world.log.machine;
+    let site = log.nodes().get(&leg.owner.node).map(|row| row.site);
+    site.and_then(|site| log.standby_of(site)) == Some(leg.owner.node)
+        && known.contests().get(&leg.contact).is_some_and(|row| row.legs.contains(&leg.id))
+        && known.legs().get(&leg.id).is_some_and(|row| row.owner.node == NodeId(node))
+        && leg.dialog().is_some_and(|dialog| number + CSEQ_BLOCK <= dialog.local_cseq_reserved)
 }
 
 fn socket_of(leg: &Leg) -> Option<SocketAddr> {
