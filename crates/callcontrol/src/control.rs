@@ -432,7 +432,7 @@ impl CallControl {
         if self.legs.get(&id).is_some_and(|leg| leg.cannot_be_adopted(&view)) {
             return self.with_leg(id, |core, leg| core.go_on_under(now, leg, view));
         }
-        let had_two_owners = self.legs.get(&id).is_some_and(|leg| leg.has_had_two_owners());
+        let late_offer_until = self.legs.get(&id).and_then(|leg| leg.late_offer_until(now));
         // It left us and came back: what we knew of it is out of date.
         self.abandon(id);
         let held = view.leg.control == Control::Held;
@@ -458,7 +458,7 @@ impl CallControl {
             }
             _ => {
                 let mut leg = self.core.adopted_leg(now, view);
-                leg.sip.may_follow_late_offer = had_two_owners;
+                leg.sip.late_offer_until = late_offer_until;
                 self.insert(leg);
                 self.with_leg(id, |core, leg| core.adopt(now, leg));
                 self.leg_has_come(now, id);

@@ -72,7 +72,7 @@ impl Core {
             && let Some((relay, epoch)) = self.former.sessions.remove(&leg)
         {
             let is_beyond_the_copy =
-                self.side == Side::Alone && view.is_none() && relay.id != self.home_relay().id;
+                self.side == Side::Alone && view.is_none() && relay.id != self.settings.relay.id;
             if !is_beyond_the_copy {
                 self.remove_session(relay, leg, epoch);
             } else if self.former.undecided.len() < DEPARTED_MAX {
@@ -101,7 +101,8 @@ impl Core {
         let may_be_used = match state {
             LegState::Answered(view) => view.leg.media().is_some_and(|it| it.relay == *relay),
             LegState::Unanswered => true,
-            LegState::Gone { .. } => self.side == Side::Alone,
+            // A copy may have answered, if the node is just going alone again.
+            LegState::Gone { epoch } => self.side == Side::Alone || self.epoch() != Some(*epoch),
         };
         if !may_be_used && let Some(session) = self.former.undecided.remove(at) {
             self.remove_session(session.relay, leg, session.epoch);

@@ -90,6 +90,9 @@ pub const AWAITING_LEG_MAX: usize = 4_096;
 pub const AUDIO_MISSED_AFTER: Duration = Duration::from_secs(5);
 /// How long the owner of a contested leg listens for its audio, before it asks the peer or gives the leg up.
 pub const CONTESTED_HEARD_WITHIN: Duration = Duration::from_secs(2);
+/// For so long after a contest, a peer's audio may stop because of the other side's re-INVITE. That is repeated for 32 s
+/// (RFC 3261 section 17.1.1.2), and the relay needs some more to notice.
+pub const LATE_OFFER_WITHIN: Duration = Duration::from_secs(60);
 /// Time for the relay of a site that was cut off to answer again, once its phones do.
 /// At the limit: the conversation moves to another relay.
 pub const RELAY_RETURNS_WITHIN: Duration = Duration::from_secs(5);

@@ -3,6 +3,8 @@
 //! A peer sends its audio to one address. So a side that hears a caller has them, and one that does not must do nothing
 //! that would disturb the other.
 
+use std::time::Instant;
+
 use tandem_cluster::{
     alone::Contested, command::LegEnd, ids::LegId, leg::LegRole, limits::CSEQ_LEFT_TO_A_SITE,
     view::LegView,
@@ -16,7 +18,7 @@ use crate::{
     CallControl,
     core::Core,
     io::{Grant, Now, Side},
-    limits::{CONTESTED_HEARD_WITHIN, PEER_PROBE_EVERY},
+    limits::{CONTESTED_HEARD_WITHIN, LATE_OFFER_WITHIN, PEER_PROBE_EVERY},
 };
 
 impl Leg {
@@ -52,15 +54,16 @@ impl Leg {
         !self.is_in_doubt() || self.is_heard() || self.sip.has_accepted_us
     }
 
-    /// True when another side has acted for this leg, or may have.
-    pub(crate) fn has_had_two_owners(&self) -> bool {
-        self.contested().is_some() || self.sip.may_follow_late_offer
+    /// Until when the other side's re-INVITE must be reckoned with, if the leg is adopted again now.
+    pub(crate) fn late_offer_until(&self, now: Now) -> Option<Instant> {
+        self.contested().map(|_| now.instant + LATE_OFFER_WITHIN).or(self.sip.late_offer_until)
     }
 
     /// True once after a contest, for a peer whose audio is missing. The other side's last re-INVITE may have come after
     /// ours, and a peer that checks no CSeq follows it.
-    pub(super) fn needs_our_offer_again(&mut self) -> bool {
-        self.contested().is_none() && std::mem::take(&mut self.sip.may_follow_late_offer)
+    pub(super) fn needs_our_offer_again(&mut self, now: Now) -> bool {
+        self.contested().is_none()
+            && self.sip.late_offer_until.take().is_some_and(|until| now.instant < until)
     }
 
     /// The numbers that a report reserves. A site whose relay the leg has left may be cut off, and not hear of that. Its

@@ -51,7 +51,7 @@ impl Core {
             && (self.may_act(now) || leg.is_local())
             && !leg.is_being_taken_over()
         {
-            if leg.needs_our_offer_again() || leg.sip.stated.is_none() {
+            if leg.needs_our_offer_again(now) || leg.sip.stated.is_none() {
                 self.reinvite(now, leg, ReinviteReason::NewMedia);
             }
             let question = self.send_in_dialog(now, leg, Method::Options, RequestParts::default());
@@ -63,13 +63,6 @@ impl Core {
         let next =
             gives_up.filter(|at| *at > now.instant).unwrap_or(now.instant + PEER_PROBE_EVERY);
         self.set_timer(leg.id, TimerKind::PeerProbe, next);
-    }
-
-    /// Audio that has never arrived does not stop, so the relay would report nothing.
-    pub(crate) fn probe_unless_heard(&mut self, now: Now, leg: &Leg) {
-        if leg.media.audio != AudioState::Receiving {
-            self.set_timer(leg.id, TimerKind::PeerProbe, now.instant + AUDIO_MISSED_AFTER);
-        }
     }
 
     /// Handles the response to a probe, or its timeout (`None`).

@@ -11,7 +11,7 @@ use tandem_sip::{
 };
 
 use super::{
-    ConnectionState, Leg, Reach, Reinvite, ReinviteReason, TakeoverStep, TimerKind,
+    AudioState, ConnectionState, Leg, Reach, Reinvite, ReinviteReason, TakeoverStep, TimerKind,
     admission::leg_transport,
     encryption::Socket,
     facts::Fact,
@@ -21,7 +21,7 @@ use super::{
 use crate::{
     core::Core,
     io::Now,
-    limits::{REFRESH_PARTS, REINVITE_AGAIN},
+    limits::{AUDIO_MISSED_AFTER, REFRESH_PARTS, REINVITE_AGAIN},
     replies::{Described, SDP, address_of, described},
 };
 
@@ -287,8 +287,11 @@ impl Core {
             self.reinvite_later(now, leg, ReinviteReason::NewMedia, REINVITE_AGAIN);
         } else {
             leg.sip.stated = None;
-            // An earlier owner may have moved the session without telling the peer.
-            self.probe_unless_heard(now, leg);
+            // An earlier owner may have moved the session without telling the peer. Audio that has never arrived does
+            // not stop, so the relay would report nothing.
+            if leg.media.audio != AudioState::Receiving {
+                self.set_timer(leg.id, TimerKind::PeerProbe, now.instant + AUDIO_MISSED_AFTER);
+            }
         }
     }
 

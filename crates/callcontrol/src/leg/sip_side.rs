@@ -88,8 +88,8 @@ pub(crate) struct SipSide {
     pub(crate) is_reported_silent: bool,
     /// The peer has accepted a re-INVITE of this owner.
     pub(crate) has_accepted_us: bool,
-    /// The leg was contested, so a re-INVITE of the other side may still be on its way.
-    pub(crate) may_follow_late_offer: bool,
+    /// After a contest: until when missing audio may be due to a late re-INVITE of the other side.
+    pub(crate) late_offer_until: Option<Instant>,
     /// Since when the peer has answered a lone site's probes as if the majority had it.
     pub(crate) refused_since: Option<Instant>,
     pub(crate) standing: Standing,
@@ -173,7 +173,7 @@ impl SipSide {
             silent_since: None,
             is_reported_silent: false,
             has_accepted_us: false,
-            may_follow_late_offer: false,
+            late_offer_until: None,
             refused_since: None,
             standing: Standing::Known,
             admits_no_other: false,

@@ -292,8 +292,6 @@ impl Core {
                 }
                 if settled == Settled::Kept {
                     self.takeover_refused(now, leg);
-                } else if leg.sip.may_follow_late_offer && !leg.awaits_audio() {
-                    self.probe_unless_heard(now, leg);
                 }
             }
             Settled::Gone => {
