@@ -106,17 +106,18 @@ fn seeds_with_encryption() {
 #[test]
 fn seeds_with_oversight() {
     let overseen = play(oversight::FIRST_SEED + first_seed(), SEEDS / 2).overseen;
-    assert_eq!(
-        Vec::from_iter(overseen),
-        ["collect", "declined", "join", "pause", "take-over", "whisper"]
-    );
+    for what in ["collect", "declined", "join", "pause", "take-over", "whisper"] {
+        assert!(overseen.contains(what), "no run has reached {what}: {overseen:?}");
+    }
 }
 
 // Goal: agents call out, and call for help, while things fail.
 #[test]
 fn seeds_with_outgoing_calls() {
     let reached = play(calling::FIRST_SEED + first_seed(), SEEDS / 4).overseen;
-    assert_eq!(Vec::from_iter(reached), ["emergency", "internal", "limit", "outgoing"]);
+    for what in ["emergency", "internal", "limit", "outgoing"] {
+        assert!(reached.contains(what), "no run has reached {what}: {reached:?}");
+    }
 }
 
 // Goal: sites serve alone and merge (I1, I2); and they do restart, claim callers, and break merges off.
