@@ -9,14 +9,23 @@ use std::{
 use tandem_chaos::cluster::{CITIES, Ground};
 use tandem_lab::host::{self, HostSpec};
 
+use crate::support::Block;
+
 /// The router knows a site's host by the site's name, and its people as `SITE-phones` and `SITE-carrier`.
 #[derive(Debug)]
-pub(crate) struct Hosts(pub(crate) host::Lab);
+pub(crate) struct Hosts(
+    pub(crate) host::Lab,
+    #[expect(
+        dead_code,
+        reason = "no other test may take the block while the routes into it exist"
+    )]
+    Block,
+);
 
 impl Hosts {
     /// On 10.`block`.0.0/16, with the addresses that `Plan::sites` and `center` give everybody.
-    pub(crate) fn new(block: u8, further: Option<HostSpec>) -> Self {
-        let at = |third, last| IpAddr::V4(Ipv4Addr::new(10, block, third, last));
+    pub(crate) fn new(block: &Block, further: Option<HostSpec>) -> Self {
+        let at = |third, last| IpAddr::V4(Ipv4Addr::new(10, block.number, third, last));
         let mut people =
             HostSpec::here("people").endpoint("operator", "operator", at(250, 1).into());
         let mut hosts = Vec::from_iter(further);
@@ -26,7 +35,7 @@ impl Hosts {
             people = people.endpoint(&format!("{city}-carrier"), city, at(9, third).into());
         }
         hosts.push(people);
-        Self(host::Lab::new(hosts, 1).expect("namespaces, which need root"))
+        Self(host::Lab::new(hosts, 1).expect("namespaces, which need root"), block.clone())
     }
 }
 

@@ -31,10 +31,11 @@ pub(crate) const PATIENCE_MS: u64 = 30_000;
 const ROUND_TRIP_MS: u64 = 1;
 
 /// A block of loopback addresses, 127.`block`.0.0/16, that no other process uses.
+#[derive(Debug, Clone)]
 pub(crate) struct Block {
     pub(crate) number: u8,
-    /// Held for as long as the block is used.
-    _lock: UdpSocket,
+    /// Held until the last clone is dropped.
+    _lock: Arc<UdpSocket>,
 }
 
 impl Block {
@@ -45,7 +46,7 @@ impl Block {
     /// This one, if nobody uses it.
     pub(crate) fn free(number: u8) -> Option<Self> {
         let lock = UdpSocket::bind((std::net::Ipv4Addr::new(127, number, 255, 254), 9)).ok()?;
-        Some(Self { number, _lock: lock })
+        Some(Self { number, _lock: Arc::new(lock) })
     }
 }
 

@@ -57,7 +57,7 @@ impl Rig {
     pub(super) async fn start() -> Self {
         let block = Block::take();
         let (number, mounts) = (block.number, tempfile::tempdir().unwrap());
-        let (hosts, mut disks) = (Arc::new(Hosts::new(number, None)), Vec::new());
+        let (hosts, mut disks) = (Arc::new(Hosts::new(&block, None)), Vec::new());
         let mut lab = Lab::prepare_at(block, |dir, block| {
             let ground = Arc::clone(&hosts) as _;
             let mut plan = Plan::sites(dir, &programs(), [10, block], &CITIES[..3], ground);

@@ -55,7 +55,7 @@ impl Floor {
         let block = Block::take();
         let homes = [1, 2].map(|last| IpAddr::V4(Ipv4Addr::new(10, block.number, 200, last)));
         let host = HostSpec::new(HOMES, homes[0]).endpoint("behind-nat", HOMES, homes[1].into());
-        let hosts = Arc::new(Hosts::new(block.number, Some(host)));
+        let hosts = Arc::new(Hosts::new(&block, Some(host)));
         let mut lab = Lab::prepare_at(block, |dir, block| {
             let ground = Arc::clone(&hosts) as _;
             let plan = Plan::sites(dir, &programs(), [10, block], &CITIES[..3], ground);
