@@ -105,19 +105,20 @@ fn seeds_with_encryption() {
 // Goal: the same with recordings, which lack nothing (V1) and have nothing of a pause (V2), and with supervisors.
 #[test]
 fn seeds_with_oversight() {
-    let overseen = play(oversight::FIRST_SEED + first_seed(), SEEDS / 2).overseen;
-    for what in ["collect", "declined", "join", "pause", "take-over", "whisper"] {
-        assert!(overseen.contains(what), "no run has reached {what}: {overseen:?}");
-    }
+    let mut overseen = play(oversight::FIRST_SEED + first_seed(), SEEDS / 2).overseen;
+    // The judge of outgoing calls writes to the same list, and a few of these runs have an internal call.
+    overseen.remove("internal");
+    assert_eq!(
+        Vec::from_iter(overseen),
+        ["collect", "declined", "join", "pause", "take-over", "whisper"]
+    );
 }
 
 // Goal: agents call out, and call for help, while things fail.
 #[test]
 fn seeds_with_outgoing_calls() {
     let reached = play(calling::FIRST_SEED + first_seed(), SEEDS / 4).overseen;
-    for what in ["emergency", "internal", "limit", "outgoing"] {
-        assert!(reached.contains(what), "no run has reached {what}: {reached:?}");
-    }
+    assert_eq!(Vec::from_iter(reached), ["emergency", "internal", "limit", "outgoing"]);
 }
 
 // Goal: sites serve alone and merge (I1, I2); and they do restart, claim callers, and break merges off.
