@@ -26,7 +26,18 @@ await run(async () => {
   const moved = Number((await apply.innerText()).match(/\d+/)[0]);
   const promised = (await page.locator(".compare td:nth-child(2) .strong").allInnerTexts()).map(Number);
   await sam.checkPage();
+  // The page hears of its own plan late. A preview in that time would be refused, and `checkPage` would report it.
+  // The click follows a preview, so that none is on its way.
+  await page.waitForResponse("**/*.Rebalance/Preview");
+  const heard = page.waitForResponse("**/*.Rebalance/Apply");
+  await page.route(/Rebalance\/(Apply|Status)$/, async (route) => {
+    const response = await route.fetch();
+    await page.waitForTimeout(3_500);
+    await route.fulfill({ response });
+  });
   await apply.click();
+  await heard;
+  await page.unrouteAll({ behavior: "wait" });
   await planIs("applied");
   await until("all have moved", async () => bySite(await places()).join() === promised.join());
   const after = await places();

@@ -134,6 +134,10 @@ export async function call(name, request, signal) {
   }
 }
 
+let changesUnderWay = 0;
+
+export const isChanging = () => changesUnderWay > 0;
+
 /**
  * Makes a change. Every try has the same key, so it is carried out once.
  * @template {keyof Calls} N
@@ -142,11 +146,14 @@ export async function call(name, request, signal) {
  * @returns {Promise<Calls[N][1]>}
  */
 export async function change(name, request) {
+  changesUnderWay += 1;
   try {
     return await call(name, { ...request, idempotency_key: `web-${crypto.randomUUID()}` });
   } catch (error) {
     const failure = failureOf(error);
     throw failure.isOfNode ? new Failure(failure.code, t.link.outcomeUnknown(failure.message)) : failure;
+  } finally {
+    changesUnderWay -= 1;
   }
 }
 

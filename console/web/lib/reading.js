@@ -1,7 +1,7 @@
 // Data that a page asks for, with its states: loading, there, old, refused, failed.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { call, failureOf } from "./api.js";
+import { call, failureOf, isChanging } from "./api.js";
 import { Store, useStore } from "./store.js";
 
 /** @import { Calls } from "../../api" */
@@ -14,7 +14,12 @@ import { Store, useStore } from "./store.js";
  * @property {number} atMs When it came.
  * @property {Failure} [failure] Why the last try has failed.
  */
-/** @typedef {{ everyMs?: number, afterMs?: number }} Pace */
+/**
+ * @typedef {object} Pace
+ * @property {number} [everyMs]
+ * @property {number} [afterMs]
+ * @property {boolean} [isPreview] It waits while this page makes a change, which it would report as an obstacle to itself.
+ */
 
 /** Counts the changes that this page has made. Everything is read again after each. */
 export const changes = new Store(0);
@@ -26,22 +31,24 @@ export const changes = new Store(0);
  * @param {Pace} [pace]
  * @returns {Reading<T>}
  */
-export function useReading(question, read, { everyMs, afterMs = 0 } = {}) {
+export function useReading(question, read, { everyMs, afterMs = 0, isPreview = false } = {}) {
   const key = JSON.stringify(question);
   const [state, setState] = useState(
     /** @type {Omit<Reading<T>, "isCurrent"> & { key: string }} */ ({ key: "", atMs: 0 }),
   );
-  const latest = useRef(read);
-  latest.current = read;
+  const latest = useRef({ key, read });
+  latest.current = { key, read };
   const changed = useStore(changes);
   // A change is a reason to read again.
   useEffect(() => {
     if (key === "null") return;
     const stop = new AbortController();
     const turn = async (isFirst = false) => {
+      // The question has changed, but effects are cleaned up only after the next paint.
+      const isOutdated = latest.current.key !== key;
       try {
-        if (isFirst || !document.hidden) {
-          const data = await latest.current(stop.signal);
+        if (!isOutdated && (isFirst || !document.hidden) && !(isPreview && isChanging())) {
+          const data = await latest.current.read(stop.signal);
           if (!stop.signal.aborted) setState({ key, data, atMs: Date.now() });
         }
       } catch (error) {
@@ -58,7 +65,7 @@ export function useReading(question, read, { everyMs, afterMs = 0 } = {}) {
       clearTimeout(timer);
       stop.abort();
     };
-  }, [key, everyMs, afterMs, changed]);
+  }, [key, everyMs, afterMs, isPreview, changed]);
   return key === "null" ? { isCurrent: false, atMs: 0 } : { ...state, isCurrent: state.key === key };
 }
 

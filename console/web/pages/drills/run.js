@@ -20,7 +20,7 @@ export function RunForm({ kinds, first }) {
   const hasHold = kind !== "restore";
   const hold_ms = hasHold && holdS ? Math.round(Number(holdS) * 1_000) : undefined;
   const asked = { kind, site: hasSite ? site : "", hold_ms };
-  const preview = useCall("Drills.Preview", { steps: [asked] }, { everyMs: 5_000, afterMs: 200 });
+  const preview = useCall("Drills.Preview", { steps: [asked] }, { everyMs: 5_000, afterMs: 200, isPreview: true });
   const shown = preview.isCurrent ? preview.data?.steps[0] : undefined;
   const run = async () => {
     // What is run is what was shown.

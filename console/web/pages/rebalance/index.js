@@ -43,10 +43,15 @@ export function RebalancePage() {
   const status = useCall("Rebalance.Status", { tenant: tenant() }, { everyMs: 1_000 });
   const isRunning = status.data?.plans.some((one) => one.state.endsWith("ing")) ?? false;
   const isPlanned = !isEmpty && !isRunning;
-  const preview = useCall("Rebalance.Preview", isPlanned ? plan : null, { afterMs: 150, everyMs: 3_000 });
+  const preview = useCall("Rebalance.Preview", isPlanned ? plan : null, {
+    afterMs: 150,
+    everyMs: 3_000,
+    isPreview: true,
+  });
   const forecast = useCall("Rebalance.Forecast", isPlanned ? plan : { tenant: tenant() }, {
     afterMs: 400,
     everyMs: 30_000,
+    isPreview: true,
   });
 
   const reset = () => {
