@@ -287,8 +287,8 @@ impl Core {
             self.reinvite_later(now, leg, ReinviteReason::NewMedia, REINVITE_AGAIN);
         } else {
             leg.sip.stated = None;
-            // An earlier owner may have moved the session without telling the peer. Audio that has never arrived does
-            // not stop, so the relay would report nothing.
+            // An earlier owner may have moved the session without telling the peer. The relay reports missing audio
+            // only once, and may have done so already.
             if leg.media.audio != AudioState::Receiving {
                 self.set_timer(leg.id, TimerKind::PeerProbe, now.instant + AUDIO_MISSED_AFTER);
             }
