@@ -2,6 +2,9 @@
 //!
 //! A piece is written as soon as it comes, so a second site has it within two seconds. Files are synced only now and
 //! then, because each sync also delays the log's. The relay keeps each piece until then.
+//!
+//! A node without a majority also takes what its site's relays hold for keepers at other sites. Those may be the only
+//! keepers, and a relay does not keep their pieces until a long cut ends.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -11,10 +14,11 @@ use std::{
 };
 
 use tandem_cluster::{
-    ids::{ContactId, Ordinal},
+    ids::{ContactId, NodeId, Ordinal},
     leg::Endpoint,
+    machine::Machine,
     node::{Node, NodeState},
-    recording::DAY_MS,
+    recording::{DAY_MS, Recording},
 };
 use tandem_proto::{cluster::v1::StoredPiece, relay::v1 as wire};
 use tandem_routing::{name::Name, time::Millis};
@@ -35,6 +39,8 @@ const ASK_WITHIN: Duration = Duration::from_secs(3);
 const SYNC_EVERY: Duration = Duration::from_secs(5);
 /// After the last recording, the relays are asked for so long, so that they learn of the last sync.
 const ASK_ON_FOR: Duration = Duration::from_secs(15);
+/// A node that has no lease for so long stands in for other keepers. An election is shorter, and makes no third copies.
+const CUT_OFF_AFTER: Duration = Duration::from_secs(10);
 
 /// A failure may pass, as when too many files are open.
 const WRITE_TRIES: u32 = 4;
@@ -47,46 +53,63 @@ struct Written {
     failures: u32,
 }
 
+/// The pieces that one relay holds for one keeper.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Source {
+    relay: Name,
+    control: Endpoint,
+    keeper: NodeId,
+}
+
+fn sources(machine: &Machine, own: NodeId, is_cut_off: bool) -> BTreeSet<Source> {
+    let own_site = machine.nodes().get(&own).map(|node| node.site);
+    let is_here = |node: &Node| Some(node.site) == own_site;
+    // A relay outlives its node, and may carry calls also when that was removed.
+    let is_used = |node: &&Node| match node.state {
+        NodeState::Removed { since } => machine.now().since(since).0 < DAY_MS,
+        _ => true,
+    };
+    let mut sources = BTreeSet::new();
+    for node in machine.nodes().iter().filter(is_used) {
+        let Some(relay) = &node.relay else { continue };
+        let is_far = |other: &&Node| is_cut_off && is_here(node) && !is_here(other);
+        let far = machine.nodes().iter().filter(|other| other.is_member()).filter(is_far);
+        sources.extend(far.map(|other| other.id).chain([own]).map(|keeper| Source {
+            relay: relay.id.clone(),
+            control: relay.control.clone(),
+            keeper,
+        }));
+    }
+    sources
+}
+
 impl Store {
     pub(super) async fn keep_collecting(self: &Arc<Self>, core: &Arc<Core>) {
         let (mut checks, mut needed_at) = (ticks::every(ASK_EVERY), None);
-        let mut tasks: BTreeMap<(Name, Endpoint), Stopping> = BTreeMap::new();
+        let mut leased_at = Instant::now();
+        let mut tasks: BTreeMap<Source, Stopping> = BTreeMap::new();
         loop {
             checks.tick().await;
-            let relays: BTreeSet<_> = core.view(|replica, _| {
+            if core.lease.is_held() {
+                leased_at = Instant::now();
+            }
+            let is_cut_off = core.alone.is_serving() || leased_at.elapsed() > CUT_OFF_AFTER;
+            let sources = core.view(|replica, _| {
                 if !replica.0.recordings().is_empty() {
                     needed_at = Some(Instant::now());
                 }
                 if needed_at.is_none_or(|at| at.elapsed() > ASK_ON_FOR) {
                     return BTreeSet::new();
                 }
-                // A relay outlives its node, and may carry calls also when that was removed.
-                let is_used = |node: &&Node| match node.state {
-                    NodeState::Removed { since } => replica.0.now().since(since).0 < DAY_MS,
-                    _ => true,
-                };
-                replica
-                    .0
-                    .nodes()
-                    .iter()
-                    .filter(is_used)
-                    .filter_map(|node| node.relay.clone())
-                    .map(|relay| (relay.id, relay.control))
-                    .collect()
+                sources(&replica.0, core.member.node, is_cut_off)
             });
-            tasks.retain(|relay, task| relays.contains(relay) && !task.0.is_finished());
-            self.collected.lock().retain(|name, _| relays.iter().any(|(relay, _)| relay == name));
-            for (name, control) in relays {
-                tasks.entry((name.clone(), control.clone())).or_insert_with(|| {
-                    self.collected.lock().insert(name.clone(), Instant::now());
-                    Stopping(
-                        tokio::spawn(Arc::clone(self).collect_from(
-                            Arc::clone(core),
-                            name,
-                            control,
-                        ))
-                        .abort_handle(),
-                    )
+            tasks.retain(|source, task| sources.contains(source) && !task.0.is_finished());
+            self.collected.lock().retain(|source, _| sources.contains(source));
+            for source in sources {
+                tasks.entry(source.clone()).or_insert_with(|| {
+                    self.collected.lock().insert(source.clone(), Instant::now());
+                    let collecting = Arc::clone(self).collect_from(Arc::clone(core), source);
+                    Stopping(tokio::spawn(collecting).abort_handle())
                 });
             }
         }
@@ -102,15 +125,14 @@ impl Store {
         }
     }
 
-    async fn collect_from(self: Arc<Self>, core: Arc<Core>, relay: Name, control: Endpoint) {
-        let mut asked = wire::CollectRequest { node: core.member.node.0, ..Default::default() };
+    async fn collect_from(self: Arc<Self>, core: Arc<Core>, source: Source) {
+        let mut asked = wire::CollectRequest { node: source.keeper.0, ..Default::default() };
         let (mut written, mut synced_at) = (Written::default(), Instant::now());
         // A sync of hundreds of files takes long, and pieces must go on arriving meanwhile.
         let mut syncing = JoinSet::new();
         loop {
             let began = Instant::now();
-            let collected =
-                self.collect_once(&core, (&relay, &control), &mut asked, &mut written).await;
+            let collected = self.collect_once(&core, &source, &mut asked, &mut written).await;
             match syncing.try_join_next().map(|ended| ended?) {
                 Some(Ok((incarnation, received))) if incarnation == asked.incarnation => {
                     asked.synced = received
@@ -133,10 +155,10 @@ impl Store {
                 Ok(true) => continue,
                 Ok(false) => {}
                 Err(status) => {
-                    tracing::debug!(%relay, %status, "a relay's recordings were not collected")
+                    tracing::debug!(relay = %source.relay, %status, "a relay's recordings were not collected")
                 }
             }
-            self.collected.lock().insert(relay.clone(), began);
+            self.collected.lock().insert(source.clone(), began);
             tokio::time::sleep_until((began + ASK_EVERY).into()).await;
         }
     }
@@ -145,7 +167,7 @@ impl Store {
     async fn collect_once(
         &self,
         core: &Core,
-        (relay, control): (&Name, &Endpoint),
+        Source { relay, control, keeper }: &Source,
         asked: &mut wire::CollectRequest,
         written: &mut Written,
     ) -> Result<bool, Status> {
@@ -153,9 +175,12 @@ impl Store {
             .peers
             .channel(&control.to_string(), Purpose::Captures)
             .map_err(super::unavailable)?;
+        // Another keeper's pieces stay at the relay, so that it gets them after a short cut.
+        let is_own = *keeper == core.member.node;
+        let request =
+            wire::CollectRequest { synced: if is_own { asked.synced } else { 0 }, ..asked.clone() };
         let reply =
-            tokio::time::timeout(ASK_WITHIN, RelayClient::new(channel).collect(asked.clone()))
-                .await;
+            tokio::time::timeout(ASK_WITHIN, RelayClient::new(channel).collect(request)).await;
         let wire::CollectReply { incarnation, pieces, has_more } =
             reply.map_err(super::unavailable)??.into_inner();
         if incarnation != asked.incarnation {
@@ -174,20 +199,17 @@ impl Store {
         }
         let abouts = || -> Vec<Option<(Vec<u8>, Millis)>> {
             core.view(|replica, _| {
-                by_contact
-                    .keys()
-                    .map(|id| {
-                        replica
-                            .0
-                            .recordings()
-                            .get(id)
-                            .map(|row| (row.about.in_file(), row.end_at(relay)))
-                    })
-                    .collect()
+                let (machine, own) = (&replica.0, replica.0.nodes().get(&core.member.node));
+                let may_keep = |row: &&Recording| {
+                    is_own || own.is_some_and(|own| machine.may_keep(row.about.tenant, own))
+                };
+                let rows =
+                    by_contact.keys().map(|id| machine.recordings().get(id).filter(may_keep));
+                rows.map(|row| row.map(|row| (row.about.in_file(), row.end_at(relay)))).collect()
             })
         };
         // A recording that this node does not know has just begun, or is stored already and may have been erased.
-        if abouts().contains(&None) {
+        if is_own && abouts().contains(&None) {
             core.catch_up().await.map_err(super::unavailable)?;
         }
         let work: Vec<_> = abouts()

@@ -44,8 +44,12 @@ pub(super) fn running_nodes(machine: &Machine) -> Vec<NodeId> {
 }
 
 /// Recordings that have ended, and that this node settles. A merge brings a whole stint's, so this takes short looks.
-async fn due_here(core: &Core) -> Vec<Made> {
+/// Each comes with the time from its beginning to its end by the wall clock.
+async fn due_here(core: &Core) -> Vec<(Made, Millis)> {
     let (now, leader) = (core.clock.now(), core.leader());
+    // After an outage, the log's wall clock is behind until the leader sets it.
+    let host_ms = jiff::Timestamp::now().as_millisecond().try_into().unwrap_or_default();
+    let utc_ms = core.utc().0.max(host_ms);
     let (mut cursor, mut due) = (Cursor::Begin, Vec::new());
     loop {
         let is_seen = core.store.read(|replica, _| {
@@ -56,7 +60,8 @@ async fn due_here(core: &Core) -> Vec<Made> {
                     && row.keepers.iter().copied().find(is_up).or(leader) == Some(core.member.node)
                     && due.len() < PER_ROUND
                 {
-                    due.push(row.made(now));
+                    let lasted_ms = utc_ms.saturating_sub(row.about.began.0 + now.since(at).0);
+                    due.push((row.made(now), Millis(lasted_ms)));
                 }
             })
         });
@@ -103,8 +108,22 @@ impl Store {
         self.pieces_at(core, node, id).await.map(Some)
     }
 
-    /// Gives two nodes every piece that any node has.
+    /// Settles a recording that has just ended. `None` when that must be tried again.
+    async fn finish(&self, core: &Core, made: &Made, lasted: Millis) -> Option<Stored> {
+        let (best, copies) = self.gather(core, made).await;
+        let length = spans::true_length(&best, made.length, lasted);
+        let longer = || RecordingCommand::Adopt(Made { length, ..made.clone() });
+        let is_noted = length == made.length || self.report(core, longer()).await;
+        is_noted.then(|| spans::stored(&best, length, copies))
+    }
+
     pub(super) async fn settle(&self, core: &Core, made: &Made) -> Stored {
+        let (best, copies) = self.gather(core, made).await;
+        spans::stored(&best, made.length, copies)
+    }
+
+    /// Gives two nodes every piece that any node has. Returns that copy, and the nodes that have it.
+    async fn gather(&self, core: &Core, made: &Made) -> (wire::StoredCopy, Vec<NodeId>) {
         let id = Kind::Call.of(made.about.contact);
         let mut copies = self.copies(core, id, INSPECT_WITHIN).await;
         let holders: Vec<NodeId> = copies.iter().map(|(node, _)| *node).collect();
@@ -150,7 +169,7 @@ impl Store {
             whole = keepers;
         }
         whole.sort_unstable();
-        spans::stored(&best, made.length, whole)
+        (best, whole)
     }
 
     /// False when the log has not taken it. The next round tries again.
@@ -178,9 +197,12 @@ impl Store {
             let due = due_here(core).await;
             let settling: Vec<_> = due
                 .iter()
-                .map(|made| async move { (made.about.contact, self.settle(core, made).await) })
+                .map(|(made, lasted)| async move {
+                    Some((made.about.contact, self.finish(core, made, *lasted).await?))
+                })
                 .collect();
             let settled: Vec<_> = stream::iter(settling).buffer_unordered(AT_ONCE).collect().await;
+            let settled: Vec<_> = settled.into_iter().flatten().collect();
             for some in settled.chunks(STORED_PER_COMMAND_MAX) {
                 self.report(core, RecordingCommand::ReportStored(some.to_vec())).await;
             }

@@ -27,10 +27,9 @@ use std::{
 
 use parking_lot::Mutex;
 use tandem_cluster::{ids::ContactId, seal::ClusterKey};
-use tandem_routing::name::Name;
 use tonic::Status;
 
-use self::file::Files;
+use self::{collect::Source, file::Files};
 use crate::{
     cluster::{
         consensus::Core,
@@ -46,8 +45,8 @@ pub struct Store {
     files: Arc<Files>,
     /// A write has failed, and no trial has succeeded since.
     is_failing: AtomicBool,
-    /// For each relay that is being asked, up to when its pieces have been fetched.
-    collected: Mutex<BTreeMap<Name, Instant>>,
+    /// For each source that is being asked, up to when its pieces have been fetched.
+    collected: Mutex<BTreeMap<Source, Instant>>,
     /// The waiting voicemail that is known to be whole here.
     whole_messages: Mutex<BTreeSet<ContactId>>,
 }

@@ -22,8 +22,26 @@ pub(crate) struct Stereo {
     /// The position of the first sample of `open`.
     given: u64,
     open: Vec<u8>,
-    /// From and to where each relay's session has given audio so far.
-    takes: BTreeMap<u64, (u64, u64)>,
+    takes: BTreeMap<u64, Take>,
+}
+
+/// What one relay's session has given so far.
+#[derive(Debug, Clone, Copy)]
+struct Take {
+    from: u64,
+    to: u64,
+    /// The end of its last pause.
+    paused_to: u64,
+    has_audio: bool,
+}
+
+impl Take {
+    /// True when the call has left `former` for this session, well before this position.
+    fn succeeds(&self, former: &Self, at: u64) -> bool {
+        // A session notes pauses also if the call never reaches it. The former one has the call if it was resumed since.
+        let is_unused = !self.has_audio && former.paused_to > self.from;
+        self.from > former.from && (self.from + MOVE_SAMPLES..=self.to).contains(&at) && !is_unused
+    }
 }
 
 impl Stereo {
@@ -57,13 +75,16 @@ impl Stereo {
             return;
         }
         let from = piece.start - self.given;
-        let own = self.takes.entry(piece.take).or_insert((piece.start, 0));
-        own.1 = piece.start + u64::from(piece.samples);
-        let began = own.0;
-        let succeeds = |&(from, to): &(u64, u64)| {
-            from > began && from + MOVE_SAMPLES <= piece.start && piece.start <= to
-        };
-        if self.takes.values().any(succeeds) {
+        let new = Take { from: piece.start, to: 0, paused_to: 0, has_audio: false };
+        let own = self.takes.entry(piece.take).or_insert(new);
+        own.to = piece.start + u64::from(piece.samples);
+        if piece.audio.is_empty() {
+            own.paused_to = own.to;
+        } else {
+            own.has_audio = true;
+        }
+        let own = *own;
+        if self.takes.values().any(|other| other.succeeds(&own, piece.start)) {
             return;
         }
         let (from, samples, silence) =

@@ -58,6 +58,13 @@ pub(super) fn copy_of(contents: &Contents) -> StoredCopy {
     copy
 }
 
+/// The log's time stands still without a majority, but a relay goes on recording. So a recording is longer than the log
+/// has noted if both its audio and the wall clock say so.
+pub(super) fn true_length(copy: &StoredCopy, noted: Millis, lasted: Millis) -> Millis {
+    let heard = Millis(copy.covered.last().map_or(0, |span| span.to / SAMPLES_PER_MS));
+    Some(heard.min(lasted)).filter(|length| length.0 > noted.0 + EDGE_GAP_MS_MIN).unwrap_or(noted)
+}
+
 /// What the catalog is to say of a recording of this length.
 pub(super) fn stored(copy: &StoredCopy, length: Millis, copies: Vec<NodeId>) -> Stored {
     let stretch = |span: &StoredSpan| Stretch {

@@ -7,7 +7,7 @@ use tandem_cluster::{
     recording::Stretch,
     seal::ClusterKey,
 };
-use tandem_proto::cluster::v1::StoredPiece;
+use tandem_proto::cluster::v1::{StoredCopy, StoredPiece, StoredSpan};
 use tandem_routing::time::Millis;
 
 use super::{
@@ -184,4 +184,41 @@ fn a_former_relay_gives_way() {
     }
     let audio = stereo.chunk_before(u64::MAX).unwrap();
     assert!(audio[2 * 24_000..].iter().all(|byte| *byte == 0x20));
+}
+
+// Goal: the pause of a later session hides a former relay that has missed it, but not one that a lone site has resumed.
+#[test]
+fn only_a_missed_pause_hides_a_former_relay() {
+    for (former_pause, last_byte) in [(0..0, SILENCE), (0..4, 9)] {
+        let mut stereo = Stereo::new(Millis(5_000), Vec::new());
+        let pause = |take, number| StoredPiece { take, audio: <_>::default(), ..piece(number) };
+        for number in 0..10 {
+            stereo.add(if former_pause.contains(&number) {
+                pause(1, number)
+            } else {
+                piece(number)
+            });
+            if number > 0 {
+                stereo.add(pause(2, number));
+            }
+        }
+        let audio = stereo.chunk_before(u64::MAX).unwrap();
+        assert_eq!(audio[audio.len() - 2], last_byte, "{former_pause:?}");
+    }
+}
+
+// Goal: a recording outlasts the log's time only as far as its audio and the wall clock both reach.
+#[test]
+fn a_recording_has_its_true_length() {
+    let covered = vec![StoredSpan { from: 0, to: 60_000 * spans::SAMPLES_PER_MS }];
+    let copy = StoredCopy { covered, ..<_>::default() };
+    for (noted_ms, lasted_ms, length_ms) in [
+        (5_000, 59_000, 59_000),
+        (5_000, 90_000, 60_000),
+        (5_000, 5_100, 5_000),
+        (70_000, 90_000, 70_000),
+    ] {
+        let length = spans::true_length(&copy, Millis(noted_ms), Millis(lasted_ms));
+        assert_eq!(length, Millis(length_ms), "{noted_ms} {lasted_ms}");
+    }
 }

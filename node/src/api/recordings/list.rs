@@ -93,7 +93,7 @@ fn scan_lane(
             hand_out(*ordinal, Some(made.clone()), Entry::default())?;
         }
         let in_state = live.next_if(|(ordinal, _)| **ordinal == id.ordinal.0);
-        let made = entry.made.as_ref().or(in_state.map(|(_, made)| made)).cloned();
+        let (made, entry) = catalog::with_state(entry, in_state.map(|(_, made)| made));
         hand_out(id.ordinal.0, made, entry)
     })?;
     for (ordinal, made) in live {

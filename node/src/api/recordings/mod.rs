@@ -56,7 +56,7 @@ impl Api {
                 "this node is still fetching its history; ask another node",
             ));
         }
-        let (made, utc) = (entry.made.clone().or(live), self.core()?.utc());
+        let ((made, entry), utc) = (catalog::with_state(entry, live.as_ref()), self.core()?.utc());
         let show = |view: View<'_>| {
             let made =
                 made.filter(|made| made.about.tenant == view.tenant && !entry.is_expired(now, utc));
@@ -185,6 +185,13 @@ format!("no node that answers has audio of {id}; `tandem recording show {id}` sa
                 to: to.map(Millis).filter(|to| *to < made.length).unwrap_or(Stretch::WHOLE.to),
             },
         };
+        if stretch != Stretch::WHOLE
+            && core.store.read(|replica, _| replica.0.contests().contains(&contact))
+        {
+            return Err(Status::failed_precondition(format!(
+                "{contact} may still be recorded at a site that is away; erase the stretch when that site is back, or erase all of it"
+            )));
+        }
         if stretch != Stretch::WHOLE && stretch.from >= stretch.to.min(made.length) {
             return Err(Status::invalid_argument(format!(
                 "the stretch must begin before its end, and within the recording, which lasts {}:{:02}",

@@ -7,7 +7,7 @@ use tandem_cluster::{
     ids::{ContactId, Ordinal},
     recording::{
         RecordedDay, Stretch,
-        catalog::{self, Entry, Fact},
+        catalog::{self, Entry, Fact, Made},
     },
 };
 use tandem_raft_store::{Order, Row, StoreError};
@@ -46,12 +46,26 @@ fn scan_rows(
     Ok(())
 }
 
+/// Forgets an end that came too early: the majority may have ended a recording that went on at a lone site.
+fn reopen_if_longer(entry: &mut Entry, later: &Made) {
+    if entry.made.take_if(|earlier| earlier.length < later.length).is_some() {
+        entry.stored = None;
+    }
+}
+
+/// A recording by its entry and by what the state has of it, which may be news to the entry.
+pub(crate) fn with_state(mut entry: Entry, in_state: Option<&Made>) -> (Option<Made>, Entry) {
+    if let Some(later) = in_state {
+        reopen_if_longer(&mut entry, later);
+    }
+    (entry.made.as_ref().or(in_state).cloned(), entry)
+}
+
 fn fold<'a>(rows: impl IntoIterator<Item = &'a Row>) -> Entry {
     let mut entry = Entry::default();
     for (_, fact) in rows.into_iter().filter_map(|(_, value)| Fact::read(value)) {
-        // The majority may have ended a recording that went on at a lone site.
         if let Fact::Made(later) = &fact {
-            entry.made.take_if(|earlier| earlier.length < later.length);
+            reopen_if_longer(&mut entry, later);
         }
         entry.add(fact);
     }
@@ -163,4 +177,41 @@ pub(super) fn of_callers(
     })?;
     found.rows.sort_unstable();
     Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use tandem_cluster::{
+        ids::TenantId,
+        recording::{About, catalog::Stored},
+    };
+    use tandem_routing::time::{ClusterTime, Millis, UtcMillis};
+
+    use super::*;
+
+    // Goal: a recording that the majority has ended and stored too early counts as neither, once the lone site brings more.
+    #[test]
+    fn a_longer_recording_undoes_an_early_end() {
+        let about = About {
+            contact: ContactId::default(),
+            tenant: TenantId::default(),
+            queue: "sales".parse().unwrap(),
+            caller: CallerNumber::default(),
+            called: "9000".parse().unwrap(),
+            began: UtcMillis(0),
+            began_in_log: ClusterTime::default(),
+            keep_days: 1,
+            was_told: false,
+        };
+        let made = |ms| Made { about: about.clone(), length: Millis(ms), scenes: Vec::new() };
+        let row = |fact: Fact| fact.stored(about.contact, Ordinal(1), ClusterTime::default());
+        let mut rows = vec![row(Fact::Made(made(30))), row(Fact::Stored(Stored::default()))];
+        let early = fold(&rows);
+        assert!(early.stored.is_some());
+        assert_eq!(with_state(early.clone(), Some(&made(30))), (Some(made(30)), early.clone()));
+        assert_eq!(with_state(early, Some(&made(90))), (Some(made(90)), Entry::default()));
+
+        rows.push(row(Fact::Made(made(90))));
+        assert_eq!(fold(&rows), Entry { made: Some(made(90)), ..Entry::default() });
+    }
 }

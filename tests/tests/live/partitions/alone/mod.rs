@@ -7,14 +7,14 @@ mod scene;
 
 use std::{
     fs,
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime},
 };
 
 use serde_json::Value;
 use tandem_lab::wan::LinkState;
 
 use self::scene::{Scene, Way, check_gaps, give_up, hang_up, is_unavailable, rows};
-use crate::{access::said, recovery::found_anew, support::get};
+use crate::{access::said, partitions::floor::Talk, recovery::found_anew, support::get};
 
 const LON: usize = 0;
 const FRA: usize = 1;
@@ -74,6 +74,55 @@ async fn until_lon_has_its_legs(scene: &Scene, step: &str) {
     scene.until(&format!("lon has all legs {step}"), Vec::new(), loose).await;
 }
 
+/// Amy talks with a caller at lon, and both keepers of that recording are at other sites.
+async fn record_elsewhere(scene: &mut Scene) -> Talk {
+    let far_sites = "tenant set default --recording-site fra --recording-site mil";
+    scene.floor.tandem(far_sites);
+    scene.floor.tandem("queue set english --record always");
+    scene.ready(LON, "amy");
+    let caller = scene.call(Way::at(LON), "english").await;
+    let talk = scene.answers("amy", &caller).await;
+    scene.floor.tandem(&format!("{far_sites} --recording-site lon"));
+    // This reading waits until lon has applied the change.
+    scene.tandem(LON, "recording list").unwrap();
+    talk
+}
+
+/// Waits until the only recording is stored, has at least this length, and has no gap.
+async fn until_recorded_whole(scene: &Scene, least: Duration) {
+    let judge = |row: &Value| {
+        let length = Duration::from_millis(row["length_ms"].as_u64().unwrap_or(0));
+        let gaps = rows(row, "marks").filter(|mark| mark["kind"] == "gap").cloned().collect();
+        (row["state"].clone(), least.saturating_sub(length), gaps)
+    };
+    let recordings = async || {
+        Ok(rows(&scene.tandem(FRA, "recording list")?, "recordings").map(judge).collect::<Vec<_>>())
+    };
+    let whole = vec![(Value::from("stored"), Duration::ZERO, Vec::<Value>::new())];
+    scene.until("the recording is stored, long enough, and has no gap", whole, recordings).await;
+}
+
+// Goal: a site that does not serve alone stores the recording of a conversation that outlasts the majority.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_recording_outlasts_its_keepers() {
+    let mut scene = Scene::start(&[], &[("amy", LON, "english")]).await;
+    let amys = record_elsewhere(&mut scene).await;
+    let died = Instant::now();
+    [FRA, MIL].into_iter().for_each(|site| scene.floor.lab.cluster.kill_node(site).unwrap());
+    let folder = scene.cluster().places()[LON].dir.join("data/recordings/calls");
+    let has_file = async || Ok(fs::read_dir(&folder).is_ok_and(|mut all| all.next().is_some()));
+    scene.until("lon stores the recording", true, has_file).await;
+    let_the_cut_last(died).await;
+
+    [FRA, MIL].into_iter().for_each(|site| scene.floor.lab.cluster.start_node(site).unwrap());
+    scene.until_merged(&ALL).await;
+    until_lon_has_its_legs(&scene, "with the majority").await;
+    let talked = died.elapsed();
+    hang_up(&amys).await;
+    until_recorded_whole(&scene, talked).await;
+    scene.floor.end().await;
+}
+
 // Goal: the last of three sites connects callers by skill and order, and its conversation has no gap. It keeps its callers
 // through a restart, and brings each of them once into the cluster that `cluster recover` founds.
 #[tokio::test(flavor = "multi_thread")]
@@ -85,12 +134,10 @@ async fn two_sites_die_and_the_third_serves() {
         ("fay", FRA, "polish"),
     ];
     let (mut scene, lon) = (Scene::start(&[LON], &agents).await, Way::at(LON));
-    scene.floor.tandem("queue set english --record always");
-    for agent in ["amy", "eva", "fay"] {
+    for agent in ["eva", "fay"] {
         scene.ready(LON, agent);
     }
-    let recorded = scene.call(lon, "english").await;
-    let amys = scene.answers("amy", &recorded).await;
+    let amys = record_elsewhere(&mut scene).await;
     let first = scene.call(lon, "english").await;
     let second = scene.call(lon, "english").await;
     scene.until_line("at the start", &[LON], &[&first, &second]).await;
@@ -101,6 +148,7 @@ async fn two_sites_die_and_the_third_serves() {
     for site in [FRA, MIL] {
         scene.floor.lab.cluster.kill_site(site).unwrap();
     }
+    let dead_utc_ms = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_millis();
     scene.until_alone("after the kills", LON).await;
     let third = scene.first_call(LON, "english").await;
     eprintln!("the first new caller was answered {:.1?} after the kills", died.elapsed());
@@ -163,6 +211,14 @@ async fn two_sites_die_and_the_third_serves() {
     };
     let wanted = ["amy", "bob", "bob", "bob", "bob"].map(|agent| format!(r#""{agent}" "stored""#));
     scene.until("each English conversation has its recording", wanted.to_vec(), recordings).await;
+    // Only what the dead keepers had taken may be missing.
+    for row in rows(&scene.tandem(LON, "recording list").unwrap(), "recordings") {
+        for gap in rows(row, "marks").filter(|mark| mark["kind"] == "gap") {
+            let utc_ms = row["began_utc_ms"].as_u64().unwrap() + gap["to_ms"].as_u64().unwrap();
+            assert!(u128::from(utc_ms) < dead_utc_ms + 1_000, "a gap after the kills: {row}");
+        }
+    }
+
     scene.floor.end().await;
 }
 
@@ -227,6 +283,12 @@ async fn a_cut_off_site_merges() {
     let past = scene.floor.lab.tandem(&[LON, LON], &["events", "--until-now"]);
     assert!(past.status.success() && said(&past).contains("alone"), "{past:?}");
     let_the_cut_last(cut).await;
+    // The majority cannot know where amy's recording ends.
+    let listed = scene.tandem(FRA, "recording list").unwrap();
+    let id = listed["recordings"][0]["contact"].as_str().unwrap();
+    let erase = ["recording", "erase", id, "--from", "0:01", "--yes"];
+    let erased = scene.floor.lab.tandem(&[FRA], &erase);
+    assert!(!erased.status.success() && said(&erased).contains("still be"), "{erased:?}");
     check_gaps("during the cut", &talks.iter().collect::<Vec<_>>(), since).await;
     talks.push(contested_talk);
 
@@ -246,6 +308,9 @@ async fn a_cut_off_site_merges() {
     scene.until_line("after the merge", &ALL, &line).await;
     eprintln!("there was one queue {:.1?} after the repair", repaired.elapsed());
 
+    let listed = scene.tandem(FRA, "recording list").unwrap();
+    assert_eq!(listed["recordings"][0]["state"], "recording", "{listed}");
+
     // Gus gets lon's callers too, in their turn.
     hang_up(&talks.remove(3)).await;
     scene.serves("gus", &line).await;
@@ -256,17 +321,7 @@ async fn a_cut_off_site_merges() {
     }
     scene.check_books(&ALL).await;
     // The majority has given amy's call up during a long cut, and its recording must not end there.
-    let is_whole = |row: &Value| {
-        let length = Duration::from_millis(row["length_ms"].as_u64().unwrap_or(0));
-        let has_gap = rows(row, "marks").any(|mark| mark["kind"] == "gap");
-        (row["state"] == "stored", length >= talked_since_cut, !has_gap)
-    };
-    let recordings = async || {
-        Ok(rows(&scene.tandem(FRA, "recording list")?, "recordings")
-            .map(is_whole)
-            .collect::<Vec<_>>())
-    };
-    scene.until("amy's recording is stored, and whole", vec![(true, true, true)], recordings).await;
+    until_recorded_whole(&scene, talked_since_cut).await;
     scene.check_digests().await;
     scene.floor.end().await;
 }
