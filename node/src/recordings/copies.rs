@@ -7,13 +7,14 @@ use tandem_cluster::{
     ids::{ContactId, NodeId},
     limits::STORED_PER_COMMAND_MAX,
     machine::Machine,
+    oversight::Consent,
     recording::{
-        Progress, RECORDING_SINCE, RecordingCommand,
+        About, Progress, RECORDING_SINCE, RecordingCommand,
         catalog::{Made, Stored},
     },
 };
 use tandem_proto::{api::v1::ResealReply, cluster::v1 as wire};
-use tandem_routing::time::Millis;
+use tandem_routing::{name::CallerNumber, time::Millis};
 use tonic::Status;
 
 use super::{
@@ -44,7 +45,7 @@ pub(super) fn running_nodes(machine: &Machine) -> Vec<NodeId> {
 }
 
 /// Recordings that have ended, and that this node settles. A merge brings a whole stint's, so this takes short looks.
-/// Each comes with the time from its beginning to its end by the wall clock.
+/// Each comes with the length that it may have at most, by the wall clock.
 async fn due_here(core: &Core) -> Vec<(Made, Millis)> {
     let (now, leader) = (core.clock.now(), core.leader());
     // After an outage, the log's wall clock is behind until the leader sets it.
@@ -60,8 +61,12 @@ async fn due_here(core: &Core) -> Vec<(Made, Millis)> {
                     && row.keepers.iter().copied().find(is_up).or(leader) == Some(core.member.node)
                     && due.len() < PER_ROUND
                 {
-                    let lasted_ms = utc_ms.saturating_sub(row.about.began.0 + now.since(at).0);
-                    due.push((row.made(now), Millis(lasted_ms)));
+                    // A former relay may have missed a pause, and any relay the end that a caller has asked for.
+                    let oversight = replica.0.oversights().get(&row.about.contact);
+                    let must_end_as_noted = row.relays.len() > 1
+                        || oversight.is_some_and(|row| row.consent == Consent::Declined);
+                    let lasted = Millis(utc_ms.saturating_sub(row.about.began.0 + now.since(at).0));
+                    due.push((row.made(now), if must_end_as_noted { row.before } else { lasted }));
                 }
             })
         });
@@ -112,7 +117,11 @@ impl Store {
     async fn finish(&self, core: &Core, made: &Made, lasted: Millis) -> Option<Stored> {
         let (best, copies) = self.gather(core, made).await;
         let length = spans::true_length(&best, made.length, lasted);
-        let longer = || RecordingCommand::Adopt(Made { length, ..made.clone() });
+        let longer = || {
+            // The catalog has the number already, unless the caller has been erased since.
+            let about = About { caller: CallerNumber::default(), ..made.about.clone() };
+            RecordingCommand::Adopt(Made { about, length, scenes: made.scenes.clone() })
+        };
         let is_noted = length == made.length || self.report(core, longer()).await;
         is_noted.then(|| spans::stored(&best, length, copies))
     }

@@ -63,8 +63,14 @@ pub(crate) fn with_state(mut entry: Entry, in_state: Option<&Made>) -> (Option<M
 
 fn fold<'a>(rows: impl IntoIterator<Item = &'a Row>) -> Entry {
     let mut entry = Entry::default();
-    for (_, fact) in rows.into_iter().filter_map(|(_, value)| Fact::read(value)) {
-        if let Fact::Made(later) = &fact {
+    for (_, mut fact) in rows.into_iter().filter_map(|(_, value)| Fact::read(value)) {
+        if let Fact::Made(later) = &mut fact {
+            // A fact that only corrects the length has no number.
+            if let Some(earlier) = &entry.made
+                && later.about.caller == CallerNumber::default()
+            {
+                later.about.caller = earlier.about.caller.clone();
+            }
             reopen_if_longer(&mut entry, later);
         }
         entry.add(fact);
@@ -190,13 +196,14 @@ mod tests {
     use super::*;
 
     // Goal: a recording that the majority has ended and stored too early counts as neither, once the lone site brings more.
+    // It keeps its number.
     #[test]
     fn a_longer_recording_undoes_an_early_end() {
         let about = About {
             contact: ContactId::default(),
             tenant: TenantId::default(),
             queue: "sales".parse().unwrap(),
-            caller: CallerNumber::default(),
+            caller: CallerNumber::new("+441632960001"),
             called: "9000".parse().unwrap(),
             began: UtcMillis(0),
             began_in_log: ClusterTime::default(),
@@ -211,7 +218,9 @@ mod tests {
         assert_eq!(with_state(early.clone(), Some(&made(30))), (Some(made(30)), early.clone()));
         assert_eq!(with_state(early, Some(&made(90))), (Some(made(90)), Entry::default()));
 
-        rows.push(row(Fact::Made(made(90))));
+        let mut longer = made(90);
+        longer.about.caller = CallerNumber::default();
+        rows.push(row(Fact::Made(longer)));
         assert_eq!(fold(&rows), Entry { made: Some(made(90)), ..Entry::default() });
     }
 }
