@@ -53,6 +53,26 @@ pub async fn inject(
     Ok(fault)
 }
 
+/// Kills several nodes so that none of them acts after another has died.
+///
+/// # Errors
+/// When one does not run, or cannot be signalled.
+pub async fn kill_together(
+    cluster: &mut LocalCluster,
+    world: &World,
+    sites: &[usize],
+) -> Result<Vec<Fault>> {
+    let mut faults = Vec::new();
+    for site in sites {
+        faults.push(planned(cluster, world, FaultKind::KillNode, *site).await?);
+    }
+    let made_us = world.now();
+    // A kill waits until its process is gone, which takes a while on a busy machine.
+    sites.iter().try_for_each(|site| cluster.freeze_node(*site))?;
+    sites.iter().try_for_each(|site| cluster.kill_node(*site))?;
+    Ok(faults.into_iter().map(|fault| Fault { made_us, ..fault }).collect())
+}
+
 /// The record of a fault that is made now, by whoever makes it.
 ///
 /// # Errors

@@ -259,13 +259,18 @@ impl Stage<'_> {
 
     async fn broken(&mut self, step: &Step, sites: &[usize], life: &mut Life) -> Result<()> {
         let (mut noted, mut before) = (Vec::new(), Vec::new());
-        for site in sites {
-            if let Some(wan) = &self.wan {
-                // A bridge loses nothing; who stands beside it does.
-                let met = if step.fault == Action::Bridge { self.next(*site) } else { *site };
-                before.push((met, wan.done(met)?));
+        if sites.len() > 1 && matches!(step.fault, Action::KillNode | Action::PowerLoss) {
+            let killed = faults::kill_together(self.cluster, &self.world, sites).await?;
+            noted.extend(killed.into_iter().map(|fault| self.note(fault)));
+        } else {
+            for site in sites {
+                if let Some(wan) = &self.wan {
+                    // A bridge loses nothing; who stands beside it does.
+                    let met = if step.fault == Action::Bridge { self.next(*site) } else { *site };
+                    before.push((met, wan.done(met)?));
+                }
+                noted.push(self.make(&step.fault, *site).await?);
             }
-            noted.push(self.make(&step.fault, *site).await?);
         }
         if step.fault == Action::PowerLoss {
             sites.iter().try_for_each(|site| self.lose_unsynced(*site, Crash::Clean))?;
