@@ -3,11 +3,15 @@
 use std::pin::Pin;
 
 use anyhow::Context;
+use rustix::process::{getpriority_process, setpriority_process};
 use tandem_common::journal::Journal;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 
 use crate::{EndReason, LogFormat, Relay, Settings, watchdog::Watchdog};
+
+/// The nice value that `tandem-relay.service` sets too.
+const NICE: i32 = -10;
 
 /// Runs a relay until it is told to stop.
 ///
@@ -15,6 +19,11 @@ use crate::{EndReason, LogFormat, Relay, Settings, watchdog::Watchdog};
 /// Why it did not start, or could not go on.
 pub fn serve(settings: &Settings) -> anyhow::Result<()> {
     start_log(settings.relay.log_format);
+    // Before any thread starts, because each inherits it.
+    if let Err(error) = take_precedence() {
+        tracing::info!(%error, "the relay has the usual priority, so a busy host can delay audio; the capability CAP_SYS_NICE lets it raise its priority");
+    }
+
     let waiting = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     // Before the ports are open, so that no signal finds the default action.
     let (mut terminate, mut interrupt, mut hangup) = {
@@ -52,6 +61,11 @@ pub fn serve(settings: &Settings) -> anyhow::Result<()> {
     relay.stop();
     anyhow::ensure!(reason != EndReason::ControlFailed, "the control port broke; see the log");
     Ok(())
+}
+
+/// Audio cannot wait for a busy processor. A nice value other than 0 was chosen by somebody, and stays.
+fn take_precedence() -> rustix::io::Result<()> {
+    if getpriority_process(None)? == 0 { setpriority_process(None, NICE) } else { Ok(()) }
 }
 
 async fn asked_to_end(terminate: &mut Signal, interrupt: &mut Signal) {

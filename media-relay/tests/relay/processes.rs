@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::{Pid, Signal, getpriority_process, kill_process, setpriority_process};
 use tandem_common::{config::Listen, identity::Role};
 use tandem_media_relay::process::PidFile;
 use tandem_proto::relay::v1::{PutOutcome, RetireRequest, relay_event};
@@ -70,6 +70,28 @@ async fn occupied_ports_are_told() {
     third.relay.media_address = "192.0.2.1".parse().expect("an address");
     assert!(run(&third).contains("media_address"));
     lab.node(first.file.control).await.describe().await;
+}
+
+// Goal: the threads that carry audio go before other programs, where the system allows that.
+#[tokio::test(flavor = "multi_thread")]
+async fn audio_goes_first() {
+    let expected = std::thread::spawn(|| {
+        let usual = getpriority_process(None).expect("its own priority");
+        if usual == 0 && setpriority_process(None, -10).is_ok() { -10 } else { usual }
+    });
+    let expected = expected.join().expect("it asked");
+    let lab = Lab::new();
+    let relay = RelayProcess::start(&lab, &lab.settings("first")).await;
+    let mut priorities = Vec::new();
+    for task in std::fs::read_dir(format!("/proc/{}/task", relay.child.id())).expect("it runs") {
+        let task = task.expect("a thread");
+        let name = std::fs::read_to_string(task.path().join("comm")).expect("a name");
+        if ["links", "media-0"].contains(&name.trim()) {
+            let id = task.file_name().to_string_lossy().parse().expect("a thread's id");
+            priorities.push(getpriority_process(Pid::from_raw(id)).expect("its priority"));
+        }
+    }
+    assert_eq!(priorities, [expected; 2]);
 }
 
 // Goal: wrong settings and certificates end with code 1 and the reason; good ones pass --check.
