@@ -1,15 +1,15 @@
 //! Compares the copies of a recording at all nodes, makes two whole ones, and reports them to the log.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::{StreamExt, future::join_all, stream};
 use tandem_cluster::{
     ids::{ContactId, NodeId},
-    limits::STORED_PER_COMMAND_MAX,
+    limits::{SCENES_MAX, STORED_PER_COMMAND_MAX},
     machine::Machine,
     oversight::Consent,
     recording::{
-        About, Progress, RECORDING_SINCE, RecordingCommand,
+        About, Progress, RECORDING_SINCE, RecordingCommand, Scene,
         catalog::{Made, Stored},
     },
 };
@@ -19,12 +19,13 @@ use tonic::Status;
 
 use super::{
     Store,
+    ages::Ages,
     service::{Pieces, ask},
     spans,
 };
 use crate::{
     api::paging::{Cursor, Look},
-    cluster::consensus::Core,
+    cluster::{consensus::Core, replica::system_utc},
     recording_folder::{FileId, Kind},
     ticks,
 };
@@ -46,27 +47,26 @@ pub(super) fn running_nodes(machine: &Machine) -> Vec<NodeId> {
 
 /// Recordings that have ended, and that this node settles. A merge brings a whole stint's, so this takes short looks.
 /// Each comes with the length that it may have at most, by the wall clock.
-async fn due_here(core: &Core) -> Vec<(Made, Millis)> {
-    let (now, leader) = (core.clock.now(), core.leader());
+async fn due_here(core: &Core, ages: &Ages) -> Vec<(Made, Millis)> {
+    let (now, instant, leader) = (core.clock.now(), Instant::now(), core.leader());
     // After an outage, the log's wall clock is behind until the leader sets it.
-    let host_ms = jiff::Timestamp::now().as_millisecond().try_into().unwrap_or_default();
-    let utc_ms = core.utc().0.max(host_ms);
+    let utc_ms = core.utc().0.max(system_utc().0);
+
     let (mut cursor, mut due) = (Cursor::Begin, Vec::new());
     loop {
         let is_seen = core.store.read(|replica, _| {
             let is_up = |node: &NodeId| replica.0.nodes().get(node).is_some_and(|row| row.is_up());
             cursor.each(&Look::begin(), replica.0.recordings(), |row| {
                 if let Progress::Ended { at } = row.progress
-                    && now.since(at) >= LAST_PIECE_WITHIN
+                    && let age = ages.of(at, (now, instant))
+                    && age >= LAST_PIECE_WITHIN
                     && row.keepers.iter().copied().find(is_up).or(leader) == Some(core.member.node)
                     && due.len() < PER_ROUND
                 {
-                    // A former relay may have missed a pause, and any relay the end that a caller has asked for.
-                    let oversight = replica.0.oversights().get(&row.about.contact);
-                    let must_end_as_noted = row.relays.len() > 1
-                        || oversight.is_some_and(|row| row.consent == Consent::Declined);
-                    let lasted = Millis(utc_ms.saturating_sub(row.about.began.0 + now.since(at).0));
-                    due.push((row.made(now), if must_end_as_noted { row.before } else { lasted }));
+                    let lasted = Millis(utc_ms.saturating_sub(row.about.began.0 + age.0));
+                    // A former relay may have missed a pause.
+                    let has_moved = row.relays.len() > 1;
+                    due.push((row.made(now), if has_moved { row.before } else { lasted }));
                 }
             })
         });
@@ -75,6 +75,17 @@ async fn due_here(core: &Core) -> Vec<(Made, Millis)> {
         }
         tokio::task::yield_now().await;
     }
+}
+
+/// A caller can decline while they wait or hear the notice. The state forgets that when they hang up.
+fn may_be_declined(machine: &Machine, made: &Made) -> bool {
+    let oversight = machine.oversights().get(&made.about.contact);
+    let has_listened = made.scenes.len() == SCENES_MAX
+        || matches!(made.scenes.last(), Some((_, Scene::Queue(_) | Scene::Flow)));
+    let queues = machine.queue().queues().iter().filter(|row| row.tenant == made.about.tenant);
+    let mut rules = queues.filter_map(|row| machine.queue().recording_rules(row));
+    oversight.is_some_and(|row| row.consent == Consent::Declined)
+        || has_listened && rules.any(|rules| rules.decline_key.is_some())
 }
 
 impl Store {
@@ -116,7 +127,12 @@ impl Store {
     /// Settles a recording that has just ended. `None` when that must be tried again.
     async fn finish(&self, core: &Core, made: &Made, lasted: Millis) -> Option<Stored> {
         let (best, copies) = self.gather(core, made).await;
-        let length = spans::true_length(&best, made.length, lasted);
+        // The relay may have missed the end that a caller has asked for.
+        let may_be_longer = || !core.store.read(|replica, _| may_be_declined(&replica.0, made));
+        let length = Some(spans::true_length(&best, made.length, lasted))
+            .filter(|length| *length > made.length && may_be_longer())
+            .unwrap_or(made.length);
+
         let longer = || {
             // The catalog has the number already, unless the caller has been erased since.
             let about = About { caller: CallerNumber::default(), ..made.about.clone() };
@@ -196,14 +212,14 @@ impl Store {
     }
 
     /// Settles the recordings that have ended. Each has one node for that: its first running keeper, or else the leader.
-    pub(super) async fn keep_finishing(&self, core: &Core) {
+    pub(super) async fn keep_finishing(&self, core: &Core, ages: &Ages) {
         let mut rounds = ticks::every(FINISH_EVERY);
         loop {
             rounds.tick().await;
             if !core.lease.is_held() || core.alone.is_serving() {
                 continue;
             }
-            let due = due_here(core).await;
+            let due = due_here(core, ages).await;
             let settling: Vec<_> = due
                 .iter()
                 .map(|(made, lasted)| async move {

@@ -10,7 +10,7 @@ mod wall_clocks;
 
 #[cfg(feature = "next")]
 pub(crate) use self::next_version::stand_still;
-pub(super) use self::wall_clocks::system_utc;
+pub(crate) use self::wall_clocks::system_utc;
 pub use self::{
     clock::Clock,
     machine::{Raft, Replica},

@@ -114,11 +114,15 @@ async fn a_recording_outlasts_its_keepers() {
     scene.until("lon stores the recording", true, has_file).await;
     let_the_cut_last(died).await;
 
-    [FRA, MIL].into_iter().for_each(|site| scene.floor.lab.cluster.start_node(site).unwrap());
-    scene.until_merged(&ALL).await;
+    // Then no node knows how long the outage has lasted, so the log's time leaves it out.
+    scene.floor.lab.cluster.kill_node(LON).unwrap();
+    ALL.into_iter().for_each(|site| scene.floor.lab.cluster.start_node(site).unwrap());
+    let is_ready = async || Ok(get(scene.cluster().metrics(LON), "/readyz")?.0);
+    scene.until("lon takes calls again", 200, is_ready).await;
     until_lon_has_its_legs(&scene, "with the majority").await;
     let talked = died.elapsed();
     hang_up(&amys).await;
+
     until_recorded_whole(&scene, talked).await;
     scene.floor.end().await;
 }
@@ -289,6 +293,7 @@ async fn a_cut_off_site_merges() {
     let erase = ["recording", "erase", id, "--from", "0:01", "--yes"];
     let erased = scene.floor.lab.tandem(&[FRA], &erase);
     assert!(!erased.status.success() && said(&erased).contains("still be"), "{erased:?}");
+
     check_gaps("during the cut", &talks.iter().collect::<Vec<_>>(), since).await;
     talks.push(contested_talk);
 
