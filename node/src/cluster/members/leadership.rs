@@ -94,10 +94,14 @@ fn able<R: Ord>(core: &Core, rank: impl Fn(NodeId) -> Option<R>) -> Option<NodeI
     able.filter_map(|id| Some((rank(id)?, has(id)?, id))).max().map(|(_, _, id)| id)
 }
 
-/// Among the voters whose recent health report passes `leads_better`, the one with the highest priority, then the
-/// longest log.
+/// Among the voters that answer, and whose recent health report passes `leads_better`, the one with the highest
+/// priority, then the longest log.
 pub(crate) fn healthier(core: &Core, leads_better: impl Fn(&Health) -> bool) -> Option<NodeId> {
-    able(core, |node| core.health.of(node).filter(&leads_better).map(|report| report.priority))
+    able(core, |node| {
+        // A report outlives its node by seconds, and a leader that hands over takes no commands meanwhile.
+        let report = core.health.of(node).filter(|_| !core.round_trips.is_silent(node));
+        report.filter(&leads_better).map(|report| report.priority)
+    })
 }
 
 /// Stands for election at once if the node that exited was the leader, instead of waiting for the election timeout.
