@@ -16,7 +16,14 @@ use tandem_callcontrol::{
     limits::LEGS_MAX,
     settings::Settings,
 };
-use tandem_cluster::{emergency::EmergencyCall, ids::LegId, leg::Owner, machine::Machine};
+use tandem_cluster::{
+    binding::PhoneTarget,
+    command::Command,
+    emergency::EmergencyCall,
+    ids::{LegId, PhoneId},
+    leg::Owner,
+    machine::Machine,
+};
 use tandem_routing::{entity::SiteState, name::Name};
 use tandem_sip::{
     auth::WallSeconds,
@@ -46,6 +53,9 @@ const TURN_EVERY: Duration = Duration::from_millis(200);
 
 /// A node that serves alone renews its own lease at every turn.
 const LEASE_ALONE: Duration = Duration::from_secs(5);
+
+/// How long the answer to a REGISTER waits until this node has applied the binding. It is 200 either way.
+const BOUND_WITHIN: Duration = Duration::from_millis(500);
 
 /// Runs call control.
 #[derive(Debug)]
@@ -335,8 +345,17 @@ impl Driver {
                 let (core, inbox) = (Arc::clone(&self.core), self.inbox.clone());
                 let recordings = Arc::clone(&self.recordings);
                 tokio::spawn(async move {
+                    let binding = match &command {
+                        Command::PutBinding(put) => Some((put.phone, put.target.clone())),
+
+                        _ => None,
+                    };
                     let result =
                         recordings.propose(&core, command, within).await.map_err(no_outcome);
+                    if let (Some((phone, target)), Ok(Ok(_))) = (binding, &result) {
+                        until_bound(&core, phone, &target).await;
+                    }
+
                     inbox.send(Input::Proposed { ticket, result }).await.ok();
                 });
                 None
@@ -419,6 +438,18 @@ impl Driver {
     fn look_up(&self, ticket: Ticket, user: &Name) -> Input {
         let account = self.core.view(|replica, _| PhoneAccount::of(&replica.0, user));
         Input::PhoneFound { ticket, account }
+    }
+}
+
+/// A follower learns a command's outcome before it applies the entry. Until then it would refuse the calls of a phone
+/// that has just registered.
+async fn until_bound(core: &Core, phone: PhoneId, target: &PhoneTarget) {
+    if core.view(|replica, _| replica.0.bindings_at(phone).any(|row| row.target == *target)) {
+        return;
+    }
+    let caught_up = tokio::time::timeout(BOUND_WITHIN, core.catch_up()).await;
+    if !matches!(caught_up, Ok(Ok(()))) {
+        tracing::debug!(?caught_up, "a registration is answered before this node has applied it");
     }
 }
 

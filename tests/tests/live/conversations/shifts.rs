@@ -115,8 +115,7 @@ pub(super) async fn at_her_own_phone(floor: &Floor) {
     let desk = floor.desk("amy", 2).await;
     floor.tandem(&["agent", "logout", &desk.agent]);
     let amy = floor.at_phone(&desk.agent, 2).await;
-    // No person dials within the moment in which a follower applies their registration. This reading waits for that.
-    floor.lab.cluster.api(2).unwrap().status().await.unwrap();
+
     assert_eq!(dial(&amy, "*52", "").await, Signal::Done);
     work(floor, &amy, &desk, 0).await;
 }
