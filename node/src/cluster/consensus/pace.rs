@@ -16,6 +16,7 @@ pub(super) const SHARE_MESSAGE: Duration = Duration::from_millis(10);
 const BURST: u32 = 16;
 
 /// Whether a command may wait. Takeovers, deadlines and what people ask for never do, and take the others along.
+/// Nor does a leg's report: after a move of its audio, the other party hears silence until the log has that.
 pub(super) const fn may_wait(command: &Command) -> bool {
     matches!(
         command,
@@ -23,7 +24,6 @@ pub(super) const fn may_wait(command: &Command) -> bool {
             | Command::AdmitTrunkCall(_)
             | Command::LegRinging(_)
             | Command::LegAnswered(_)
-            | Command::LegReport(_)
             | Command::LegEnded(_)
     )
 }
