@@ -54,12 +54,14 @@ mod rotating {
 
     /// Scenarios of one kind stand together in the list, so each test takes one from another third of it.
     fn one_of_third(third: usize) {
-        let names = names(Set::Long);
+        let mut names = names(Set::Long);
+        // These fill two cores in a debug build, so their pauses would measure the machine. Others have the same faults.
+        names.retain(|name| !name.starts_with("full-"));
         let first = usize::try_from(tandem_seed::seed() % names.len() as u64).unwrap();
         holds(&names[(first + third * names.len() / 3) % names.len()]);
     }
 
-    // Goal: over many commits, every scenario of the long set runs and holds.
+    // Goal: over many commits, the scenarios of the long set run and hold.
     #[test]
     fn first() {
         one_of_third(0);
