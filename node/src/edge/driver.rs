@@ -347,7 +347,6 @@ impl Driver {
                 tokio::spawn(async move {
                     let binding = match &command {
                         Command::PutBinding(put) => Some((put.phone, put.target.clone())),
-
                         _ => None,
                     };
                     let result =
@@ -355,7 +354,6 @@ impl Driver {
                     if let (Some((phone, target)), Ok(Ok(_))) = (binding, &result) {
                         until_bound(&core, phone, &target).await;
                     }
-
                     inbox.send(Input::Proposed { ticket, result }).await.ok();
                 });
                 None

@@ -51,7 +51,6 @@ async fn due_here(core: &Core, ages: &Ages) -> Vec<(Made, Millis)> {
     let (now, instant, leader) = (core.clock.now(), Instant::now(), core.leader());
     // After an outage, the log's wall clock is behind until the leader sets it.
     let utc_ms = core.utc().0.max(system_utc().0);
-
     let (mut cursor, mut due) = (Cursor::Begin, Vec::new());
     loop {
         let is_seen = core.store.read(|replica, _| {
@@ -132,7 +131,6 @@ impl Store {
         let length = Some(spans::true_length(&best, made.length, lasted))
             .filter(|length| *length > made.length && may_be_longer())
             .unwrap_or(made.length);
-
         let longer = || {
             // The catalog has the number already, unless the caller has been erased since.
             let about = About { caller: CallerNumber::default(), ..made.about.clone() };

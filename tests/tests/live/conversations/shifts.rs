@@ -115,7 +115,6 @@ pub(super) async fn at_her_own_phone(floor: &Floor) {
     let desk = floor.desk("amy", 2).await;
     floor.tandem(&["agent", "logout", &desk.agent]);
     let amy = floor.at_phone(&desk.agent, 2).await;
-
     assert_eq!(dial(&amy, "*52", "").await, Signal::Done);
     work(floor, &amy, &desk, 0).await;
 }

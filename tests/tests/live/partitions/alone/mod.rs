@@ -122,7 +122,6 @@ async fn a_recording_outlasts_its_keepers() {
     until_lon_has_its_legs(&scene, "with the majority").await;
     let talked = died.elapsed();
     hang_up(&amys).await;
-
     until_recorded_whole(&scene, talked).await;
     scene.floor.end().await;
 }
@@ -293,7 +292,6 @@ async fn a_cut_off_site_merges() {
     let erase = ["recording", "erase", id, "--from", "0:01", "--yes"];
     let erased = scene.floor.lab.tandem(&[FRA], &erase);
     assert!(!erased.status.success() && said(&erased).contains("still be"), "{erased:?}");
-
     check_gaps("during the cut", &talks.iter().collect::<Vec<_>>(), since).await;
     talks.push(contested_talk);
 
