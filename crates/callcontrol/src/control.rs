@@ -277,7 +277,7 @@ impl CallControl {
             server_transactions: core.sip.server_transactions(),
             timers: core.timers.len(),
             tickets: core.tickets.len(),
-            orphans: core.orphans.len(),
+            orphans: core.orphans.len() + core.foreign.len(),
             unowned: core.unowned.len(),
             takeovers_asking: core.turns.asking(),
             takeovers_waiting: core.turns.waiting(),
@@ -352,6 +352,7 @@ impl CallControl {
         self.core.sip.drop_transactions(leg.owner);
         // Those may be of phones that the leg had given up on, and their end is never reported.
         self.core.orphans.retain(|client_tx, _| self.core.sip.is_running(*client_tx));
+        self.core.foreign.retain(|client_tx, _| self.core.sip.is_running(*client_tx));
         self.core.leave_unowned(&mut leg);
         if leg.has_unknown_session() {
             self.core.release_media(&mut leg);

@@ -27,8 +27,8 @@ use crate::{
     incarnation::Incarnation,
     io::{Note, Output, Side, Ticket},
     leg::{
-        Leg, Stage, TimerKind, home::AwaitingLeg, missed_bye::MissedBye, phone_calls::WrongPins,
-        successor::Leaving,
+        Leg, Stage, TimerKind, foreign::ForeignRequest, home::AwaitingLeg, missed_bye::MissedBye,
+        phone_calls::WrongPins, successor::Leaving,
     },
     limits::DEPARTED_MAX,
     phone_checks::PhoneChecks,
@@ -63,6 +63,8 @@ pub(crate) struct Core {
     pub(crate) pending: BTreeMap<ServerTx, LegId>,
     /// INVITEs of ours whose leg is forgotten: an answer is ended.
     pub(crate) orphans: BTreeMap<ClientTx, Orphan>,
+    /// Requests that end the calls which lost nodes were making.
+    pub(crate) foreign: BTreeMap<ClientTx, ForeignRequest>,
     /// INVITEs of callers in early media whose leg is forgotten: they still need a final answer.
     pub(crate) unanswered: Vec<ServerTx>,
     pub(crate) trunks: Trunks,
@@ -155,6 +157,7 @@ impl Core {
             owners: BTreeMap::new(),
             pending: BTreeMap::new(),
             orphans: BTreeMap::new(),
+            foreign: BTreeMap::new(),
             unanswered: Vec::new(),
             trunks: Trunks::default(),
             unowned: Unowned::new(),

@@ -92,6 +92,7 @@ impl CallControl {
             }
             Event::Response { client_tx, owner, response, source } => {
                 self.core.trunks.hear(client_tx, source);
+                self.follow_foreign(now, client_tx, owner, &response);
                 self.responded(now, client_tx, owner, Some(&response));
             }
             Event::Timeout { client_tx, owner } | Event::TransportFailed { client_tx, owner } => {
@@ -104,6 +105,7 @@ impl CallControl {
             Event::ServerTimeout { .. } | Event::ServerTransportFailed { .. } => {}
             Event::Terminated { transaction: TransactionId::Client(tx) } => {
                 self.core.orphans.remove(&tx);
+                self.core.foreign.remove(&tx);
                 self.core.trunks.transaction_ended(tx);
             }
             Event::Terminated { transaction: TransactionId::Server(_) } => {}

@@ -55,6 +55,7 @@ impl CallControl {
         self.registrar.forget_all(&mut self.core, now);
         self.core.sip.drop_all_client_transactions();
         self.core.orphans.clear();
+        self.core.foreign.clear();
         self.begin_epoch(now, grant, Side::Cluster);
     }
 

@@ -581,7 +581,7 @@ pub struct Load {
     pub timers: usize,
     /// Questions to the shell that are not answered yet.
     pub tickets: usize,
-    /// INVITEs whose leg is forgotten; an answer is ended.
+    /// Requests whose response may call for a BYE: INVITEs of forgotten legs, and what ends the INVITEs of lost nodes.
     pub orphans: usize,
     /// Calls of phones that may belong to nobody.
     pub unowned: usize,

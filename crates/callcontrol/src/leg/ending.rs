@@ -3,8 +3,8 @@
 use tandem_cluster::{command::LegEnd, leg::EndCause, outgoing::CallResult, view::Goal};
 use tandem_sip::{
     dialog::{Dialog, RequestParts, Security},
-    message::{CSeq, CallId, HeaderName, Method, Reason, Request, Response, StatusCode},
-    transaction::{ClientTx, Hop, build_cancel},
+    message::{HeaderName, Method, Reason, Request, Response, StatusCode},
+    transaction::{ClientTx, Hop},
 };
 
 use super::{
@@ -209,45 +209,6 @@ impl Core {
         let mut ack = dialog.ack(invite.cseq.number, &invite.headers, None);
         self.sip.send_ack(&mut ack, hop);
         Some((dialog, ack))
-    }
-
-    /// Cancels the INVITE that a lost node may have sent for this leg, and probes the phone.
-    pub(crate) fn cancel_foreign(&mut self, now: Now, leg: &mut Leg) {
-        let invitation = leg.view.as_ref().and_then(|view| view.leg.invitation.clone());
-        let mut waiting = Vec::new();
-        if let Some(invitation) = invitation
-            && leg.turn_to_invited()
-        {
-            let invite = self.invite_skeleton(leg, &invitation);
-            self.cancel_foreign_others(now, leg);
-            let hop = hop_of(self, leg);
-            let mut requests = vec![build_cancel(&invite, &[Reason::q850(16)])];
-            // The phone may have answered before the log knew. Then only a BYE ends the call.
-            let dialog = leg.sip.dialog.as_mut();
-            requests.extend(dialog.and_then(|d| d.request(Method::Bye, Default::default()).ok()));
-            requests.push(self.sign_of_life(invite));
-            for request in requests {
-                match self.sip.send_request(now.instant, request, &hop, leg.owner) {
-                    Ok(client_tx) => waiting.push(client_tx),
-                    Err(error) => self.unexpected(leg.id, error),
-                }
-            }
-        }
-        leg.stage = Stage::Ending(Ending::Foreign { waiting });
-        if matches!(&leg.stage, Stage::Ending(Ending::Foreign { waiting }) if waiting.is_empty()) {
-            self.ended(leg, LegEnd::Done);
-        }
-    }
-
-    /// An out-of-dialog OPTIONS to the target of this INVITE.
-    fn sign_of_life(&mut self, invite: Request) -> Request {
-        let mut options = invite;
-        options.method = Method::Options;
-        options.vias.clear();
-        options.cseq = CSeq { number: 1, method: Method::Options };
-        options.from.set_tag(self.prng.token());
-        options.call_id = CallId::random(&mut self.prng);
-        options
     }
 }
 

@@ -27,7 +27,7 @@ use crate::{
 /// An event of a leg that must be reported to the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Fact {
-    /// The phone rings.
+    /// The phone has named its tag: it rings, or it was answered without that.
     Ringing,
     /// The phone was answered, after so many milliseconds.
     Answered { ring_ms: u64 },
@@ -120,6 +120,8 @@ impl Core {
 
     /// Proposes the oldest fact, unless one is in flight.
     pub(crate) fn tell_next(&mut self, leg: &mut Leg) {
+        // The ACK leaves before the answer is proposed, because a node that adopts an answered leg sends none.
+        self.ack_if_tag_is_logged(leg);
         if leg.telling.is_some() || self.incarnation.is_none() || leg.is_local() {
             return;
         }
@@ -141,9 +143,12 @@ impl Core {
         let (id, epoch) = (leg.id, leg.epoch);
         Some(match fact {
             Fact::Ringing => {
-                let Stage::Inviting(invite) = &leg.stage else { return None };
-                let early = invite.rang.as_ref()?;
-                let dialog = record::dialog(leg, early, Reserved::now(&leg.sip, early));
+                let dialog = match &leg.stage {
+                    Stage::Inviting(invite) => invite.rang.as_ref()?,
+                    Stage::Established => leg.sip.dialog.as_ref()?,
+                    _ => return None,
+                };
+                let dialog = record::dialog(leg, dialog, Reserved::now(&leg.sip, dialog));
                 Command::LegRinging(LegFact { leg: id, epoch, fact: Ringing { dialog } })
             }
             Fact::Answered { ring_ms } => {

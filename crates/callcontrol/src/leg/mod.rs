@@ -11,6 +11,7 @@ pub(crate) mod early;
 pub(crate) mod encryption;
 pub(crate) mod ending;
 pub(crate) mod facts;
+pub(crate) mod foreign;
 pub(crate) mod home;
 pub(crate) mod in_dialog;
 pub(crate) mod isolation;
@@ -75,7 +76,7 @@ use keys::Keys;
 pub(crate) use media_side::{AudioState, MediaSide};
 use phone_calls::Dialled;
 pub(crate) use sip_side::{
-    ConnectionState, OkSent, PeerProbe, Reach, Reinvite, ReinviteReason, SipSide,
+    ConnectionState, HeldAck, OkSent, PeerProbe, Reach, Reinvite, ReinviteReason, SipSide,
 };
 pub(crate) use timer_kind::TimerKind;
 use visit::VisitSide;

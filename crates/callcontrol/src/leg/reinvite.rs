@@ -136,6 +136,8 @@ impl Core {
         if leg.is_given_away() || method == Method::Bye && !leg.may_be_hung_up() {
             return None;
         }
+        // No request may overtake the ACK.
+        self.send_held_ack(leg);
         let Ok(request) = leg.sip.dialog.as_mut()?.request(method, parts) else {
             // All numbers that the log has reserved are used.
             self.reserve_ahead(leg);

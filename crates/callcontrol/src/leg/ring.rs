@@ -1,8 +1,11 @@
 //! Rings an agent's phone: from the offer in the log to an answered dialog. A callback reaches the caller the
 //! same way, through a trunk.
 //!
-//! We acknowledge the answer at once and play a beep while the accept is committed (one or two round trips).
+//! We acknowledge the answer and play a beep while the accept is committed (one or two round trips).
 //! The audio is bridged once the log accepts the answer (invariant R4).
+//!
+//! The ACK waits until the log has the phone's tag, which it usually has from the 180. If this node dies, a phone with
+//! an ACK stays in its call until another node sends a BYE with that tag. A phone without one hangs up by itself.
 
 use std::{net::SocketAddr, time::Duration};
 
@@ -28,7 +31,8 @@ use tandem_sip::{
 };
 
 use super::{
-    CancelledFor, Ending, Heard, Invite, Kind, Leg, MediaSide, Reach, SipSide, Stage, TimerKind,
+    CancelledFor, Ending, Heard, HeldAck, Invite, Kind, Leg, MediaSide, Reach, SipSide, Stage,
+    TimerKind,
     admission::{media_at, sip_transport},
     encryption::Socket,
     facts::Fact,
@@ -221,8 +225,11 @@ impl Core {
         }
     }
 
-    /// Acknowledges a 2xx to our first INVITE at once, before the log decides on it.
+    /// Handles a 2xx to our first INVITE.
     pub(crate) fn phone_answers(&mut self, now: Now, leg: &mut Leg, response: &Response) {
+        if leg.sip.held_ack.as_ref().is_some_and(|held| held.answer.to_tag() == response.to_tag()) {
+            return;
+        }
         let hop = hop_of(self, leg);
         match leg.sip.acks.on_2xx(response) {
             TwoXx::New => {}
@@ -257,14 +264,14 @@ impl Core {
             // 3261 section 13.3.1.4).
             return self.phone_failed(leg, Some(response.status));
         };
-        let mut ack = dialog.ack(invite.request.cseq.number, &invite.request.headers, None);
+        let is_tag_reported = invite.cancel.is_none()
+            && invite.rang.as_ref().is_some_and(|early| early.id() == dialog.id());
+        let ack = dialog.ack(invite.request.cseq.number, &invite.request.headers, None);
         self.dialogs.insert(dialog.id().clone(), leg.id);
         leg.sip.dialog = Some(dialog);
         // A carrier's proxy may have passed the INVITE on and stay out of the call (RFC 3261 section 16.6).
         take_peer(leg);
-        let hop = hop_of(self, leg);
-        self.sip.send_ack(&mut ack, &hop);
-        leg.sip.acks.keep(response, &ack);
+        leg.sip.held_ack = Some(Box::new(HeldAck { answer: response.clone(), ack }));
         leg.sip.timer = session_timer::judge_response(response).ok().flatten();
         leg.sip.refreshed = now.instant;
         self.start_session_timer(leg);
@@ -280,6 +287,10 @@ impl Core {
         // This includes an answer that crossed our CANCEL after the ring time. The log decides whether it
         // counts.
         leg.stage = Stage::Established;
+        if !is_tag_reported {
+            self.tell(leg, Fact::Ringing);
+        }
+        self.ack_if_tag_is_logged(leg);
         if let Some(LegRole::Agent { agent, .. }) = leg.view.as_ref().map(|view| view.leg.role) {
             self.phone_checks.forget(agent);
         }
@@ -288,6 +299,18 @@ impl Core {
         let ring_ms = u64::try_from(ring_ms).unwrap_or(u64::MAX);
         self.pass_answer(leg, &response.headers);
         self.tell(leg, Fact::Answered { ring_ms });
+    }
+
+    pub(crate) fn ack_if_tag_is_logged(&mut self, leg: &mut Leg) {
+        if !leg.unheard().any(|fact| fact == Fact::Ringing) {
+            self.send_held_ack(leg);
+        }
+    }
+
+    pub(crate) fn send_held_ack(&mut self, leg: &mut Leg) {
+        let Some(mut held) = leg.sip.held_ack.take() else { return };
+        self.sip.send_ack(&mut held.ack, &hop_of(self, leg));
+        leg.sip.acks.keep(&held.answer, &held.ack);
     }
 
     /// Reads the phone's SDP answer; false when it is missing or unusable.

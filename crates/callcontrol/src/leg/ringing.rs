@@ -8,7 +8,7 @@
 use tandem_cluster::binding::PhoneTarget;
 use tandem_sip::{
     message::{HeaderName, Reason, Request, Response, StatusCode},
-    transaction::{ClientTx, Hop, build_cancel},
+    transaction::{ClientTx, Hop},
 };
 
 use super::{
@@ -17,7 +17,7 @@ use super::{
     ring::{fit_to_transport, phone_address},
 };
 use crate::{
-    core::{Core, NO_OWNER, Orphan},
+    core::{Core, Orphan},
     io::Now,
 };
 
@@ -180,21 +180,6 @@ impl Core {
         if self.sip.cancel(now.instant, other.client_tx, &[why.reason()]).is_ok() {
             let hop = self.hop_to(&other.at);
             self.orphans.insert(other.client_tx, Orphan { invite: other.request, hop });
-        }
-    }
-
-    /// Cancels what a lost node sent to the agent's other phones. Nobody waits for their answers.
-    pub(crate) fn cancel_foreign_others(&mut self, now: Now, leg: &Leg) {
-        let Some(view) = &leg.view else { return };
-        let Some(invitation) = &view.leg.invitation else { return };
-        for phone in &view.other_phones {
-            let at = PhoneAt::of(phone, self.settings.udp);
-            let invite = self.invite_to(leg, invitation, phone, at.transport);
-            let cancel = build_cancel(&invite, &[CancelledFor::Ended.reason()]);
-            let hop = self.hop_to(&at);
-            if let Err(error) = self.sip.send_request(now.instant, cancel, &hop, NO_OWNER) {
-                self.unexpected(leg.id, error);
-            }
         }
     }
 

@@ -9,7 +9,7 @@ use tandem_sip::{
         AckKeeper, Dialog, Glare, OkRetransmission,
         session_timer::{SessionTimer, SessionTimerPolicy},
     },
-    message::Response,
+    message::{Request, Response},
     sdp::{LocalDescription, Negotiated, OfferedMedia},
     transaction::{ClientTx, ConnectionId, Flow, ServerTx, is_behind_nat},
 };
@@ -25,6 +25,13 @@ pub(crate) struct OkSent {
     pub(crate) again: OkRetransmission,
     /// Our offer in it, when the INVITE had none: the answer comes with the ACK.
     pub(crate) offered: Option<OfferedMedia>,
+}
+
+/// The 2xx to our first INVITE, and its ACK, which waits until the log has the peer's tag.
+#[derive(Debug)]
+pub(crate) struct HeldAck {
+    pub(crate) answer: Response,
+    pub(crate) ack: Request,
 }
 
 /// A re-INVITE of ours.
@@ -79,6 +86,7 @@ pub(crate) struct SipSide {
     /// Our first INVITE, kept after its answer because forked phones may answer it too.
     pub(crate) invited: Option<ClientTx>,
     pub(crate) acks: AckKeeper,
+    pub(crate) held_ack: Option<Box<HeldAck>>,
     /// The ACK for the last 2xx to one of our re-INVITEs, and its CSeq number.
     pub(crate) last_ack: Option<(u32, Bytes)>,
     pub(crate) probe: Option<PeerProbe>,
@@ -168,6 +176,7 @@ impl SipSide {
             reinvite: None,
             invited: None,
             acks: AckKeeper::new(),
+            held_ack: None,
             last_ack: None,
             probe: None,
             silent_since: None,

@@ -17,10 +17,10 @@ use crate::world::{
 };
 
 /// Carol's phone, which is known by its number.
-const CAROL: &str = "4477009001";
+pub const CAROL: &str = "4477009001";
 
 /// Carol calls at node 1, and can be called by nodes 2 and 3.
-fn center(seed: u64) -> World {
+pub fn center(seed: u64) -> World {
     let mut world = World::center(seed, Net::clean());
     let queue = QueueSpec { wrap_up: Millis(0), ..QueueSpec::named(name("sales")) };
     let callback =
@@ -43,7 +43,7 @@ fn promised(seed: u64) -> World {
     promised_in(center(seed))
 }
 
-fn promised_in(mut world: World) -> World {
+pub fn promised_in(mut world: World) -> World {
     world.ua(CAROL).invite(NUMBER);
     world.expect(5_000, "she waits", |w| w.see(CAROL).is_up());
     world.run(500);

@@ -19,6 +19,7 @@ mod facts;
 mod feature_codes;
 mod flows;
 mod kept_seeds;
+mod lost_invites;
 mod outside_limits;
 mod phones;
 mod planned;

@@ -260,9 +260,7 @@ fn an_answer_that_died_with_its_node() {
         world.expect(10_000, "bob talks", |w| w.connected() == 1 && w.see("bob").is_up());
         world.ua("carol").hang_up();
         world.run(40_000);
-        if slow == 0 {
-            assert!(world.see("amy").calls[0].ended_by_peer, "{}", world.describe());
-        }
+        assert!(world.see("amy").calls[0].ended_by_peer, "{}", world.describe());
         world.ua("amy").hang_up();
         all_over(&mut world);
     }
@@ -496,6 +494,7 @@ fn answered_in_vain(seed: u64, stop: impl FnOnce(&mut World)) -> World {
     world.add_caller("carol", 1);
     world.add_agent("amy", 2);
     world.ua("amy").plan.invited = Reaction::Answers(400, 1);
+    world.ua("amy").plan.cancelled = OnCancel::HidesTag;
     world.ua("carol").invite(NUMBER);
     world.expect(5_000, "amy is invited", |w| w.see("amy").calls.len() == 1);
     stop(&mut world);

@@ -325,7 +325,7 @@ fn end_all(world: &mut World, features: &Features) -> bool {
             world.ua(caller).hang_up();
         }
     }
-    // A phone whose answer died with its node knows of no end.
+    // A phone that no BYE has reached during the faults knows of no end.
     for who in people(features).filter(|who| !CALLERS.contains(who)) {
         world.ua(who).hang_up();
     }

@@ -161,7 +161,8 @@ fn challenges_are_answered() {
     play.end();
 }
 
-// Goal: another node cancels the very INVITE that a lost node sent last, after a failover and a challenge.
+// Goal: another node cancels the very INVITE that a lost node sent last, after a failover and a challenge. It hangs
+// up the call whose tag the response names, and answers one challenge for that.
 #[test]
 fn any_node_can_cancel() {
     let mut play = center(5);
@@ -179,6 +180,23 @@ fn any_node_can_cancel() {
     };
     assert_eq!(names(&cancel), names(&invite));
     assert_eq!((invite.to, invite.msg.cseq().0), (at(B), 3));
+    // The Via names the dead node, and its `rport` leads to the one that has sent the CANCEL.
+    let leg = play.world.log.machine.legs().iter().find(|leg| leg.role == LegRole::Caller);
+    let taker = leg.unwrap().owner.node.0;
+    let mut headers =
+        ["To", "Via", "From", "Call-ID", "CSeq"].map(|name| (name, cancel.msg.get(name)));
+    headers[0].1.push_str(";tag=far");
+    let ok = crate::world::text::compose("SIP/2.0 200 OK", &headers, "");
+    play.world.send_datagram(cancel.to, play.world.nodes[&taker].udp, ok);
+    let bye = play.take("BYE");
+    assert_eq!((bye.to, bye.msg.tag_of_to()), (at(B), Some("far".into())));
+    play.respond(&bye, 407, &[CHALLENGE], "");
+    let again = play.take("BYE");
+    assert!(is_authorized(&again.msg, "Proxy-Authorization"), "{again:?}");
+    assert_eq!(again.msg.cseq().0, bye.msg.cseq().0 + 1);
+    play.respond(&again, 407, &[CHALLENGE], "");
+    play.run(1_000);
+    assert!(!play.has("BYE"));
 }
 
 // Goal: each reliable provisional response gets one PRACK, in order. The waiting agent hears the carrier's early media

@@ -158,7 +158,10 @@ impl Ua {
 
     pub(super) fn cancelled(&mut self, from: SocketAddr, msg: &Msg) {
         let found = self.calls.iter().position(|call| {
-            call.state == State::Ringing
+            // The transaction outlives its 2xx (RFC 6026 section 7.1).
+            let is_accepted = self.plan.cancelled != OnCancel::HidesTag
+                && call.answered.is_some_and(|at| self.now < at + T1X64);
+            (call.state == State::Ringing || is_accepted)
                 && call.invite.as_ref().is_some_and(|(invite, _)| {
                     invite.branch() == msg.branch()
                         && invite.get("Via") == msg.get("Via")
@@ -171,12 +174,19 @@ impl Ua {
         match (found, self.plan.cancelled) {
             (_, OnCancel::Deaf) => {}
             (None, _) => self.respond(from, msg, 481, "", None),
+            (Some(index), _) if self.calls[index].state != State::Ringing => {
+                self.respond(from, msg, 200, "", Some(index));
+            }
             (Some(index), OnCancel::Obeys) => {
+                self.respond(from, msg, 200, "", Some(index));
+                self.answer_invite(index, 487);
+            }
+            (Some(index), OnCancel::HidesTag) => {
                 self.respond(from, msg, 200, "", None);
                 self.answer_invite(index, 487);
             }
             (Some(index), OnCancel::Answers) => {
-                self.respond(from, msg, 200, "", None);
+                self.respond(from, msg, 200, "", Some(index));
                 self.answer_invite(index, 200);
             }
         }

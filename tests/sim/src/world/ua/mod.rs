@@ -31,7 +31,7 @@ pub struct Plan {
     pub bye: Respond,
     /// To UPDATE.
     pub updated: Respond,
-    /// To CANCEL while it rings.
+    /// To CANCEL.
     pub cancelled: OnCancel,
     /// ACKs to 2xx that are not sent.
     pub acks_lost: u32,
@@ -78,8 +78,10 @@ pub enum Respond {
 /// How a CANCEL is taken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OnCancel {
-    /// 487.
+    /// 487 if it still rings. The 200 to the CANCEL has the call's tag, also after an answer (RFC 3261 section 9.2).
     Obeys,
+    /// As a proxy does: the 200 has another tag, and an answered INVITE is unknown.
+    HidesTag,
     /// The user answers at the same moment: 200 to the INVITE.
     Answers,
     /// The CANCEL never arrives.
