@@ -1,7 +1,7 @@
 //! Dispatches SIP events to their legs.
 
 use tandem_cluster::{ids::LegId, node::Duty};
-use tandem_routing::{entity::SiteState, settings::ENCRYPTION_SINCE};
+use tandem_routing::{entity::SiteState, versions::ENCRYPTION_SINCE};
 use tandem_sip::{
     dialog::DialogId,
     message::{Message, Method, Request, Response, StatusCode},

@@ -21,9 +21,6 @@ use crate::{
     leg::{DialogRecord, MediaRecord},
 };
 
-/// The machine version that brought conversations.
-pub const CONVERSATIONS_SINCE: u16 = 6;
-
 /// A call whose agent has asked for something.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Conversation {

@@ -19,6 +19,7 @@ use tandem_routing::{
     table::{RowChange, Table, TableTag, row_key},
     tables,
     time::{ClusterTime, UtcMillis},
+    versions::FEED_SINCE,
 };
 
 use crate::{
@@ -31,7 +32,7 @@ use crate::{
     conversion::Conversion,
     drill::{Drill, DrillSchedule, StepReport, TestCalls},
     emergency::EmergencyCall,
-    feed::{Draft, FEED_SINCE, FeedHead},
+    feed::{Draft, FeedHead},
     figures::{NumberInterval, OpenQuarter},
     history::{EndedContact, clock::FormerClock, erasure::Erasure, record::Passage},
     ids::{Epoch, GroupId, LegId, NodeId, PhoneId},
@@ -51,7 +52,7 @@ use crate::{
     visit::{Announcement, RecordedPart, Visit, VisitInterval},
 };
 
-pub use tandem_routing::table::MACHINE_VERSION;
+pub use tandem_routing::versions::MACHINE_VERSION;
 
 /// What one entry came to.
 #[derive(Debug, Default)]

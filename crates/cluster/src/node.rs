@@ -11,6 +11,7 @@ use tandem_routing::{
     row_map::Ordered,
     table::{Row, TableTag},
     time::ClusterTime,
+    versions::DUTY_SINCE,
 };
 
 use crate::{
@@ -18,9 +19,6 @@ use crate::{
     ids::{BootId, ClusterId, DiskId, Epoch, NodeId, SiteId, TenantId},
     leg::{Endpoint, Transport},
 };
-
-/// The machine version with which nodes have a [`Duty`].
-pub const DUTY_SINCE: u16 = 3;
 
 /// Facts about the cluster as a whole: one row.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]

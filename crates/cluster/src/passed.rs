@@ -18,9 +18,6 @@ use crate::{
     machine::Machine,
 };
 
-/// The machine version since which Max-Forwards passes, and a flow does not send out a call that has come back.
-pub const LOOPS_SINCE: u16 = 8;
-
 /// The headers that pass. Appended to, never reordered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PassedName {

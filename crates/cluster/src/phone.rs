@@ -18,9 +18,6 @@ use crate::{
     seal::Sealed,
 };
 
-/// The machine version that brought shared phones and feature codes.
-pub const PHONES_SINCE: u16 = 6;
-
 /// An agent at a shared phone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seat {

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use tandem_routing::{
     settings::{Kind, Value, center::KEEP_CONVERSATIONS_MS},
     time::Millis,
+    versions::REACH_SINCE,
 };
 
 use crate::{
@@ -15,9 +16,6 @@ use crate::{
     machine::Machine,
     node::Node,
 };
-
-/// The machine version from which legs go home, silent phones are reported, and failed phones are checked.
-pub const REACH_SINCE: u16 = 7;
 
 /// The running node that the peer of a leg has talked to by itself.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -6,29 +6,30 @@
 #![deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
 
 use tandem_routing::{
-    MESSAGES_SINCE,
     command::DeclineCause,
-    settings::{ALONE_SINCE, ENCRYPTION_SINCE, FLOWS_SINCE, HISTORY_SINCE},
+    versions::{
+        ACCESS_SINCE, ALONE_SINCE, CONVERSATIONS_SINCE, DRILLS_SINCE, DUTY_SINCE, ENCRYPTION_SINCE,
+        FLOWS_SINCE, HISTORY_SINCE, LOOPS_SINCE, MESSAGES_SINCE, OUTGOING_SINCE, PHONES_SINCE,
+        PROMPTS_SINCE, REACH_SINCE, RECORDING_SINCE, TRUNKS_SINCE,
+    },
 };
 
 use crate::{
-    access::{ACCESS_SINCE, AccessCommand},
+    access::AccessCommand,
     alone::MergeCommand,
     command::{Command, DutySpec, Evidence, LegEnd, Rejection},
-    conversation::{AgentRequest, CONVERSATIONS_SINCE, RequestId, ReturnNews, Target},
-    drill::{DRILLS_SINCE, DrillCommand, Kind, Step},
+    conversation::{AgentRequest, RequestId, ReturnNews, Target},
+    drill::{DrillCommand, Kind, Step},
     history::HistoryCommand,
     leg::{DialogRecord, Protection, Transport},
-    node::DUTY_SINCE,
-    outgoing::{OUTGOING_SINCE, OutgoingCommand},
+    outgoing::OutgoingCommand,
     oversight::{Mode, SupervisorRequest},
-    passed::{LOOPS_SINCE, PassedHeader, PassedName},
-    phone::{Code, PHONES_SINCE, PhoneCommand},
-    prompt::{Languages, PROMPTS_SINCE, PromptCommand},
-    reach::REACH_SINCE,
-    recording::{RECORDING_SINCE, RecordingCommand, Unfit},
+    passed::{PassedHeader, PassedName},
+    phone::{Code, PhoneCommand},
+    prompt::{Languages, PromptCommand},
+    recording::{RecordingCommand, Unfit},
     schedule::ScheduleCommand,
-    trunk::{Health, Registration, TRUNKS_SINCE},
+    trunk::{Health, Registration},
     visit::VisitEvent,
 };
 

@@ -18,9 +18,9 @@ use tandem_routing::{
     entity::{Calendar, Number, Queue, SiteState},
     flows::{Announced, Treatment},
     name::{CallerNumber, Name},
-    settings::FLOWS_SINCE,
     state::Rows,
     time::{ClusterTime, Millis},
+    versions::FLOWS_SINCE,
 };
 
 use crate::{

@@ -20,9 +20,6 @@ use crate::{
     seal::Sealed,
 };
 
-/// The machine version that knows these rows and their commands.
-pub const TRUNKS_SINCE: u16 = 6;
-
 /// A leg that a configured trunk carries. These rows count against the trunk's capacity.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrunkLeg {

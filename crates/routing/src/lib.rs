@@ -32,6 +32,7 @@ pub mod strategy;
 pub mod table;
 pub mod time;
 pub mod trunk;
+pub mod versions;
 
 mod apply;
 mod index;
@@ -39,8 +40,8 @@ mod matching;
 pub mod reach;
 
 pub use apply::{
-    AgentPhone, Arrival, CallerLeg, Comes, Destination, Engaged, Hold, Listening, MESSAGES_SINCE,
-    NoOutcome, Parties, SettingsOutcome, TakenIn,
+    AgentPhone, Arrival, CallerLeg, Comes, Destination, Engaged, Hold, Listening, NoOutcome,
+    Parties, SettingsOutcome, TakenIn,
 };
 
 // The unit tests share the naive model with the scenarios, where this crate has its outside name.

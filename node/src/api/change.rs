@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tandem_cluster::{
-    access::{ACCESS_SINCE, AccessCommand, AccessRejection},
+    access::{AccessCommand, AccessRejection},
     audit::{Note, Thing, Verdict},
     command::{Command, Outcome, Rejection, Reply},
     conversation::Refusal,
@@ -12,10 +12,10 @@ use tandem_cluster::{
     limits::IDEMPOTENCY_KEY_LEN_MAX,
     prompt::PromptRejection,
 };
-use tandem_routing::NoOutcome;
 use tandem_routing::command::{
     Command as QueueCommand, Rejection as QueueRejection, Reply as QueueReply,
 };
+use tandem_routing::{NoOutcome, versions::ACCESS_SINCE};
 use tonic::{Code, Status};
 
 use super::Api;

@@ -9,12 +9,12 @@ use tandem_cluster::{
     machine::Machine,
     oversight::Consent,
     recording::{
-        About, Progress, RECORDING_SINCE, RecordingCommand, Scene,
+        About, Progress, RecordingCommand, Scene,
         catalog::{Made, Stored},
     },
 };
 use tandem_proto::{api::v1::ResealReply, cluster::v1 as wire};
-use tandem_routing::{name::CallerNumber, time::Millis};
+use tandem_routing::{name::CallerNumber, time::Millis, versions::RECORDING_SINCE};
 use tonic::Status;
 
 use super::{

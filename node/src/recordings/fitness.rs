@@ -6,7 +6,8 @@ use std::{
     time::Duration,
 };
 
-use tandem_cluster::recording::{RECORDING_SINCE, RecordingCommand, Unfit};
+use tandem_cluster::recording::{RecordingCommand, Unfit};
+use tandem_routing::versions::RECORDING_SINCE;
 
 use super::Store;
 use crate::{

@@ -9,11 +9,11 @@ use std::{
 use tandem_cluster::{
     ids::{ContactId, NodeId},
     recording::{
-        About, RECORDING_SINCE, RecordingCommand, Stretch,
+        About, RecordingCommand, Stretch,
         catalog::{Entry, Made, Stored},
     },
 };
-use tandem_routing::time::Millis;
+use tandem_routing::{time::Millis, versions::RECORDING_SINCE};
 use tonic::Status;
 
 use super::{

@@ -130,6 +130,24 @@ fn seeds_with_lone_sites() {
     }
 }
 
+// Goal: a first look after a change, for `cargo xtask check`: nothing breaks in two runs of each kind.
+#[test]
+fn a_few_seeds_of_each_kind() {
+    for kind in [
+        0,
+        conversations::FIRST_SEED,
+        flows::FIRST_SEED,
+        trunks::FIRST_SEED,
+        drills::FIRST_SEED,
+        encryption::FIRST_SEED,
+        oversight::FIRST_SEED,
+        calling::FIRST_SEED,
+        alone::FIRST_SEED,
+    ] {
+        play(kind + first_seed(), 2);
+    }
+}
+
 /// Returns the sums of what the tests count.
 fn play(first: u64, count: u64) -> Report {
     let mut sums = Report::default();

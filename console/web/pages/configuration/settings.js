@@ -111,7 +111,9 @@ function Thing({ definition, name, json }) {
   const draft = over(json);
   const setDraft = (/** @type {Draft} */ next) => {
     const changed = definition.inner.filter(({ key }) => fieldsOf(next)[key] !== draft[key]);
-    setEdited({ ...edited, ...Object.fromEntries(changed.map(({ key }) => [key, fieldsOf(next)[key]])) });
+    // A flag that an upgrade has turned on stays on unless the document says `false`.
+    const said = changed.map(({ key, shape }) => [key, fieldsOf(next)[key] ?? (shape === "flag" ? false : undefined)]);
+    setEdited({ ...edited, ...Object.fromEntries(said) });
   };
   const { remove, setPassword } = KINDS[definition.key] ?? {};
   const [naming, ...settings] = definition.inner;

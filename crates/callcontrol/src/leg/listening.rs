@@ -17,7 +17,7 @@ use tandem_flow::{
     limits::LISTENER_CHOOSES_MS,
     play::{Piece, Play, Start, Then},
 };
-use tandem_routing::MESSAGES_SINCE;
+use tandem_routing::versions::MESSAGES_SINCE;
 
 use super::{
     Leg,

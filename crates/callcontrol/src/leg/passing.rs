@@ -14,9 +14,10 @@
 use tandem_cluster::{
     leg::{LegRole, Transport},
     limits::{PASSED_BYTES_MAX, PASSED_HEADERS_MAX},
-    passed::{LOOPS_SINCE, PassedHeader, PassedIn, PassedName},
+    passed::{PassedHeader, PassedIn, PassedName},
     signalling::Shown,
 };
+use tandem_routing::versions::{LOOPS_SINCE, PASS_PRIVATE_SINCE};
 use tandem_sip::{
     identity::{self, Presentation, Trust},
     limits::MAX_FORWARDS_INITIAL,
@@ -180,7 +181,11 @@ impl Core {
         };
         let gets_private = matches!(leg.kind, Kind::Caller(_) | Kind::CalledBack(_))
             && match self.trunk_state(leg) {
-                Some(line) => line.trunk.pass_private && line.trust() == Trust::Trusted,
+                Some(line) => {
+                    // Before there is the setting, the nodes of the earlier release pass them too.
+                    let is_too_early = self.trunks.machine_version < PASS_PRIVATE_SINCE;
+                    (is_too_early || line.trunk.pass_private) && line.trust() == Trust::Trusted
+                }
                 None => {
                     let own = self.settings.trunk_of(leg.sip.peer.ip());
                     own.is_some_and(|(_, trunk)| trunk.trust == Trust::Trusted)

@@ -15,14 +15,11 @@ mod trial;
 
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Instant};
 
-use tandem_cluster::{
-    command::Command,
-    seal,
-    trunk::{TRUNKS_SINCE, password_context},
-};
+use tandem_cluster::{command::Command, seal, trunk::password_context};
 use tandem_routing::{
     name::Name,
     trunk::{Identity, Transport as TrunkTransport, Trunk},
+    versions::TRUNKS_SINCE,
 };
 use tandem_sip::{
     auth::DigestClient,

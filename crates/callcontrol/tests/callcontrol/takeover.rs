@@ -339,7 +339,7 @@ fn a_node_that_stops_within_its_lease() {
 // answered, anything else is not told that its call is over. Here no leg goes home, because not all nodes are upgraded.
 #[test]
 fn requests_to_the_node_that_lost_the_leg() {
-    let mut world = World::of_last_release(11, Net::clean(), 3_600_000).with_queue();
+    let mut world = World::founded(11, Net::clean(), 2, 3_600_000).with_queue();
     world.add_caller("carol", 1);
     world.add_agent("amy", 2);
     world.ua("carol").invite(NUMBER);

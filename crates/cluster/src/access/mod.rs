@@ -22,9 +22,6 @@ pub use self::{
 };
 use crate::{audit::Note, command::Command, feed::At, ids::TenantId, seal::Sealed};
 
-/// The machine version that brought users, tokens, webhooks and the audit.
-pub const ACCESS_SINCE: u16 = 9;
-
 /// What somebody's work is. The API's `.proto` says which roles may make each call. Appended to, never reordered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Role {

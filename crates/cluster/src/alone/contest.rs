@@ -8,9 +8,10 @@ use tandem_routing::{
     name::Name,
     table::Table,
     time::ClusterTime,
+    versions::OTHER_SITES_SINCE,
 };
 
-use super::{Absence, Figure, OTHER_SITES_SINCE, Past, Sums};
+use super::{Absence, Figure, Past, Sums};
 use crate::{
     command::LegEnd,
     ids::{ContactId, LegId, NodeId, Ordinal, SiteId, TenantId},

@@ -34,9 +34,6 @@ use crate::{
     machine::Machine,
 };
 
-/// From this machine version on, a merge leaves another site that is still away its callers and agents.
-const OTHER_SITES_SINCE: u16 = 16;
-
 const LANE_BITS: u32 = 48;
 
 /// The ordinals that a site gives out while it is alone. Site 0 stands for the cluster itself.

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use tandem_routing::{command::Event, entity::DeviceState, name::Name};
+use tandem_routing::{command::Event, entity::DeviceState, name::Name, versions::REACH_SINCE};
 
 use crate::{
     binding::{Binding, Credential, PhoneTarget},
@@ -11,7 +11,6 @@ use crate::{
     leg::Transport,
     limits::{BINDINGS_PER_AGENT_MAX, DIALOG_TEXT_LEN_MAX},
     machine::Machine,
-    reach::REACH_SINCE,
     seal::Sealed,
 };
 

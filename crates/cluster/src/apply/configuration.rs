@@ -2,10 +2,12 @@
 
 use std::cmp::Reverse;
 
-use tandem_routing::command::{Command as QueueCommand, Event};
+use tandem_routing::{
+    command::{Command as QueueCommand, Event},
+    versions::ACCESS_SINCE,
+};
 
 use crate::{
-    access::ACCESS_SINCE,
     command::{Outcome, Rejection, Reply},
     configuration::{ApplyConfiguration, ConfigurationVersion, Document, Made, owner},
     ids::{AgentId, TenantId},

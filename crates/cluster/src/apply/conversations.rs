@@ -9,6 +9,7 @@ use tandem_routing::{
     name::{CallerNumber, Name},
     settings::{Door, Exit},
     time::Millis,
+    versions::{CONVERSATIONS_SINCE, OUTGOING_SINCE, PLAIN_REFER_SINCE, RECORDING_SINCE},
 };
 
 use crate::{
@@ -20,14 +21,10 @@ use crate::{
     ids::{AgentId, ContactId, LegEpoch, LegId, QueueId, TenantId},
     leg::{Control, EndCause, Leg, LegPhase, LegRole, Owner},
     machine::Machine,
-    outgoing::{Callee, OUTGOING_SINCE, OutgoingCall},
+    outgoing::{Callee, OutgoingCall},
     oversight::SUPERVISE_CODE,
-    recording::RECORDING_SINCE,
     records::Records,
 };
-
-/// The machine version since which a transfer to the one whom the agent has called completes that consultation.
-const PLAIN_REFER_SINCE: u16 = 8;
 
 /// A call in which an agent talks.
 struct Call {
@@ -578,7 +575,7 @@ impl Machine {
 
     /// The agent's phone may have held the call before the log connected it. Older versions missed that hold.
     pub(super) fn follow_early_hold(&mut self, contact: ContactId) {
-        if self.header().machine_version >= crate::conversation::CONVERSATIONS_SINCE {
+        if self.header().machine_version >= CONVERSATIONS_SINCE {
             self.follow_hold(contact);
         }
     }

@@ -215,6 +215,7 @@ impl Machine {
                 let in_force = header.machine_version;
                 return Err(Rejection::RowsMustBeConverted { to, in_force });
             }
+            self.queue.inherit_settings(header.machine_version, to);
             self.put_header(Header { machine_version: to, ..header });
         }
         Ok(Reply::Done)

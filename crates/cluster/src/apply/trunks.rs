@@ -5,6 +5,7 @@ use tandem_routing::{
     name::Name,
     time::Millis,
     trunk::Trunk,
+    versions::OTHERS_TRY_SINCE,
 };
 
 use crate::{
@@ -21,9 +22,6 @@ use crate::{
         TrunkStatus,
     },
 };
-
-/// The machine version from which other nodes try a registration that has failed at one.
-const OTHERS_TRY_SINCE: u16 = 8;
 
 /// Which trunks an outgoing call may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -29,9 +29,6 @@ use crate::{
     rows::rows,
 };
 
-/// The machine version that brought drills and test calls.
-pub const DRILLS_SINCE: u16 = 11;
-
 /// Drills are numbered from 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct DrillId(pub u64);

@@ -11,6 +11,7 @@ use tandem_routing::{
     name::Name,
     table::{Row, Table},
     time::ClusterTime,
+    versions::CONVERSATIONS_SINCE,
 };
 
 use super::{
@@ -18,7 +19,7 @@ use super::{
     derive::{Noting, latest},
 };
 use crate::{
-    conversation::{CONVERSATIONS_SINCE, Party, Purpose, ThirdParty},
+    conversation::{Party, Purpose, ThirdParty},
     ids::{AgentId, ContactId},
     leg::LegRole,
 };

@@ -9,6 +9,7 @@ use tandem_routing::{
     rules::Trigger,
     table::{Row, RowChange, Table},
     time::{ClusterTime, Millis},
+    versions::CAUSES_SINCE,
 };
 
 use super::{Draft, OverflowCause, Recipient, Record, Standing, Thing, What};
@@ -40,10 +41,6 @@ impl Machine {
         rows
     }
 }
-
-/// The machine version since which records tell closed and unstaffed queues from long ones, and a line that an agent of
-/// another queue ended.
-const CAUSES_SINCE: u16 = 4;
 
 /// One command being looked at.
 pub(super) struct Noting<'a> {

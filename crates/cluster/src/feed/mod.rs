@@ -35,8 +35,6 @@ use crate::{
     limits::{FEED_ROW_BYTES_MAX, FEED_ROW_RECORDS_MAX},
 };
 
-/// The machine version since which there is a feed.
-pub const FEED_SINCE: u16 = 2;
 /// Format of [`FeedRow`] that this program writes.
 const FORMAT: u8 = 1;
 

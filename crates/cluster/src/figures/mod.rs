@@ -13,9 +13,9 @@ use tandem_routing::{
     entity::{Agent, AgentInterval, LoginState, QueueInterval, SiteInterval},
     limits::{INTERVAL_MS, INTERVAL_OFF_MS},
     name::Name,
-    settings::HISTORY_SINCE,
     table::{Row, RowChange, Was},
     time::{ClusterTime, Millis, UtcMillis},
+    versions::HISTORY_SINCE,
 };
 
 use self::block::{Grain, Place, Subject};

@@ -3,8 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
-    settings::HISTORY_SINCE,
     time::{ClusterTime, UtcMillis},
+    versions::HISTORY_SINCE,
 };
 
 use crate::{ids::TenantId, limits::FORMER_CLOCKS_MAX, machine::Machine, rows::rows};

@@ -5,8 +5,8 @@ use tandem_routing::{
     command::Event,
     entity::{Contact, ContactState, EndReason, QueueInterval, contact_bytes},
     name::Name,
-    settings::HISTORY_SINCE,
     time::{ClusterTime, Millis, UtcMillis},
+    versions::HISTORY_SINCE,
 };
 
 use super::EndedContact;

@@ -11,9 +11,10 @@ use tandem_routing::{
     settings::{Ban, Door, Exit, Grant, OutsideLimits},
     table::{Row, Table},
     time::{ClusterTime, Millis},
+    versions::OUTGOING_SINCE,
 };
 
-use super::{CallResult, OUTGOING_SINCE};
+use super::CallResult;
 use crate::{
     alone::Past,
     apply::{callbacks::socket, trunks::Among},

@@ -10,7 +10,6 @@ mod placing;
 mod promises;
 
 use serde::{Deserialize, Serialize};
-pub use tandem_routing::settings::OUTGOING_SINCE;
 use tandem_routing::{
     command::{DeclineCause, Event},
     entity::{Unreached, contact_bytes},

@@ -7,13 +7,14 @@ use tandem_routing::{
     digest::row_hash,
     entity::{Channel, Contact, ContactState, contact_bytes},
     settings::{Recorded, RecordingRules},
+    versions::RECORDING_SINCE,
 };
 
 use super::{Consent, Oversight, Wish};
 use crate::{
     ids::ContactId,
     machine::Machine,
-    recording::{Missed, RECORDING_SINCE, RecordingEvent},
+    recording::{Missed, RecordingEvent},
 };
 
 /// Draws by the contact's id, so that every node draws alike.

@@ -29,9 +29,6 @@ use crate::{
     limits::{PROMPT_MS_MAX, PROMPT_PART_BYTES, PROMPTS_BYTES_MAX},
 };
 
-/// The machine version that knows prompts.
-pub const PROMPTS_SINCE: u16 = 6;
-
 /// A command that stores, names or removes a prompt.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PromptCommand {

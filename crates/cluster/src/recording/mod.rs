@@ -9,7 +9,6 @@ mod keepers;
 mod voicemail;
 
 use serde::{Deserialize, Serialize};
-pub use tandem_routing::settings::RECORDING_SINCE;
 use tandem_routing::{
     entity::contact_bytes,
     name::{CallerNumber, Name},

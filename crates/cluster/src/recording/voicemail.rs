@@ -4,9 +4,10 @@
 //! audio. If the first part finds no two stores, that message goes through the log as under earlier machine versions.
 
 use serde::{Deserialize, Serialize};
-use tandem_routing::{entity::contact_bytes, table::Table, time::Millis};
+use tandem_routing::{
+    entity::contact_bytes, table::Table, time::Millis, versions::RECORDING_SINCE,
+};
 
-use super::RECORDING_SINCE;
 use crate::{
     ids::{ContactId, LegId, TenantId},
     machine::Machine,

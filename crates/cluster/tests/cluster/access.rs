@@ -2,8 +2,8 @@
 
 use tandem_cluster::{
     access::{
-        ACCESS_SINCE, AccessCommand, AccessRejection, Attributed, Author, Grant, Origin, Proof,
-        Role, SecondFactor, TokenDigest,
+        AccessCommand, AccessRejection, Attributed, Author, Grant, Origin, Proof, Role,
+        SecondFactor, TokenDigest,
     },
     audit::{Fate, Record},
     command::{Command, Outcome, Rejection},
@@ -17,6 +17,7 @@ use tandem_routing::{
     entity::{EndReason, SiteState},
     settings::Value,
     time::{Millis, UtcMillis},
+    versions::ACCESS_SINCE,
 };
 
 use crate::common::{Sim, TENANT, admission, name};

@@ -3,7 +3,7 @@
 use crate::common::{Sim, TENANT, name};
 use tandem_cluster::{
     command::{Command, LegEnd, Outcome, Rejection, Report},
-    conversation::{AgentRequest, CONVERSATIONS_SINCE, Refusal, Target},
+    conversation::{AgentRequest, Refusal, Target},
     feed::{Consulted, What},
     ids::ContactId,
     leg::{LegRole, MediaDirection, MediaRecord},
@@ -15,6 +15,7 @@ use tandem_routing::{
     },
     entity::EndReason,
     name::CallerNumber,
+    versions::CONVERSATIONS_SINCE,
 };
 
 /// A caller talks with amy.

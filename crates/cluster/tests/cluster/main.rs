@@ -13,6 +13,7 @@ mod drills;
 mod duty;
 mod feed;
 mod histories;
+mod inherited;
 mod legs;
 mod machine;
 mod node_states;

@@ -23,10 +23,8 @@ use crate::{
     requirement::{NamedRequirement, SharedRequirement},
     rules::{NamedQueueRules, Step},
     state::State,
+    versions::OPENED_SITE_SHARES_SINCE,
 };
-
-/// The machine version since which a site that opens gets its share of those who wait already.
-const OPENED_SITE_SHARES_SINCE: u16 = 7;
 
 impl State {
     pub(super) fn put_site(&mut self, name: &Name, region: &Name) -> Result<Reply, Rejection> {

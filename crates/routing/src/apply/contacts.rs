@@ -16,8 +16,9 @@ use crate::{
     matching::Idle,
     requirement::{BoundRequirement, SharedRequirement},
     rules::{Load, Stage},
-    state::{BREAK_SINCE, State},
+    state::State,
     time::{ClusterTime, Millis},
+    versions::BREAK_SINCE,
 };
 
 /// How a contact comes to its queue.

@@ -9,10 +9,8 @@ use crate::{
     requirement::NamedRequirement,
     settings::Kind,
     state::State,
+    versions::LETTER_CASE_SINCE,
 };
-
-/// Machine version since which such names are refused. Those that exist stay.
-const LETTER_CASE_SINCE: u16 = 5;
 
 impl State {
     /// Refuses a command that brings such a name.

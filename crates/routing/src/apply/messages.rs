@@ -9,9 +9,6 @@ use crate::{
     time::Millis,
 };
 
-/// The machine version since which voicemail is not offered, and agents hear it by phone.
-pub const MESSAGES_SINCE: u16 = 8;
-
 /// What an agent's phone does that keeps calls from them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Listening {

@@ -8,8 +8,9 @@ use crate::{
     limits::{OFFER_BACKSTOP_MS, VISITED_MAX},
     name::Name,
     rules::{Target, Trigger},
-    state::{BREAK_SINCE, State},
+    state::State,
     time::Millis,
+    versions::BREAK_SINCE,
 };
 
 impl State {

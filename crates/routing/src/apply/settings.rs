@@ -61,7 +61,7 @@ impl State {
         }
         let mut after = before.clone().unwrap_or_default();
         after.insert(kind.named_by().to_owned(), name.as_str().into());
-        for change in changes {
+        for change in changes.iter().filter(|change| !self.omits_inherited(tenant, spec, change)) {
             let path = Change::path(*kind, &change.key).map_err(unfit)?;
             let in_value = || match &change.edit {
                 Edit::Set(value) | Edit::Add(value) | Edit::Remove(value) => {
@@ -126,13 +126,9 @@ impl State {
             reply = self.carry_out(group, command, events)?;
         }
         let (kind, name) = (spec.kind, spec.name.clone());
-        let values = part(kind, &after, Part::Extras);
-        self.drop_extras(kind, tenant, name.clone());
-        if !values.is_empty() {
-            let row = Extras { owner: kind.owner(tenant), kind, name, values: values.into() };
-            self.index.extras.add(&row);
-            self.extras.insert(row);
-        }
+        let mut values = part(kind, &after, Part::Extras);
+        self.keep_inherited(kind, tenant, &name, &mut values);
+        self.put_extras(kind, tenant, name, values);
         if kind == Kind::Queue
             && after.contains_key(queue::OFFER_MESSAGES.key)
             && let Some(queue) = self.queue_named(tenant, &spec.name).map(|row| row.id)
@@ -185,6 +181,15 @@ impl State {
         self.trunk_named(name).ok_or_else(|| Rejection::TrunkMustExist(name.clone()))?;
         self.drop_extras(Kind::Trunk, TenantId::CLUSTER, name.clone());
         Ok(Reply::Done)
+    }
+
+    pub(crate) fn put_extras(&mut self, kind: Kind, tenant: TenantId, name: Name, values: Values) {
+        self.drop_extras(kind, tenant, name.clone());
+        if !values.is_empty() {
+            let row = Extras { owner: kind.owner(tenant), kind, name, values: values.into() };
+            self.index.extras.add(&row);
+            self.extras.insert(row);
+        }
     }
 
     pub(crate) fn drop_extras(&mut self, kind: Kind, tenant: TenantId, name: Name) {

@@ -23,8 +23,9 @@ use crate::{
     ids::{AgentId, ContactId, OfferNumber, Ordinal, TenantId},
     name::{CallerNumber, Name},
     rules::{NamedQueueRules, Target},
-    settings::{SettingsSpec, TELEPHONY_SINCE},
+    settings::SettingsSpec,
     time::{Millis, UtcMillis},
+    versions::{FLOWS_SINCE, TELEPHONY_SINCE, WALL_CLOCK_SINCE},
 };
 
 /// What can be asked of the queue. Appended to, never reordered: the position is the encoding.
@@ -292,8 +293,8 @@ impl Command {
             | Self::CallBack { .. } => 2,
             Self::ChangeSettings { spec, .. } => spec.since(),
             Self::RemoveTrunk { .. } | Self::RemovePhone { .. } => TELEPHONY_SINCE,
-            Self::RemoveFlow { .. } => crate::settings::FLOWS_SINCE,
-            Self::SetWall { .. } => 7,
+            Self::RemoveFlow { .. } => FLOWS_SINCE,
+            Self::SetWall { .. } => WALL_CLOCK_SINCE,
         }
     }
 }

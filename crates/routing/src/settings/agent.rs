@@ -1,16 +1,20 @@
 //! The settings of an agent. Their phone's password is not a setting, so no file and no export holds it.
 
 use super::{
-    ENCRYPTION_SINCE, Kind, OUTGOING_SINCE, Opt, Options, Order, RECORDING_SINCE, Setting, Shape,
+    Kind, Opt, Options, Order, Setting, Shape,
     Shape::{List, Map, Name, OneOf, Record, Text, Whole, Written},
     Syntax,
     emergency::EMERGENCY_TRUNK_NAMES,
     outgoing::{BARRED, GRANTED_CLASSES, PREFIXES},
     trunk::POLICIES,
 };
-use crate::limits::{
-    ATTRIBUTES_PER_AGENT_MAX, CAPACITY_MAX, DISPLAY_NAME_LEN_MAX, LEVEL_MAX, QUEUES_PER_AGENT_MAX,
-    RESERVE_LEVELS_MAX, SKILLS_PER_AGENT_MAX, TENANTS_MAX, TIER_LEVEL_MAX, TIER_POSITION_MAX,
+use crate::{
+    limits::{
+        ATTRIBUTES_PER_AGENT_MAX, CAPACITY_MAX, DISPLAY_NAME_LEN_MAX, LEVEL_MAX,
+        QUEUES_PER_AGENT_MAX, RESERVE_LEVELS_MAX, SKILLS_PER_AGENT_MAX, TENANTS_MAX,
+        TIER_LEVEL_MAX, TIER_POSITION_MAX,
+    },
+    versions::{ENCRYPTION_SINCE, EXTRAS_SINCE, OUTGOING_SINCE, RECORDING_SINCE, TELEPHONY_SINCE},
 };
 
 const QUEUE: Shape = Name(Some(Kind::Queue));
@@ -23,9 +27,9 @@ settings! { AGENT:
     NAME = Setting::new("name", Name(None)).required();
     /// A name for people to read. It may have spaces and accents.
     DISPLAY_NAME = Setting::new("display_name", Text(DISPLAY_NAME_LEN_MAX))
-        .option("display-name").since(5);
+        .option("display-name").since(EXTRAS_SINCE);
     /// A note about the agent.
-    DESCRIPTION = Setting::new("description", Text(1_000)).option("description").since(5);
+    DESCRIPTION = Setting::new("description", Text(1_000)).option("description").since(EXTRAS_SINCE);
     /// The site where the agent works.
     SITE = Setting::new("site", Name(Some(Kind::Site))).required().option("site");
     /// The queues that the agent serves.
@@ -61,7 +65,7 @@ settings! { AGENT:
     ).option_as("interruptible-by", "CHANNEL=CHANNEL[,CHANNEL]").formerly("beside");
     /// The agent's extension. Colleagues dial it, and the agent signs in with it at a shared phone. It is unique within
     /// the tenant.
-    NUMBER = Setting::new("number", Written(Syntax::Digits)).option("number").since(6);
+    NUMBER = Setting::new("number", Written(Syntax::Digits)).option("number").since(TELEPHONY_SINCE);
     /// Whether the audio of the agent's calls is encrypted by SRTP, which is possible only over TLS. With `always`, their
     /// phones cannot register or call in clear.
     ENCRYPTION = Setting::new("encryption", OneOf(&POLICIES))

@@ -1,15 +1,20 @@
 //! The settings of tenants, sites and calendars.
 
 use super::{
-    ALONE_SINCE, Kind, OUTGOING_SINCE, Order, RECORDING_SINCE, Setting, Shape,
-    Shape::List,
-    Shape::{Hours, Map, Millis, Name, OneOf, Text, Whole, Written},
+    Kind, Order, Setting, Shape,
+    Shape::{Hours, List, Map, Millis, Name, OneOf, Text, Whole, Written},
     Syntax,
     emergency::EMERGENCY_TRUNK_NAMES,
     outgoing::{BARRED, GRANTED_CLASSES, PREFIXES},
     queue::HOUR_MS,
 };
-use crate::limits::SITE_WEIGHT_MAX;
+use crate::{
+    limits::SITE_WEIGHT_MAX,
+    versions::{
+        ALONE_SINCE, CALLER_LIMITS_SINCE, FLOW_QUOTAS_SINCE, OUTGOING_SINCE, REACH_SINCE,
+        RECORDING_SINCE, TELEPHONY_SINCE,
+    },
+};
 
 const COUNT: Shape = Whole(0, u32::MAX as u64);
 const DIGIT: Shape = OneOf(&["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"]);
@@ -27,21 +32,22 @@ settings! { TENANT:
     /// who enters a call flow, the callers in flows count too.
     QUOTA_CONTACTS = Setting::new("contacts", COUNT).unset_means("no quota").option("contacts");
     /// How many call flows the tenant may have.
-    QUOTA_FLOWS = Setting::new("flows", COUNT).unset_means("no quota").option("flows").since(7);
+    QUOTA_FLOWS = Setting::new("flows", COUNT).unset_means("no quota").option("flows")
+        .since(FLOW_QUOTAS_SINCE);
     /// How long all of the tenant's prompts may be together, in seconds.
     QUOTA_PROMPTS_S = Setting::new("prompts_s", COUNT)
-        .unset_means("no quota").option("prompt-seconds").since(7);
+        .unset_means("no quota").option("prompt-seconds").since(FLOW_QUOTAS_SINCE);
     /// How long all of the tenant's voicemails that wait may be together, in seconds. At the quota no further message
     /// begins, and callers take the step's way `otherwise`. A message that has begun is kept whole.
     QUOTA_VOICEMAIL_S = Setting::new("voicemail_s", COUNT)
-        .unset_means("no quota").option("voicemail-seconds").since(7);
+        .unset_means("no quota").option("voicemail-seconds").since(FLOW_QUOTAS_SINCE);
     /// How long a call that Tandem has made to an outside number may last. After a transfer it holds two of the
     /// carrier's channels, and no agent is there to end it.
     OUTSIDE_CALL_MAX_MS = Setting::new("outside_call_max_ms", Millis(60_000, 168 * HOUR_MS))
-        .default(12 * HOUR_MS).option("outside-call-max").since(7);
+        .default(12 * HOUR_MS).option("outside-call-max").since(CALLER_LIMITS_SINCE);
     /// The not-ready reason that an agent gives by dialling `*51` and a digit, as `1=lunch`.
     BREAK_REASONS = Setting::new("break_reasons", Map(&DIGIT, &Name(None), 10))
-        .option_as("break-reason", "DIGIT=REASON").since(6);
+        .option_as("break-reason", "DIGIT=REASON").since(TELEPHONY_SINCE);
     /// How long all of the tenant's recordings may be together, in seconds. At the quota no further one begins.
     QUOTA_RECORDINGS_S = Setting::new("recordings_s", COUNT)
         .unset_means("no quota").option("recording-seconds").since(RECORDING_SINCE);
@@ -90,7 +96,7 @@ settings! { SITE:
     /// the agent's phone answers another site. That keeps it in a site that is only cut off, but the caller hears
     /// silence if the site has died with its agents. 0: callers are moved to another site at once.
     KEEP_CONVERSATIONS_MS = Setting::new("keep_conversations_ms", Millis(0, 900_000))
-        .default(0).option("keep-conversations").since(7);
+        .default(0).option("keep-conversations").since(REACH_SINCE);
     /// What the site does when it cannot reach a majority. With `refuse`, new callers get 503, so that the carrier tries
     /// another site. With `serve`, it goes on with its own agents, and merges afterwards. Other sites then do not ring
     /// those agents.

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Entry, Kind, Need, Order, Setting, Shape, Value, Values};
-use crate::name::Name;
+use crate::{name::Name, versions::ENCRYPTION_SINCE};
 
 /// The changes that [`Command::ChangeSettings`](crate::command::Command::ChangeSettings) makes to one thing.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,7 +54,7 @@ impl SettingsSpec {
             change.key == super::trunk::TRANSPORT.key
                 && matches!(&change.edit, Edit::Set(value) if value.as_text().is_some_and(is_tls))
         };
-        if self.changes.iter().any(sets_tls) { super::ENCRYPTION_SINCE } else { self.kind.since() }
+        if self.changes.iter().any(sets_tls) { ENCRYPTION_SINCE } else { self.kind.since() }
     }
 
     /// How many changes and values it holds.

@@ -92,7 +92,9 @@ impl State {
     #[must_use]
     pub fn extras_of(&self, kind: Kind, tenant: TenantId, name: &Name) -> Values {
         let row = self.extras.get(&(kind.owner(tenant), kind, name.clone()));
-        row.map(|row| Values::clone(&row.values)).unwrap_or_default()
+        let mut values = row.map(|row| Values::clone(&row.values)).unwrap_or_default();
+        values.remove(super::inherited::MARK);
+        values
     }
 }
 

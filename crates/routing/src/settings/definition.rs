@@ -2,8 +2,8 @@
 
 use std::str::FromStr;
 
-use super::{EXTRAS_SINCE, Fault, Kind, Syntax, Value, Values};
-use crate::{name::Name, requirement::NamedRequirement, time::Millis};
+use super::{Fault, Kind, Syntax, Value, Values};
+use crate::{name::Name, requirement::NamedRequirement, time::Millis, versions::EXTRAS_SINCE};
 
 /// The definition of one setting.
 #[derive(Debug, Clone, Copy)]

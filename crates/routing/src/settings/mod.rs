@@ -4,8 +4,8 @@
 //! options of the command line, the columns of spreadsheets, `docs/settings.md`, range checks and differences follow
 //! from it (`docs/adr/0025-one-definition-per-setting.md`).
 //!
-//! **To add a setting,** write its definition with `.since(VERSION)` and run
-//! `UPDATE=1 cargo test -p tandem-node reference`. It is then an *extra*: the state keeps it by its key in a row of
+//! **To add a setting,** write its definition with `.since` and a constant of [`crate::versions`], and run
+//! `UPDATE=1 cargo test -p tandem-documents reference`. It is then an *extra*: the state keeps it by its key in a row of
 //! [`Extras`], so no row, command or message changes. A rule reads it with
 //! [`State::extra`](crate::state::State::extra).
 
@@ -32,6 +32,7 @@ mod emergency;
 mod entry;
 mod fault;
 mod field;
+mod inherited;
 mod outgoing;
 mod read;
 mod recording;
@@ -60,24 +61,11 @@ pub use self::{
     syntax::Syntax,
     value::{Value, Values},
 };
-use crate::{ids::TenantId, name::Name};
-
-/// The machine version that brought [`Extras`] and the command that changes single settings.
-pub const EXTRAS_SINCE: u16 = 5;
-/// The machine version that brought trunks, phones, and the settings of transfers.
-pub const TELEPHONY_SINCE: u16 = 6;
-/// The machine version that brought call flows, and what waiting callers hear.
-pub const FLOWS_SINCE: u16 = 6;
-/// The machine version that brought figures on disk, contact records, outcomes, erasures and schedules.
-pub const HISTORY_SINCE: u16 = 10;
-/// The machine version that brought SIP over TLS, and SRTP.
-pub const ENCRYPTION_SINCE: u16 = 12;
-/// The machine version that brought recordings and supervisors, and took voicemail out of the log.
-pub const RECORDING_SINCE: u16 = 13;
-/// The machine version that brought agents' own calls, rules for outside numbers, and the notes of emergency calls.
-pub const OUTGOING_SINCE: u16 = 14;
-/// The machine version since which a site may serve alone.
-pub const ALONE_SINCE: u16 = 15;
+use crate::{
+    ids::TenantId,
+    name::Name,
+    versions::{EXTRAS_SINCE, FLOWS_SINCE, TELEPHONY_SINCE},
+};
 
 /// What has settings. Appended to, never reordered: the position is the encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -1,12 +1,15 @@
 //! The settings of a called number.
 
 use super::{
-    FLOWS_SINCE, Kind, OUTGOING_SINCE, Opt, Options, Order, Setting,
+    Kind, Opt, Options, Order, Setting,
     Shape::{Flag, List, Millis, Name, OneOf, Record, Requirement, Whole, Written},
     Syntax,
     queue::HOUR_MS,
 };
-use crate::limits::{LISTS_PER_NUMBER_MAX, PRIORITY_MAX};
+use crate::{
+    limits::{LISTS_PER_NUMBER_MAX, PRIORITY_MAX},
+    versions::{FLOWS_SINCE, OUTGOING_SINCE, TELEPHONY_SINCE},
+};
 
 pub(super) const BY_AGENT: &str = "by-agent";
 
@@ -32,7 +35,7 @@ settings! { NUMBER:
     /// When Tandem answers the call. With `by-agent`, the caller waits unanswered and hears early media until an agent
     /// picks up.
     ANSWER = Setting::new("answer", OneOf(&["at-once", BY_AGENT]))
-        .default_word("at-once").option("answer").since(6);
+        .default_word("at-once").option("answer").since(TELEPHONY_SINCE);
     /// The call flow that callers go through first. Without one, they enter the queue at once.
     FLOW = Setting::new("flow", Name(Some(Kind::Flow))).option("flow").since(FLOWS_SINCE);
     /// The language in which callers hear prompts and announcements, as `de`.

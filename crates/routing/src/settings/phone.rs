@@ -1,13 +1,16 @@
 //! The settings of a phone. The password is not a setting, so no file and no export holds it.
 
 use super::{
-    ENCRYPTION_SINCE, Kind, OUTGOING_SINCE, Setting,
+    Kind, Setting,
     Shape::{Name, OneOf, Text, Written},
-    Syntax, TELEPHONY_SINCE as SINCE,
+    Syntax,
     emergency::EMERGENCY_TRUNK_NAMES,
     trunk::POLICIES,
 };
-use crate::limits::DISPLAY_NAME_LEN_MAX;
+use crate::{
+    limits::DISPLAY_NAME_LEN_MAX,
+    versions::{ENCRYPTION_SINCE, OUTGOING_SINCE, TELEPHONY_SINCE as SINCE},
+};
 
 settings! { PHONE:
     /// The phone's name, which is also the SIP user that it registers as.

@@ -1,7 +1,7 @@
 //! The settings of a queue.
 
 use super::{
-    FLOWS_SINCE, HISTORY_SINCE, Kind, OUTGOING_SINCE, Options, Order, RECORDING_SINCE, Setting,
+    Kind, Options, Order, Setting,
     Shape::{Flag, List, Map, Millis, Name, OneOf, Record, Requirement, Text, Whole, Written},
     Syntax,
     definition::words,
@@ -18,6 +18,10 @@ use crate::{
     },
     rules::Load,
     strategy::Strategy,
+    versions::{
+        EXTRAS_SINCE, FLOWS_SINCE, HISTORY_SINCE, MESSAGES_SINCE, OUTGOING_SINCE, RECORDING_SINCE,
+        RISING_PLACE_SINCE, TELEPHONY_SINCE,
+    },
 };
 
 pub(super) const HOUR_MS: u64 = 3_600_000;
@@ -43,9 +47,9 @@ settings! { QUEUE:
     NAME = Setting::new("name", Name(None)).required();
     /// A name for people to read. It may have spaces and accents.
     DISPLAY_NAME = Setting::new("display_name", Text(DISPLAY_NAME_LEN_MAX))
-        .option("display-name").since(5);
+        .option("display-name").since(EXTRAS_SINCE);
     /// A note on what the queue is for.
-    DESCRIPTION = Setting::new("description", Text(1_000)).option("description").since(5);
+    DESCRIPTION = Setting::new("description", Text(1_000)).option("description").since(EXTRAS_SINCE);
     /// What an agent must meet to take the queue's contacts, as `spanish>=5 and (billing or sales)`.
     REQUIREMENT = Setting::new("requirement", Requirement)
         .default_word("anybody").option("requirement");
@@ -116,13 +120,13 @@ settings! { QUEUE:
     CALLBACK = Setting::new("callback", Record(CALLBACK_FIELDS)).options(Options::PerField);
     /// How long a caller may be on hold before `tandem contact list --held-too-long` shows them.
     HOLD_MAX_MS = Setting::new("hold_max_ms", Millis(1_000, HOUR_MS))
-        .default(120_000).option("hold-max").since(6);
+        .default(120_000).option("hold-max").since(TELEPHONY_SINCE);
     /// The prefixes of outside numbers that agents may call for this queue, and transfer its callers to, as `+49`.
     OUTSIDE_NUMBERS = Setting::new(
         "outside_numbers", List(&Written(Syntax::Prefix), Order::Unique, OUTSIDE_NUMBERS_MAX),
-    ).option("outside-number").since(6);
+    ).option("outside-number").since(TELEPHONY_SINCE);
     /// The Alert-Info header that is sent to agents' phones, which can choose a ring tone by it.
-    ALERT_INFO = Setting::new("alert_info", Text(200)).option("alert-info").since(6);
+    ALERT_INFO = Setting::new("alert_info", Text(200)).option("alert-info").since(TELEPHONY_SINCE);
     /// The prompts that callers hear once, when they begin to wait.
     GREETING = Setting::new("greeting", PROMPTS).option("greeting").since(FLOWS_SINCE);
     /// The prompts that callers hear as music while they wait or are on hold. Without any, they hear the built-in tune.
@@ -131,10 +135,12 @@ settings! { QUEUE:
     ANNOUNCE = Setting::new("announce", List(&OneOf(&ANNOUNCED), Order::Unique, ANNOUNCED.len()))
         .option("announce").since(FLOWS_SINCE);
     /// Announces the place also to callers whom others can still pass, so a later announcement may name a higher one.
-    PLACE_MAY_RISE = Setting::new("place_may_rise", Flag).option("place-may-rise").since(8);
+    PLACE_MAY_RISE = Setting::new("place_may_rise", Flag).option("place-may-rise")
+        .since(RISING_PLACE_SINCE);
     /// Offers voicemail to agents like any other task, for a program that watches offers. An agent then gets no call
     /// until they have answered the offer. Without this, a message waits until an agent takes it.
-    OFFER_MESSAGES = Setting::new("offer_messages", Flag).option("offer-messages").since(8);
+    OFFER_MESSAGES = Setting::new("offer_messages", Flag).option("offer-messages")
+        .since(MESSAGES_SINCE);
     /// The time between two announcements to a waiting caller.
     ANNOUNCE_EVERY_MS = Setting::new("announce_every_ms", Millis(5_000, HOUR_MS))
         .default(60_000).option("announce-every").since(FLOWS_SINCE);

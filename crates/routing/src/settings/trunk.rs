@@ -1,15 +1,18 @@
 //! The settings of a trunk. The password is not a setting, so no file and no export holds it.
 
 use super::{
-    ENCRYPTION_SINCE, Kind, Order, Setting,
+    Kind, Order, Setting,
     Shape::{Flag, List, Millis, Name, OneOf, Text, Whole, Written},
-    Syntax, TELEPHONY_SINCE as SINCE, Value, Values,
+    Syntax, Value, Values,
     definition::words,
     queue::HOUR_MS,
 };
 use crate::{
     limits::{SITES_MAX, TRUNK_CHECK_MS_MIN, TRUNK_HOSTS_MAX, TRUNK_NETWORKS_MAX},
     trunk::{DialledIn, Encryption, Identity, NumberFormat, ReturnsBy, ShownIn, Transport},
+    versions::{
+        ENCRYPTION_SINCE, PASS_PRIVATE_SINCE, TELEPHONY_SINCE as SINCE, TRUNK_IDENTITY_SINCE,
+    },
 };
 
 const TRANSPORTS: [&str; Transport::ALL.len()] = words(Transport::ALL);
@@ -51,7 +54,7 @@ settings! { TRUNK:
     USER = Setting::new("user", Text(128)).option("user").since(SINCE);
     /// The name that goes with the password, if it is not the account's. Carriers call it authentication name or ID.
     AUTH_USER = Setting::new("auth_user", Text(128))
-        .unset_means("the user").option("auth-user").since(8);
+        .unset_means("the user").option("auth-user").since(TRUNK_IDENTITY_SINCE);
     /// The SIP domain of your account at the carrier.
     DOMAIN = Setting::new("domain", Written(Syntax::Host))
         .unset_means("the first host").option("domain").since(SINCE);
@@ -84,16 +87,17 @@ settings! { TRUNK:
         .default_word("request-uri").option("dialled-in").since(SINCE);
     /// The number that outgoing calls show, as `+442079460000`. Many carriers allow only the account's own numbers.
     SHOWN_NUMBER = Setting::new("shown_number", Written(Syntax::Number))
-        .unset_means("the number that the caller dialled").option("shown-number").since(8);
+        .unset_means("the number that the caller dialled").option("shown-number")
+        .since(TRUNK_IDENTITY_SINCE);
     /// The header in which an outgoing call has the number to show. Unless that is From, From holds the user.
     SHOWN_IN = Setting::new("shown_in", OneOf(&HEADERS))
-        .default_word("from").option("shown-in").since(8);
+        .default_word("from").option("shown-in").since(TRUNK_IDENTITY_SINCE);
     /// Whether Tandem believes the carrier's P-Asserted-Identity.
     IDENTITY = Setting::new("identity", OneOf(&IDENTITIES))
         .default_word("trusted").option("identity").since(SINCE);
     /// Gives a trusted carrier the numbers that callers have withheld, and other headers that are marked private. Set
     /// it only if the carrier has agreed to keep them private (RFC 3325).
-    PASS_PRIVATE = Setting::new("pass_private", Flag).option("pass-private").since(8);
+    PASS_PRIVATE = Setting::new("pass_private", Flag).option("pass-private").since(PASS_PRIVATE_SINCE);
     /// How a caller who is transferred to an outside number is handed back to the carrier: by REFER, or by a redirect
     /// (302) while unanswered. With `never`, Tandem calls the number itself.
     RETURNS_BY = Setting::new("returns_by", OneOf(&RETURNS))

@@ -17,10 +17,8 @@ use crate::{
     name::Name,
     table::{Row, Table},
     time::{ClusterTime, Millis, UtcMillis},
+    versions::CLOCK_SINCE,
 };
-
-/// Machine version since which quarters follow the clock.
-pub(crate) const CLOCK_SINCE: u16 = 4;
 
 /// A time that an agent spent in a work state, until now.
 pub(super) struct Spent {

@@ -28,10 +28,8 @@ use crate::{
     table::{MACHINE_VERSION, Table},
     tables,
     time::ClusterTime,
+    versions::BREAK_SINCE,
 };
-
-/// Machine version since which nobody waits alone for an agent who is on a break or at a site that takes nothing.
-pub(crate) const BREAK_SINCE: u16 = 4;
 
 tables! {
     /// Rows of the queue and their indexes. Equal rows give equal behaviour on every node.

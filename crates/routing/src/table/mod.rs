@@ -19,10 +19,11 @@ use crate::{
     row_map::RowMap,
 };
 
+pub use crate::versions::MACHINE_VERSION;
 pub use convert::{Pass, Place};
 pub use row::{
-    MACHINE_VERSION, Row, RowChange, RowError, TableTag, Was, decode_row, encode_row,
-    encode_row_under, row_key, table_byte,
+    Row, RowChange, RowError, TableTag, Was, decode_row, encode_row, encode_row_under, row_key,
+    table_byte,
 };
 use row::{encode_into, key_of, whole};
 

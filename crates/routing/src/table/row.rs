@@ -10,9 +10,6 @@ use crate::{
     row_map::RowMap,
 };
 
-/// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 17 } else { 16 };
-
 /// An entity of the replicated state that is kept as one row.
 ///
 /// The value is stored as one version byte and the postcard form of the fields in order. Changing the fields of a row

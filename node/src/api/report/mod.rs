@@ -22,7 +22,7 @@ use tandem_cluster::{
 };
 use tandem_proto::api::v1 as api;
 use tandem_raft_store::{Order, StoreError};
-use tandem_routing::{limits::INTERVAL_MS, name::Name, settings::HISTORY_SINCE};
+use tandem_routing::{limits::INTERVAL_MS, name::Name, versions::HISTORY_SINCE};
 use tonic::Status;
 
 use self::periods::By;

@@ -8,13 +8,13 @@ use std::{
 use openraft::type_config::async_runtime::watch::WatchReceiver;
 use parking_lot::Mutex;
 use tandem_cluster::{
-    access::{ACCESS_SINCE, Attributed, Origin},
+    access::{Attributed, Origin},
     command::{Command, Outcome},
     ids::{DiskId, NodeId},
     node::Node,
 };
 use tandem_raft_store::{NodeRecord, StoreHandle};
-use tandem_routing::time::UtcMillis;
+use tandem_routing::{time::UtcMillis, versions::ACCESS_SINCE};
 use tonic::{Code, Request};
 
 use super::{

@@ -5,14 +5,14 @@
 
 use jiff::Timestamp;
 use tandem_cluster::{
-    access::{ACCESS_SINCE, Author, Origin, Proof},
+    access::{Author, Origin, Proof},
     audit::{Record, Thing, Verdict},
     ids::{ClusterId, DiskId, TenantId},
     machine::Machine,
     refounding::Calls,
 };
 use tandem_raft_store::{self as store, Identity, IdentityStage, LogId, StoppedStore};
-use tandem_routing::{settings::Value, time::UtcMillis};
+use tandem_routing::{settings::Value, time::UtcMillis, versions::ACCESS_SINCE};
 
 use super::records::{admission, node_record};
 use crate::{cluster::replica::Replica, entropy::random_u128, node_config::Config};

@@ -15,7 +15,7 @@ use tandem_cluster::{
 };
 use tandem_common::journal;
 use tandem_proto::cluster::v1::LeaseRequest;
-use tandem_routing::settings::ENCRYPTION_SINCE;
+use tandem_routing::versions::ENCRYPTION_SINCE;
 use tokio::{sync::watch, task::JoinHandle};
 
 use super::leader::BEHIND_MS;

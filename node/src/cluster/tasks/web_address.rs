@@ -3,7 +3,8 @@
 
 use std::{sync::Arc, time::Duration};
 
-use tandem_cluster::access::{ACCESS_SINCE, AccessCommand};
+use tandem_cluster::access::AccessCommand;
+use tandem_routing::versions::ACCESS_SINCE;
 
 use crate::{cluster::consensus::Core, ticks};
 

@@ -44,7 +44,7 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
     if chance.per_mille(300) {
         plan = super::conversations::add_to(plan);
     }
-    plan.features.upgraded_after = None;
+    plan.features.need_last_release();
     plan.features.serve_alone =
         (1..=NODES).filter(|node| *node == 1 || chance.per_mille(700)).collect();
     plan.features.encrypted =

@@ -52,7 +52,7 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
     (plan.features.agents, plan.features.conversations) = (AGENTS.len(), true);
     // With more callers than that, no colleague would be free.
     plan.features.callers = plan.features.callers.min(3);
-    plan.features.upgraded_after = None;
+    plan.features.need_last_release();
     let names_others =
         |step: &Step| step.action.people().iter().any(|who| super::CALLERS[3..].contains(who));
     for step in std::mem::take(&mut plan.steps).into_iter().filter(|step| !names_others(step)) {

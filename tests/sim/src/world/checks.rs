@@ -27,14 +27,14 @@ use tandem_callcontrol::io::{Load, Note, Peer, Source};
 use tandem_cluster::{
     alone::Evidence,
     command::{Envelope, Outcome, Rejection},
-    conversation::{CONVERSATIONS_SINCE, Stage},
+    conversation::Stage,
     ids::{AgentId, Epoch, LegEpoch, LegId, NodeId},
     leg::{Control, Leg, LegPhase, LegRole, MediaDirection, Owner},
-    reach::REACH_SINCE,
 };
 use tandem_routing::{
     command::Event,
     entity::{ContactState, DeviceState},
+    versions::{CONVERSATIONS_SINCE, REACH_SINCE},
 };
 use tandem_sip::transaction::Transmit;
 

@@ -370,14 +370,8 @@ impl World {
         Self::founded(seed, net, MACHINE_VERSION, 0)
     }
 
-    /// The same, founded by the release before this one. Whoever leads puts this one's machine version in force after so
-    /// long, in ms.
-    pub fn of_last_release(seed: u64, net: Net, upgraded_after: u64) -> Self {
-        // Under it nodes had another form of row, which the upgrade converts.
-        Self::founded(seed, net, 2, upgraded_after)
-    }
-
-    fn founded(seed: u64, net: Net, machine_version: u16, upgrade_at: u64) -> Self {
+    /// The same, founded under this machine version. Whoever leads raises it to today's at `upgrade_at`, in ms.
+    pub fn founded(seed: u64, net: Net, machine_version: u16, upgrade_at: u64) -> Self {
         let mut world = Self {
             on_violation: OnViolation::Fail,
             seed,

@@ -87,7 +87,10 @@ pub struct Play {
 
 impl Play {
     pub fn new(seed: u64) -> Self {
-        let mut world = World::center(seed, Net::clean());
+        Self::of(World::center(seed, Net::clean()))
+    }
+
+    fn of(mut world: World) -> Self {
         world.by_hand = Some(Vec::new());
         world.run(200);
         let (waiting, requests, dead, bindings, registered_at) = Default::default();

@@ -11,10 +11,11 @@ use tandem_routing::{
     entity::ContactState,
     name::CallerNumber,
     settings::{Kind, Value},
+    versions::MACHINE_VERSION,
 };
 
 use super::{A, B, CALLER, Call, PASSWORD, Play, Sent, USER, at, is_authorized, list, sdp};
-use crate::world::center::NUMBER;
+use crate::world::{World, center::NUMBER, net::Net};
 
 const C: &str = "203.0.113.3:5060";
 const CHALLENGE: (&str, &str) =
@@ -242,6 +243,43 @@ fn early_media_and_prack() {
     play.end();
 }
 
+/// Returns the caller's call, and our INVITE to the outside number.
+fn consult_about_a_withheld_caller(play: &mut Play) -> (Call, Sent) {
+    play.set(Kind::Trunk, "in", &[("hosts", list(&[C]))]);
+    play.set(Kind::Queue, "sales", &[("outside_numbers", list(&["+49"]))]);
+    play.world.add_agent("amy", 2);
+    let asserted = format!("<tel:{CALLER}>");
+    let headers = [("P-Asserted-Identity", asserted.as_str()), ("Privacy", "id")];
+    let mut call = play.call(C, 1, NUMBER, &headers, &sdp(C));
+    call.gets(play, 200);
+    play.until(5_000, "they talk", |play| play.world.connected() == 1);
+    let contact = play.world.log.machine.queue().contacts().iter().next().unwrap().id;
+    let number = CallerNumber::new("+4930123456");
+    let ask = AgentRequest::Consult(Target::Dialled { text: number.clone(), number });
+    play.world.command(ClusterCommand::Converse { contact, ask }).unwrap();
+    (call, play.take("INVITE"))
+}
+
+// Goal: a trusted trunk of release 0.2.0 gets a withheld caller's identity as it did then, both while the cluster is
+// being upgraded and afterwards.
+#[test]
+fn an_upgrade_keeps_passing_identities() {
+    for (identity, to) in [
+        ("trusted", 6),
+        ("trusted", MACHINE_VERSION),
+        ("untrusted", 6),
+        ("untrusted", MACHINE_VERSION),
+    ] {
+        let mut play = Play::of(World::founded(7, Net::clean(), 6, u64::MAX).with_queue());
+        let trunk =
+            [("hosts", list(&[A])), ("outbound", Value::Flag(true)), ("identity", identity.into())];
+        play.set(Kind::Trunk, "a", &trunk);
+        play.world.command(ClusterCommand::RaiseMachineVersion { to }).unwrap();
+        let (_, invite) = consult_about_a_withheld_caller(&mut play);
+        assert_eq!(format!("{invite:?}").contains(CALLER), identity == "trusted", "version {to}");
+    }
+}
+
 // Goal: an agent who consults an outside number hears its early media, and the caller does not. A withheld caller's
 // asserted identity goes on only to a trusted trunk that is set to keep it private.
 #[test]
@@ -250,19 +288,7 @@ fn a_consultation_goes_out() {
         let mut play = center(7);
         let privacy = [("identity", identity.into()), ("pass_private", Value::Flag(passes))];
         play.set(Kind::Trunk, "a", &privacy);
-        play.set(Kind::Trunk, "in", &[("hosts", list(&[C]))]);
-        play.set(Kind::Queue, "sales", &[("outside_numbers", list(&["+49"]))]);
-        play.world.add_agent("amy", 2);
-        let asserted = format!("<tel:{CALLER}>");
-        let headers = [("P-Asserted-Identity", asserted.as_str()), ("Privacy", "id")];
-        let mut call = play.call(C, 1, NUMBER, &headers, &sdp(C));
-        call.gets(&mut play, 200);
-        play.until(5_000, "they talk", |play| play.world.connected() == 1);
-        let contact = play.world.log.machine.queue().contacts().iter().next().unwrap().id;
-        let number = CallerNumber::new("+4930123456");
-        let ask = AgentRequest::Consult(Target::Dialled { text: number.clone(), number });
-        play.world.command(ClusterCommand::Converse { contact, ask }).unwrap();
-        let invite = play.take("INVITE");
+        let (call, invite) = consult_about_a_withheld_caller(&mut play);
         assert_eq!(invite.msg.uri(), "sip:+4930123456@carrier.example");
         assert_eq!(invite.msg.get("Privacy"), "id");
         assert_eq!(format!("{invite:?}").contains(CALLER), identity == "trusted" && passes);

@@ -37,8 +37,6 @@ use crate::{
     visit::{EndedVisit, HeardSoFar, Visit, VisitEvent, VisitReport, VisitState},
 };
 
-/// The machine version since which one caller's messages and outside calls are limited.
-const CALLER_LIMITS_SINCE: u16 = 7;
 /// Silence behind the last words, so that the phone has played them when the BYE comes.
 const GOODBYE_PAUSE_MS: u32 = 300;
 /// A visit can change contacts, which changes visits again: a voicemail enters its queue, and is offered.

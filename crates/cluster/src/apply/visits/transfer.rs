@@ -7,6 +7,7 @@ use tandem_routing::{
     name::CallerNumber,
     settings::{Door, Exit},
     time::{ClusterTime, Millis},
+    versions::{CALLER_LIMITS_SINCE, LOOPS_SINCE},
 };
 
 use super::{flow::Line, stop_playback};
@@ -17,7 +18,6 @@ use crate::{
     limits::{LOOP_ROUNDS_WITHHELD_MAX, TRANSFERS_PER_CALLER_MAX},
     machine::Machine,
     outgoing::OutgoingCall,
-    passed::LOOPS_SINCE,
     visit::{Visit, VisitState},
 };
 
@@ -108,7 +108,7 @@ impl Machine {
 
     fn has_too_many_outside_calls(&self, visit: &Visit) -> bool {
         let is_outside = |id: &ContactId| self.legs_of(*id).any(|leg| leg.role == LegRole::Outside);
-        self.header().machine_version >= super::CALLER_LIMITS_SINCE
+        self.header().machine_version >= CALLER_LIMITS_SINCE
             && self.index.visits_like(visit).filter(is_outside).count() >= TRANSFERS_PER_CALLER_MAX
     }
 

@@ -8,10 +8,16 @@ use tandem_flow::{
     trail::Mark,
     walk::{Input, Speech, SpeechEnd},
 };
-use tandem_routing::{Comes, command::Event, settings::center::QUOTA_VOICEMAIL_S, time::Millis};
+use tandem_routing::{
+    Comes,
+    command::Event,
+    settings::center::QUOTA_VOICEMAIL_S,
+    time::Millis,
+    versions::{CALLER_LIMITS_SINCE, PATIENCE_SINCE, POLISHED_SINCE},
+};
 use tandem_rtp::polish::polish_recording;
 
-use super::{CALLER_LIMITS_SINCE, flow::Line};
+use super::flow::Line;
 use crate::{
     ids::{ContactId, TenantId},
     limits::{AUDIO_BYTES_PER_S, MESSAGES_PER_CALLER_MAX, RECORDED_BYTES_MAX, RECORDED_PARTS_MAX},
@@ -24,11 +30,6 @@ use crate::{
 const VOICE_MIN: u8 = 0x20;
 /// So many samples of a part must be louder: 20 ms, more than a click has.
 const VOICE_SAMPLES_MIN: usize = 160;
-
-/// The machine version since which `#` skips the greeting, and a message without speech gets another try.
-const PATIENCE_SINCE: u16 = 8;
-/// The machine version since which an announcement by phone is as loud and as tight as other prompts.
-const POLISHED_SINCE: u16 = 8;
 
 /// The last tenth of the store is for those who are speaking already, and for announcements.
 const MESSAGES_BYTES_MAX: usize = RECORDED_BYTES_MAX / 10 * 9;

@@ -11,6 +11,7 @@ use tandem_routing::{
     flows::{Announced, Treatment},
     name::Name,
     time::{ClusterTime, Millis},
+    versions::WHILE_RINGING_SINCE,
 };
 
 use super::stop_playback;
@@ -25,9 +26,8 @@ use crate::{
 
 /// An announcement that finds a phone ringing for a new caller, or the caller's leg in doubt, is tried again after this time.
 const AGAIN: Millis = Millis(3_000);
-/// The machine version since which a caller hears announcements while phones ring, once they have waited so long. A
-/// caller whose first agent answers hears none.
-const WHILE_RINGING_SINCE: u16 = 8;
+/// A caller hears announcements while phones ring once they have waited so long. A caller whose first agent answers
+/// hears none.
 const WHILE_RINGING_AFTER: Millis = Millis(8_000);
 /// Music between two announcements, however long they are.
 const MUSIC_MIN: Millis = Millis(2_000);

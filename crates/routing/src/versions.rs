@@ -1,0 +1,104 @@
+//! The machine versions, and what each has brought.
+//!
+//! All nodes must reach the same state from the same log, whichever release they run. So a command, row or rule stays
+//! unused until the cluster's machine version has reached its constant here. Old entries are replayed under their
+//! own version, so no `_SINCE` ever changes. `docs/changing-later.md` says how to add one.
+
+/// The machine version that this program writes and fully supports.
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 18 } else { 17 };
+
+/// The highest machine version of each release, from 0.1.0 on.
+pub const RELEASED: [u16; 3] = [2, 6, 16];
+/// The machine version of the release whose nodes share a cluster with this program's.
+pub const LAST_RELEASED: u16 = RELEASED[RELEASED.len() - 1];
+
+// Two different programs must not claim the same version.
+const _: () = assert!(LAST_RELEASED < MACHINE_VERSION);
+
+// Release 0.1.0
+
+/// The feed of events.
+pub const FEED_SINCE: u16 = 2;
+
+// Release 0.2.0
+
+/// A node can be drained.
+pub const DUTY_SINCE: u16 = 3;
+/// Quarters of an hour follow the clock.
+pub const CLOCK_SINCE: u16 = 4;
+/// Events tell closed and unstaffed queues from long ones, and a line that an agent of another queue ended.
+pub const CAUSES_SINCE: u16 = 4;
+/// Nobody waits alone for an agent who is on a break, or at a site that takes nothing.
+pub const BREAK_SINCE: u16 = 4;
+/// [`Extras`](crate::settings::Extras), and the command that changes single settings.
+pub const EXTRAS_SINCE: u16 = 5;
+/// A new name is refused if it differs from another only by letter case.
+pub const LETTER_CASE_SINCE: u16 = 5;
+/// The settings of trunks, phones and transfers.
+pub const TELEPHONY_SINCE: u16 = 6;
+/// The rows and commands of calls through trunks.
+pub const TRUNKS_SINCE: u16 = 6;
+/// Shared phones and feature codes.
+pub const PHONES_SINCE: u16 = 6;
+/// Holds, transfers and consultations.
+pub const CONVERSATIONS_SINCE: u16 = 6;
+/// Prompts.
+pub const PROMPTS_SINCE: u16 = 6;
+/// Call flows, and what waiting callers hear.
+pub const FLOWS_SINCE: u16 = 6;
+
+// Release 0.3.0
+
+/// The cluster's clock is set at once.
+pub const WALL_CLOCK_SINCE: u16 = 7;
+/// Legs go home, silent phones are reported, and failed phones are checked.
+pub const REACH_SINCE: u16 = 7;
+/// A site that opens gets its share of those who wait already.
+pub const OPENED_SITE_SHARES_SINCE: u16 = 7;
+/// Quotas of flows, prompts and voicemail.
+pub const FLOW_QUOTAS_SINCE: u16 = 7;
+/// One caller's messages and outside calls are limited.
+pub const CALLER_LIMITS_SINCE: u16 = 7;
+/// Voicemail is offered only where `offer_messages` says so, and agents hear it by phone.
+pub const MESSAGES_SINCE: u16 = 8;
+/// A trusted trunk gets private headers only where `pass_private` says so.
+pub const PASS_PRIVATE_SINCE: u16 = 8;
+/// The settings of the user that a trunk authenticates, and of the number that it shows.
+pub const TRUNK_IDENTITY_SINCE: u16 = 8;
+/// Other nodes try a registration that has failed at one.
+pub const OTHERS_TRY_SINCE: u16 = 8;
+/// Steps that pause or dial, and the settings of a menu's tries.
+pub const MORE_STEPS_SINCE: u16 = 8;
+/// `#` skips the greeting, and a message without speech gets another try.
+pub const PATIENCE_SINCE: u16 = 8;
+/// An announcement by phone is as loud and as tight as other prompts.
+pub const POLISHED_SINCE: u16 = 8;
+/// A queue may announce a place that can still rise.
+pub const RISING_PLACE_SINCE: u16 = 8;
+/// A caller hears announcements while phones ring.
+pub const WHILE_RINGING_SINCE: u16 = 8;
+/// A transfer to the one whom the agent has called completes that consultation.
+pub const PLAIN_REFER_SINCE: u16 = 8;
+/// Max-Forwards passes, and a flow does not send out a call that has come back.
+pub const LOOPS_SINCE: u16 = 8;
+/// Users, tokens, webhooks and the audit.
+pub const ACCESS_SINCE: u16 = 9;
+/// Figures on disk, contact records, outcomes, erasures and schedules.
+pub const HISTORY_SINCE: u16 = 10;
+/// Drills and test calls.
+pub const DRILLS_SINCE: u16 = 11;
+/// SIP over TLS, and SRTP.
+pub const ENCRYPTION_SINCE: u16 = 12;
+/// Recordings and supervisors. Voicemail is kept in files, and no longer in the log.
+pub const RECORDING_SINCE: u16 = 13;
+/// Agents' own calls, rules for outside numbers, and the notes of emergency calls.
+pub const OUTGOING_SINCE: u16 = 14;
+/// A site may serve alone.
+pub const ALONE_SINCE: u16 = 15;
+/// A merge leaves another site that is still away its callers and agents.
+pub const OTHER_SITES_SINCE: u16 = 16;
+
+// Release 0.4.0
+
+/// A raise from below [`MESSAGES_SINCE`] lets queues and trunks inherit what they did before.
+pub const INHERITANCE_SINCE: u16 = 17;
