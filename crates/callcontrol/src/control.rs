@@ -549,6 +549,7 @@ impl Core {
                 self.look_for_home(now, leg);
             }
             TimerKind::EndTone => self.reconcile(now, leg),
+            TimerKind::EndAgain => self.end_again(now, leg),
             TimerKind::Heard => self.confirm_if_heard(leg),
             TimerKind::Progress => self.progress_due(now, leg),
             TimerKind::Refused => self.note_refused_audio(leg),

@@ -244,7 +244,7 @@ impl Core {
             return match response {
                 _ if self.dials_again(now, leg, response) => {}
                 Some(response) => self.phone_responds(now, leg, response),
-                None => self.phone_declines(now, leg, None),
+                None => self.invite_timed_out(now, leg),
             };
         }
         if let Stage::Inviting(invite) = &leg.stage
@@ -273,7 +273,7 @@ impl Core {
                 self.reinvite_answered(now, leg, client_tx, response);
             }
             None if ours => self.reinvite_failed(now, leg),
-            _ => self.ending_answered(leg, client_tx, response),
+            _ => self.ending_answered(now, leg, client_tx, response),
         }
     }
 }

@@ -55,6 +55,8 @@ pub const FACT_WITHIN: Duration = Duration::from_millis(10_000);
 pub const FACT_AGAIN: Duration = Duration::from_millis(200);
 /// Longest pause before a fact is told again.
 pub const FACT_AGAIN_MAX: Duration = Duration::from_secs(5);
+/// How often a leg whose BYE or CANCEL has timed out without a lease checks whether the lease is back.
+pub const END_AGAIN: Duration = Duration::from_secs(1);
 /// First pause before a media request is made again; doubles up to the next one.
 pub const MEDIA_AGAIN: Duration = Duration::from_millis(150);
 /// Longest pause before a media request is made again.

@@ -8,14 +8,14 @@ use tandem_sip::{
 };
 
 use super::{
-    CancelledFor, Ending, Leg, Stage, TimerKind,
+    CancelledFor, Ending, Heard, Leg, Stage, TimerKind,
     facts::Fact,
     ring::{cseqs_after, hop_of},
 };
 use crate::{
     core::{Core, NO_OWNER},
     io::{Note, Now},
-    limits::{END_TONE, FAILURE_TONE, PRACKS_MAX},
+    limits::{END_AGAIN, END_TONE, FAILURE_TONE, PRACKS_MAX},
 };
 
 impl Core {
@@ -141,6 +141,7 @@ impl Core {
     /// Handles the response to a request that ends the leg, or its timeout (`None`).
     pub(crate) fn ending_answered(
         &mut self,
+        now: Now,
         leg: &mut Leg,
         client_tx: ClientTx,
         response: Option<&Response>,
@@ -162,10 +163,51 @@ impl Core {
             _ => false,
         };
         if over {
+            if response.is_none() && self.lacks_lease_for(now, leg) {
+                return self.end_later(now, leg);
+            }
             if response.is_none() && matches!(leg.stage, Stage::Ending(Ending::Bye(_))) {
                 self.keep_bye(leg);
             }
             self.ended(leg, LegEnd::Done);
+        }
+    }
+
+    /// Our first INVITE has got no final response.
+    pub(crate) fn invite_timed_out(&mut self, now: Now, leg: &mut Leg) {
+        let may_still_ring = matches!(
+            &leg.stage,
+            Stage::Ending(Ending::Cancelling(invite)) if invite.heard == Heard::Something
+        );
+        if may_still_ring && self.lacks_lease_for(now, leg) {
+            // The transaction is gone, so the CANCEL must be built from the log, as for a lost node.
+            leg.stage = Stage::Ending(Ending::Foreign { waiting: Vec::new() });
+            return self.end_later(now, leg);
+        }
+        self.phone_declines(now, leg, None);
+    }
+
+    /// True while the gate holds the leg's requests back. One that times out then may never have left.
+    fn lacks_lease_for(&self, now: Now, leg: &Leg) -> bool {
+        !leg.is_local() && !self.may_act(now)
+    }
+
+    /// Keeps the leg in the log, so that this node or the next owner tells the peer.
+    fn end_later(&mut self, now: Now, leg: &Leg) {
+        self.set_timer(leg.id, TimerKind::EndAgain, now.instant + END_AGAIN);
+    }
+
+    /// Repeats a BYE or CANCEL that has timed out without a lease, once the lease is back.
+    pub(crate) fn end_again(&mut self, now: Now, leg: &mut Leg) {
+        if self.lacks_lease_for(now, leg) {
+            return self.end_later(now, leg);
+        }
+        if matches!(leg.stage, Stage::Ending(Ending::Foreign { .. })) {
+            return self.cancel_foreign(now, leg);
+        }
+        match leg.view.as_ref().map(|view| &view.goal) {
+            Some(&Goal::End { cause, .. }) => self.say_bye(now, leg, &[reason(cause)]),
+            _ => self.say_bye(now, leg, &[]),
         }
     }
 

@@ -95,11 +95,16 @@ impl Core {
         // The dialog may be with another of the agent's phones, or lead past the proxy that has got the INVITE.
         take_peer(leg);
         let dialog_hop = hop_of(self, leg);
+        let (peer, transport) = (leg.sip.peer, leg.sip.transport);
+        let other_contact = leg.sip.other_contact.clone();
         let invitation = leg.view.as_ref().and_then(|view| view.leg.invitation.clone());
         let mut waiting = match invitation {
             Some(invitation) => self.cancel_invitation(now, leg, &invitation, &call),
             None => Vec::new(),
         };
+        // A second attempt must find the way to the dialog's peer again.
+        (leg.sip.peer, leg.sip.transport) = (peer, transport);
+        leg.sip.other_contact = other_contact;
         let dialog = leg.sip.dialog.as_mut();
         match dialog.map(|dialog| dialog.request(Method::Bye, RequestParts::default())) {
             Some(Ok(request)) => {

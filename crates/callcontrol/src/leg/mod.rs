@@ -210,7 +210,7 @@ pub(crate) enum Ending {
     Cancelling(Box<Invite>),
     /// A BYE is under way.
     Bye(ClientTx),
-    /// We cancel a lost node's INVITE and probe the phone with OPTIONS.
+    /// We cancel an INVITE whose transaction we do not have, usually a lost node's, and probe the phone with OPTIONS.
     Foreign { waiting: Vec<ClientTx> },
 }
 

@@ -19,6 +19,7 @@ mod facts;
 mod feature_codes;
 mod flows;
 mod kept_seeds;
+mod late_log;
 mod lost_invites;
 mod outside_limits;
 mod phones;
