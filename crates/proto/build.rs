@@ -8,7 +8,7 @@
 
 use std::{env, error::Error, fs, path::Path};
 
-/// Every file here is compiled into messages; the shells compile the services that they speak.
+/// Every file here is compiled into messages; `tandem-rpc` compiles their services.
 const FILES: &[&str] = &[
     "tandem/relay/v1/relay.proto",
     "tandem/cluster/v1/attestation.proto",
@@ -23,13 +23,13 @@ fn main() -> Result<(), Box<dyn Error>> {
     let root = Path::new(&env::var("CARGO_MANIFEST_DIR")?).join("proto");
     // Relative, so that the copy with planted bugs can reuse this build.
     println!("cargo:rerun-if-changed=proto");
-    // Where the shells' build scripts find the same files (DEP_TANDEM_PROTO_ROOT).
-    println!("cargo:root={}", root.display());
 
     let mut compiler = protox::Compiler::new([&root])?;
     compiler.include_source_info(true).include_imports(true).open_files(FILES)?;
     // The descriptor set as bytes serves gRPC reflection and the schema tests.
     let descriptors = Path::new(&env::var("OUT_DIR")?).join("descriptors.bin");
+    // The build script of `tandem-rpc` gets this as DEP_TANDEM_PROTO_DESCRIPTORS.
+    println!("cargo:descriptors={}", descriptors.display());
     fs::write(descriptors, compiler.encode_file_descriptor_set())?;
 
     let mut config = prost_build::Config::new();

@@ -30,22 +30,3 @@ pub mod witness;
 pub use config::{LogFormat, RelayConfig, Settings};
 pub use relay::{EndReason, Relay, StartError};
 pub use serve::serve;
-
-/// gRPC stubs, generated: the relay's own service and the attestations that it gives.
-#[allow(
-    clippy::all,
-    clippy::pedantic,
-    unreachable_pub,
-    unused_qualifications,
-    reason = "generated code"
-)]
-pub mod stubs {
-    mod relay {
-        tonic::include_proto!("tandem.relay.v1");
-    }
-    mod cluster {
-        tonic::include_proto!("tandem.cluster.v1");
-    }
-    pub use cluster::{attestation_client, attestation_server};
-    pub use relay::{relay_client, relay_server};
-}

@@ -15,6 +15,7 @@ use std::{
 };
 
 use tandem_common::tls::{Callers, Credentials, FileError, install_provider};
+use tandem_rpc::relay_server::RelayServer;
 use tandem_rtp::{ids::RelayId, session::SessionTimes};
 use thiserror::Error;
 use tokio::{
@@ -43,7 +44,6 @@ use crate::{
     ports::PortPool,
     process::{DataDir, DataDirError},
     sounds::SoundStore,
-    stubs::relay_server::RelayServer,
     telemetry::Probe,
     witness::Witness,
 };

@@ -19,6 +19,7 @@ use tandem_proto::{
     cluster::v1::NodeExitedRequest,
     relay::v1::{WitnessReply, WitnessRequest},
 };
+use tandem_rpc::attestation_client::AttestationClient;
 use tandem_rtp::ids::RelayId;
 use tokio::{
     runtime,
@@ -32,7 +33,6 @@ use crate::{
     control::convert::endpoint_from,
     limits::{ATTEST_BACKOFF_MAX, ATTEST_BACKOFF_MIN, ATTEST_FOR, ATTEST_TIMEOUT, ATTEST_TO_MAX},
     process::pid_namespace,
-    stubs::attestation_client::AttestationClient,
 };
 
 /// The watch over at most one node; the newest request replaces the earlier ones.

@@ -25,6 +25,7 @@ use tokio::{
 use tonic::{service::interceptor::InterceptedService, transport::Server};
 use tower::ServiceExt;
 
+pub use crate::web::ConsoleFiles;
 use crate::{
     api::{
         dialling::emergencies,
@@ -61,15 +62,19 @@ const KEEP_ALIVE: Duration = Duration::from_secs(5);
 ///
 /// # Errors
 /// [`Exit`] says why it did not start or could not go on.
-pub fn run(file: &Path) -> Result<(), Exit> {
-    run_with(file, |_| std::future::ready(()))
+pub fn run(file: &Path, console: ConsoleFiles) -> Result<(), Exit> {
+    run_with(file, console, |_| std::future::ready(()))
 }
 
 /// The same with a task beside calls and API, in the same process: benchmarks have their clients there.
 ///
 /// # Errors
 /// As for [`run`].
-pub fn run_with<F>(file: &Path, beside: impl FnOnce(Arc<Membership>) -> F) -> Result<(), Exit>
+pub fn run_with<F>(
+    file: &Path,
+    console: ConsoleFiles,
+    beside: impl FnOnce(Arc<Membership>) -> F,
+) -> Result<(), Exit>
 where
     F: Future<Output = ()> + Send + 'static,
 {
@@ -82,8 +87,13 @@ where
     let runtime = start(&mut Builder::new_multi_thread())?;
     // The tasks of calls hand each message to each other. On one thread, that wakes no other.
     let calls = start(Builder::new_multi_thread().worker_threads(1).thread_name("calls"))?;
-    let ended =
-        runtime.block_on(serve(Arc::new(config), file.to_owned(), calls.handle().clone(), beside));
+    let ended = runtime.block_on(serve(
+        Arc::new(config),
+        file.to_owned(),
+        console,
+        calls.handle().clone(),
+        beside,
+    ));
     // Whatever still waits for a network must not hold the process.
     calls.shutdown_timeout(Duration::from_secs(1));
     runtime.shutdown_timeout(Duration::from_secs(1));
@@ -112,6 +122,7 @@ pub fn check(file: &Path) -> Result<(), Exit> {
 async fn serve<F>(
     config: Arc<Config>,
     file: PathBuf,
+    console: ConsoleFiles,
     thread: Handle,
     beside: impl FnOnce(Arc<Membership>) -> F,
 ) -> Result<(), Exit>
@@ -150,7 +161,7 @@ where
         emergencies::keep(Arc::clone(&gate), reported),
     );
     if let Some(web) = web {
-        web.serve(gate);
+        web.serve(gate, console);
     }
     tracing::info!(
         node = config.node.name,

@@ -2,8 +2,8 @@
 //!
 //! Here live the types generated from `proto/**/*.proto` (compiled by `protox`, no `protoc`), one
 //! module per protobuf package. Conversions to and from the pure crates' types stand beside the
-//! code that needs them; the gRPC service stubs live in the shells that speak them (`node`,
-//! `media-relay`), so that this crate stays free of I/O.
+//! code that needs them; the gRPC service stubs live in `tandem-rpc`,
+//! so that this crate stays free of I/O.
 
 #[allow(clippy::all, clippy::pedantic, unreachable_pub, reason = "generated code")]
 pub mod relay {

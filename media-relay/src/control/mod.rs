@@ -23,6 +23,7 @@ use tandem_proto::relay::v1::{
     SessionStatisticsReply, SessionStatisticsRequest, SetNeighboursReply, SetNeighboursRequest,
     WitnessReply, WitnessRequest, change_request::Change,
 };
+use tandem_rpc::relay_server::Relay;
 use tandem_rtp::{ids::NodeId, session::Owner};
 use tokio_stream::{Stream, StreamExt};
 use tonic::{Request, Response, Status, Streaming, service::Interceptor};
@@ -33,7 +34,6 @@ use crate::{
     media::{MediaPlane, PutRefused, Removed},
     relay::Vitals,
     sounds::{SoundPart, SoundRefused, SoundStore},
-    stubs::relay_server::Relay,
     witness::Witness,
 };
 use convert::{leg_from, leg_to};

@@ -10,11 +10,11 @@ use std::{
 };
 
 use tandem_common::identity::{PeerIdentity, Role};
-use tandem_media_relay::stubs::attestation_server::{Attestation, AttestationServer};
 use tandem_proto::{
     cluster::v1::{NodeExitedReply, NodeExitedRequest},
     relay::v1::{Endpoint, WitnessRequest},
 };
+use tandem_rpc::attestation_server::{Attestation, AttestationServer};
 use tonic::{
     Request, Response, Status,
     transport::{Certificate, Identity, Server, ServerTlsConfig},

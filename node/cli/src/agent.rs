@@ -18,7 +18,7 @@ use super::{
     settings::{self, done, tell_removed},
     warnings,
 };
-use tandem_node::{api::settings::wire::Wire, lines, rpc::agents_client::AgentsClient};
+use tandem_node::{center_config::wire::Wire, lines, rpc::agents_client::AgentsClient};
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {

@@ -368,7 +368,7 @@ fn node_command(arguments: &NodeArguments) -> Result<(), Exit> {
         ));
         Ok(())
     } else {
-        tandem_node::run::run(&arguments.config)
+        tandem_node::run::run(&arguments.config, tandem_console::FILES)
     }
 }
 

@@ -17,7 +17,7 @@ use super::{
     settings::{self, done, tell_removed},
     warnings,
 };
-use tandem_node::{api::settings::wire::Wire, rpc::queues_client::QueuesClient};
+use tandem_node::{center_config::wire::Wire, rpc::queues_client::QueuesClient};
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {

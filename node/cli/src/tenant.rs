@@ -13,7 +13,7 @@ use super::{
     options::{Put, Set},
     output, settings, warnings,
 };
-use tandem_node::{api::settings::wire::Wire, rpc::tenants_client::TenantsClient};
+use tandem_node::{center_config::wire::Wire, rpc::tenants_client::TenantsClient};
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {

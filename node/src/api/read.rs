@@ -20,8 +20,7 @@ use tandem_routing::{
     time::{ClusterTime, Millis},
 };
 
-use super::settings::wire;
-use crate::api::contacts::records::direction;
+use crate::{api::contacts::records::direction, center_config::wire};
 
 /// The state with the time at which it is looked at.
 #[derive(Debug, Clone, Copy)]

@@ -1,9 +1,9 @@
-//! Serves the files of the console, which `build.rs` has packed into the program.
+//! Serves the files of the console, which `tandem-console` has packed into the program.
 //!
 //! The console keeps its session as a token that only its own origin can read, and sends it in a header. There is no
 //! cookie, so another site cannot make a request in a user's name.
 
-use std::{borrow::Cow, io::Read, sync::LazyLock};
+use std::{borrow::Cow, io::Read};
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use hyper::{
@@ -14,52 +14,62 @@ use sha2::{Digest, Sha256};
 
 use super::routes::{Answer, whole, with};
 
-/// Each file's path, and its content as gzip.
-static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/console.rs"));
+/// The path of each file of the console, and its content as gzip.
+pub type ConsoleFiles = &'static [(&'static str, &'static [u8])];
+
 const PAGE: &str = "/index.html";
 
-/// One tag for all files, so that a browser never mixes those of two releases.
-static TAG: LazyLock<String> = LazyLock::new(|| {
-    let all = FILES.iter().fold(Sha256::new(), |sum, (_, packed)| sum.chain_update(packed));
-    format!("W/\"{}\"", STANDARD.encode(&all.finalize()[..12]))
-});
+pub(super) struct Console {
+    files: ConsoleFiles,
+    /// One tag for all files, so that a browser never mixes those of two releases.
+    tag: String,
+    /// The hash of the page's only inline script, its import map.
+    import_map_hash: String,
+}
 
-/// The hash of the page's only inline script, its import map.
-static IMPORT_MAP: LazyLock<String> = LazyLock::new(|| {
-    let page = file(PAGE)
-        .map(|page| String::from_utf8_lossy(&page.unpacked()).into_owned())
-        .unwrap_or_default();
-    let map = page
-        .split_once("<script type=\"importmap\">")
-        .and_then(|(_, rest)| rest.split_once("</script>"));
-    STANDARD.encode(Sha256::digest(map.unwrap_or_default().0))
-});
+impl Console {
+    pub(super) fn new(files: ConsoleFiles) -> Self {
+        let all = files.iter().fold(Sha256::new(), |sum, (_, packed)| sum.chain_update(packed));
+        let page = files.iter().find(|(path, _)| *path == PAGE);
+        let page = page.map(|(_, packed)| unpacked(packed)).unwrap_or_default();
+        let page = String::from_utf8_lossy(&page);
+        let map = page
+            .split_once("<script type=\"importmap\">")
+            .and_then(|(_, rest)| rest.split_once("</script>"));
+        Self {
+            files,
+            tag: format!("W/\"{}\"", STANDARD.encode(&all.finalize()[..12])),
+            import_map_hash: STANDARD.encode(Sha256::digest(map.unwrap_or_default().0)),
+        }
+    }
 
-pub(super) struct File {
+    pub(super) fn file(&self, path: &str) -> Option<File<'_>> {
+        let path = if path == "/" { PAGE } else { path };
+        let (path, packed) = self.files.iter().find(|(known, _)| *known == path)?;
+        Some(File { console: self, path, packed })
+    }
+}
+
+fn unpacked(packed: &[u8]) -> Vec<u8> {
+    let mut plain = Vec::new();
+    flate2::read::GzDecoder::new(packed).read_to_end(&mut plain).expect("the build has packed it");
+    plain
+}
+
+pub(super) struct File<'a> {
+    console: &'a Console,
     path: &'static str,
     packed: &'static [u8],
 }
 
-pub(super) fn file(path: &str) -> Option<File> {
-    let path = if path == "/" { PAGE } else { path };
-    FILES.iter().find(|(known, _)| *known == path).map(|(path, packed)| File { path, packed })
-}
-
-impl File {
+impl File<'_> {
     pub(super) fn is_page(&self) -> bool {
         self.path == PAGE
     }
 
-    fn unpacked(&self) -> Vec<u8> {
-        let mut plain = Vec::new();
-        flate2::read::GzDecoder::new(self.packed)
-            .read_to_end(&mut plain)
-            .expect("the build has packed it");
-        plain
-    }
-
     /// `origins` are those of all nodes: the page goes on at another one when its own is lost.
     pub(super) fn answer(&self, asked: &HeaderMap, origins: &[String]) -> Answer {
+        let Console { tag, import_map_hash, .. } = self.console;
         let has = |name, part: &str| {
             asked
                 .get_all(name)
@@ -74,21 +84,22 @@ impl File {
             Some("js" | "mjs") => "text/javascript; charset=utf-8",
             _ => "text/plain; charset=utf-8",
         };
-        let answer = match (has(header::IF_NONE_MATCH, &TAG), takes_gzip) {
+        let answer = match (has(header::IF_NONE_MATCH, tag), takes_gzip) {
             (true, _) => whole(StatusCode::NOT_MODIFIED, kind, ""),
             (false, true) => {
                 with(whole(StatusCode::OK, kind, self.packed), [(header::CONTENT_ENCODING, "gzip")])
             }
-            (false, false) => whole(StatusCode::OK, kind, self.unpacked()),
+            (false, false) => whole(StatusCode::OK, kind, unpacked(self.packed)),
         };
         let alone = (HeaderName::from_static("cross-origin-opener-policy"), "same-origin");
         let mut answer = with(
             answer,
             [(header::CACHE_CONTROL, "no-cache"), (header::VARY, "accept-encoding, origin"), alone],
         );
-        let policy =
-            self.is_page().then(|| (header::CONTENT_SECURITY_POLICY, Cow::Owned(policy(origins))));
-        for (name, text) in policy.into_iter().chain([(header::ETAG, Cow::Borrowed(TAG.as_str()))])
+        let policy = self.is_page().then(|| {
+            (header::CONTENT_SECURITY_POLICY, Cow::Owned(policy(origins, import_map_hash)))
+        });
+        for (name, text) in policy.into_iter().chain([(header::ETAG, Cow::Borrowed(tag.as_str()))])
         {
             answer.headers_mut().extend(HeaderValue::from_str(&text).map(|value| (name, value)));
         }
@@ -96,7 +107,7 @@ impl File {
     }
 }
 
-fn policy(origins: &[String]) -> String {
+fn policy(origins: &[String], import_map_hash: &str) -> String {
     // A policy has no way to name an IPv6 address.
     let others = if origins.iter().any(|origin| origin.contains('[')) {
         "https:".to_owned()
@@ -104,9 +115,8 @@ fn policy(origins: &[String]) -> String {
         origins.join(" ")
     };
     format!(
-        "default-src 'none'; script-src 'self' 'sha256-{}'; style-src 'self'; img-src 'self'; media-src blob:; \
+        "default-src 'none'; script-src 'self' 'sha256-{import_map_hash}'; style-src 'self'; img-src 'self'; media-src blob:; \
          connect-src 'self' {others}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
-         require-trusted-types-for 'script'; trusted-types 'none'",
-        *IMPORT_MAP
+         require-trusted-types-for 'script'; trusted-types 'none'"
     )
 }

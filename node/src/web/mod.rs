@@ -25,7 +25,8 @@ use tandem_common::tls::{TLS_HANDSHAKE_TIMEOUT, provider};
 use tokio::{net::TcpStream, sync::watch};
 use tokio_rustls::TlsAcceptor;
 
-use self::routes::Site;
+pub use self::console::ConsoleFiles;
+use self::{console::Console, routes::Site};
 use crate::{
     api::gate::Gate,
     background,
@@ -86,9 +87,9 @@ impl Server {
         Ok(Some(Self { listener, certificate, acceptor: Arc::new(tls).into() }))
     }
 
-    pub(crate) fn serve(self, gate: Arc<Gate>) {
+    pub(crate) fn serve(self, gate: Arc<Gate>, console: ConsoleFiles) {
         let Self { listener, certificate, acceptor } = self;
-        let site = Arc::new(Site::new(gate));
+        let site = Arc::new(Site::new(gate, Console::new(console)));
         background::runtime().spawn(certificate.keep());
         background::runtime().spawn(async move {
             let mut port = Port::new("[web] listen", listener, WEB_PER_SOURCE_MAX);

@@ -11,7 +11,7 @@ use hyper::{
 };
 use tonic::Code;
 
-use super::{console, json, openapi};
+use super::{console::Console, json, openapi};
 use crate::{
     access::rules::RULES,
     api::{
@@ -44,11 +44,12 @@ const PREFLIGHT: [(HeaderName, &str); 3] = [
 pub(super) struct Site {
     gate: Arc<Gate>,
     calls: json::Calls,
+    console: Console,
 }
 
 impl Site {
-    pub(super) fn new(gate: Arc<Gate>) -> Self {
-        Self { calls: json::Calls::new(Arc::clone(&gate)), gate }
+    pub(super) fn new(gate: Arc<Gate>, console: Console) -> Self {
+        Self { calls: json::Calls::new(Arc::clone(&gate)), gate, console }
     }
 
     pub(super) async fn answer(&self, source: IpAddr, request: Request<Incoming>) -> Answer {
@@ -76,7 +77,7 @@ impl Site {
             (None, CALLBACK_PATH) if is_read => {
                 self.callback(request.uri().query().unwrap_or_default())
             }
-            (None, path) if is_read && let Some(file) = console::file(path) => {
+            (None, path) if is_read && let Some(file) = self.console.file(path) => {
                 let origins = if file.is_page() { self.origins().await } else { Vec::new() };
                 file.answer(request.headers(), &origins)
             }

@@ -1,7 +1,7 @@
 //! The seed of a test run, and random numbers that follow from it.
 //!
-//! `cargo xtask test` sets `TANDEM_SEED` from the commit unless it is set already. So each commit tries new
-//! cases, and the same number replays a run. proptest gets that number through `PROPTEST_RNG_SEED`.
+//! The seed is fixed, so that a commit fails only by its own fault. `cargo xtask long --explore` sets `TANDEM_SEED` to a
+//! new number, and the same number replays a run. proptest gets that number through `PROPTEST_RNG_SEED`.
 
 use std::{env, ops::Range};
 
@@ -25,6 +25,47 @@ pub fn seed() -> u64 {
 pub fn seeds(count: u64) -> impl Iterator<Item = u64> {
     let first = seed();
     (0..count).map(move |offset| first.wrapping_add(offset))
+}
+
+/// The count of commits, which `cargo xtask long` passes as `TANDEM_TURN`. A test that has time for only one of its
+/// cases chooses by this number, so that each case has its turn.
+///
+/// # Panics
+/// `TANDEM_TURN` is set to something other than a number.
+#[must_use]
+pub fn turn() -> u64 {
+    let turn = env::var_os("TANDEM_TURN")
+        .map_or(0, |text| text.to_string_lossy().parse().expect("TANDEM_TURN must be a number"));
+    println!("TANDEM_TURN={turn} chooses the same case again");
+    turn
+}
+
+/// Gives damaged copies of a sample to `is_taken`. Half of them have a piece at a second place, which keeps more of
+/// the syntax than wrong bytes do.
+///
+/// # Panics
+/// The sample is refused, or all copies get the same verdict.
+pub fn survives(sample: &[u8], mut is_taken: impl FnMut(&[u8]) -> bool) {
+    const ROUNDS: usize = 400;
+    assert!(is_taken(sample), "the sample is refused");
+    let (mut dice, mut taken) = (Dice::new(seed()), 0);
+    for _ in 0..ROUNDS {
+        let mut bytes = sample.to_vec();
+        if dice.percent(50) {
+            bytes = dice.damage(bytes);
+        } else {
+            let [from, to] = [(); 2].map(|()| dice.below(sample.len() as u64) as usize);
+            let piece = sample[from..].iter().take(dice.below(20) as usize);
+            bytes.splice(to..to, piece.copied());
+        }
+        taken += usize::from(is_taken(&bytes));
+    }
+    assert!((1..ROUNDS).contains(&taken), "{taken} of {ROUNDS} were taken");
+}
+
+/// The same as [`survives`], for a text.
+pub fn text_survives(sample: &str, mut is_taken: impl FnMut(&str) -> bool) {
+    survives(sample.as_bytes(), |bytes| is_taken(&String::from_utf8_lossy(bytes)));
 }
 
 /// A random generator that gives the same numbers for a seed on every machine. It is not fit for secrets.

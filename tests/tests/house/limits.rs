@@ -17,7 +17,7 @@ This page is generated from doc comments that say what happens \"At the limit\":
 ";
 
 /// The page's sections, and the folder that each is made from.
-const SECTIONS: [(&str, &str); 9] = [
+const SECTIONS: [(&str, &str); 10] = [
     ("Queues and agents", "crates/routing/src"),
     ("Call flows", "crates/flow/src"),
     ("Cluster and configuration", "crates/cluster/src"),
@@ -27,6 +27,7 @@ const SECTIONS: [(&str, &str); 9] = [
     ("Relay", "media-relay/src"),
     ("Store", "raft-store/src"),
     ("Node and API", "node/src"),
+    ("Configuration files, calendars and spreadsheets", "node/documents/src"),
 ];
 
 struct Constant<'a> {

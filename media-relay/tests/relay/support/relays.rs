@@ -8,14 +8,13 @@ use std::{
 };
 
 use tandem_common::identity::Role;
-use tandem_media_relay::{
-    LogFormat, Relay, RelayConfig, Settings, process::PidFile, stubs::relay_client::RelayClient,
-};
+use tandem_media_relay::{LogFormat, Relay, RelayConfig, Settings, process::PidFile};
 use tandem_proto::relay::v1::{
     Codec, DescribeReply, DescribeRequest, Direction, Endpoint, EventsRequest, LegRef,
     LegStatistics, Music, Peer, PutOutcome, PutResult, PutSessionsRequest, RelayEvent,
     RemoveSession, RemoveSessionsRequest, Session, StreamOrigin, session::Source,
 };
+use tandem_rpc::relay_client::RelayClient;
 use tempfile::TempDir;
 use tonic::{
     Status, Streaming,

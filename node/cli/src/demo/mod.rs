@@ -54,7 +54,7 @@ fn play(part: Part, file: &std::path::Path) -> Result<()> {
     // Even a demo that is killed leaves no process.
     set_parent_process_death_signal(Some(Signal::KILL))?;
     match part {
-        Part::Node => Ok(tandem_node::run::run(file)?),
+        Part::Node => Ok(tandem_node::run::run(file, tandem_console::FILES)?),
         Part::Relay => tandem_media_relay::serve(&tandem_media_relay::config::load(file)?),
     }
 }

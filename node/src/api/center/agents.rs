@@ -27,10 +27,11 @@ use crate::{
         name, name_if_any,
         paging::{Found, Gathering, Look, Page, Seen},
         read::{View, work_words},
-        settings::{self, wire::Wire},
+        settings,
         telephony::secrets::{check_password, check_pin},
         tenancy::{phone_user, refused},
     },
+    center_config::wire::Wire,
     rpc::agents_server::Agents,
 };
 

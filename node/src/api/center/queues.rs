@@ -22,12 +22,10 @@ use crate::{
         name,
         paging::{Gathering, Look, Page, Seen},
         read::View,
-        settings::{
-            self,
-            wire::{self, Wire},
-        },
+        settings,
         tenancy::refused,
     },
+    center_config::wire::{self, Wire},
     rpc::queues_server::Queues,
 };
 

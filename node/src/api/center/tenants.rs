@@ -10,7 +10,8 @@ use tandem_routing::{
 use tonic::{Request, Response, Status};
 
 use crate::{
-    api::{Api, name, settings::wire::Wire},
+    api::{Api, name},
+    center_config::wire::Wire,
     rpc::tenants_server::Tenants,
 };
 

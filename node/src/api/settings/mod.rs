@@ -2,7 +2,6 @@
 
 mod definitions;
 pub(crate) mod documents;
-pub mod wire;
 
 use std::collections::BTreeMap;
 
@@ -26,7 +25,7 @@ use crate::{
         name,
         tenancy::refused,
     },
-    center_config::{notation::with_defaults, text},
+    center_config::{notation::with_defaults, text, wire},
     rpc::settings_server::Settings,
 };
 

@@ -44,7 +44,7 @@ pub(crate) fn node(words: &[String]) -> ExitCode {
     };
     let file = PathBuf::from(file);
     let socket = file.with_file_name(SOCKET);
-    let ended = tandem_node::run::run_with(&file, |membership| async move {
+    let ended = tandem_node::run::run_with(&file, &[], |membership| async move {
         if let Err(error) = serve(membership, &socket).await {
             eprintln!("clients in this node: {error:#}");
         }

@@ -3,6 +3,7 @@
 mod damaged;
 mod documents;
 mod flows;
+mod inherited;
 mod page;
 mod ranges;
 mod sheets;

@@ -15,5 +15,5 @@ mod words;
 pub use compile::{COMPILED_AHEAD_MAX, Compiled, EXTEND_BELOW, next_closing, next_opening};
 pub use icalendar::{Holidays, holidays, is_icalendar};
 pub use sheet::sentences;
-pub(crate) use source::time_zone;
+pub use source::time_zone;
 pub use source::{Source, SourceError};

@@ -46,7 +46,7 @@ pub struct Import {
 pub struct Part {
     pub document: String,
     /// For the first line of each agent in the document, the line of the sheet.
-    pub(crate) lines: BTreeMap<usize, usize>,
+    pub lines: BTreeMap<usize, usize>,
     lines_written: usize,
     changes: usize,
 }

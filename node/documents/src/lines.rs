@@ -50,7 +50,7 @@ pub fn read(file: &Path) -> io::Result<String> {
 }
 
 /// The text of such a file.
-pub(crate) fn decode(bytes: &[u8]) -> io::Result<String> {
+pub fn decode(bytes: &[u8]) -> io::Result<String> {
     let text = tandem_common::text::decode(bytes)?;
     check_shape(&text).map_err(io::Error::other)?;
     Ok(text)

@@ -1,45 +1,17 @@
 //! Seeded fuzz tests of the files that people give to Tandem. None may panic, and damage leads to both verdicts.
 
-use std::io::Cursor;
-
 use tandem_cluster::configuration::Document;
 use tandem_routing::{
     settings::{Kind, Shape, Syntax, agent},
     time::UtcMillis,
 };
-use tandem_seed::Dice;
+use tandem_seed::{survives, text_survives};
 
 use super::{CENTER, TENANT, center, plan, sources};
 use crate::{
     calendar,
     center_config::{Prune, export, notation::notations, pack::pack, sheet::Center, text, unpack},
-    node_config, prompts,
 };
-
-const ROUNDS: usize = 400;
-
-/// Gives damaged copies of a sample to `is_taken`. Half of them have a piece at a second place, which keeps more of
-/// the syntax than wrong bytes do.
-fn survives(sample: &[u8], mut is_taken: impl FnMut(&[u8]) -> bool) {
-    assert!(is_taken(sample), "the sample is refused");
-    let (mut dice, mut taken) = (Dice::new(tandem_seed::seed()), 0);
-    for _ in 0..ROUNDS {
-        let mut bytes = sample.to_vec();
-        if dice.percent(50) {
-            bytes = dice.damage(bytes);
-        } else {
-            let [from, to] = [(); 2].map(|()| dice.below(sample.len() as u64) as usize);
-            let piece = sample[from..].iter().take(dice.below(20) as usize);
-            bytes.splice(to..to, piece.copied());
-        }
-        taken += usize::from(is_taken(&bytes));
-    }
-    assert!((1..ROUNDS).contains(&taken), "{taken} of {ROUNDS} were taken");
-}
-
-fn text_survives(sample: &str, mut is_taken: impl FnMut(&str) -> bool) {
-    survives(sample.as_bytes(), |bytes| is_taken(&String::from_utf8_lossy(bytes)));
-}
 
 // Goal: a damaged configuration file gives a plan or problems.
 #[test]
@@ -80,36 +52,6 @@ fn opening_hours() {
     text_survives(sentences, compiles);
     let sheet = "Day;From;To\nMonday;09:00;17:30\n2026-12-24;09:00;12:00\n2026-12-25;closed;\n";
     text_survives(sheet, |text| compiles(&format!("zone UTC\n{}", calendar::sentences(text))));
-}
-
-// Goal: a node's damaged settings file is read or refused.
-#[test]
-fn settings_of_a_node() {
-    let file = include_str!("../../../../tests/released/2/accepted/settings/node-every-key.toml");
-    text_survives(file, |text| node_config::parse(text).is_ok());
-}
-
-// Goal: a damaged WAV file gives a prompt or an error. The file is short, so that its header is hit often.
-#[test]
-fn wav_files() {
-    let audio: Vec<u8> = [0x10, 0x20, 0x90, 0xa0].repeat(250);
-    survives(&prompts::wav(&audio), |bytes| prompts::decode(Cursor::new(bytes)).is_ok());
-}
-
-// Goal: damaged FLAC, MP3 and Ogg files give a prompt or an error.
-#[test]
-fn compressed_audio() {
-    let samples: [&[u8]; 3] = [
-        include_bytes!("../../prompts/samples/tones.flac"),
-        include_bytes!("../../prompts/samples/tones.mp3"),
-        include_bytes!("../../prompts/samples/tones.ogg"),
-    ];
-    let mut dice = Dice::new(tandem_seed::seed());
-    for sample in samples {
-        let is_taken = |bytes: Vec<u8>| prompts::decode(Cursor::new(bytes)).is_ok();
-        assert!(is_taken(sample.to_vec()));
-        assert!((0..40).filter(|_| is_taken(dice.damage(sample.to_vec()))).count() < 40);
-    }
 }
 
 // Goal: a damaged value of a setting, from the API or an option, is read or refused.

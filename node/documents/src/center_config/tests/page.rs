@@ -5,7 +5,7 @@ use tandem_routing::state::State;
 use super::{TENANT, apply, plan, problems, sources};
 use crate::center_config::Prune;
 
-const PAGE: &str = include_str!("../../../../docs/operating/configuration-as-files.md");
+const PAGE: &str = include_str!("../../../../../docs/operating/configuration-as-files.md");
 
 // Goal: the page's example is taken as it stands, by an empty cluster too; the defaults that it names hold.
 #[test]

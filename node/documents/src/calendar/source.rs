@@ -300,7 +300,7 @@ fn without_summer_time(zone: &str) -> Option<String> {
 }
 
 /// The zone of this name, by the database in the program.
-pub(crate) fn time_zone(name: &str) -> Result<(String, TimeZone), String> {
+pub fn time_zone(name: &str) -> Result<(String, TimeZone), String> {
     static DATABASE: OnceLock<TimeZoneDatabase> = OnceLock::new();
     let found = DATABASE.get_or_init(TimeZoneDatabase::bundled).get(name).ok();
     let found = found.filter(|zone| !zone.is_unknown());

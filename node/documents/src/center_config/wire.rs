@@ -24,7 +24,7 @@ pub trait Wire: Default {
 }
 
 /// Values as the map `settings` has them.
-pub(crate) fn texts(values: &Values) -> BTreeMap<String, String> {
+pub fn texts(values: &Values) -> BTreeMap<String, String> {
     values.iter().map(|(key, value)| (key.clone(), text::write(value))).collect()
 }
 

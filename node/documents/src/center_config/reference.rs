@@ -2,7 +2,10 @@
 
 use std::{fmt::Write, fs};
 
-use tandem_routing::settings::{EXTRAS_SINCE, Kind, Need, Options, Preset, Setting, Shape};
+use tandem_routing::{
+    settings::{Kind, Need, Options, Preset, Setting, Shape},
+    versions::EXTRAS_SINCE,
+};
 
 const HEAD: &str = "# Settings
 
@@ -110,10 +113,10 @@ fn the_page_is_current() {
         writeln!(page, "\n## `[[{}]]`\n\n{note}{head}", kind.word()).unwrap();
         kind.settings().iter().for_each(|setting| row(&mut page, "", since, setting));
     }
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/settings.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/settings.md");
     if std::env::var_os("UPDATE").is_some() {
         fs::write(path, &page).expect("written");
     }
     let kept = fs::read_to_string(path).expect("docs/settings.md");
-    assert!(kept == page, "run UPDATE=1 cargo test -p tandem-node reference");
+    assert!(kept == page, "run UPDATE=1 cargo test -p tandem-documents reference");
 }

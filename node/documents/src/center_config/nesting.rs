@@ -13,13 +13,13 @@ pub(super) const NESTING_MAX: usize = 32;
 /// At the limit: refused.
 ///
 /// A table takes about a kilobyte of memory, however few bytes it is written with.
-pub(crate) const TABLES_MAX: usize = 200_000;
+pub const TABLES_MAX: usize = 200_000;
 /// Keys, values, signs and blanks in the configuration files of one call.
 /// At the limit: refused.
-pub(crate) const TOKENS_MAX: usize = 3_000_000;
+pub const TOKENS_MAX: usize = 3_000_000;
 
 /// True when these texts together have too many tables or tokens.
-pub(crate) fn hold_too_much<'a>(texts: impl Iterator<Item = &'a str>) -> bool {
+pub fn hold_too_much<'a>(texts: impl Iterator<Item = &'a str>) -> bool {
     let (mut tables, mut before) = (0, TokenKind::Newline);
     texts.flat_map(|text| Source::new(text).lex()).enumerate().any(|(count, token)| {
         tables += usize::from(match token.kind() {

@@ -5,7 +5,7 @@ use tandem_routing::state::State;
 use super::{TENANT, apply, center, plan, problems, sources};
 use crate::center_config::{self, Plan, Problem, Prompts, Prune, export};
 
-const PAGE: &str = include_str!("../../../../docs/operating/call-flows.md");
+const PAGE: &str = include_str!("../../../../../docs/operating/call-flows.md");
 
 fn example() -> &'static str {
     PAGE.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).expect("an example")

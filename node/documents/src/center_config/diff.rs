@@ -390,7 +390,9 @@ impl Steps<'_> {
                 let (tenant, mut spec) =
                     (self.tenant, Box::new(SettingsSpec::extras(before, entry)));
                 // They have no other command that could create them.
-                if matches!(E::KIND, Kind::Trunk | Kind::Phone | Kind::Flow) {
+                if matches!(E::KIND, Kind::Trunk | Kind::Phone | Kind::Flow)
+                    && !current.contains_key(name)
+                {
                     spec.if_missing = IfMissing::Create;
                 }
                 self.push(E::KIND, name, Command::ChangeSettings { tenant, spec });

@@ -579,7 +579,7 @@ proptest! {
 }
 
 /// Goes through the API's message, through its texts, and through the options of the command line.
-fn comes_back<E: Entry + std::fmt::Debug, M: crate::api::settings::wire::Wire>(
+fn comes_back<E: Entry + std::fmt::Debug, M: crate::center_config::wire::Wire>(
     entry: &E,
     canonical: fn(E) -> E,
 ) {

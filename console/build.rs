@@ -1,4 +1,4 @@
-//! Generates the gRPC services that a node speaks, and packs the console. The messages come compiled in `tandem-proto`.
+//! Packs each file of the console as gzip, and writes a list of them for `src/lib.rs`.
 
 use std::{
     env,
@@ -10,33 +10,13 @@ use std::{
 
 use flate2::{Compression, write::GzEncoder};
 
-fn main() -> Result<(), Box<dyn Error>> {
-    let proto = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?).join("../crates/proto/proto");
-    println!("cargo:rerun-if-changed={}", proto.display());
-    let files = [
-        "tandem/api/v1/api.proto",
-        "tandem/cluster/v1/attestation.proto",
-        "tandem/cluster/v1/drill.proto",
-        "tandem/cluster/v1/keeper.proto",
-        "tandem/cluster/v1/peer.proto",
-        "tandem/cluster/v1/raft.proto",
-        "tandem/relay/v1/relay.proto",
-    ];
-    let descriptors = protox::compile(files, [&proto])?;
-    tonic_prost_build::configure()
-        .extern_path(".tandem.api.v1", "::tandem_proto::api::v1")
-        .extern_path(".tandem.cluster.v1", "::tandem_proto::cluster::v1")
-        .extern_path(".tandem.relay.v1", "::tandem_proto::relay::v1")
-        .compile_fds(descriptors)?;
-    pack_console(
-        &PathBuf::from(env::var("CARGO_MANIFEST_DIR")?).join("../console/web"),
-        &PathBuf::from(env::var("OUT_DIR")?),
-    )
-}
+/// The path is relative, so that the copy with planted bugs can reuse this build.
+const FOLDER: &str = "web";
 
-/// Writes each file as gzip, and a list of them for `src/web/console.rs`.
-fn pack_console(root: &Path, out: &Path) -> Result<(), Box<dyn Error>> {
-    println!("cargo:rerun-if-changed={}", root.display());
+fn main() -> Result<(), Box<dyn Error>> {
+    println!("cargo:rerun-if-changed={FOLDER}");
+    let root = Path::new(FOLDER);
+    let out = PathBuf::from(env::var("OUT_DIR")?);
     let mut files = Vec::new();
     find(root, &mut files)?;
     files.retain(|file| {

@@ -16,7 +16,7 @@ use super::{
 
 /// The languages in which a tenant has stored each prompt; `None` stands for any.
 #[derive(Debug, Clone, Default)]
-pub struct Prompts(pub(crate) BTreeMap<String, Vec<Option<Language>>>);
+pub struct Prompts(pub BTreeMap<String, Vec<Option<Language>>>);
 
 impl Prompts {
     #[must_use]
@@ -33,7 +33,7 @@ impl Prompts {
     }
 
     /// True when a caller of this language would hear the prompt in another.
-    pub(crate) fn lacks(&self, language: &Language, name: &str) -> bool {
+    pub fn lacks(&self, language: &Language, name: &str) -> bool {
         let fits = |it: &Language| it == language || it.as_str() == language.primary();
         let mut stored = self.0.get(name).into_iter().flatten();
         // "For German, press 2" is in German for everybody.

@@ -24,7 +24,7 @@ const QUEUES_TOLD: usize = 10;
 const NAMES_TOLD: usize = 5;
 
 /// Counts the queues of other tenants, whose names nobody is told.
-pub(crate) fn foreign_queues(count: usize) -> String {
+pub fn foreign_queues(count: usize) -> String {
     match count {
         1 => "a queue of another tenant".to_owned(),
         _ => format!("{count} queues of other tenants"),
@@ -102,7 +102,7 @@ fn without_emergency_trunk(target: &Whole) -> impl Iterator<Item = String> {
 }
 
 /// Whom a change leaves with nobody who could serve them, queue by queue.
-pub(crate) fn stranding(state: &State, tenant: TenantId, found: &Consequences) -> Vec<String> {
+pub fn stranding(state: &State, tenant: TenantId, found: &Consequences) -> Vec<String> {
     let own = |id: QueueId| {
         let queue = state.queues().get(&id).filter(|queue| queue.tenant == tenant);
         queue.map(|queue| queue.name.clone())
@@ -137,7 +137,7 @@ pub(crate) fn stranding(state: &State, tenant: TenantId, found: &Consequences) -
 }
 
 /// A queue whose callers may ask to be called back, though no node can call out.
-pub(crate) fn vain_callbacks(command: &Command, can_call_out: bool) -> Option<String> {
+pub fn vain_callbacks(command: &Command, can_call_out: bool) -> Option<String> {
     let Command::ConfigureQueue { queue, rules, .. } = command else { return None };
     (rules.callback.key.is_some() && !can_call_out).then(|| {
         format!(

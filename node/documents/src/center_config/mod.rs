@@ -6,7 +6,7 @@
 //! `pack` compresses a document for the log. `notation` and `sheet` are the same settings as people type them.
 //!
 //! The log decides that versions follow each other and are applied as a whole: `tandem_cluster::configuration`. The API
-//! is in `api/settings/documents.rs`. A node's own settings file is `config`.
+//! is in `node/src/api/settings/documents.rs`, and `wire` reads its messages. A node's own settings file is `node_config` there.
 
 mod abroad;
 mod current;
@@ -16,7 +16,7 @@ mod export;
 mod flow_warnings;
 mod flows;
 mod form;
-pub(crate) mod nesting;
+pub mod nesting;
 pub mod notation;
 mod pack;
 mod reader;
@@ -25,7 +25,8 @@ mod reference;
 pub mod sheet;
 mod source;
 pub mod text;
-pub(crate) mod warnings;
+pub mod warnings;
+pub mod wire;
 
 #[cfg(test)]
 mod tests;
@@ -46,7 +47,7 @@ use tandem_routing::{
     command::{Command, Rejection},
     limits::{CALENDARS_MAX, SITE_WEIGHT_MAX},
     name::Name,
-    settings::{Entry, Kind, SiteEntry, Values},
+    settings::{Entry, Kind, SiteEntry, Value, Values},
     state::State,
     time::UtcMillis,
 };
@@ -147,7 +148,7 @@ pub fn plan(
 
 /// Refuses documents that ask for more than the administrator of one tenant may. A plan would tell them what other
 /// tenants have, so this comes first.
-pub(crate) fn check_bounds(
+pub fn check_bounds(
     state: &State,
     bounds: Option<&Bounds>,
     sources: &[Source],
@@ -172,7 +173,7 @@ pub(crate) fn check_bounds(
 }
 
 /// The same as [`plan`], with the state that the plan leads to.
-pub(crate) fn plan_and_try(
+pub fn plan_and_try(
     state: &State,
     prompts: &Prompts,
     tenant: TenantId,
@@ -183,6 +184,8 @@ pub(crate) fn plan_and_try(
     let current = Whole::of(state, tenant);
     let texts = Texts::of(sources);
     let mut said = document::read(&texts);
+    keep_inherited(state, tenant, &mut said.queues);
+    keep_inherited(state, tenant, &mut said.trunks);
     check_sites(&mut said, tenant, &current);
     check_tenants(&mut said, tenant);
     if said.syntax == Syntax::Sound {
@@ -251,6 +254,17 @@ pub(crate) fn plan_and_try(
     };
     plan.changes = differences.into_iter().map(change).collect();
     Ok((plan, found.after))
+}
+
+/// A setting that an upgrade has turned on stays so, unless a document names it.
+fn keep_inherited<E: Entry>(state: &State, tenant: TenantId, entries: &mut document::Entries<E>) {
+    for (name, placed) in entries {
+        if let Some(setting) = state.inherited(E::KIND, tenant, name)
+            && !placed.keys.contains_key(setting.key)
+        {
+            placed.entry.extras_mut().insert(setting.key.to_owned(), Value::Flag(true));
+        }
+    }
 }
 
 /// Why a change is too large to be tried.

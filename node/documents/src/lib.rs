@@ -1,0 +1,7 @@
+//! What people write for a center: configuration files, opening hours and spreadsheets.
+//!
+//! The node's API and the command line both read these, and get the same problems and the same commands.
+
+pub mod calendar;
+pub mod center_config;
+pub mod lines;
