@@ -12,7 +12,7 @@ mod run;
 mod setup;
 mod test;
 
-use std::{env, path::PathBuf, process::ExitCode};
+use std::{convert::identity, env, path::PathBuf, process::ExitCode};
 
 use run::Failure;
 
@@ -21,10 +21,11 @@ cargo xtask COMMAND
 
   demo [--yes] [--stay]   build, then run a three-site cluster that answers real calls and survives
                           losses; --stay keeps it busy afterwards, with the console
-  test                    format, lints, the product's tests and live clusters; goes on after a failure
-  long                    planted bugs, the test tools, the manual's procedures, long random searches,
-                          upgrades to an imagined release, and three more chaos scenarios; CI runs
-                          test, then long
+  check [TEST ...]        in 5 minutes: lints and tests of the packages that your change touches, the
+                          house rules, and the live tests whose names contain TEST
+  test                    in 20 minutes: format, lints, types, all unit tests, the simulation on fixed
+                          seeds, and one live test for each promise of the README
+  long                    all the rest: the other live tests, upgrades, planted bugs and long searches
   package ...             Debian packages of node and relay, in target/packages or --out FOLDER;
                           --version V, else Tandem's version and the commit's time
   image ...               the container image tandem:latest, or --tag NAME, by Docker and without
@@ -36,6 +37,8 @@ cargo xtask COMMAND
                           chaos day --help
   chaos waits ...         announced against real waits on simulated days; chaos waits --help
   chaos mutants           plants bugs on purpose and says which judge of the simulation catches each
+  bench pauses [TEST ...] pauses and takeovers of a production build; fails for a missed target, so it
+                          needs a quiet machine
   bench routing ...       what the queue costs: limits, an SQL peer, growth; --only PART, --out FOLDER
   bench store ...         what the replicated log costs, beside etcd; --only PART, --out FOLDER
   bench million ...       what 1,000,000 queued callers cost a node's store; --callers N, --out FOLDER
@@ -49,13 +52,16 @@ cargo xtask COMMAND
   setup [--yes]           install what building and testing need; also done by demo and test
   plant                   write the copy of the sources that has the bugs of tests/planted, and print its path
   fix                     format, and apply the lints' own suggestions
-  verify                  the quick part of test: format, lints, tests without live clusters
 
-Options of test and long
-  --list                  show the steps
+Options of check, test and long
+  --list                  show the steps and their budgets
   --only STEP,...         run only these steps
   --failed                repeat only what failed in the last run, with its seed
   --package NAME [TEST]   build the programs, and run one package's tests, or those whose names contain TEST
+  --since COMMIT          check and long: the change is what differs from COMMIT; without it, the change is
+                          the uncommitted work, or else the last commit
+  --explore               long: also play the unit tests and the simulation, all with a fresh seed
+  --minutes N             long: start nothing after N minutes; first what changed, then the rest in rotation
 
 Options
   --yes                   install missing packages without asking
@@ -63,8 +69,9 @@ Options
 
 Environment
   CARGO_TARGET_DIR        where builds go; ~/.cache/tandem/target when it is not set
-  TANDEM_PROGRAMS         bench telemetry, console and edge measure the programs in this folder (an absolute path)
-  TANDEM_SEED             replays random tests with this seed; without it, the commit gives the seed
+  TANDEM_PROGRAMS         bench pauses, telemetry, console and edge measure the programs in this folder (an absolute path)
+  TANDEM_SEED             replays random tests with this seed; without it, the seed is 1
+  TANDEM_TURN             where the rotation of long stands; without it, the count of commits
 ";
 
 /// What installing missing packages needs first.
@@ -93,11 +100,15 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
     let rest: Vec<&str> = words.iter().copied().skip(1).filter(|word| *word != "--yes").collect();
     match words.first() {
         Some(&"demo") => demo(consent, &rest),
+        Some(&"check") => test::run(&test::CHECK, consent, &rest),
         Some(&"test") => test::run(&test::TEST, consent, &rest),
         Some(&"long") => test::run(&test::LONG, consent, &rest),
         Some(&"package") => package::debian(consent, &rest),
         Some(&"image") => package::image(consent, &rest),
         Some(&"chaos") if !rest.is_empty() => chaos(consent, &rest),
+        Some(&"bench") if rest.first() == Some(&"pauses") => {
+            test::run(&test::PAUSES, consent, &rest[1..])
+        }
         Some(&"bench") if rest.first() == Some(&"routing") => {
             setup::run(consent, setup::For::Programs)?;
             bench(&["--bench", "routing", "--bench", "memory"], rest.get(1..).unwrap_or(&[]))
@@ -131,7 +142,10 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
             setup::run(consent, setup::For::Programs)?;
             run::step("build the programs");
             run::cargo(PROGRAMS)?;
-            rest.first().map_or_else(released::build_newest, |number| released::write(number))
+            match rest.first() {
+                Some(number) => released::write(number),
+                None => released::build_newest(&identity),
+            }
         }
         Some(&"setup") if rest.is_empty() => setup::run(consent, setup::For::Tests),
         Some(&"plant") if rest.is_empty() => {
@@ -139,6 +153,7 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
             Ok(())
         }
         Some(&"fix") if rest.is_empty() => fix(consent),
+        // The help no longer names it, and scripts may still call it.
         Some(&"verify") if rest.is_empty() => {
             test::run(&test::TEST, consent, &["--only", "format,lint,console,unit,examples,timed"])
         }
@@ -189,7 +204,8 @@ pub(crate) fn chaos(consent: Consent, rest: &[&str]) -> Result<(), Failure> {
         Some(&"run") => run::cargo(PROGRAMS)?,
         // Only they need code with bugs in it.
         Some(&"mutants") => {
-            run::check(planted::cargo(&own)?.args(["--features", "tandem-sim/planted"]))?;
+            let mut cargo = planted::cargo(&planted::write_copy()?, &own)?;
+            run::check(cargo.args(["--features", "tandem-sim/planted"]))?;
         }
         _ => run::cargo(&own)?,
     }

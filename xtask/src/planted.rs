@@ -57,10 +57,10 @@ struct Patch {
     new: String,
 }
 
-/// Writes the copy and returns a cargo command that works on it.
-pub(crate) fn cargo(arguments: &[&str]) -> Result<Command, Failure> {
+/// A cargo command that works on the copy.
+pub(crate) fn cargo(copy: &Path, arguments: &[&str]) -> Result<Command, Failure> {
     let mut command = run::cargo_command()?;
-    command.args(arguments).arg("--manifest-path").arg(write_copy()?.join("Cargo.toml"));
+    command.args(arguments).arg("--manifest-path").arg(copy.join("Cargo.toml"));
     Ok(command)
 }
 

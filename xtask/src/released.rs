@@ -4,6 +4,7 @@
 //! (`docs/changing-later.md`).
 
 use std::{
+    convert::identity,
     ffi::OsStr,
     fs::{self, File},
     io,
@@ -24,7 +25,8 @@ const PREFIX: &str = "released-";
 /// The files in a release's `accepted` that its program writes. People write the others.
 const FROM_HELP: [&str; 2] = ["accepted/options.txt", "accepted/examples.txt"];
 /// The live tests that have the released program write the samples that are missing.
-const WRITERS: [&str; 3] = ["released::commands", "released::opening", "released::parsing"];
+const WRITERS: [&str; 4] =
+    ["released::commands", "released::merging", "released::opening", "released::parsing"];
 
 /// A released format.
 struct Release {
@@ -47,11 +49,12 @@ fn newest() -> Result<Release, Failure> {
     Ok(Release { folder, number, commit: commit.trim().to_owned() })
 }
 
-/// Builds the newest release's programs, if this machine has not yet, and deletes those of all others.
-pub(crate) fn build_newest() -> Result<(), Failure> {
+/// Builds the newest release's programs, if this machine has not yet, and deletes those of all others. `prepare` gets
+/// the cargo that builds them.
+pub(crate) fn build_newest(prepare: &dyn Fn(Command) -> Command) -> Result<(), Failure> {
     let release = newest()?;
     let folder = run::cache_dir()?.join(format!("{PREFIX}{}", release.commit));
-    build(&release, &folder)?;
+    build(&release, &folder, prepare)?;
     delete_others(&run::cache_dir()?, &folder).map_err(Failure::new)
 }
 
@@ -64,7 +67,7 @@ pub(crate) fn write(number: &str) -> Result<(), Failure> {
             release.number
         )));
     }
-    build_newest()?;
+    build_newest(&identity)?;
     let tests = run::live_tests()?;
     run::step(&format!("write {}", release.folder.display()));
     let files = fs::read_dir(&release.folder).map_err(Failure::new)?.flatten();
@@ -89,7 +92,11 @@ fn delete_others(cache: &Path, kept: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn build(release: &Release, folder: &Path) -> Result<(), Failure> {
+fn build(
+    release: &Release,
+    folder: &Path,
+    prepare: &dyn Fn(Command) -> Command,
+) -> Result<(), Failure> {
     let Release { number, commit, .. } = release;
     let is_built = || PROGRAMS.iter().all(|program| folder.join(program).exists());
     if is_built() {
@@ -115,7 +122,7 @@ fn build(release: &Release, folder: &Path) -> Result<(), Failure> {
     // The release may lock another version than today's, which its binding would compile for half an hour.
     rocksdb::build_for(&source)?;
     lend_dependencies(&run::target_dir()?.join("debug"), &target.join("debug"));
-    let mut cargo = run::cargo_in(&source, &target)?;
+    let mut cargo = prepare(run::cargo_in(&source, &target)?);
     cargo.args(["build", "--workspace", "--locked", "--quiet"]);
     // Built once, and nobody debugs it.
     cargo.env("CARGO_INCREMENTAL", "0").env("CARGO_PROFILE_DEV_DEBUG", "false");

@@ -11,7 +11,7 @@ use std::{
 use crate::{clone, rocksdb, root};
 
 /// Why a command of xtask failed.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Failure {
     pub(crate) message: String,
     pub(crate) code: u8,
@@ -83,20 +83,20 @@ pub(crate) fn cargo_in(clone: &Path, target: &Path) -> Result<Command, Failure> 
     Ok(command)
 }
 
-/// The same command, which gets only the processor time that nobody else wants. `chrt` is in Debian's base system.
-pub(crate) fn at_idle_priority(command: &Command) -> Command {
-    let mut idle = Command::new("chrt");
-    idle.args(["--idle", "0"]).arg(command.get_program()).args(command.get_args());
+/// The same command, started through a program such as `chrt` or `timeout`. Both are in Debian's base system.
+pub(crate) fn through(program: &str, options: &[&str], command: &Command) -> Command {
+    let mut outer = Command::new(program);
+    outer.args(options).arg(command.get_program()).args(command.get_args());
     for (name, value) in command.get_envs() {
         match value {
-            Some(value) => idle.env(name, value),
-            None => idle.env_remove(name),
+            Some(value) => outer.env(name, value),
+            None => outer.env_remove(name),
         };
     }
     if let Some(folder) = command.get_current_dir() {
-        idle.current_dir(folder);
+        outer.current_dir(folder);
     }
-    idle
+    outer
 }
 
 /// A folder in memory, unless it is small, as in a container.
@@ -133,11 +133,9 @@ pub(crate) fn git() -> Command {
     git
 }
 
-/// The commit that is tested; none outside of a clone, or without git.
-pub(crate) fn commit() -> Option<String> {
-    let asked = git().args(["rev-parse", "HEAD"]).output().ok()?;
-    let commit = String::from_utf8(asked.stdout).ok()?;
-    asked.status.success().then(|| commit.trim().to_owned())
+/// The count of commits up to the one that is tested; none outside of a clone, or without git.
+pub(crate) fn commit_count() -> Option<u64> {
+    output(git().args(["rev-list", "--count", "HEAD"])).ok()?.trim().parse().ok()
 }
 
 /// Runs a program to its end; its exit code becomes ours.

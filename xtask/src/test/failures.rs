@@ -1,6 +1,6 @@
 //! What failed in the last run, kept in the target folder for `--failed`.
 
-use std::{collections::BTreeMap, fs, path::PathBuf};
+use std::{collections::BTreeMap, fmt, fs, path::PathBuf};
 
 use crate::run::{self, Failure};
 
@@ -9,6 +9,12 @@ use crate::run::{self, Failure};
 pub(super) struct TestId {
     pub(super) program: String,
     pub(super) name: String,
+}
+
+impl fmt::Display for TestId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.program, self.name)
+    }
 }
 
 /// The failed tests of each step. A step without any failed as a whole, or did not run.

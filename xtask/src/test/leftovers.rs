@@ -25,30 +25,40 @@ fn namespace() -> Result<String, Failure> {
 
 /// Ends every process of a test run whose xtask is gone. A run that still goes on keeps its processes.
 pub(super) fn end() -> Result<(), Failure> {
+    end_those_of(|xtask| !Path::new("/proc").join(xtask).exists())
+}
+
+/// Ends what is still there of this run, after its last step.
+pub(super) fn end_own() -> Result<(), Failure> {
+    end_those_of(|xtask| xtask == process::id().to_string())
+}
+
+/// `is_over` gets the process id of the xtask that began a process.
+fn end_those_of(is_over: fn(&str) -> bool) -> Result<(), Failure> {
     let processes =
         fs::read_dir("/proc").map_err(|error| Failure::new(format!("/proc: {error}")))?;
     let prefix = format!("{STARTED_BY}={}", namespace()?);
     let left: Vec<String> = processes
         .flatten()
-        .filter(|process| is_left(&process.path(), &prefix))
+        .filter(|process| is_left(&process.path(), &prefix, is_over))
         .map(|process| process.file_name().to_string_lossy().into_owned())
         .collect();
     if left.is_empty() {
         return Ok(());
     }
-    println!("ending what an interrupted test run has left: processes {}", left.join(", "));
+    println!("ending what a test run has left: processes {}", left.join(", "));
     // The shell has a `kill` on every Debian. A process may end by itself first, together with its parent.
     let script = r#"for pid; do kill -KILL "$pid" || ! test -e "/proc/$pid" || exit; done"#;
     run::check(Command::new("sh").args(["-c", script, "sh"]).args(left))
 }
 
-fn is_left(process: &Path, prefix: &str) -> bool {
+fn is_left(process: &Path, prefix: &str, is_over: fn(&str) -> bool) -> bool {
     // Other users' processes cannot be read, and are not ours.
     let environment = fs::read(process.join("environ")).unwrap_or_default();
     String::from_utf8_lossy(&environment)
         .split('\0')
         .find_map(|variable| variable.strip_prefix(prefix))
-        .is_some_and(|xtask| !Path::new("/proc").join(xtask).exists())
+        .is_some_and(is_over)
 }
 
 #[cfg(test)]

@@ -1,286 +1,249 @@
-//! The steps of `cargo xtask test` and `cargo xtask long`.
+//! What each step does. `suites.rs` says which command has it.
 
-use super::{Job, nextest};
+use std::{env, path::PathBuf, process::Command};
+
+use super::{failures::TestId, job::Job, nextest, promises};
 use crate::{
-    PROGRAMS, outside, planted, released,
+    PROGRAMS, outside, package, planted, released, root,
     run::{self, Failure},
 };
 
-/// A command that runs tests.
-pub(crate) struct Suite {
-    pub(super) name: &'static str,
-    pub(super) stages: &'static [Stage],
-}
-
-pub(crate) const TEST: Suite = Suite { name: "test", stages: TEST_STAGES };
-pub(crate) const LONG: Suite = Suite { name: "long", stages: LONG_STAGES };
-
-/// A stage begins when the one before it has ended.
-pub(crate) enum Stage {
-    /// It runs before any later step, and none of them runs if it fails.
-    Build(Step),
-    /// The steps of one lane run in their order, beside those of the other lane.
-    Lanes(&'static [Step]),
-}
-
-impl Stage {
-    pub(super) fn steps(&self) -> &[Step] {
-        match self {
-            Self::Build(step) => std::slice::from_ref(step),
-            Self::Lanes(steps) => steps,
-        }
-    }
-}
-
-pub(crate) struct Step {
-    pub(super) name: &'static str,
-    pub(super) what: &'static str,
-    pub(super) lane: Lane,
-    pub(super) run: fn(&mut Job) -> Result<(), Failure>,
-}
-
-/// Live tests mostly wait for callers and timers, so other work runs beside them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Lane {
-    /// Has the normal priority.
-    Waiting,
-    /// Gets only the processor time that the other lane leaves.
-    Computing,
-}
-
-/// Packages whose own tests test the test tools. They run in `long`.
-const TOOLS: &[&str] =
-    &["tandem-bench", "tandem-chaos", "tandem-day", "tandem-drill", "tandem-lab", "tandem-phone"];
+/// These packages measure the product, and no other test needs them. Only `long` builds them.
+const STUDIES: &[&str] = &["tandem-bench", "tandem-day"];
 /// Selecting it gives every build the same features; its `lib.rs` says why.
 const FEATURES: &str = "tandem-features";
+/// They fill two cores in a debug build.
+const FULL_SCENARIOS: &[&str] =
+    &["full-relay-stopped", "full-site-stopped", "full-site-stopped-relay-first"];
 
 // Filters in nextest's language.
-/// The tests, besides the live ones, that depend on the real time that passes.
-const REAL_TIME: &str = "(package(tandem-media-relay) | package(tandem-common) \
+const LIVE: &str = "binary_id(tandem-tests::live)";
+/// The product's tests, besides the live ones, that use sockets and timers. They would starve at idle priority.
+const REAL_TIME: &str = "(package(tandem-media-relay) | package(tandem-common) | package(tandem-chaos) \
     | package(tandem-node) & test(/^(cluster|edge|telemetry|incoming|relay|ticks|backups)::/) \
-    | binary_id(tandem-raft-store::store) & test(/^(cluster|crash|bounds)::/) \
-    | package(tandem-lab) | binary_id(tandem-phone::phone) | package(tandem-chaos))";
+    | binary_id(tandem-raft-store::store) & test(/^(cluster|crash|bounds)::/) | binary_id(tandem-lab))";
+/// The tests that drive the laboratory and the test phone from outside.
+const TOOLS: &str = "(binary_id(tandem-lab::lab) | binary_id(tandem-phone::phone))";
 /// The live tests that start the program `tandem-next`.
 const NEXT: &str = "(test(/^upgrade::/) | test(=quorum::a_node_that_serves_no_calls_is_given_up) \
     | test(=monitoring::faults::bugs_are_seen) | test(=partitions::nat::the_node_is_upgraded))";
-/// The live tests of the scenarios that the seed chooses, of long cuts, of drills, and of the laboratory as a whole.
-const LABORATORY: &str = "test(/^(scenarios::rotating|partitions::(alone|cuts|firewall|sites|slow_link)|drills::(passing|findings|deadlines)|laboratory)::/)";
-/// The live tests that do what the manual's pages say. They build Debian packages.
-const MANUAL: &str = "test(/^pages::/)";
-/// Long live tests, which fill the time in which `long` compiles.
-const SLOW: &str = "test(/^(monitoring::faults|sipp|rebalance|history)::/)";
+/// The live tests that start the programs of the previous release.
+const PREVIOUS: &str = "test(/^released::neighbours::/)";
+/// The live tests that measure times and have targets for them.
+const WITH_TARGETS: &str = "test(/^scenarios::/)";
 /// The searches through random and damaged input that take the most processor time.
 const SEARCHES: &str = "(test(=damage::changed_bytes_and_cut_files_are_found_or_harmless) \
     | test(=power_loss::planted_mistakes_are_found) | test(=corpus_tests::mutation::mutants) \
     | test(=histories::the_judge_agrees_on_odd_histories))";
 
-const TEST_STAGES: &[Stage] = &[
-    Stage::Lanes(&[
-        Step {
-            name: "format",
-            what: "the format of all code",
-            lane: Lane::Waiting,
-            run: |_| run::cargo(&["fmt", "--all", "--check"]),
-        },
-        Step {
-            name: "lint",
-            what: "lints on all code, as errors",
-            lane: Lane::Waiting,
-            run: |_| {
-                let all = ["clippy", "--workspace", "--all-targets", "--keep-going", "--quiet"];
-                run::cargo(&[&all[..], &["--", "--deny", "warnings"]].concat())
-            },
-        },
-        Step {
-            name: "console",
-            what: "the types, format and lints of the console",
-            lane: Lane::Waiting,
-            run: |_| {
-                outside::in_console("tsc", &[])
-                    .and(outside::in_console("biome", &["ci", "--error-on-warnings"]))
-            },
-        },
-    ]),
-    Stage::Build(BUILD),
-    Stage::Lanes(&[
-        Step {
-            name: "unit",
-            what: "each package's tests, the simulation, and the house rules",
-            lane: Lane::Computing,
-            run: |job| {
-                product(
-                    job,
-                    &format!("not ({REAL_TIME} | {SEARCHES} | binary_id(tandem-tests::live))"),
-                )
-            },
-        },
-        Step {
-            name: "examples",
-            what: "the examples in the code's documentation",
-            lane: Lane::Computing,
-            run: examples,
-        },
-        Step {
-            name: "live",
-            what: "real clusters and calls under failures",
-            lane: Lane::Waiting,
-            run: |job| {
-                released::build_newest()?;
-                let later = [NEXT, LABORATORY, MANUAL, SLOW].join(" | ");
-                nextest::run_built(job, "live", &format!("not ({later})"))
-            },
-        },
-    ]),
-    Stage::Lanes(&[Step {
-        name: "timed",
-        what: "the packages' tests that use sockets and real time",
-        lane: Lane::Waiting,
-        run: |job| product(job, REAL_TIME),
-    }]),
-];
-
-const LONG_STAGES: &[Stage] = &[
-    Stage::Build(BUILD),
-    Stage::Lanes(&[
-        Step {
-            name: "laboratory",
-            what: "cuts in the network, and three chaos scenarios that the seed chooses",
-            lane: Lane::Waiting,
-            run: |job| nextest::run_built(job, "live", LABORATORY),
-        },
-        Step {
-            name: "manual",
-            what: "the manual's procedures, done as they are written",
-            lane: Lane::Waiting,
-            run: |job| nextest::run_built(job, "live", MANUAL),
-        },
-        Step {
-            name: "mutants",
-            what: "bugs planted on purpose, each of which a test must catch",
-            lane: Lane::Computing,
-            run: mutants,
-        },
-        Step {
-            name: "searches",
-            what: "the longest searches through random and damaged input",
-            lane: Lane::Computing,
-            run: |job| product(job, SEARCHES),
-        },
-    ]),
-    Stage::Lanes(&[
-        Step {
-            name: "next",
-            what: "clusters that are upgraded to an imagined next release",
-            lane: Lane::Waiting,
-            run: |job| {
-                build_planted(job)?;
-                nextest::run_built(job, "live", NEXT)
-            },
-        },
-        Step {
-            name: "slow",
-            what: "alerts under real faults, SIPp, plans that move load, and the history",
-            lane: Lane::Waiting,
-            run: |job| nextest::run_built(job, "live", &format!("{SLOW} & not {NEXT}")),
-        },
-        Step {
-            name: "tools",
-            what: "the tests of the test tools",
-            lane: Lane::Computing,
-            run: |job| tools(job, &format!("not {REAL_TIME}")),
-        },
-        Step {
-            name: "doc",
-            what: "the links in the code's documentation",
-            lane: Lane::Computing,
-            run: doc,
-        },
-        Step {
-            name: "shipped",
-            what: "each program compiles alone, without the features that others turn on",
-            lane: Lane::Computing,
-            run: |job| {
-                ["tandem-cli", "tandem-media-relay"].into_iter().try_for_each(|program| {
-                    run::check(&mut job.cargo(&["check", "--quiet", "--locked", "-p", program])?)
-                })
-            },
-        },
-    ]),
-    Stage::Lanes(&[Step {
-        name: "tools-timed",
-        what: "the tools' tests that use sockets and real time",
-        lane: Lane::Waiting,
-        run: |job| tools(job, REAL_TIME),
-    }]),
-];
-
-const BUILD: Step = Step {
-    name: "build",
-    what: "the programs and the live tests",
-    lane: Lane::Waiting,
-    run: |job| {
-        run::cargo(&[PROGRAMS, &["--test", "live", "--quiet"]].concat())?;
-        nextest::build(job, &["--workspace", "--test", "live"], "live")
-    },
-};
+type Done = Result<(), Failure>;
 
 /// Puts an option before each package.
 fn each<'a>(option: &'a str, packages: &[&'a str]) -> Vec<&'a str> {
     packages.iter().flat_map(|package| [option, package]).collect()
 }
 
-/// Builds the tests of all packages but the tools, and runs some.
-fn product(job: &mut Job, filter: &str) -> Result<(), Failure> {
-    let selection = [&["--workspace", "--tests"], &each("--exclude", TOOLS)[..]].concat();
-    nextest::build(job, &selection, "product")?;
-    nextest::run_built(job, "product", filter)
+pub(super) fn format(job: &mut Job<'_>) -> Done {
+    run::check(&mut job.cargo(&["fmt", "--all", "--check"])?)
 }
 
-/// Builds the tools' tests, and runs some.
-fn tools(job: &mut Job, filter: &str) -> Result<(), Failure> {
-    let selection = [&["--tests", "--package", FEATURES], &each("--package", TOOLS)[..]].concat();
-    nextest::build(job, &selection, "tools")?;
-    nextest::run_built(job, "tools", filter)
+pub(super) fn console(_: &mut Job<'_>) -> Done {
+    outside::in_console("tsc", &[])
+        .and(outside::in_console("biome", &["ci", "--error-on-warnings"]))
 }
 
-fn doc(job: &mut Job) -> Result<(), Failure> {
+fn clippy(job: &Job<'_>, selection: &[&str]) -> Done {
+    let mut command = job.cargo(&["clippy", "--keep-going", "--quiet"])?;
+    run::check(command.args(selection).args(["--", "--deny", "warnings"]))
+}
+
+pub(super) fn lint(job: &mut Job<'_>) -> Done {
+    clippy(job, &["--workspace", "--all-targets"])
+}
+
+/// The options of cargo that select the changed packages. xtask is always among them, because its tests notice when a
+/// planted bug no longer fits the code.
+fn changed_packages(job: &Job<'_>) -> Vec<String> {
+    if job.run.change.touches_all_packages() {
+        return vec!["--workspace".to_owned()];
+    }
+    let mut packages = job.run.change.packages();
+    packages.extend([FEATURES, "xtask"].map(str::to_owned));
+    packages.iter().map(|package| format!("--package={package}")).collect()
+}
+
+pub(super) fn lint_changed(job: &mut Job<'_>) -> Done {
+    let packages = changed_packages(job);
+    // `--all-targets` would include the library of `FEATURES`, and with it every package.
+    let mut selection = vec!["--bins", "--tests", "--benches"];
+    selection.extend(packages.iter().map(String::as_str));
+    clippy(job, &selection)
+}
+
+pub(super) fn unit_changed(job: &mut Job<'_>) -> Done {
+    let packages = changed_packages(job);
+    let mut selection = vec!["--tests"];
+    selection.extend(packages.iter().map(String::as_str));
+    let programs = nextest::build(job, &selection, "changed")?;
+    let elsewhere = "package(tandem-tests) | binary_id(tandem-sim::runs)";
+    nextest::run_built(job, &programs, &format!("not ({elsewhere} | {SEARCHES} | {TOOLS})"))
+}
+
+pub(super) fn house(job: &mut Job<'_>) -> Done {
+    let programs = nextest::build(job, &["--workspace", "--test", "house"], "house")?;
+    nextest::run_built(job, &programs, "all()")
+}
+
+pub(super) fn plans(job: &mut Job<'_>) -> Done {
+    let programs = nextest::build(job, &["--workspace", "--test", "runs"], "plans")?;
+    nextest::run_built(job, &programs, "test(=kept_plans) | test(=a_few_seeds_of_each_kind)")
+}
+
+/// Builds the tests of all packages but the studies, and runs some.
+fn run_unit(job: &mut Job<'_>, filter: &str) -> Done {
+    let selection = [&["--workspace", "--tests"], &each("--exclude", STUDIES)[..]].concat();
+    let programs = job.run.unit_tests.get_or_init(|| nextest::build(job, &selection, "unit"));
+    nextest::run_built(job, &programs.clone()?, filter)
+}
+
+pub(super) fn unit(job: &mut Job<'_>) -> Done {
+    run_unit(job, &format!("not ({REAL_TIME} | {TOOLS} | {SEARCHES} | {LIVE})"))
+}
+
+pub(super) fn timed(job: &mut Job<'_>) -> Done {
+    run_unit(job, REAL_TIME)
+}
+
+pub(super) fn tools(job: &mut Job<'_>) -> Done {
+    run_unit(job, TOOLS)
+}
+
+pub(super) fn searches(job: &mut Job<'_>) -> Done {
+    run_unit(job, SEARCHES)
+}
+
+pub(super) fn studies(job: &mut Job<'_>) -> Done {
+    let selection = [&["--tests", "--package", FEATURES], &each("--package", STUDIES)[..]].concat();
+    let programs = nextest::build(job, &selection, "studies")?;
+    nextest::run_built(job, &programs, "all()")
+}
+
+/// nextest runs no examples. The excluded packages have none, and would be built for nothing.
+pub(super) fn examples(job: &mut Job<'_>) -> Done {
+    let mut examples = job.cargo(&["test", "--doc", "--workspace", "--quiet", "--no-fail-fast"])?;
+    run::check(examples.args(each("--exclude", STUDIES)).args(["--exclude", "tandem-tests"]))
+}
+
+pub(super) fn doc(job: &mut Job<'_>) -> Done {
     let mut pages =
         job.cargo(&["doc", "--workspace", "--lib", "--no-deps", "--quiet", "--keep-going"])?;
     run::check(pages.env("RUSTDOCFLAGS", "--deny warnings"))
 }
 
-/// nextest runs no examples. The excluded packages have none, and would be built for nothing.
-fn examples(job: &mut Job) -> Result<(), Failure> {
-    let mut examples = job.cargo(&["test", "--doc", "--workspace", "--quiet", "--no-fail-fast"])?;
-    run::check(examples.args(each("--exclude", &["tandem-bench", "tandem-day", "tandem-tests"])))
+pub(super) fn shipped(job: &mut Job<'_>) -> Done {
+    ["tandem-cli", "tandem-media-relay"].into_iter().try_for_each(|program| {
+        run::check(&mut job.cargo(&["check", "--quiet", "--locked", "-p", program])?)
+    })
 }
 
-/// What the copy with planted bugs is built with, for the mutants and for `tandem-next` alike.
-const PLANTED: &[&str] = &[
-    "--workspace",
-    "--features",
-    "tandem-cli/planted,tandem-sim/planted",
-    "--test",
-    "scenarios",
-    "--test",
-    "runs",
-];
-
-fn build_planted(job: &Job) -> Result<(), Failure> {
-    let mut command = job.prepare(planted::cargo(&["build", "--quiet", "--bin", "tandem-next"])?);
-    run::check(command.args(PLANTED))
+/// Builds the live tests, and the programs that they start.
+fn live_tests(job: &Job<'_>) -> Result<PathBuf, Failure> {
+    let build = || {
+        run::check(job.cargo(PROGRAMS)?.args(["--test", "live", "--quiet"]))?;
+        nextest::build(job, &["--workspace", "--test", "live"], "live")
+    };
+    job.run.live_tests.get_or_init(build).clone()
 }
 
-fn mutants(job: &mut Job) -> Result<(), Failure> {
-    build_planted(job)?;
-    let mut command = job.prepare(planted::cargo(&["nextest", "run", "--cargo-quiet"])?);
-    nextest::run(job, command.args(PLANTED), &planted::copy_path()?, "test(planted)")
+fn run_live(job: &mut Job<'_>, filter: &str) -> Done {
+    nextest::run_built(job, &live_tests(job)?, filter)
 }
 
-/// Builds the product's programs, and runs those tests of one package whose names contain one of the filters.
-pub(super) fn one_package(job: &Job, package: &str, filters: &[&str]) -> Result<(), Failure> {
+pub(super) fn build(job: &mut Job<'_>) -> Done {
+    live_tests(job).map(drop)
+}
+
+pub(super) fn promises(job: &mut Job<'_>) -> Done {
+    promises::check_that_all_exist(&nextest::list(job, &live_tests(job)?, LIVE)?)?;
+    run_live(job, &promises::filter())
+}
+
+/// A new live test belongs here without being listed anywhere.
+fn other_live_filter() -> String {
+    format!("not ({} | {NEXT} | {PREVIOUS})", promises::filter())
+}
+
+pub(super) fn other_live(job: &mut Job<'_>) -> Done {
+    run_live(job, &other_live_filter())
+}
+
+pub(super) fn list_other_live(job: &Job<'_>) -> Result<Vec<TestId>, Failure> {
+    nextest::list(job, &live_tests(job)?, &other_live_filter())
+}
+
+pub(super) fn live_named(job: &mut Job<'_>) -> Done {
+    let mut command = nextest::command(job, &live_tests(job)?)?;
+    command.args(&job.run.names);
+    nextest::run(job, &mut command, &root(), &format!("not ({NEXT} | {PREVIOUS})"))
+}
+
+pub(super) fn previous(job: &mut Job<'_>) -> Done {
+    released::build_newest(&|command| job.prepare(command))?;
+    run_live(job, PREVIOUS)
+}
+
+/// A cargo for the copy with planted bugs. The mutants and `tandem-next` get the same features, and so share a build.
+fn planted_cargo(job: &Job<'_>, arguments: &[&str]) -> Result<Command, Failure> {
+    // Writing it again would take its files from the other lane.
+    let copy = job.run.planted_copy.get_or_init(planted::write_copy).clone()?;
+    let mut command = job.prepare(planted::cargo(&copy, arguments)?);
+    command.args(["--workspace", "--features", "tandem-cli/planted,tandem-sim/planted"]);
+    command.args(["--test", "scenarios", "--test", "runs"]);
+    Ok(command)
+}
+
+pub(super) fn next(job: &mut Job<'_>) -> Done {
+    run::check(&mut planted_cargo(job, &["build", "--quiet", "--bin", "tandem-next"])?)?;
+    run_live(job, NEXT)
+}
+
+pub(super) fn mutants(job: &mut Job<'_>) -> Done {
+    let mut command = planted_cargo(job, &["nextest", "run", "--cargo-quiet"])?;
+    nextest::run(job, &mut command, &planted::copy_path()?, "test(planted)")
+}
+
+fn production_programs(job: &Job<'_>) -> Result<PathBuf, Failure> {
+    let build = || package::programs(job.run.consent, env::var("TANDEM_PROGRAMS").ok().as_deref());
+    job.run.production_programs.get_or_init(build).clone()
+}
+
+pub(super) fn build_production(job: &mut Job<'_>) -> Done {
+    production_programs(job)?;
+    build(job)
+}
+
+/// Makes a command start the production programs, and fail for a missed target.
+fn judging_times(job: &Job<'_>, mut command: Command) -> Result<Command, Failure> {
+    command.env("TANDEM_PROGRAMS", production_programs(job)?).env("TANDEM_JUDGE_TIMES", "1");
+    Ok(command)
+}
+
+pub(super) fn full_scenarios(job: &mut Job<'_>) -> Done {
+    let chaos = job.prepare(Command::new(run::target_dir()?.join("debug/tandem-chaos")));
+    run::check(judging_times(job, chaos)?.arg("run").args(FULL_SCENARIOS).current_dir(root()))
+}
+
+pub(super) fn live_with_targets(job: &mut Job<'_>) -> Done {
+    let mut command = judging_times(job, nextest::command(job, &live_tests(job)?)?)?;
+    // The tests print each figure beside its target.
+    command.arg("--no-capture").args(&job.run.names);
+    nextest::run(job, &mut command, &root(), &format!("{WITH_TARGETS} & not ({NEXT} | {PREVIOUS})"))
+}
+
+/// Builds the product's programs, and runs one package's tests, or those that were named.
+pub(super) fn one_package(job: &Job<'_>, package: &str) -> Done {
     run::cargo(&[PROGRAMS, &["--quiet"]].concat())?;
     let mut command =
         job.cargo(&["nextest", "run", "--cargo-quiet", "--tests", "--profile", "waiting"])?;
-    run::check(command.args(each("--package", &[FEATURES, package])).args(filters))
+    run::check(command.args(each("--package", &[FEATURES, package])).args(&job.run.names))
 }
