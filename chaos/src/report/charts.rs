@@ -1,17 +1,13 @@
 //! The report's charts: what is drawn, in seconds since the watch began.
 
 use tandem_phone::RunTime;
+use tandem_plot::{Axis, Chart, Legend};
 
-use super::{
-    Run,
-    plot::{Mark, Plot},
-    timeline::bands,
-};
+use super::{Run, timeline::bands};
 use crate::{check::conversation::first_of, faults::Fault, scene::SiteSample};
 
 /// Colours of lines and sites, in order.
-pub(super) const CLASSES: [&str; 5] = ["a", "b", "c", "d", "e"];
-pub(super) const SECONDS: &str = "seconds since the first caller";
+const COLOURS: [&str; 5] = ["blue", "orange", "green", "gold", "indigo"];
 
 /// Times of a run as the charts show them.
 #[derive(Debug, Clone, Copy)]
@@ -31,8 +27,8 @@ impl Clock {
         seconds(at.us_since(self.origin))
     }
 
-    pub(super) fn range(&self) -> (f64, f64) {
-        (0.0, self.end)
+    pub(super) fn axis(&self) -> Axis {
+        Axis::linear("seconds since the first caller", (0.0, self.end)).round_ticks(10)
     }
 
     pub(super) const fn end(&self) -> f64 {
@@ -49,14 +45,27 @@ fn seconds(us: u64) -> f64 {
     us as f64 / 1e6
 }
 
-/// Numbered marks of the faults.
-pub(super) fn marks(run: &Run<'_>, clock: Clock) -> Vec<Mark> {
-    let faults = run.evidence.faults.iter().enumerate();
-    let mark = |(index, fault): (usize, &Fault)| Mark {
-        at: clock.at(fault.made_us),
-        label: (index + 1).to_string(),
-    };
-    faults.map(mark).collect()
+pub(super) const fn colour(index: usize) -> &'static str {
+    COLOURS[index % COLOURS.len()]
+}
+
+/// When the faults were made.
+fn marks(run: &Run<'_>, clock: Clock) -> Vec<f64> {
+    run.evidence.faults.iter().map(|fault| clock.at(fault.made_us)).collect()
+}
+
+/// A legend that gives each name its colour.
+pub(super) fn legend(before: &str, names: &[String]) -> Legend {
+    let named = names.iter().enumerate();
+    named.fold(Legend::default(), |legend, (index, name)| {
+        legend.block(colour(index), &format!("{before} {name}"))
+    })
+}
+
+/// Finishes a chart over time: adds the faults to it and to its legend.
+pub(super) fn with_faults(mut chart: Chart, legend: Legend, run: &Run<'_>, clock: Clock) -> String {
+    chart.marks(marks(run, clock));
+    chart.inline(&legend.line("purple thin dashed", "faults, by their number"))
 }
 
 /// Queue and conversations over time.
@@ -67,8 +76,7 @@ pub(super) fn queue(run: &Run<'_>, clock: Clock) -> String {
     };
     let (waiting, talking) = (points(|it| it.waiting), points(|it| it.talking));
     let most = top(waiting.iter().chain(&talking).map(|point| point.1), 10.0);
-    let mut plot = Plot::new(
-        "queue",
+    let mut chart = Chart::new(
         "Callers in the queue and in conversations over time",
         &format!(
             "The queue grows to {} callers and drains to none; up to {} talk at once.",
@@ -76,16 +84,16 @@ pub(super) fn queue(run: &Run<'_>, clock: Clock) -> String {
             peak(&talking)
         ),
         290.0,
-    )
-    .scale(clock.range(), (0.0, most));
-    plot.axes(SECONDS, "callers", 5);
+        clock.axis(),
+        Axis::linear("callers", (0.0, most)).round_ticks(5),
+    );
     for band in bands(run, clock) {
-        plot.block("lost", band.x, (0.0, most), &band.words);
+        chart.shade(band.x, &band.words);
     }
-    plot.area("a", &waiting);
-    plot.curve("c", &talking);
-    plot.marks(&marks(run, clock));
-    plot.svg()
+    chart.area("blue", &waiting);
+    chart.curve("green", &talking);
+    let legend = Legend::default().line("blue", "waiting").line("green", "talking");
+    with_faults(chart, legend, run, clock)
 }
 
 /// Every conversation: a row for each agent, by site.
@@ -101,16 +109,16 @@ pub(super) fn conversations(run: &Run<'_>, clock: Clock) -> String {
     };
     let rows = agents.len().checked_sub(1).map_or(1.0, |last| place(last) + 1.0);
     let count = run.judgement.conversations.len();
-    let mut plot = Plot::new(
-        "talks",
+    let mut chart = Chart::new(
         "Every conversation",
         &format!(
             "{count} conversations as bars, one row for each of {} agents, by site.",
             agents.len()
         ),
         66.0 + rows * 11.0,
-    )
-    .scale(clock.range(), (0.0, rows));
+        clock.axis(),
+        Axis::linear("", (0.0, rows)),
+    );
     for site in &sites {
         let own: Vec<usize> = (0..agents.len())
             .filter(|row| agents.get(*row).is_some_and(|agent| &agent.site == site))
@@ -118,11 +126,11 @@ pub(super) fn conversations(run: &Run<'_>, clock: Clock) -> String {
         for (from, to) in lost_times(run, clock, site) {
             if let (Some(first), Some(last)) = (own.first(), own.last()) {
                 let y = (rows - place(*last) - 1.0, rows - place(*first));
-                plot.block("lost", (from, to), y, &format!("the node of {site} is dead"));
+                chart.block("red shade", (from, to), y, &format!("the node of {site} is dead"));
             }
         }
         if let Some(middle) = own.get(own.len() / 2) {
-            plot.row_label(rows - place(*middle) - 0.5, site);
+            chart.row_label(rows - place(*middle) - 0.5, site);
         }
     }
     for talk in &run.judgement.conversations {
@@ -131,7 +139,7 @@ pub(super) fn conversations(run: &Run<'_>, clock: Clock) -> String {
         let (Some(caller), Some(leg)) = (caller, leg) else { continue };
         let Some(row) = agents.iter().position(|agent| agent.name == leg.agent) else { continue };
         let bottom = rows - place(row) - 1.0;
-        let class = CLASSES.get(site_index(&caller.site)).copied().unwrap_or("a");
+        let class = colour(site_index(&caller.site));
         let words = format!(
             "{} of {}, called in at {}, {:.0} s",
             leg.agent,
@@ -140,39 +148,34 @@ pub(super) fn conversations(run: &Run<'_>, clock: Clock) -> String {
             seconds(talk.to_us.us_since(talk.from_us))
         );
         let x = (clock.at(talk.from_us), clock.at(talk.to_us));
-        plot.block(class, x, (bottom + 0.12, bottom + 0.88), &words);
+        chart.block(class, x, (bottom + 0.12, bottom + 0.88), &words);
     }
-    plot.x_axis(SECONDS);
-    plot.marks(&marks(run, clock));
-    plot.svg()
+    with_faults(chart, legend("called in at", &sites), run, clock)
 }
 
 /// Agents of each site who talk: one chart for each site, the time without its node shaded.
 pub(super) fn load(run: &Run<'_>, clock: Clock) -> String {
-    let ids = ["load-1", "load-2", "load-3", "load-4", "load-5"];
-    let sites = sites(run);
-    let charts = sites.iter().zip(ids).zip(CLASSES);
-    charts.map(|((site, id), class)| site_load(run, clock, site, id, class)).collect()
+    let sites = sites(run).into_iter().enumerate();
+    sites.map(|(index, site)| site_load(run, clock, &site, colour(index))).collect()
 }
 
-fn site_load(run: &Run<'_>, clock: Clock, site: &str, id: &'static str, class: &str) -> String {
+fn site_load(run: &Run<'_>, clock: Clock, site: &str, class: &str) -> String {
     let points = site_talking(run, clock, site);
     let agents = run.evidence.agents.iter().filter(|agent| agent.site == site).count();
     let most = top(points.iter().map(|point| point.1), agents as f64);
-    let mut plot = Plot::new(
-        id,
+    let mut chart = Chart::new(
         &format!("Agents of {site} who talk, over time"),
         &format!("Up to {} of {agents} agents talk.", peak(&points)),
         150.0,
-    )
-    .scale(clock.range(), (0.0, most));
-    plot.axes(SECONDS, &format!("{site}: agents talking, of {agents}"), 2);
+        clock.axis(),
+        Axis::linear(&format!("{site}: agents talking, of {agents}"), (0.0, most)).round_ticks(2),
+    );
     for (from, to) in lost_times(run, clock, site) {
-        plot.block("lost", (from, to), (0.0, most), &format!("the node of {site} is dead"));
+        chart.shade((from, to), &format!("the node of {site} is dead"));
     }
-    plot.area(class, &points);
-    plot.marks(&marks(run, clock));
-    plot.svg()
+    chart.area(class, &points);
+    chart.marks(marks(run, clock));
+    chart.inline(&Legend::default())
 }
 
 fn site_talking(run: &Run<'_>, clock: Clock, site: &str) -> Vec<(f64, f64)> {
@@ -190,46 +193,38 @@ pub(super) fn gaps(run: &Run<'_>, clock: Clock) -> String {
     let allowed = run.judgement.allowances;
     let longest = run.judgement.gaps.iter().map(|gap| gap.gap_ms).max().unwrap_or(0);
     let most = (allowed.relay_loss_gap_ms_max.max(longest) as f64) * 1.08;
-    let mut plot = Plot::new(
-        "gaps",
+    let mut chart = Chart::new(
         "Pauses in the audio, as heard by callers and agents",
         &format!(
             "{} pauses of more than 60 ms; the longest is {longest} ms.",
             run.judgement.gaps.len()
         ),
         240.0,
-    )
-    .scale(clock.range(), (0.0, most));
-    plot.axes(SECONDS, "pause, milliseconds", 5);
-    for band in bands(run, clock) {
-        plot.block("lost", band.x, (0.0, most), &band.words);
-    }
-    plot.limit(allowed.gap_ms_max as f64, &format!("allowed: {} ms", allowed.gap_ms_max));
-    plot.limit(
-        allowed.relay_loss_gap_ms_max as f64,
-        &format!("allowed where the relay was killed too: {} ms", allowed.relay_loss_gap_ms_max),
+        clock.axis(),
+        Axis::linear("pause, milliseconds", (0.0, most)).round_ticks(5),
     );
-    plot.marks(&marks(run, clock));
-    for gap in &run.judgement.gaps {
-        let class = if gap.gap_ms_max > allowed.gap_ms_max { "b" } else { "a" };
-        let words = format!("{}: {} ms", gap.who, gap.gap_ms);
-        plot.dot(class, (clock.at(gap.at_us), gap.gap_ms as f64), &words);
+    for band in bands(run, clock) {
+        chart.shade(band.x, &band.words);
     }
-    plot.svg()
+    chart.limit(allowed.gap_ms_max as f64, &format!("target: {} ms", allowed.gap_ms_max));
+    chart.limit(
+        allowed.relay_loss_gap_ms_max as f64,
+        &format!("target where the relay was killed too: {} ms", allowed.relay_loss_gap_ms_max),
+    );
+    for gap in &run.judgement.gaps {
+        let class = if gap.gap_ms_max > allowed.gap_ms_max { "orange" } else { "blue" };
+        let words = format!("{}: {} ms", gap.who, gap.gap_ms);
+        chart.dot(class, (clock.at(gap.at_us), gap.gap_ms as f64), &words);
+    }
+    let legend = Legend::default()
+        .block("blue", "relay alive")
+        .block("orange", "relay killed with its site");
+    with_faults(chart, legend, run, clock)
 }
 
 /// When callers came and when they were served: first come, first served, rises.
 pub(super) fn order(run: &Run<'_>, clock: Clock) -> String {
     let lines = lines(run);
-    let mut plot = Plot::new(
-        "order",
-        "Order of service: when callers came and when an agent was heard",
-        &format!(
-            "One dot for each caller; each line rises from left to right, with {} inversions.",
-            run.judgement.order_inversions
-        ),
-        300.0,
-    );
     let mut dots = Vec::new();
     for (index, caller) in run.evidence.callers.iter().enumerate() {
         let served = first_of(&run.judgement.conversations, index);
@@ -239,13 +234,21 @@ pub(super) fn order(run: &Run<'_>, clock: Clock) -> String {
     }
     let came = top(dots.iter().map(|dot| dot.1), 10.0);
     let served = top(dots.iter().map(|dot| dot.2), 10.0);
-    plot = plot.scale((0.0, came), (0.0, served));
-    plot.axes("came, seconds", "served, seconds", 6);
+    let mut chart = Chart::new(
+        "Order of service: when callers came and when an agent was heard",
+        &format!(
+            "One dot for each caller; each line rises from left to right, with {} inversions.",
+            run.judgement.order_inversions
+        ),
+        300.0,
+        Axis::linear("came, seconds", (0.0, came)).round_ticks(10),
+        Axis::linear("served, seconds", (0.0, served)).round_ticks(6),
+    );
     for (line, came, served, who) in dots {
-        let class = CLASSES.get(line).copied().unwrap_or("a");
-        plot.dot(class, (came, served), &format!("{who}: waited {:.1} s", served - came));
+        let class = colour(line);
+        chart.dot(class, (came, served), &format!("{who}: waited {:.1} s", served - came));
     }
-    plot.svg()
+    chart.inline(&legend("line", &lines))
 }
 
 /// Names of the sites in the order of the plan.
@@ -255,7 +258,7 @@ pub(super) fn sites(run: &Run<'_>) -> Vec<String> {
 }
 
 /// Names of the lines.
-pub(super) fn lines(run: &Run<'_>) -> Vec<String> {
+fn lines(run: &Run<'_>) -> Vec<String> {
     let mut lines: Vec<String> =
         run.evidence.callers.iter().map(|caller| caller.line.clone()).collect();
     lines.sort();

@@ -1,9 +1,10 @@
 //! Who led and what was broken, on one time line: a row for the leader, one for each site.
 
+use tandem_plot::{Axis, Chart};
+
 use super::{
     Run,
-    charts::{CLASSES, Clock, SECONDS, marks, sites},
-    plot::Plot,
+    charts::{Clock, colour, legend, sites, with_faults},
 };
 use crate::faults::Fault;
 
@@ -45,8 +46,7 @@ pub(super) fn chart(run: &Run<'_>, clock: Clock) -> String {
     let rows = sites.len() as f64 + 1.0;
     let terms = terms(run, clock);
     let bands = bands(run, clock);
-    let mut plot = Plot::new(
-        "leaders",
+    let mut chart = Chart::new(
         "Who led, and what was broken",
         &format!(
             "{} times a leader began; {} faults, each a band in the row of its site.",
@@ -54,24 +54,23 @@ pub(super) fn chart(run: &Run<'_>, clock: Clock) -> String {
             bands.len()
         ),
         90.0 + rows * 24.0,
-    )
-    .scale(clock.range(), (0.0, rows));
-    plot.row_label(rows - 0.5, "leader");
+        clock.axis(),
+        Axis::linear("", (0.0, rows)),
+    );
+    chart.row_label(rows - 0.5, "leader");
     for (site, x) in &terms {
-        let class = sites.iter().position(|it| it == site).and_then(|it| CLASSES.get(it));
+        let class = colour(sites.iter().position(|name| name == site).unwrap_or(0));
         let words = format!("{site} leads");
-        plot.block(class.unwrap_or(&"a"), *x, (rows - 0.85, rows - 0.15), &words);
+        chart.block(class, *x, (rows - 0.85, rows - 0.15), &words);
     }
     for (index, site) in sites.iter().enumerate() {
         let bottom = rows - 2.0 - index as f64;
-        plot.row_label(bottom + 0.5, site);
+        chart.row_label(bottom + 0.5, site);
         for band in bands.iter().filter(|band| band.site == *site) {
-            plot.block("broken", band.x, (bottom + 0.15, bottom + 0.85), &band.words);
+            chart.block("broken", band.x, (bottom + 0.15, bottom + 0.85), &band.words);
         }
     }
-    plot.x_axis(SECONDS);
-    plot.marks(&marks(run, clock));
-    plot.svg()
+    with_faults(chart, legend("led by", &sites), run, clock)
 }
 
 /// Each leadership as the samples show it: the same leader in one sample after the other.

@@ -225,17 +225,24 @@ mod tests {
         assert_eq!(measure(None).cells(), ["at most 0.5 s", "never", "missed"]);
     }
 
-    // Goal: what people typed stays text in the page.
+    // Goal: what people typed stays text in the page and its charts.
     #[test]
     fn names_stay_text() {
         let step = Step {
             started_by: "<script>&".into(),
             findings: vec!["<img>".into()],
+            samples: vec![Sample::default()],
+            test_calls: vec![TestCall {
+                role: "new".into(),
+                problem: Some("<img>".into()),
+                ..TestCall::default()
+            }],
             ..Step::default()
         };
         let html = page(&Report { steps: vec![step], ..Report::default() }, "00");
         assert!(
             html.contains("&lt;script&gt;&amp;")
+                && html.contains("<title>&lt;img&gt;</title></circle>")
                 && !html.contains("<script")
                 && !html.contains("<img")
         );

@@ -1,6 +1,7 @@
 //! The report as one HTML file, made to be printed. Its first page answers an auditor.
 
 use jiff::Timestamp;
+use tandem_plot::{STYLE, escape};
 
 use super::{Report, Step, chart};
 
@@ -48,18 +49,18 @@ pub fn page(report: &Report, sha256: &str) -> String {
     format!(
         "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\
          <meta name=\"viewport\" content=\"width=device-width\"><title>Drill {drill}: {verdict}</title>\
-         <style>{style}</style></head><body>\n\
+         <style>{STYLE}{style}</style></head><body>\n\
          <header><div><p class=\"kind\">Tandem failover drill {drill}</p><h1>{name}</h1></div>{badge}</header>\n\
          {facts}{summaries}{not_tested}\
          <footer>The audit has the SHA-256 of this report's JSON, which holds its samples: <code>{sha256}</code></footer>\n\
          {details}</body></html>\n",
         drill = report.drill,
-        verdict = text(&report.verdict),
+        verdict = escape(&report.verdict),
         style = include_str!("style.css"),
-        name = text(&first.drill_name),
+        name = escape(&first.drill_name),
         badge = badge(&report.verdict),
         not_tested = list("Not tested", "", &not_tested),
-        sha256 = text(sha256),
+        sha256 = escape(sha256),
         details = report.steps.iter().map(details).collect::<String>(),
     )
 }
@@ -74,12 +75,12 @@ fn summary(step: &Step) -> String {
         };
         (result == "missed", [whose.to_owned(), measure.what.clone(), target, measured, result])
     });
-    let evidence = step.evidence.as_deref().map(|it| format!(" <b>Evidence:</b> {}", text(it)));
+    let evidence = step.evidence.as_deref().map(|it| format!(" <b>Evidence:</b> {}", escape(it)));
     format!(
         "<section><h2>{} {}</h2><p>{}{}</p>{}{}{}</section>\n",
-        text(&step.title),
+        escape(&step.title),
         badge(&step.verdict),
-        text(&step.about),
+        escape(&step.about),
         evidence.unwrap_or_default(),
         list("Findings", "findings", &step.findings),
         list("Risks that were accepted", "", &step.accepted_risks),
@@ -120,30 +121,30 @@ fn details(step: &Step) -> String {
         made => format!(
             "<p>{made} test calls were made. Their phones ran on the host of {}, and those of the checks on every host. The \
              table leaves out the checks and new callers that went well.</p>{calls}",
-            text(&step.run_by)
+            escape(&step.run_by)
         ),
     };
     format!(
         "<article><h2>Details of {}</h2><p><b>Said beforehand:</b> {}</p>{}<h3>Timeline</h3>{}<h3>Test calls</h3>\
          {calls}</article>\n",
-        text(&step.title),
-        text(&step.notice),
+        escape(&step.title),
+        escape(&step.notice),
         chart::charts(step),
         table(["UTC", "After", "Log index", "Event"], moments),
     )
 }
 
 fn badge(verdict: &str) -> String {
-    format!("<span class=\"verdict {0}\">{0}</span>", text(verdict))
+    format!("<span class=\"verdict {0}\">{0}</span>", escape(verdict))
 }
 
 fn facts<const N: usize>(pairs: [(&str, String); N]) -> String {
-    let pairs = pairs.map(|(name, value)| format!("<dt>{name}</dt><dd>{}</dd>", text(&value)));
+    let pairs = pairs.map(|(name, value)| format!("<dt>{name}</dt><dd>{}</dd>", escape(&value)));
     format!("<dl>{}</dl>\n", pairs.concat())
 }
 
 fn list(title: &str, class: &str, items: &[String]) -> String {
-    let items: String = items.iter().map(|item| format!("<li>{}</li>", text(item))).collect();
+    let items: String = items.iter().map(|item| format!("<li>{}</li>", escape(item))).collect();
     if items.is_empty() {
         items
     } else {
@@ -157,7 +158,7 @@ fn table<const N: usize>(
     rows: impl Iterator<Item = (bool, [String; N])>,
 ) -> String {
     let row = |(is_bad, cells): (bool, [String; N])| {
-        let cells = cells.map(|cell| format!("<td>{}</td>", text(&cell))).concat();
+        let cells = cells.map(|cell| format!("<td>{}</td>", escape(&cell))).concat();
         format!("<tr{}>{cells}</tr>\n", if is_bad { " class=\"bad\"" } else { "" })
     };
     let (head, rows): (_, String) =
@@ -172,8 +173,4 @@ fn table<const N: usize>(
 fn utc(ms: u64, form: &str) -> String {
     let time = i64::try_from(ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
     time.map(|time| time.strftime(form).to_string()).unwrap_or_default()
-}
-
-fn text(typed: &str) -> String {
-    typed.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }

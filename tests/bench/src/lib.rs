@@ -1,4 +1,4 @@
-//! What benchmarks of the queue share: a center to measure, a clock, tables, a picture.
+//! What benchmarks of the queue share: a center to measure, a clock and tables.
 //!
 //! The benchmarks themselves stand in `benches/`: `routing` (throughput, the peer, single decisions, growth)
 //! and `memory`, apart because it counts every allocation. `cargo xtask bench routing` runs both; what came
@@ -9,5 +9,4 @@ pub mod arguments;
 pub mod center;
 pub mod clock;
 pub mod plan;
-pub mod plot;
 pub mod report;

@@ -2,9 +2,9 @@
 
 use tandem_bench::{
     plan::{Plan, Size},
-    plot::{Chart, Curve, picture},
     report::{Bound, Report, count, number},
 };
+use tandem_plot::{Axis, Chart, Legend, Point, picture};
 use tandem_routing::limits::CONTACTS_MAX;
 
 use crate::{
@@ -59,56 +59,55 @@ pub(crate) fn run(report: &mut Report) {
 }
 
 fn draw(waiting: &[At], agents: &[pairs::At]) -> String {
-    let line = |class, label: &str, points: Vec<(f64, f64)>| Curve {
-        class,
-        label: label.to_owned(),
-        points,
-    };
     let by_waiting = |value: fn(&At) -> f64| -> Vec<(f64, f64)> {
         waiting.iter().map(|at| (at.waiting as f64, value(at) / 1e3)).collect()
     };
     let by_agents = |value: fn(&pairs::At) -> f64| -> Vec<(f64, f64)> {
         agents.iter().map(|at| (at.agents as f64, value(at) / 1e3)).collect()
     };
-    let limit = |points: &[(f64, f64)], times: f64| -> Vec<(f64, f64)> {
-        let first = points.first().copied().unwrap_or((1.0, 1.0));
-        points.iter().map(|(x, _)| (*x, first.1 * times)).collect()
-    };
-    let own = by_waiting(|at| at.pair);
-    let idle = by_agents(|at| at.idle.pair());
-    let busy = by_agents(|at| at.saturated.pair());
-    let y_words = |us: f64| match us {
-        0.0..1e3 => format!("{} µs", number(us)),
-        1e3..1e6 => format!("{} ms", number(us / 1e3)),
-        _ => format!("{} s", number(us / 1e6)),
-    };
+    let by_waiting = [
+        ("blue", "Tandem", by_waiting(|at| at.pair)),
+        ("orange", "SQL scan, indexed", by_waiting(|at| at.peer)),
+    ];
+    let by_agents = [
+        ("green dashed", "agents free", by_agents(|at| at.idle.pair())),
+        ("blue", "all busy, 10,000 wait", by_agents(|at| at.saturated.pair())),
+    ];
     let charts = [
-        Chart {
-            y_name: "one assignment and one release".to_owned(),
-            x_name: "contacts that wait; 10,000 agents, all busy".to_owned(),
-            y_words,
-            height: 400.0,
-            curves: vec![
-                line("limit", "twice the first", limit(&own, GROWTH_MAX)),
-                line("b", "SQL scan, indexed", by_waiting(|at| at.peer)),
-                line("a", "Tandem", own),
-            ],
-        },
-        Chart {
-            y_name: "one assignment and one release".to_owned(),
-            x_name: "agents".to_owned(),
-            y_words,
-            height: 300.0,
-            curves: vec![
-                line("limit", "twice the first", limit(&idle, GROWTH_MAX)),
-                line("c", "agents free", idle),
-                line("a", "all busy, 10,000 wait", busy),
-            ],
-        },
+        chart("contacts that wait; 10,000 agents, all busy", 400.0, &by_waiting),
+        chart("agents", 300.0, &by_agents),
     ];
     picture(
         "What an assignment costs, and how it grows",
         "40 skills, 20 sites; CPU time on one core, with explanations, statistics, rows and digest; both axes by powers of ten",
+        &Legend::default(),
         &charts,
     )
+}
+
+/// Each curve has a class, a name and costs in microseconds. The limit is that of the first curve.
+fn chart(x_name: &str, height_px: f64, curves: &[(&str, &str, Vec<Point>); 2]) -> Chart {
+    let [(_, _, judged), (_, _, other)] = curves;
+    let limit: Vec<Point> = judged.iter().map(|(x, _)| (*x, judged[0].1 * GROWTH_MAX)).collect();
+    let all = judged.iter().chain(other).chain(&limit);
+    let time = |us: f64| match us {
+        0.0..1e3 => format!("{} µs", number(us)),
+        1e3..1e6 => format!("{} ms", number(us / 1e3)),
+        _ => format!("{} s", number(us / 1e6)),
+    };
+    let y_name = "one assignment and one release";
+    let x = Axis::logarithmic(x_name, all.clone().map(|point| point.0), number);
+    let y = Axis::logarithmic(y_name, all.map(|point| point.1), time);
+    let mut chart = Chart::new(y_name, x_name, height_px, x, y).narrowed(820.0);
+    chart.curve("red thin dashed", &limit);
+    let mut labels = Vec::from_iter(limit.last().map(|end| ("red", *end, "twice the first")));
+    for (class, name, points) in curves {
+        chart.curve(class, points);
+        for point in points {
+            chart.dot(class, *point, &time(point.1));
+        }
+        labels.extend(points.last().map(|end| (*class, *end, *name)));
+    }
+    chart.end_labels(labels);
+    chart
 }

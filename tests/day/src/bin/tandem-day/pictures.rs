@@ -1,6 +1,4 @@
-//! What a study found, as pictures: SVG that stands alone and is readable on light and on dark pages.
-
-use std::fmt::Write as _;
+//! What a study found, as pictures.
 
 use tandem_day::{
     CITIES, CityId, Habits, HalfHour,
@@ -9,24 +7,20 @@ use tandem_day::{
     figures::{CLASS, Counts, Figures},
     surprise::Surprise,
 };
+use tandem_plot::{Axis, Chart, Legend, picture};
 
 use super::{
     study::{Case, ONE, Study, Weather},
     tables::utc,
 };
-use tandem_chaos::report::plot::{Plot, WIDTH, escape};
 
-const STYLE: &str = include_str!("style.css");
 /// Colours of the arrangements, in order.
-pub(super) const CLASSES: [&str; Arrangement::ALL.len()] = ["a", "b", "c", "d"];
-/// A little wider than its charts: the last mark of an axis has half of its words beyond it.
-const PAPER: f64 = WIDTH + 12.0;
-/// Room above the first chart: title, what it is about, legend.
-const HEAD: f64 = 84.0;
+pub(super) const CLASSES: [&str; Arrangement::ALL.len()] =
+    ["orange", "blue", "green dashed", "purple"];
 /// Longest wait that is shown, in seconds.
 const WAIT_S_MAX: usize = 180;
-/// Smallest share that is shown, as a power of ten.
-const TAIL: f64 = -4.0;
+/// Smallest share that is shown.
+const PERCENT_MIN: f64 = 0.01;
 
 /// All pictures with their file names.
 pub(super) fn all(study: &Study) -> Vec<(&'static str, String)> {
@@ -37,45 +31,11 @@ pub(super) fn all(study: &Study) -> Vec<(&'static str, String)> {
     ]
 }
 
-/// A picture: title, a line about it, its legend, and charts of these heights below each other.
-pub(super) fn picture(
-    title: &str,
-    about: &str,
-    legend: &[(&str, String)],
-    charts: Vec<(f64, Plot)>,
-) -> String {
-    let height = HEAD + charts.iter().map(|(height, _)| height).sum::<f64>();
-    let (title, about) = (escape(title), escape(about));
-    let mut svg = format!(
-        "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 {PAPER} {height}' role='img' \
-         aria-label='{title}'><style>{STYLE}</style>\
-         <rect class='paper' width='{PAPER}' height='{height}'/>\
-         <text class='title' x='28' y='28'>{title}</text>\
-         <text x='28' y='47'>{about}</text>"
-    );
-    let mut x = 28.0;
-    for (class, words) in legend {
-        // Writing to a string cannot fail.
-        write!(
-            svg,
-            "<path class='curve {class}' d='M{x},66 h26'/><text class='ink' x='{}' y='70'>{}</text>",
-            x + 33.0,
-            escape(words)
-        )
-        .ok();
-        x += 62.0 + words.chars().count() as f64 * 6.6;
-    }
-    let mut top = HEAD;
-    for (height, chart) in charts {
-        svg.push_str(&chart.part(top));
-        top += height;
-    }
-    svg + "</svg>\n"
-}
-
-fn legend() -> Vec<(&'static str, String)> {
+fn legend() -> Legend {
     let all = Arrangement::ALL.iter().zip(CLASSES);
-    all.map(|(it, class)| (class, format!("{}: {}", it.letter, it.name))).collect()
+    all.fold(Legend::default(), |legend, (arrangement, class)| {
+        legend.line(class, &format!("{}: {}", arrangement.letter, arrangement.name))
+    })
 }
 
 /// Sums of the days of each arrangement.
@@ -86,15 +46,15 @@ fn sums(study: &Study, weather: Weather) -> Vec<Figures> {
 
 // --- over the day --------------------------------------------------------------------------------
 
-const HOURS: (f64, f64) = (0.0, 24.0);
+const TIME: &str = "time of day, UTC";
 
 fn hours(at: HalfHour) -> f64 {
     at.0 as f64 / 2.0
 }
 
 /// Every second hour of UTC.
-fn clock() -> Vec<(f64, String)> {
-    (0..=12).map(|n| (f64::from(n) * 2.0, utc(HalfHour(n as usize * 4)))).collect()
+fn clock(name: &str) -> Axis {
+    Axis::linear(name, (0.0, 24.0)).ticks_every(2.0, |hour| utc(HalfHour(hour as usize * 2)))
 }
 
 /// A value for each half hour, as steps.
@@ -108,7 +68,7 @@ fn steps(value: impl Fn(HalfHour) -> f64) -> Vec<(f64, f64)> {
 
 /// Bands where something comes differently than planned: in the chart of a city, or in one of all.
 fn bands(
-    plot: &mut Plot,
+    chart: &mut Chart,
     study: &Study,
     city: Option<CityId>,
     top: f64,
@@ -129,7 +89,7 @@ fn bands(
         let x = (hour(from.0), hour(to.0));
         let title = CITIES.get(of.0).map_or("", |city| city.title);
         let full = format!("{title}: {words}");
-        plot.block("lost", x, (0.0, top), &full);
+        chart.block("red shade", x, (0.0, top), &full);
         words_at.push((x, if city.is_some() { words } else { full }));
     }
     words_at
@@ -143,13 +103,13 @@ enum Side {
 }
 
 /// The letter of an arrangement beside its line.
-fn letter(plot: &mut Plot, index: usize, at: (f64, f64), side: Side) {
+fn letter(chart: &mut Chart, index: usize, at: (f64, f64), side: Side) {
     let (Some(it), Some(class)) = (Arrangement::ALL.get(index), CLASSES.get(index)) else { return };
     let (class, step) = match side {
-        Side::Left => (format!("name end {class}"), -0.1),
-        Side::Right => (format!("name {class}"), 0.1),
+        Side::Left => (format!("bold large end {class}"), -0.1),
+        Side::Right => (format!("bold large {class}"), 0.1),
     };
-    plot.label(&class, (at.0 + step, at.1), &it.letter.to_string());
+    chart.label(&class, (at.0 + step, at.1), &it.letter.to_string());
 }
 
 /// From where to where a line of steps is furthest out.
@@ -169,26 +129,24 @@ fn service(study: &Study) -> String {
     let (levels, lost) = (measure(Counts::service_level_2), measure(Counts::abandoned_share));
     let most = lost.iter().flatten().map(|point| point.1).fold(1.0, f64::max) * 1.1;
 
-    let mut level = Plot::new("level", "Service level", "Per half hour.", 320.0);
     // Room for words above 100 %.
-    level = level.scale(HOURS, (0.0, 110.0));
+    let shares =
+        Axis::linear("answered (or gone) within 20 s, % of callers", (0.0, 110.0)).round_ticks(6);
+    let mut level = Chart::new("Service level", "Per half hour.", 320.0, clock(TIME), shares);
     let words = bands(&mut level, study, None, 100.0);
-    let shares = (0..=5).map(|n| f64::from(n) * 20.0).map(|share| (share, format!("{share:.0}")));
-    level.y_marks("answered (or gone) within 20 s, % of callers", &shares.collect::<Vec<_>>());
-    level.x_marks("time of day, UTC", &clock());
     level.limit(80.0, "");
     level.label("", (0.1, 74.0), "target: 80 %");
     for (row, ((from, to), words)) in words.iter().enumerate() {
         // The first ends where it is meant, the next begins there.
-        let (class, x) = if row == 0 { ("end bad", *to - 0.12) } else { ("bad", *from + 0.12) };
+        let (class, x) = if row == 0 { ("end red", *to - 0.12) } else { ("red", *from + 0.12) };
         level.label(class, (x, 103.5), words);
     }
 
-    let mut abandoned = Plot::new("abandoned", "Callers who hung up", "Per half hour.", 220.0);
-    abandoned = abandoned.scale(HOURS, (0.0, most));
+    let shares =
+        Axis::linear("hung up before an agent answered, % of callers", (0.0, most)).round_ticks(5);
+    let mut abandoned =
+        Chart::new("Callers who hung up", "Per half hour.", 220.0, clock(TIME), shares);
     bands(&mut abandoned, study, None, most);
-    abandoned.y_axis("hung up before an agent answered, % of callers", 5);
-    abandoned.x_marks("time of day, UTC", &clock());
 
     let sides = [Side::Left, Side::Left, Side::Right, Side::Right];
     for (index, ((levels, lost), side)) in levels.iter().zip(&lost).zip(sides).enumerate() {
@@ -212,7 +170,7 @@ fn service(study: &Study) -> String {
         "One day with surprises: service",
         &format!("{} seats in five cities; {days}, half hour by half hour", total(study)),
         &legend(),
-        vec![(320.0, level), (220.0, abandoned)],
+        &[level, abandoned],
     )
 }
 
@@ -240,39 +198,36 @@ fn staff(study: &Study) -> String {
         let name =
             format!("{} (UTC{sign}{}), agents", city.title, city.utc_offset_h.unsigned_abs());
         let last = index + 1 == CITIES.len();
-        let height = if last { 166.0 } else { 150.0 };
-        let mut plot = Plot::new("staff", &name, "Agents and load.", height);
-        plot = plot.scale(HOURS, (0.0, most));
-        let words = bands(&mut plot, study, Some(CityId(index)), most);
-        plot.y_axis(&name, 4);
-        plot.x_marks(if last { "time of day, UTC" } else { "" }, &clock());
+        let (height_px, time) = if last { (166.0, clock(TIME)) } else { (150.0, clock("")) };
+        let count = Axis::linear(&name, (0.0, most)).round_ticks(4);
+        let mut chart = Chart::new(&name, "Agents and load.", height_px, time, count);
+        let words = bands(&mut chart, study, Some(CityId(index)), most);
         for ((from, _), words) in words {
-            plot.label("end bad", (from - 0.1, most * 0.84), &words);
+            chart.label("end red", (from - 0.1, most * 0.84), &words);
         }
         let missing = center.surprises.iter().find_map(|surprise| match surprise {
             Surprise::Sick { city, percent } if city.0 == index => Some(*percent),
             _ => None,
         });
         if let Some(percent) = missing {
-            plot.label(
-                "bad",
+            chart.label(
+                "red",
                 (0.3, most * 0.84),
                 &format!("{percent} % of the agents sick, all day"),
             );
         }
-        plot.area("staff", &agents);
-        plot.curve("load", &load);
-        charts.push((height, plot));
+        chart.area("blue", &agents);
+        chart.curve("orange", &load);
+        charts.push(chart);
     }
-    let legend = [
-        ("staff", "agents at work".to_owned()),
-        ("load", "agents whom the calls keep busy".to_owned()),
-    ];
+    let legend = Legend::default()
+        .line("blue", "agents at work")
+        .line("orange", "agents whom the calls keep busy");
     picture(
         "Agents and load in each city",
         "planned by the forecast: 80 % within 20 s, at most 90 % busy, half hour by half hour; surprises are shaded",
         &legend,
-        charts,
+        &charts,
     )
 }
 
@@ -283,25 +238,21 @@ fn waits(study: &Study) -> String {
         (Weather::Surprises, "with surprises: callers who wait longer"),
         (Weather::AsForecast, "as forecast: callers who wait longer"),
     ];
-    let charts = kinds.map(|(weather, name)| (270.0, tail(&sums(study, weather), name)));
+    let charts = kinds.map(|(weather, name)| tail(&sums(study, weather), name));
     picture(
         "How long callers wait, until an agent answers or they hang up",
         "share of all callers who wait longer than so many seconds; each line of the scale is a tenth of the one above",
         &legend(),
-        charts.into(),
+        &charts,
     )
 }
 
-fn tail(sums: &[Figures], name: &str) -> Plot {
-    let mut plot = Plot::new("waits", name, "Shares fall from left to right.", 270.0);
-    plot = plot.scale((0.0, WAIT_S_MAX as f64), (TAIL, 0.0));
-    let marks = [(0.0, "100 %"), (-1.0, "10 %"), (-2.0, "1 %"), (-3.0, "0.1 %"), (TAIL, "0.01 %")];
-    plot.y_marks(name, &marks.map(|(value, words)| (value, words.to_owned())));
-    let seconds = (0..=WAIT_S_MAX / 20).map(|n| (n * 20) as f64);
-    let seconds: Vec<(f64, String)> = seconds.map(|s| (s, format!("{s:.0}"))).collect();
-    plot.x_marks("waiting time, seconds", &seconds);
-    plot.curve("target", &[(20.0, TAIL), (20.0, 0.0)]);
-    plot.label("", (20.7, TAIL + 0.15), "20 s");
+fn tail(sums: &[Figures], name: &str) -> Chart {
+    let seconds = Axis::linear("waiting time, seconds", (0.0, WAIT_S_MAX as f64)).round_ticks(10);
+    let shares = Axis::logarithmic(name, [PERCENT_MIN, 100.0], |percent| format!("{percent} %"));
+    let mut chart = Chart::new(name, "Shares fall from left to right.", 270.0, seconds, shares);
+    chart.curve("red thin dashed", &[(20.0, PERCENT_MIN), (20.0, 100.0)]);
+    chart.label("", (20.7, PERCENT_MIN * 1.4), "20 s");
     for (index, (sum, class)) in sums.iter().zip(CLASSES).enumerate() {
         let per_second = usize::try_from(1_000 / CLASS.0).unwrap_or(1);
         let share = |class: usize| sum.everybody.longer_than(class);
@@ -310,21 +261,21 @@ fn tail(sums: &[Figures], name: &str) -> Plot {
         // The first point beyond the scale brings the line down to its edge.
         let mut points: Vec<(f64, f64)> = Vec::new();
         for (second, share) in all {
-            let power = if share > 0.0 { share.log10().max(TAIL) } else { TAIL };
-            points.push((second, power));
-            if power <= TAIL {
+            let percent = (share * 100.0).max(PERCENT_MIN);
+            points.push((second, percent));
+            if percent <= PERCENT_MIN {
                 break;
             }
         }
-        plot.curve(class, &points);
+        chart.curve(class, &points);
         let (x, y) = points.last().copied().unwrap_or_default();
         let (side, x) = match index {
             1 | 3 => (Side::Left, x - 1.6),
             _ => (Side::Right, x.min(WAIT_S_MAX as f64 - 4.0) + 0.6),
         };
-        letter(&mut plot, index, (x, y + 0.2), side);
+        letter(&mut chart, index, (x, y * 1.6), side);
     }
-    plot
+    chart
 }
 
 #[cfg(test)]

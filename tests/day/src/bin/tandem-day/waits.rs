@@ -6,12 +6,10 @@ use std::{fs, io::Write, path::PathBuf};
 use anyhow::{Context, Result};
 use clap::Args;
 use tandem_day::announced::{Announcement, Kind, Score};
+use tandem_plot::{Axis, Chart, Legend, picture};
 
-use super::pictures::{CLASSES, picture};
-use tandem_chaos::report::plot::Plot;
+use super::pictures::CLASSES;
 
-/// So many of the kinds, from the first, have a curve.
-const DRAWN: usize = CLASSES.len();
 /// An announced wait has a bar when it can be judged so often.
 const JUDGED_MIN: usize = 200;
 const HEIGHT: f64 = 300.0;
@@ -87,56 +85,53 @@ fn shares<'a>(told: impl Iterator<Item = &'a Announcement>) -> Vec<f64> {
 }
 
 fn drawn(studied: &[(&str, Vec<Announcement>)]) -> String {
-    let named = studied.iter().take(DRAWN).zip(CLASSES);
-    let legend: Vec<_> = named.map(|((name, _), class)| (class, (*name).to_owned())).collect();
+    // Only the first kinds have a colour, and so a curve.
+    let named = studied.iter().zip(CLASSES);
+    let legend =
+        named.fold(Legend::default(), |legend, ((name, _), class)| legend.line(class, name));
     picture(
         "Announced waits against real ones",
         "simulated days; callers are told after 10 s and then every 30 s; the wait runs from the announcement to the answer",
         &legend,
-        vec![(HEIGHT, served(studied)), (HEIGHT, by_minutes(studied))],
+        &[served(studied), by_minutes(studied)],
     )
 }
 
 /// How many are served after which part of the announced time.
-fn served(studied: &[(&str, Vec<Announcement>)]) -> Plot {
-    let plot = Plot::new("served", "Callers served", "Shares rise from left to right.", HEIGHT);
-    let mut plot = plot.scale((0.0, 150.0), (0.0, 100.0));
-    let marks = |step: u32, count: u32| -> Vec<(f64, String)> {
-        (0..=count).map(|n| (f64::from(n * step), format!("{} %", n * step))).collect()
-    };
-    plot.y_marks("callers who no longer wait", &marks(20, 5));
-    plot.x_marks("time since the announcement, as a share of the announced wait", &marks(25, 6));
-    plot.curve("target", &[(100.0, 0.0), (100.0, 80.0)]);
-    plot.label("bad", (101.0, 66.0), "target: at least 80 % by the announced time");
-    plot.curve("target", &[(50.0, 40.0), (50.0, 100.0)]);
-    plot.label("end bad", (49.0, 66.0), "target: at most half of these by half of it");
+fn served(studied: &[(&str, Vec<Announcement>)]) -> Chart {
+    let percent = |value| format!("{value} %");
+    let name = "time since the announcement, as a share of the announced wait";
+    let x = Axis::linear(name, (0.0, 150.0)).ticks_every(25.0, percent);
+    let y = Axis::linear("callers who no longer wait", (0.0, 100.0)).ticks_every(20.0, percent);
+    let mut chart = Chart::new("Callers served", "Shares rise from left to right.", HEIGHT, x, y);
+    chart.curve("red thin dashed", &[(100.0, 0.0), (100.0, 80.0)]);
+    chart.label("red", (101.0, 66.0), "target: at least 80 % by the announced time");
+    chart.curve("red thin dashed", &[(50.0, 40.0), (50.0, 100.0)]);
+    chart.label("end red", (49.0, 66.0), "target: at most half of these by half of it");
     for ((_, told), class) in studied.iter().zip(CLASSES) {
         let shares = shares(told.iter());
         let point = |percent: u32| {
             let served = shares.partition_point(|share| *share * 100.0 <= f64::from(percent));
             (f64::from(percent), served as f64 * 100.0 / shares.len().max(1) as f64)
         };
-        plot.curve(class, &(0..=150).map(point).collect::<Vec<_>>());
+        chart.curve(class, &(0..=150).map(point).collect::<Vec<_>>());
     }
-    plot
+    chart
 }
 
 /// The real waits after each announced one.
-fn by_minutes(studied: &[(&str, Vec<Announcement>)]) -> Plot {
-    let plot = Plot::new("minutes", "Real waits", "A bar for each announced wait.", HEIGHT);
-    let mut plot = plot.scale((0.0, 16.0), (0.0, 16.0));
-    let marks = |all: &[u32]| -> Vec<(f64, String)> {
-        all.iter().map(|minutes| (f64::from(*minutes), minutes.to_string())).collect()
-    };
+fn by_minutes(studied: &[(&str, Vec<Announcement>)]) -> Chart {
     let announced = [1, 2, 3, 5, 10, 15];
     let name =
         "real wait in all kinds of center, minutes: from 20 % to 80 % of callers, and the median";
-    plot.y_marks(name, &marks(&[0, 5, 10, 15]));
-    plot.x_marks("announced wait, minutes", &marks(&announced));
-    plot.curve("target", &[(0.0, 0.0), (16.0, 16.0)]);
-    plot.label("end bad", (12.4, 13.0), "as announced");
-    plot.curve("target", &[(0.0, 0.0), (16.0, 8.0)]);
-    plot.label("bad", (12.4, 5.3), "half of it");
+    let x = Axis::linear("announced wait, minutes", (0.0, 16.0))
+        .ticks(announced.map(f64::from), |minutes| minutes.to_string());
+    let y = Axis::linear(name, (0.0, 16.0)).round_ticks(4);
+    let mut chart = Chart::new("Real waits", "A bar for each announced wait.", HEIGHT, x, y);
+    chart.curve("red thin dashed", &[(0.0, 0.0), (16.0, 16.0)]);
+    chart.label("end red", (12.4, 13.0), "as announced");
+    chart.curve("red thin dashed", &[(0.0, 0.0), (16.0, 8.0)]);
+    chart.label("red", (12.4, 5.3), "half of it");
     for minutes in announced {
         let all = studied.iter().flat_map(|(_, told)| told);
         let shares = shares(all.filter(|it| it.minutes == Some(minutes)));
@@ -147,10 +142,10 @@ fn by_minutes(studied: &[(&str, Vec<Announcement>)]) -> Plot {
         let real =
             |percent: usize| shares.get(shares.len() * percent / 100).map_or(0.0, |it| it * x);
         let words = format!("{minutes} min: {:.1} to {:.1} min", real(20), real(80));
-        plot.block("area staff", (x - 0.3, x + 0.3), (real(20), real(80)), &words);
-        plot.curve("staff", &[(x - 0.3, real(50)), (x + 0.3, real(50))]);
+        chart.block("area blue", (x - 0.3, x + 0.3), (real(20), real(80)), &words);
+        chart.curve("blue", &[(x - 0.3, real(50)), (x + 0.3, real(50))]);
     }
-    plot
+    chart
 }
 
 #[cfg(test)]
