@@ -7,6 +7,9 @@ import { chromium } from "playwright-core";
 
 export const { CONSOLE, PASSWORD } = process.env;
 
+/** Bounds a hang. Chromium is slow when it shares a core with a cluster. */
+const PATIENCE_MS = 90_000;
+
 /** Every page and view that an administrator has. */
 export const PAGES = [
   ...[
@@ -36,7 +39,7 @@ export class Person {
 
   constructor(page) {
     this.page = page;
-    page.setDefaultTimeout(30_000);
+    page.setDefaultTimeout(PATIENCE_MS);
     page.on(
       "console",
       (message) => message.type() === "error" && this.errors.push(`${message.text()} ${message.location().url}`),
@@ -160,7 +163,7 @@ export class Person {
 }
 
 export async function until(what, holds) {
-  for (const end = Date.now() + 30_000; !(await holds()); await new Promise((resume) => setTimeout(resume, 100))) {
+  for (const end = Date.now() + PATIENCE_MS; !(await holds()); await new Promise((resume) => setTimeout(resume, 100))) {
     assert(Date.now() < end, `waited in vain until ${what}`);
   }
 }

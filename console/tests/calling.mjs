@@ -1,13 +1,17 @@
 // An agent calls from her desk by keyboard, and a supervisor looks at those calls.
 
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { Person, run } from "./browser.mjs";
 
 const HOME = "+441632960001";
 
 async function talk(amy) {
   const card = amy.page.locator(".contact");
-  for (const text of ["Outgoing · sales", HOME, /^Calling$/, /^Talking$/]) await amy.sees(text, card);
+  for (const text of ["Outgoing · sales", HOME, /^Calling$/]) await amy.sees(text, card);
+  // The called phone rings until this file appears.
+  writeFileSync("answer", "");
+  await amy.sees(/^Talking$/, card);
   await amy.checkPage();
   await amy.press("Hang up");
   await card.waitFor({ state: "detached" });

@@ -1,4 +1,4 @@
-// Ten tabs lose their node in three ways. The times are printed; the limits here only bound a hang.
+// Ten tabs lose their node in three ways. `console.rs` compares the printed times with their target.
 
 import assert from "node:assert/strict";
 import { CONSOLE, Person, run } from "./browser.mjs";
@@ -42,9 +42,9 @@ await run(async () => {
     });
     const began = Date.now();
     for (const name of names) process.kill(pids[name], signal);
-    const tookMs = (await ada.page.evaluate("noticed")) - began;
+    const noticed = await ada.page.waitForFunction(() => window.noticed);
+    const tookMs = (await noticed.jsonValue()) - began;
     console.log(`${what}: the console said so after ${tookMs} ms`);
-    assert(tookMs < 10_000);
   };
   const isWhole = async () => {
     await ada.sees("Nobody is at work, and nobody waits.");

@@ -1,17 +1,12 @@
 //! Callers who press a key, are hung up, and are called back at their turn.
 
-use std::net::SocketAddr;
-
 use serde_json::Value;
-use tandem_chaos::{
-    center::{self, QueueSetup},
-    faults::{self, FaultKind},
-};
-use tandem_phone::{AnswerPolicy, CallPlan, EndCause, PhoneConfig, World, WorldOptions};
+use tandem_chaos::faults::FaultKind;
+use tandem_phone::{AnswerPolicy, EndCause, PhoneConfig};
 
 use crate::{
     configuration::json,
-    support::{Lab, NUMBER, PATIENCE_MS, QUEUE, agents},
+    support::{Center, Lab, NUMBER, PATIENCE_MS, QUEUE, Shift, agents},
 };
 
 /// What happens between promise and call.
@@ -21,69 +16,50 @@ enum Between {
     TheLeaderIsKilled,
 }
 
-/// A cluster whose nodes call out by this carrier.
-async fn start(carrier: impl Fn(&Lab) -> SocketAddr) -> (Lab, SocketAddr) {
-    let mut lab = Lab::prepare();
-    let carrier = carrier(&lab);
-    lab.set("calls_max", &format!("calls_to = \"{carrier}\"\ncalls_max"));
-    lab.cluster.found().await.unwrap();
-    (lab, carrier)
-}
-
 fn contacts(lab: &Lab, nodes: &[usize]) -> Vec<Value> {
     json(lab, nodes, &["contact", "list"])["contacts"].as_array().unwrap().clone()
 }
 
 async fn a_caller_is_called_back(between: Between) {
-    let carrier_of = |lab: &Lab| {
-        let [a, b, _, _] = lab.cluster.plan().sites[0].address.octets();
-        SocketAddr::from(([a, b, 9, 200], 5060))
-    };
-    let (mut lab, carrier) = start(carrier_of).await;
-    let world = World::start(WorldOptions::default()).await.unwrap();
-    let agents = agents(3);
-    let queues = [QueueSetup::new(QUEUE, NUMBER, "english>=3")];
-    center::configure(&lab.cluster, &queues, &agents).await.unwrap();
-    json(&lab, &[0], &["queue", "put", QUEUE, "--callback-key", "1"]);
-    let phones =
-        center::phones(&lab.cluster, &world, &agents, &AnswerPolicy::answer_after(300)).await;
-    let phones = phones.unwrap();
-    let trunk = center::trunk(&lab.cluster, &world, 0).await.unwrap();
+    let prepared = Lab::prepare();
+    prepared.allow_calling_out();
+    let policy = AnswerPolicy::answer_after(300);
+    let mut center = Center::start_in(prepared.found().await, 3, policy, Shift::NotYet).await;
+    center.tandem(&["queue", "put", QUEUE, "--callback-key", "1"]);
+    let (agents, carrier) = (agents(3), center.lab.outside());
     let home = "+441632960001";
     let config =
         PhoneConfig::new("home", home, carrier).with_policy(AnswerPolicy::answer_after(500));
-    let home_phone = world.phone(config).await.unwrap();
+    let home_phone = center.world.phone(config).await.unwrap();
 
-    let first = trunk.call(CallPlan::to(NUMBER).from(home)).await.unwrap();
-    first.wait_established(PATIENCE_MS).await.unwrap();
-    let second = trunk.call(CallPlan::to(NUMBER).from("+441632960002")).await.unwrap();
-    second.wait_established(PATIENCE_MS).await.unwrap();
+    let first = center.welcome(NUMBER, home).await;
+    let second = center.welcome(NUMBER, "+441632960002").await;
     first.send_digits("1").await.unwrap();
     let ended = first.wait_ended(PATIENCE_MS).await.unwrap().end;
     assert!(matches!(ended, Some(EndCause::HungUpThere { .. })), "{ended:?}");
-    let waiting = contacts(&lab, &[0]);
+    let waiting = contacts(&center.lab, &[0]);
     assert_eq!(waiting.len(), 2, "both keep their places: {waiting:?}");
     assert!(waiting[0]["callback"].is_object(), "{waiting:?}");
 
     let mut living = vec![0, 1, 2];
     if between == Between::TheLeaderIsKilled {
-        let leader = lab.cluster.leader().await.unwrap();
-        faults::inject(&mut lab.cluster, &world, FaultKind::KillNode, leader).await.unwrap();
+        let leader = center.lab.cluster.leader().await.unwrap();
+        center.fault(FaultKind::KillNode, leader).await;
         living.retain(|site| *site != leader);
     }
     let site = living[0];
     let agent = agents.iter().position(|agent| agent.site == site).unwrap();
-    json(&lab, &living, &["agent", "login", &agents[agent].name]);
-    let desk = phones[agent].wait_call(PATIENCE_MS).await.unwrap();
+    json(&center.lab, &living, &["agent", "login", &agents[agent].name]);
+    let desk = center.phones[agent].wait_call(PATIENCE_MS).await.unwrap();
     let called = home_phone.wait_call(PATIENCE_MS).await.unwrap();
     called.wait_hears_more(desk.sender_tag(), 50, PATIENCE_MS).await.unwrap();
     desk.wait_hears_more(called.sender_tag(), 50, PATIENCE_MS).await.unwrap();
-    let now = contacts(&lab, &living);
+    let now = contacts(&center.lab, &living);
     let who = |rows: &[Value]| rows.iter().map(|row| row["id"].clone()).collect::<Vec<_>>();
     assert_eq!(who(&now), who(&waiting), "they are the same contacts");
     assert_eq!(now[0]["agent"], agents[agent].name, "the first talks");
     assert_eq!(now[1]["agent"], "", "who came later waits on");
-    let stats = json(&lab, &living, &["stats", "--queue", QUEUE]);
+    let stats = json(&center.lab, &living, &["stats", "--queue", QUEUE]);
     let sum = |key: &str| -> u64 {
         let rows = stats["queues"].as_array().unwrap().iter();
         rows.map(|row| row[key].to_string().trim_matches('"').parse::<u64>().unwrap()).sum()
@@ -92,10 +68,8 @@ async fn a_caller_is_called_back(between: Between) {
 
     called.hang_up().await.unwrap();
     desk.wait_ended(PATIENCE_MS).await.unwrap();
-    second.hang_up().await.unwrap();
-    second.wait_ended(PATIENCE_MS).await.unwrap();
-    world.stop(5_000).await.unwrap();
-    lab.end();
+    center.leave(&second).await;
+    center.close().await;
 }
 
 // Goal: a caller presses the key, is hung up and keeps the place; when an agent is there they are called by the

@@ -31,9 +31,7 @@ async fn a_restarted_node_has_the_same_digest() {
     center::configure(&lab.cluster, &queues, &agents(12)).await.unwrap();
     lab.cluster.kill_node(2).unwrap();
     center::configure(&lab.cluster, &[], &agents(24)).await.unwrap();
-    lab.cluster.start_node(2).unwrap();
-    lab.cluster.until_answers(2).await.unwrap();
-    lab.cluster.until_up(&[0, 1, 2]).await.unwrap();
+    lab.bring_back(2).await;
     let mut compared = 0;
     lab.cluster
         .until("the nodes were read after the same entry", async || {

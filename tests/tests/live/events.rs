@@ -4,7 +4,7 @@
 use std::{
     fs::File,
     path::PathBuf,
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
     time::Duration,
 };
 
@@ -16,12 +16,12 @@ use tandem_proto::api::v1::{EventStart, Queue, WatchEventsRequest};
 
 use crate::{
     configuration::json,
-    support::{Center, Lab, PATIENCE_MS, Shift, programs},
+    support::{Center, Lab, PATIENCE_MS, Shift, Spawned, programs},
 };
 
 /// `tandem events` that follows the feed into a file until it is dropped.
 struct Consumer {
-    child: Child,
+    _child: Spawned,
     file: PathBuf,
 }
 
@@ -40,19 +40,11 @@ impl Consumer {
             .stderr(File::create(said).unwrap())
             .spawn()
             .unwrap();
-        Self { child, file }
+        Self { _child: Spawned(child), file }
     }
 
     fn events(&self) -> Vec<Value> {
         read(&std::fs::read(&self.file).unwrap())
-    }
-}
-
-impl Drop for Consumer {
-    fn drop(&mut self) {
-        // One that has ended needs no signal.
-        self.child.kill().ok();
-        self.child.wait().ok();
     }
 }
 
@@ -180,9 +172,7 @@ async fn a_rotten_snapshot_strands_nobody() {
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     std::fs::write(&newest, bytes).unwrap();
-    lab.cluster.start_node(away).unwrap();
-    lab.cluster.until_answers(away).await.unwrap();
-    lab.cluster.until_up(&[0, 1, 2]).await.unwrap();
+    lab.bring_back(away).await;
     let same = lab.cluster.until("the history is whole", async || {
         Ok(all_or_hole(&lab, away).is_ok_and(|here| here == all(&lab, there)))
     });
@@ -198,9 +188,7 @@ async fn a_rotten_snapshot_strands_nobody() {
 async fn the_history_behind_a_snapshot_is_fetched() {
     let (mut lab, away, there, contacts) = away_for_long().await;
     let (leader, half) = leave_half_a_copy(&lab, away).await;
-    lab.cluster.start_node(away).unwrap();
-    lab.cluster.until_answers(away).await.unwrap();
-    lab.cluster.until_up(&[0, 1, 2]).await.unwrap();
+    lab.bring_back(away).await;
     let installed = lab.cluster.until("the history is whole", async || {
         let here = all_or_hole(&lab, away);
         Ok(here.is_ok_and(|here| {
@@ -272,7 +260,7 @@ async fn who_does_not_read_is_let_go() {
         };
         (0..AGENTS).map(agent).collect()
     };
-    let file = lab.cluster.plan().dir.join("center.toml");
+    let file = lab.file("center.toml");
     let apply = |document: &str| {
         std::fs::write(&file, document).unwrap();
         json(&lab, &[0], &["config", "apply", file.to_str().unwrap(), "--yes"]);

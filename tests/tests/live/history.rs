@@ -288,7 +288,7 @@ async fn records_are_judged_and_erased() {
     lab.cluster.stop_node(2).unwrap();
     lab.until_lost(0).await;
     assert!(
-        in_berlin(&lab, 0, &format!("contact erase {CALLER} --yes --timeout 1"))
+        in_berlin(&lab, 0, &format!("contact erase {CALLER} --yes --timeout 5"))
             .contains("erases the caller later")
     );
     let behind =

@@ -1,6 +1,6 @@
 //! Certificates, the authority and the cluster key are replaced while people talk and wait.
 
-use std::{fs, net::SocketAddr, process::Command, time::Duration};
+use std::{fs, net::SocketAddr, process::Command};
 
 use serde_json::{Value, json};
 use tandem_phone::AnswerPolicy;
@@ -78,7 +78,7 @@ async fn certificates_change_under_calls() {
     }
     center.until_talking(5).await;
     // What a closed link would do to the audio must have had time to show.
-    tokio::time::sleep(Duration::from_secs(1)).await;
+    center.until_all_hear().await;
     center.end_clean().await;
 }
 

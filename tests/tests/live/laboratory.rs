@@ -3,14 +3,14 @@
 use std::{
     fs,
     path::Path,
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
     time::{Duration, Instant},
 };
 
 use rustix::process::{Pid, WaitOptions, waitpid};
 use tandem_chaos::check::leftovers::{Listing, Scope, Thing};
 
-use crate::support::programs;
+use crate::support::{Spawned, built};
 
 /// A run with what could stay behind: processes, cities in namespaces, disks. It would last ten
 /// minutes, and needs root.
@@ -37,17 +37,6 @@ lasts_ms = 600000
 /// How long the run may take to be in its middle, and the kernel to take it away: bounds a hang.
 const PATIENCE: Duration = Duration::from_secs(90);
 const LOOK_EVERY: Duration = Duration::from_millis(200);
-
-/// Ends the run also when the test fails.
-struct Killed(Child);
-
-impl Drop for Killed {
-    fn drop(&mut self) {
-        // It may have ended by itself.
-        self.0.kill().ok();
-        self.0.wait().ok();
-    }
-}
 
 fn running(listing: &[Thing], program: &str) -> usize {
     let named =
@@ -86,9 +75,9 @@ fn a_killed_run_leaves_nothing() {
     let before = Listing::take(&scope);
     let file = dir.path().join("endless.toml");
     fs::write(&file, ENDLESS).unwrap();
-    let mut run = Command::new(programs().join("tandem-chaos"));
+    let mut run = Command::new(built().join("tandem-chaos"));
     run.arg("run").arg(&file).arg("--dir").arg(dir.path());
-    let mut run = Killed(run.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
+    let mut run = Spawned(run.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
 
     let began = Instant::now();
     let seen = loop {

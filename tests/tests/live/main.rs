@@ -18,7 +18,6 @@ mod events;
 mod figures;
 mod flows;
 mod history;
-mod hosts;
 mod keys;
 mod laboratory;
 mod losses;

@@ -3,7 +3,7 @@
 use tandem_chaos::faults::FaultKind;
 use tandem_phone::AnswerPolicy;
 
-use crate::support::{Center, Shift};
+use crate::support::{Center, Shift, check_pause};
 
 // Goal: a node is emptied by the one command, its host is shut down and started again, and takes calls as before. Nobody is lost,
 // nobody hears a pause, and another node says all the time how far it is.
@@ -39,8 +39,10 @@ async fn a_host_is_emptied_and_restarted() {
         assert!(errors.is_empty(), "nobody has to act at node {node}: {errors:#?}");
     }
 
-    // Where no relay is lost, no pause above 200 ms is clean.
+    center.until_all_hear().await;
     let judgement = center.end_clean().await;
+    // Whoever was left on the host would have waited for its lease.
+    check_pause("the longest pause", judgement.gap_ms_max, judgement.allowances.gap_ms_max);
     assert_eq!(judgement.lost, 0);
 }
 

@@ -2,14 +2,10 @@
 
 use std::{fs, time::Duration};
 
+use tandem_chaos::cluster::Timing;
 use tandem_proto::api::v1::{Queue, Role};
 
-use crate::{configuration::json, support::Lab};
-
-fn said(output: &std::process::Output) -> String {
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    text(&output.stdout) + &text(&output.stderr)
-}
+use crate::{access::said, configuration::json, support::Lab};
 
 /// Runs a command that must be refused; returns the reason.
 fn refused(lab: &Lab, at: usize, words: &[&str]) -> String {
@@ -163,9 +159,7 @@ async fn nobody_loses_a_vote_that_is_needed() {
     assert!(refused(&lab, other, &["cluster", "promote", &number(third)]).contains("is not up"));
     json(&lab, &[other], &["queue", "put", "sales"]);
 
-    lab.cluster.start_node(third).unwrap();
-    lab.cluster.until_answers(third).await.unwrap();
-    lab.cluster.until_up(&[0, 1, 2]).await.unwrap();
+    lab.bring_back(third).await;
     assert_eq!(json(&lab, &[third], &["cluster", "promote", &number(third)])["voters"], 3);
     lab.end();
 }
@@ -182,7 +176,7 @@ fn rewrite(lab: &Lab, index: usize, from: &str, to: &str) {
 // could propose nothing, and the callers of whoever is lost would wait for ever: so it hands over.
 #[tokio::test(flavor = "multi_thread")]
 async fn who_is_refused_does_not_lead() {
-    let mut lab = Lab::start().await;
+    let mut lab = Lab::start_with(Timing::default()).await;
     let leader = lab.cluster.leader().await.unwrap();
     let (refused, good) = ((leader + 1) % 3, (leader + 2) % 3);
     lab.cluster.stop_node(refused).unwrap();
@@ -270,7 +264,7 @@ async fn a_change_of_voters_outlives_its_leader() {
 // remembered beside its data; while it runs, it remembers what the leader tells.
 #[tokio::test(flavor = "multi_thread")]
 async fn elections_follow_the_distance() {
-    let mut lab = Lab::start().await;
+    let mut lab = Lab::start_with(Timing::default()).await;
     let follower = (lab.cluster.leader().await.unwrap() + 1) % 3;
     let place = &lab.cluster.places()[follower];
     let (settings, remembered) = (place.dir.join("node.toml"), place.dir.join("data/round-trip"));

@@ -4,49 +4,50 @@ use std::fs;
 
 use serde_json::Value;
 
-use crate::{support::Lab, surface::Desk};
+use crate::support::{Center, Lab};
 
 // Goal: who is in a list is refused with 603, alone or among all whose numbers begin so; who is not in the only
 // list is refused too; others are taken in, and go first where a list says so. Only `show` tells numbers.
 #[tokio::test(flavor = "multi_thread")]
 async fn lists_of_callers() {
-    let desk = Desk::open().await;
+    let mut center = Center::open(Lab::start().await).await;
     let (known, other) = ("+441632960001", "+441632960002");
-    desk.json(&["queue", "put", "sales"]);
-    desk.json(&["callers", "add", "annoying", known, "+4499*"]);
-    desk.json(&["callers", "add", "gold", other]);
+    center.tandem(&["queue", "put", "sales"]);
+    center.tandem(&["callers", "add", "annoying", known, "+4499*"]);
+    center.tandem(&["callers", "add", "gold", other]);
     let lists = ["--refuse", "annoying", "--list-priority", "gold=5"];
-    desk.json(&[&["queue", "number", "8200", "--queue", "sales"][..], &lists].concat());
-    desk.json(&["queue", "number", "8201", "--queue", "sales", "--only", "gold"]);
+    center.tandem(&[&["queue", "number", "8200", "--queue", "sales"][..], &lists].concat());
+    center.tandem(&["queue", "number", "8201", "--queue", "sales", "--only", "gold"]);
 
-    assert_eq!(desk.turned_away("8200", known).await, 603);
-    assert_eq!(desk.turned_away("8200", "+449912345678").await, 603);
-    assert_eq!(desk.turned_away("8201", known).await, 603);
-    let calls = [desk.welcome("8200", "+441632960003").await, desk.welcome("8200", other).await];
-    let contacts = desk.json(&["contact", "list"])["contacts"].as_array().unwrap().clone();
+    assert_eq!(center.turned_away("8200", known).await, 603);
+    assert_eq!(center.turned_away("8200", "+449912345678").await, 603);
+    assert_eq!(center.turned_away("8201", known).await, 603);
+    let calls =
+        [center.welcome("8200", "+441632960003").await, center.welcome("8200", other).await];
+    let contacts = center.tandem(&["contact", "list"])["contacts"].as_array().unwrap().clone();
     let priorities: Vec<&Value> = contacts.iter().map(|row| &row["priority"]).collect();
     assert_eq!(priorities, [&Value::from(5), &Value::from(0)], "who came later goes first");
     for call in &calls {
-        desk.leave(call).await;
+        center.leave(call).await;
     }
 
-    let shown = desk.json(&["callers", "show", "annoying"]);
+    let shown = center.tandem(&["callers", "show", "annoying"]);
     assert_eq!(shown["callers"], serde_json::json!([known, "+4499*"]));
-    let listed = desk.json(&["callers", "list"]).to_string();
+    let listed = center.tandem(&["callers", "list"]).to_string();
     assert!(listed.contains("annoying") && !listed.contains(known), "{listed}");
-    let (_, said) = desk.refused(&["callers", "add", "annoying", "+44 no number 12345678"]);
+    let (_, said) = center.refused(&["callers", "add", "annoying", "+44 no number 12345678"]);
     assert!(said.contains("entry 1") && !said.contains("12345678"), "{said}");
     let (_, said) =
-        desk.refused(&["queue", "number", "8202", "--queue", "sales", "--refuse", "nobody"]);
+        center.refused(&["queue", "number", "8202", "--queue", "sales", "--refuse", "nobody"]);
     assert!(said.contains("no list of callers nobody"), "{said}");
 
-    desk.json(&["callers", "remove", "annoying", known]);
-    let call = desk.welcome("8200", known).await;
-    desk.leave(&call).await;
-    desk.world.stop(5_000).await.unwrap();
+    center.tandem(&["callers", "remove", "annoying", known]);
+    let call = center.welcome("8200", known).await;
+    center.leave(&call).await;
+    center.stop_all().await;
     // No process has written a number down.
     let mut read = 0;
-    for place in desk.lab.cluster.places() {
+    for place in center.lab.cluster.places() {
         let files = fs::read_dir(&place.dir).unwrap().map(|entry| entry.unwrap().path());
         for file in files.filter(|file| file.extension().is_some_and(|ending| ending == "log")) {
             let text = fs::read_to_string(&file).unwrap();
@@ -55,7 +56,6 @@ async fn lists_of_callers() {
         }
     }
     assert!(read > 10, "{read} lines were read");
-    desk.lab.end();
 }
 
 // Goal: with a country, administrator and carrier may each write a number in their own way, in lists and in what is called. A
@@ -63,50 +63,50 @@ async fn lists_of_callers() {
 // stored before the country was set can be read to its end and taken out.
 #[tokio::test(flavor = "multi_thread")]
 async fn one_reading_of_numbers() {
-    let mut desk = Desk::open().await;
+    let mut center = Center::open(Lab::start().await).await;
     let earlier = ["01632960001", "01632960002", "49301234567"];
-    desk.json(&[&["callers", "add", "earlier"][..], &earlier].concat());
-    desk.lab.set("[sip]\n", "[sip]\ncountry = \"44\"\n");
-    desk.lab.cluster.stop_node(0).unwrap();
-    desk.lab.cluster.start_node(0).unwrap();
-    desk.lab.cluster.until_answers(0).await.unwrap();
-    until_calls_are_taken(&desk.lab).await;
+    center.tandem(&[&["callers", "add", "earlier"][..], &earlier].concat());
+    center.lab.set("[sip]\n", "[sip]\ncountry = \"44\"\n");
+    center.lab.cluster.stop_node(0).unwrap();
+    center.lab.cluster.start_node(0).unwrap();
+    center.lab.cluster.until_answers(0).await.unwrap();
+    until_calls_are_taken(&center.lab).await;
 
-    desk.json(&["queue", "put", "sales"]);
-    desk.json(&["callers", "add", "annoying", "01632 960003"]);
-    desk.json(&["queue", "number", "02079460100", "--queue", "sales", "--refuse", "annoying"]);
+    center.tandem(&["queue", "put", "sales"]);
+    center.tandem(&["callers", "add", "annoying", "01632 960003"]);
+    center.tandem(&["queue", "number", "02079460100", "--queue", "sales", "--refuse", "annoying"]);
     for (called, caller) in [
         ("+442079460100", "+441632960003"),
         ("442079460100", "00441632960003"),
         ("02079460100", "441632960003"),
     ] {
-        assert_eq!(desk.turned_away(called, caller).await, 603, "{caller} calls {called}");
+        assert_eq!(center.turned_away(called, caller).await, 603, "{caller} calls {called}");
     }
-    let said = |words: &[&str]| String::from_utf8(desk.lab.tandem(&[0], words).stderr).unwrap();
-    desk.json(&["queue", "put", "support"]);
+    let said = |words: &[&str]| String::from_utf8(center.lab.tandem(&[0], words).stderr).unwrap();
+    center.tandem(&["queue", "put", "support"]);
     let warned = said(&["queue", "number", "+44 20 7946 0100", "--queue", "support"]);
     assert!(warned.contains("also exists as 02079460100, which leads to sales"), "{warned}");
     let warned = said(&["callers", "list"]);
     assert!(warned.contains("2 callers of list earlier match nobody"), "{warned}");
-    let call = desk.welcome("+442079460100", "+441632960004").await;
-    desk.leave(&call).await;
+    let call = center.welcome("+442079460100", "+441632960004").await;
+    center.leave(&call).await;
 
-    let file = desk.lab.cluster.plan().dir.join("members.csv");
+    let file = center.lab.file("members.csv");
     let mut rows: Vec<String> = (0..1_500).map(|at| format!("Ann;020 7946 {at:04}")).collect();
     rows[1_399] = "Bob;49301234567".to_owned();
     fs::write(&file, format!("Name;Phone\n{}", rows.join("\n"))).unwrap();
-    let (_, said) = desk.refused(&["callers", "add", "members", "--file", file.to_str().unwrap()]);
+    let (_, said) =
+        center.refused(&["callers", "add", "members", "--file", file.to_str().unwrap()]);
     assert!(said.contains("line 1401 may be of this country or of another"), "{said}");
-    assert!(!desk.json(&["callers", "list"]).to_string().contains("members"));
+    assert!(!center.tandem(&["callers", "list"]).to_string().contains("members"));
 
-    let behind = desk.json(&["callers", "show", "earlier", "--after", earlier[0]]);
+    let behind = center.tandem(&["callers", "show", "earlier", "--after", earlier[0]]);
     assert_eq!(behind["callers"], serde_json::json!(earlier[1..]));
-    desk.json(&["callers", "add", "earlier", earlier[0], earlier[2]]);
-    desk.json(&["callers", "remove", "earlier", earlier[1], earlier[2]]);
-    let left = desk.json(&["callers", "show", "earlier"]);
+    center.tandem(&["callers", "add", "earlier", earlier[0], earlier[2]]);
+    center.tandem(&["callers", "remove", "earlier", earlier[1], earlier[2]]);
+    let left = center.tandem(&["callers", "show", "earlier"]);
     assert_eq!(left["callers"], serde_json::json!(["+441632960001"]));
-    desk.world.stop(5_000).await.unwrap();
-    desk.lab.end();
+    center.close().await;
 }
 
 async fn until_calls_are_taken(lab: &Lab) {

@@ -45,7 +45,7 @@ async fn changes_given_up(cluster: &LocalCluster, index: usize, queue: &str) -> 
 // without followers as at a follower without a leader; and it is not done when the majority is back.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_no_quorum_took_is_not_done_later() {
-    let mut lab = Lab::start().await;
+    let mut lab = Lab::start_with(Timing::default()).await;
     for (queue, leader_survives) in [("late-1", true), ("late-2", false)] {
         all_up(&lab).await;
         let leader = lab.cluster.leader().await.unwrap();
@@ -110,7 +110,7 @@ async fn a_frozen_node_holds_no_command_up() {
 // whether it is itself who is cut off. They go on with the lives that they had.
 #[tokio::test(flavor = "multi_thread")]
 async fn who_is_cut_off_gives_nobody_up() {
-    let lab = Lab::start().await;
+    let lab = Lab::start_with(Timing::BETWEEN_CITIES).await;
     let leader = lab.cluster.leader().await.unwrap();
     let others = [(leader + 1) % 3, (leader + 2) % 3];
     let lives = async |lab: &Lab| {
@@ -170,7 +170,7 @@ async fn more_than_a_node_can_keep_is_refused() {
 // away first. Its process ends, so that it is started again.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_serves_no_calls_is_given_up() {
-    let mut lab = Lab::start().await;
+    let mut lab = Lab::start_with(Timing::default()).await;
     let hangs = lab.cluster.leader().await.unwrap();
     let other = (hangs + 1) % 3;
     let still = lab.cluster.places()[hangs].dir.join("still");
@@ -191,16 +191,15 @@ async fn a_node_that_serves_no_calls_is_given_up() {
     assert_eq!(lab.cluster.exit_code(hangs), Some(1), "{}", lab.cluster.tail(hangs));
     std::fs::remove_file(still).unwrap();
     lab.cluster.forget_node(hangs).unwrap();
-    lab.cluster.start_node(hangs).unwrap();
-    lab.cluster.until_answers(hangs).await.unwrap();
-    all_up(&lab).await;
+    lab.bring_back(hangs).await;
     lab.end();
 }
 
 // Goal: handing leadership to who leads already, or to a node that is dead, unseats nobody.
 #[tokio::test(flavor = "multi_thread")]
 async fn leadership_goes_to_nobody_who_cannot_take_it() {
-    let mut lab = Lab::start().await;
+    // A stall of the machine must cause no election, because the term is compared.
+    let mut lab = Lab::start_with(Timing::FAR).await;
     let leader = lab.cluster.leader().await.unwrap();
     let (dead, other) = ((leader + 1) % 3, (leader + 2) % 3);
     let before = term(&lab.cluster, leader).await;
@@ -217,9 +216,7 @@ async fn leadership_goes_to_nobody_who_cannot_take_it() {
         assert!(said(&output).contains("is not up"), "{}", said(&output));
     }
     assert_eq!(term(&lab.cluster, leader).await, before);
-    lab.cluster.start_node(dead).unwrap();
-    lab.cluster.until_answers(dead).await.unwrap();
-    all_up(&lab).await;
+    lab.bring_back(dead).await;
     let output = lab.tandem(&[leader], &["cluster", "transfer", &number(other)]);
     assert!(output.status.success(), "{}", said(&output));
     assert_eq!(lab.cluster.leader().await.unwrap(), other);
@@ -235,9 +232,7 @@ async fn a_leader_that_stops_hands_over() {
     let said = lab.cluster.tail(leader);
     assert!(said.contains("leadership is handed over"), "{said}");
     assert_ne!(lab.cluster.leader().await.unwrap(), leader);
-    lab.cluster.start_node(leader).unwrap();
-    lab.cluster.until_answers(leader).await.unwrap();
-    all_up(&lab).await;
+    lab.bring_back(leader).await;
     lab.end();
 }
 
@@ -257,9 +252,7 @@ async fn a_leader_that_was_seen_to_end_is_followed_at_once() {
         let output = lab.tandem(&[survivor], &["queue", "put", queue, "--timeout", "20"]);
         assert!(output.status.success(), "{}", said(&output));
         assert_ne!(lab.cluster.leader().await.unwrap(), leader);
-        lab.cluster.start_node(leader).unwrap();
-        lab.cluster.until_answers(leader).await.unwrap();
-        all_up(&lab).await;
+        lab.bring_back(leader).await;
     }
     lab.end();
 }

@@ -2,16 +2,15 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
     time::Duration,
 };
 
 use serde_json::Value;
-use tandem_chaos::cluster::Timing;
 
 use crate::{
     configuration::json,
-    support::{Lab, PATIENCE_MS},
+    support::{Lab, PATIENCE_MS, Spawned},
 };
 
 /// Callers of each site; SIPp opens so many calls a second.
@@ -19,33 +18,21 @@ const CALLERS: usize = 168;
 const RATE: usize = 12;
 
 /// SIPp's callers of one site; they wait until they are killed.
-struct Callers(Child);
-
-impl Callers {
-    fn call(lab: &Lab, site: usize) -> Self {
-        let [a, b, _, _] = lab.cluster.plan().sites[site].address.octets();
-        let address = format!("{a}.{b}.9.{}", site + 1);
-        let (count, rate) = (CALLERS.to_string(), RATE.to_string());
-        let child = Command::new("sipp")
-            .arg(lab.cluster.sip(site).to_string())
-            .args(["-sn", "uac", "-s", "8500", "-d", "600000", "-i", &address, "-mi", &address])
-            .args(["-m", &count, "-l", &count, "-r", &rate, "-nostdin"])
-            .current_dir(&lab.cluster.plan().dir)
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .expect("sipp is installed: cargo xtask setup");
-        Self(child)
-    }
-}
-
-impl Drop for Callers {
-    fn drop(&mut self) {
-        // One that has ended needs no signal.
-        self.0.kill().ok();
-        self.0.wait().ok();
-    }
+fn call(lab: &Lab, site: usize) -> Spawned {
+    let [a, b, _, _] = lab.cluster.plan().sites[site].address.octets();
+    let address = format!("{a}.{b}.9.{}", site + 1);
+    let (count, rate) = (CALLERS.to_string(), RATE.to_string());
+    let child = Command::new("sipp")
+        .arg(lab.cluster.sip(site).to_string())
+        .args(["-sn", "uac", "-s", "8500", "-d", "600000", "-i", &address, "-mi", &address])
+        .args(["-m", &count, "-l", &count, "-r", &rate, "-nostdin"])
+        .current_dir(&lab.cluster.plan().dir)
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .expect("sipp is installed: cargo xtask setup");
+    Spawned(child)
 }
 
 /// Asks until the answer is there, or patience is over.
@@ -96,8 +83,7 @@ async fn until_plan(lab: &Lab, plan: u64, state: &str) {
 // reason why they do not have a caller who waits.
 #[tokio::test]
 async fn a_plan_does_what_its_preview_says() {
-    // A compiler runs beside this test. With a short lease, one stall of the machine would refuse a caller.
-    let lab = Lab::start_with(Timing::BETWEEN_CITIES).await;
+    let lab = Lab::start().await;
     let sites: Vec<String> =
         lab.cluster.plan().sites.iter().map(|site| site.name.clone()).collect();
     let queue = ["--site-choice", "weighted", "--widen-after", "3600", "--length-max", "1000"];
@@ -115,7 +101,7 @@ async fn a_plan_does_what_its_preview_says() {
     json(&lab, &[0], &helper);
     json(&lab, &[0], &["agent", "login", "helper"]);
 
-    let callers: Vec<Callers> = (0..sites.len()).map(|site| Callers::call(&lab, site)).collect();
+    let callers: Vec<Spawned> = (0..sites.len()).map(|site| call(&lab, site)).collect();
     let all = CALLERS * sites.len();
     until("all callers wait", || (waiting(&lab).len() == all).then_some(())).await;
     let before = waiting(&lab);

@@ -5,16 +5,16 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
-    time::Duration,
+    process::{Command, Stdio},
 };
 
 use tandem_chaos::{
     center::{self, AgentSetup, PASSWORD, QueueSetup},
     cluster::LocalCluster,
+    targets,
 };
 
-use crate::support::{Lab, NUMBER, QUEUE};
+use crate::support::{Lab, NUMBER, QUEUE, Spawned, until};
 
 const SITES: usize = 3;
 /// Agents of a site who have the skill.
@@ -34,17 +34,6 @@ const FRAMES: u16 = 3_000;
 const HEARD_MIN: usize = 99;
 /// Frames of an agent that may be over when the caller is connected: it begins to send before its answer has arrived.
 const FIRST_MAX: u16 = 10;
-
-/// A program that is killed when the test fails.
-struct Running(Child);
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        // One that has ended needs no signal.
-        self.0.kill().ok();
-        self.0.wait().ok();
-    }
-}
 
 /// Agents with the skill, and one at each site without it: a decoy.
 fn agents() -> Vec<AgentSetup> {
@@ -78,13 +67,13 @@ fn sipp(cluster: &LocalCluster, dir: &Path, site: usize, address: &str) -> Comma
     command
 }
 
-fn spawn(mut command: Command, dir: &Path, name: &str) -> Running {
+fn spawn(mut command: Command, dir: &Path, name: &str) -> Spawned {
     let said = File::create(dir.join(format!("{name}.out"))).unwrap();
     command.stdout(said.try_clone().unwrap()).stderr(said);
-    Running(command.spawn().expect("sipp is installed: cargo xtask setup"))
+    Spawned(command.spawn().expect("sipp is installed: cargo xtask setup"))
 }
 
-fn wait(running: &mut Running, dir: &Path, name: &str) {
+fn wait(running: &mut Spawned, dir: &Path, name: &str) {
     let status = running.0.wait().unwrap();
     let tail = || {
         let said = fs::read_to_string(dir.join(format!("{name}.out"))).unwrap_or_default();
@@ -154,14 +143,14 @@ fn register(cluster: &LocalCluster, dir: &Path, site: usize) {
     wait(&mut spawn(command, dir, &name), dir, &name);
 }
 
-fn answer(cluster: &LocalCluster, dir: &Path, site: usize) -> Running {
+fn answer(cluster: &LocalCluster, dir: &Path, site: usize) -> Spawned {
     let mut command = sipp(cluster, dir, site, &phone_address(cluster, site));
     let (port, log) = (PHONE_PORT.to_string(), format!("served{site}.log"));
     command.args(["-sf", "agent.xml", "-p", &port, "-trace_logs", "-log_file", &log]);
     spawn(command, dir, &format!("agents{site}"))
 }
 
-fn call(cluster: &LocalCluster, dir: &Path, site: usize) -> Running {
+fn call(cluster: &LocalCluster, dir: &Path, site: usize) -> Spawned {
     let mut command = sipp(cluster, dir, site, &trunk_address(cluster, site));
     let (count, site_key) = (CALLS.to_string(), site.to_string());
     // Ten calls in three seconds from each of three sites.
@@ -170,7 +159,7 @@ fn call(cluster: &LocalCluster, dir: &Path, site: usize) -> Running {
     spawn(command, dir, &format!("callers{site}"))
 }
 
-fn capture(cluster: &LocalCluster, file: &Path) -> Running {
+fn capture(cluster: &LocalCluster, file: &Path) -> Spawned {
     let [a, b, _, _] = cluster.plan().sites[0].address.octets();
     // Only what begins or ends at callers and agents, and no SIP.
     let agents: Vec<String> = (0..SITES).map(|site| phone_address(cluster, site)).collect();
@@ -186,10 +175,10 @@ fn capture(cluster: &LocalCluster, file: &Path) -> Running {
         .stderr(Stdio::null())
         .spawn()
         .expect("dumpcap is installed: cargo xtask setup");
-    Running(child)
+    Spawned(child)
 }
 
-fn interrupt(running: &mut Running) {
+fn interrupt(running: &mut Spawned) {
     let pid = running.0.id().to_string();
     assert!(Command::new("kill").args(["-INT", &pid]).status().unwrap().success());
     running.0.wait().unwrap();
@@ -303,15 +292,16 @@ async fn sipp_plays_callers_and_agents() {
     }
     let file = dir.join("audio.pcapng");
     let mut capture = capture(cluster, &file);
-    let phones: Vec<Running> = (0..SITES).map(|site| answer(cluster, &dir, site)).collect();
+    until("the capture begins", async || file.exists().then_some(())).await;
+    let phones: Vec<Spawned> = (0..SITES).map(|site| answer(cluster, &dir, site)).collect();
     center::log_in(cluster, &agents()).await.unwrap();
-    let mut callers: Vec<Running> = (0..SITES).map(|site| call(cluster, &dir, site)).collect();
+    let mut callers: Vec<Spawned> = (0..SITES).map(|site| call(cluster, &dir, site)).collect();
     for (site, running) in callers.iter_mut().enumerate() {
         let name = format!("callers{site}");
         tokio::task::block_in_place(|| wait(running, &dir, &name));
     }
-    // The last BYEs of agents are confirmed.
-    tokio::time::sleep(Duration::from_secs(1)).await;
+    let are_over = async || Ok(cluster.api(0)?.contacts().await?.is_empty());
+    cluster.until("all calls are over", are_over).await.unwrap();
     interrupt(&mut capture);
     drop(phones);
 
@@ -345,6 +335,7 @@ async fn sipp_plays_callers_and_agents() {
         );
         assert!(heard.got * 100 >= heard.sent * HEARD_MIN, "{who}: {heard:?}");
     }
-    assert!(callers.first <= FIRST_MAX, "callers miss the agent's first words: {callers:?}");
+    let [missed_ms, target_ms] = [callers.first, FIRST_MAX].map(|frames| 20 * u64::from(frames));
+    targets::check_ms("callers miss of the agent's first words", missed_ms, target_ms).unwrap();
     lab.end();
 }

@@ -1,149 +1,77 @@
 //! Opening hours, lists of callers, ringing all, taking a queue out and tenants: said on the command line,
 //! heard at phones and by callers.
 
-use std::{collections::BTreeSet, fs, net::SocketAddr, time::Duration};
+use std::{collections::BTreeSet, fs, net::SocketAddr};
 
 use serde_json::Value;
 use tandem_chaos::center::{self, AgentSetup, PASSWORD, QueueSetup};
-use tandem_phone::{
-    AnswerPolicy, Call, CallPlan, Caller, EndCause, Phone, PhoneConfig, Server, World, WorldOptions,
-};
+use tandem_phone::{AnswerPolicy, EndCause, Phone, PhoneConfig, Server};
 
 use crate::{
     configuration::json,
-    support::{Lab, PATIENCE_MS},
+    support::{Center, Lab, PATIENCE_MS},
 };
 
 /// Rings until somebody says what to do.
 const RINGS: AnswerPolicy =
     AnswerPolicy::Ring { ring_after_ms: 0, give_up_after_ms: PATIENCE_MS * 2 };
 
-/// A cluster with one carrier at its first node.
-pub(crate) struct Desk {
-    pub(crate) lab: Lab,
-    pub(crate) world: World,
-    trunk: Caller,
+/// Live contacts of a queue in their order.
+fn line_of(center: &Center, queue: &str) -> Vec<String> {
+    let reply = center.tandem(&["contact", "list", "--queue", queue]);
+    let contacts = reply["contacts"].as_array().unwrap().iter();
+    contacts.map(|row| row["id"].as_str().unwrap().to_owned()).collect()
 }
 
-impl Desk {
-    pub(crate) async fn open() -> Self {
-        Self::at(Lab::start().await).await
-    }
-
-    pub(crate) async fn at(lab: Lab) -> Self {
-        let world = World::start(WorldOptions::default()).await.unwrap();
-        let trunk = center::trunk(&lab.cluster, &world, 0).await.unwrap();
-        Self { lab, world, trunk }
-    }
-
-    pub(crate) fn json(&self, words: &[&str]) -> Value {
-        json(&self.lab, &[0], words)
-    }
-
-    /// What a command that is refused says, beside its code.
-    pub(crate) fn refused(&self, words: &[&str]) -> (Option<i32>, String) {
-        let output = self.lab.tandem(&[0], words);
-        assert!(!output.status.success(), "{words:?} was taken");
-        (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
-    }
-
-    async fn call(&self, number: &str, from: &str) -> Call {
-        let plan = CallPlan {
-            nodes: Some(vec![Server::udp(self.lab.cluster.sip(0))]),
-            ..CallPlan::to(number).from(from)
-        };
-        self.trunk.call(plan).await.unwrap()
-    }
-
-    /// A caller who is taken in.
-    pub(crate) async fn welcome(&self, number: &str, from: &str) -> Call {
-        let call = self.call(number, from).await;
-        call.wait_established(PATIENCE_MS).await.unwrap();
-        call
-    }
-
-    /// The status with which a caller is turned away.
-    pub(crate) async fn turned_away(&self, number: &str, from: &str) -> u16 {
-        let call = self.call(number, from).await;
-        match call.wait_ended(PATIENCE_MS).await.unwrap().end {
-            Some(EndCause::RejectedThere { code, .. }) => code,
-            other => panic!("{from} at {number}: {other:?}"),
-        }
-    }
-
-    pub(crate) async fn leave(&self, call: &Call) {
-        call.hang_up().await.unwrap();
-        call.wait_ended(PATIENCE_MS).await.unwrap();
-    }
-
-    /// Live contacts of a queue in their order.
-    fn waiting(&self, queue: &str) -> Vec<String> {
-        let reply = self.json(&["contact", "list", "--queue", queue]);
-        let contacts = reply["contacts"].as_array().unwrap().iter();
-        contacts.map(|row| row["id"].as_str().unwrap().to_owned()).collect()
-    }
-
-    async fn until(&self, what: &str, mut holds: impl FnMut() -> bool) {
-        for _ in 0..PATIENCE_MS / 200 {
-            if holds() {
-                return;
-            }
-            tokio::time::sleep(Duration::from_millis(200)).await;
-        }
-        panic!("{what} did not happen");
-    }
-
-    /// What `queue list` says of a queue: its state, and where its contacts go.
-    fn state(&self, queue: &str) -> Option<String> {
-        let reply = self.json(&["queue", "list"]);
-        let mut rows = reply["queues"].as_array().unwrap().iter();
-        let row = rows.find(|row| row["queue"]["name"] == queue)?;
-        Some(row["state"].as_str().unwrap().to_owned())
-    }
-
-    pub(crate) async fn close(self) {
-        self.world.stop(5_000).await.unwrap();
-        self.lab.end();
-    }
+/// What `queue list` says of a queue: its state, and where its contacts go.
+fn state(center: &Center, queue: &str) -> Option<String> {
+    let reply = center.tandem(&["queue", "list"]);
+    let mut rows = reply["queues"].as_array().unwrap().iter();
+    let row = rows.find(|row| row["queue"]["name"] == queue)?;
+    Some(row["state"].as_str().unwrap().to_owned())
 }
 
 // Goal: a queue whose calendar is closed refuses callers with 480, or sends them where it is said; it opens with
 // the calendar, at once; whoever waits when it closes leaves if that is the rule. A calendar in use stays.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_calendar_closes_a_queue() {
-    let desk = Desk::open().await;
+    let center = Center::open(Lab::start().await).await;
     let never = ["calendar", "put", "office", "--zone", "Europe/Berlin", "--hours"];
     let shut = [&never[..], &["mon 09:00-17:00", "--except", "2000-01-03 10:00-11:00"]].concat();
     // Only a day that is long gone is open.
-    let file = desk.lab.cluster.plan().dir.join("office.txt");
+    let file = center.lab.file("office.txt");
     fs::write(&file, "zone Europe/Berlin\n2000-01-03 09:00-17:00   # once\n").unwrap();
     let closed = ["calendar", "put", "office", "--file", file.to_str().unwrap()];
     let opened =
         ["calendar", "put", "office", "--zone", "Europe/Berlin", "--hours", "mon-sun 00:00-24:00"];
-    desk.json(&shut);
-    desk.json(&closed);
-    desk.json(&["queue", "put", "night"]);
-    desk.json(&["queue", "put", "day", "--hours", "office", "--leave-at-close"]);
-    desk.json(&["queue", "number", "8100", "--queue", "day"]);
-    desk.until("the hours count", || desk.state("day").as_deref() == Some("closed")).await;
-    let office = desk.json(&["calendar", "show", "office"]);
+    center.tandem(&shut);
+    center.tandem(&closed);
+    center.tandem(&["queue", "put", "night"]);
+    center.tandem(&["queue", "put", "day", "--hours", "office", "--leave-at-close"]);
+    center.tandem(&["queue", "number", "8100", "--queue", "day"]);
+    center
+        .until_shows("the hours count", true, async || {
+            Ok(state(&center, "day").as_deref() == Some("closed"))
+        })
+        .await;
+    let office = center.tandem(&["calendar", "show", "office"]);
     assert_eq!((&office["open"], &office["queues"]), (&false.into(), &vec!["day"].into()));
     assert!(office["source"].as_str().unwrap().contains("# once"));
-    assert_eq!(desk.turned_away("8100", "+441632960001").await, 480);
+    assert_eq!(center.turned_away("8100", "+441632960001").await, 480);
 
-    desk.json(&opened);
-    assert_eq!(desk.state("day").as_deref(), Some("open"));
-    let caller = desk.welcome("8100", "+441632960002").await;
-    assert_eq!(desk.waiting("day").len(), 1);
-    desk.json(&closed);
+    center.tandem(&opened);
+    assert_eq!(state(&center, "day").as_deref(), Some("open"));
+    let caller = center.welcome("8100", "+441632960002").await;
+    assert_eq!(line_of(&center, "day").len(), 1);
+    center.tandem(&closed);
     let ended = caller.wait_ended(PATIENCE_MS).await.unwrap().end;
     assert!(matches!(ended, Some(EndCause::HungUpThere { .. })), "{ended:?}");
 
     let overflow = ["--hours", "office", "--overflow", "closed=night"];
-    desk.json(&[&["queue", "put", "day"][..], &overflow].concat());
-    let caller = desk.welcome("8100", "+441632960003").await;
-    assert_eq!((desk.waiting("day").len(), desk.waiting("night").len()), (0, 1));
-    desk.leave(&caller).await;
+    center.tandem(&[&["queue", "put", "day"][..], &overflow].concat());
+    let caller = center.welcome("8100", "+441632960003").await;
+    assert_eq!((line_of(&center, "day").len(), line_of(&center, "night").len()), (0, 1));
+    center.leave(&caller).await;
 
     for (words, part) in [
         (&["calendar", "remove", "office"][..], "queue day still uses calendar office"),
@@ -155,18 +83,18 @@ async fn a_calendar_closes_a_queue() {
         ),
         (&["calendar", "put", "x", "--zone", "UTC", "--hours", "mon 9-10"], "09:00-17:30"),
     ] {
-        let (code, said) = desk.refused(words);
+        let (code, said) = center.refused(words);
         assert!(code == Some(1) && said.contains(part), "{words:?}: {said}");
     }
-    desk.json(&["queue", "put", "day"]);
-    desk.json(&["calendar", "remove", "office"]);
-    assert_eq!(desk.json(&["calendar", "list"])["calendars"], Value::Array(Vec::new()));
-    desk.close().await;
+    center.tandem(&["queue", "put", "day"]);
+    center.tandem(&["calendar", "remove", "office"]);
+    assert_eq!(center.tandem(&["calendar", "list"])["calendars"], Value::Array(Vec::new()));
+    center.close().await;
 }
 
 /// Registers a phone that rings until it is told to answer.
-async fn phone(desk: &Desk, user: &str, site: usize, port: u16) -> Phone {
-    let node = desk.lab.cluster.sip(site);
+async fn phone(center: &Center, user: &str, site: usize, port: u16) -> Phone {
+    let node = center.lab.cluster.sip(site);
     let listen = SocketAddr::new(node.ip(), port);
     let config = PhoneConfig {
         domain: Some("tandem".to_owned()),
@@ -174,7 +102,7 @@ async fn phone(desk: &Desk, user: &str, site: usize, port: u16) -> Phone {
             .registering(PASSWORD, vec![Server::udp(node)])
             .with_policy(RINGS)
     };
-    let phone = desk.world.phone(config).await.unwrap();
+    let phone = center.world.phone(config).await.unwrap();
     phone.wait_registered(PATIENCE_MS).await.unwrap();
     phone
 }
@@ -183,7 +111,7 @@ async fn phone(desk: &Desk, user: &str, site: usize, port: u16) -> Phone {
 // answers, the other phone is cancelled, and its agent stays ready.
 #[tokio::test(flavor = "multi_thread")]
 async fn all_ring_and_one_has_the_caller() {
-    let desk = Desk::open().await;
+    let center = Center::open(Lab::start().await).await;
     let agent = |name: &str, site| AgentSetup {
         name: name.to_owned(),
         site,
@@ -192,12 +120,12 @@ async fn all_ring_and_one_has_the_caller() {
     };
     let agents = [agent("amy", 0), agent("bob", 1)];
     let queue = QueueSetup::new("alarm", "8300", "");
-    center::configure(&desk.lab.cluster, &[queue], &agents).await.unwrap();
-    desk.json(&["queue", "put", "alarm", "--strategy", "ring-all", "--ring", "60"]);
-    let phones = [phone(&desk, "amy", 0, 6_001).await, phone(&desk, "bob", 1, 6_001).await];
-    center::log_in(&desk.lab.cluster, &agents).await.unwrap();
+    center::configure(&center.lab.cluster, &[queue], &agents).await.unwrap();
+    center.tandem(&["queue", "put", "alarm", "--strategy", "ring-all", "--ring", "60"]);
+    let phones = [phone(&center, "amy", 0, 6_001).await, phone(&center, "bob", 1, 6_001).await];
+    center::log_in(&center.lab.cluster, &agents).await.unwrap();
 
-    let caller = desk.welcome("8300", "+441632960001").await;
+    let caller = center.welcome("8300", "+441632960001").await;
     let (amy, bob) =
         tokio::join!(phones[0].wait_call(PATIENCE_MS), phones[1].wait_call(PATIENCE_MS));
     let (amy, bob) = (amy.unwrap(), bob.unwrap());
@@ -211,54 +139,56 @@ async fn all_ring_and_one_has_the_caller() {
         Some(EndCause::CancelledThere { reason: Some(reason) }) if reason.contains("cause=200")
     );
     assert!(told, "{:?}", lost.end);
-    let work = || desk.json(&["agent", "list", "amy"])["agents"][0]["work"].clone();
-    desk.until("amy is ready", || work() == "ready").await;
-    desk.leave(&caller).await;
+    let work = || center.tandem(&["agent", "list", "amy"])["agents"][0]["work"].clone();
+    center.until_shows("amy is ready", true, async || Ok(work() == "ready")).await;
+    center.leave(&caller).await;
     bob.wait_ended(PATIENCE_MS).await.unwrap();
 
-    let figures = |agent: &str| desk.json(&["stats", "--agent", agent])["agents"][0].clone();
+    let figures = |agent: &str| center.tandem(&["stats", "--agent", agent])["agents"][0].clone();
     assert_eq!(figures("amy")["missed"].to_string().trim_matches('"'), "0");
     assert_eq!(figures("bob")["answered"].to_string().trim_matches('"'), "1");
-    assert_eq!(desk.json(&["stats", "--agents"])["agents"].as_array().unwrap().len(), 2);
-    desk.close().await;
+    assert_eq!(center.tandem(&["stats", "--agents"])["agents"].as_array().unwrap().len(), 2);
+    center.close().await;
 }
 
 // Goal: a queue with callers in it is taken out: without a person to ask nothing happens, with --yes they wait
 // in the other queue in their order, its number leads there, and the queue is gone.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_queue_is_taken_out() {
-    let desk = Desk::open().await;
+    let center = Center::open(Lab::start().await).await;
     for queue in ["old", "new"] {
-        desk.json(&["queue", "put", queue]);
+        center.tandem(&["queue", "put", queue]);
     }
-    desk.json(&["queue", "number", "8400", "--queue", "old"]);
+    center.tandem(&["queue", "number", "8400", "--queue", "old"]);
     let mut calls = Vec::new();
     for caller in 0..3 {
-        calls.push(desk.welcome("8400", &format!("+44163296000{caller}")).await);
+        calls.push(center.welcome("8400", &format!("+44163296000{caller}")).await);
     }
-    let before = desk.waiting("old");
+    let before = line_of(&center, "old");
     assert_eq!(before.len(), 3);
 
     let retire = ["queue", "retire", "old", "--to", "new"];
-    let (code, said) = desk.refused(&retire);
+    let (code, said) = center.refused(&retire);
     assert_eq!(code, Some(1));
     for part in ["3 contacts that wait go to new", "lead to new: 8400", "--yes"] {
         assert!(said.contains(part), "{said}");
     }
-    assert_eq!(desk.waiting("old"), before, "nothing has happened");
-    let (_, said) = desk.refused(&["queue", "retire", "old", "--to", "old", "--yes"]);
+    assert_eq!(line_of(&center, "old"), before, "nothing has happened");
+    let (_, said) = center.refused(&["queue", "retire", "old", "--to", "old", "--yes"]);
     assert!(said.contains("cannot send contacts to itself"), "{said}");
 
-    desk.json(&[&retire[..], &["--yes"]].concat());
-    desk.until("the queue is gone", || desk.state("old").is_none()).await;
-    assert_eq!(desk.waiting("new"), before, "everybody keeps the place");
-    calls.push(desk.welcome("8400", "+441632960009").await);
-    assert_eq!(desk.waiting("new").len(), 4);
+    center.tandem(&[&retire[..], &["--yes"]].concat());
+    center
+        .until_shows("the queue is gone", true, async || Ok(state(&center, "old").is_none()))
+        .await;
+    assert_eq!(line_of(&center, "new"), before, "everybody keeps the place");
+    calls.push(center.welcome("8400", "+441632960009").await);
+    assert_eq!(line_of(&center, "new").len(), 4);
     for call in &calls {
         assert_eq!(call.report().await.unwrap().ended_us, None, "nobody was hung up");
-        desk.leave(call).await;
+        center.leave(call).await;
     }
-    desk.close().await;
+    center.close().await;
 }
 
 // Goal: while a caller waits, nobody takes the last agent away by a plan unless they insist, and is told whom it
@@ -266,7 +196,7 @@ async fn a_queue_is_taken_out() {
 // removed without a word on them; replaced by another one, they go to an agent who has that.
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_is_left_with_nobody() {
-    let desk = Desk::open().await;
+    let center = Center::open(Lab::start().await).await;
     let agent = |name: &str, skill: &str, level| AgentSetup {
         name: name.to_owned(),
         site: 0,
@@ -275,36 +205,36 @@ async fn nobody_is_left_with_nobody() {
     };
     let agents = [agent("ana", "spansh", 5), agent("eva", "spanish", 4)];
     let queue = QueueSetup::new("spain", "8600", "spansh >= 3");
-    center::configure(&desk.lab.cluster, &[queue], &agents).await.unwrap();
+    center::configure(&center.lab.cluster, &[queue], &agents).await.unwrap();
     // Who has no phone is not at work, and serves nobody.
-    let _phones = [phone(&desk, "ana", 0, 6_001).await, phone(&desk, "eva", 0, 6_002).await];
+    let _phones = [phone(&center, "ana", 0, 6_001).await, phone(&center, "eva", 0, 6_002).await];
     for agent in &agents {
-        desk.json(&["agent", "login", &agent.name, "--not-ready", "training"]);
+        center.tandem(&["agent", "login", &agent.name, "--not-ready", "training"]);
     }
-    let call = desk.welcome("8600", "+441632960001").await;
-    let waiting = desk.waiting("spain");
+    let call = center.welcome("8600", "+441632960001").await;
+    let waiting = line_of(&center, "spain");
 
     let plan = ["rebalance", "apply", "--agent", "ana=-spain", "--weight", "fra=50"];
-    let (code, said) = desk.refused(&[&plan[..], &["--yes"]].concat());
+    let (code, said) = center.refused(&[&plan[..], &["--yes"]].concat());
     assert_eq!(code, Some(1));
     for part in ["nobody could serve in spain: 1 waiting", "8600", "--strand"] {
         assert!(said.contains(part), "{said}");
     }
-    let (_, said) = desk.refused(&[&plan[..], &["--strand"]].concat());
+    let (_, said) = center.refused(&[&plan[..], &["--strand"]].concat());
     assert!(said.contains("add --yes"), "{said}");
-    let begun = desk.json(&[&plan[..], &["--strand", "--yes"]].concat());
-    desk.json(&["site", "weight", "fra", "70"]);
-    let undone = desk.json(&["rebalance", "undo", &begun["plan"].to_string()]);
+    let begun = center.tandem(&[&plan[..], &["--strand", "--yes"]].concat());
+    center.tandem(&["site", "weight", "fra", "70"]);
+    let undone = center.tandem(&["rebalance", "undo", &begun["plan"].to_string()]);
     assert_eq!(undone["left_sites"], serde_json::json!(["fra"]));
-    let sites = desk.json(&["site", "list"]);
+    let sites = center.tandem(&["site", "list"]);
     let fra = sites["sites"].as_array().unwrap().iter().find(|row| row["name"] == "fra").unwrap();
     assert_eq!(fra["weight"], 70);
 
-    let (code, said) = desk.refused(&["skill", "remove", "spansh"]);
+    let (code, said) = center.refused(&["skill", "remove", "spansh"]);
     assert_eq!(code, Some(1));
     assert!(said.contains("queue spain, agent ana") && said.contains("--replace"), "{said}");
-    desk.json(&["skill", "remove", "spansh", "--replace", "spanish", "--yes"]);
-    let skills = desk.json(&["skill", "list"]);
+    center.tandem(&["skill", "remove", "spansh", "--replace", "spanish", "--yes"]);
+    let skills = center.tandem(&["skill", "list"]);
     let named = |row: &Value| row["name"].as_str().unwrap().to_owned();
     let names: Vec<String> = skills["skills"].as_array().unwrap().iter().map(named).collect();
     assert_eq!(names, ["spanish"]);
@@ -312,18 +242,18 @@ async fn nobody_is_left_with_nobody() {
         (&skills["skills"][0]["agents"], &skills["skills"][0]["waiting"]),
         (&2.into(), &1.into())
     );
-    assert_eq!(desk.waiting("spain"), waiting, "the caller keeps the place");
-    let explained = desk.json(&["explain", &waiting[0]]);
+    assert_eq!(line_of(&center, "spain"), waiting, "the caller keeps the place");
+    let explained = center.tandem(&["explain", &waiting[0]]);
     assert!(!explained.to_string().contains("lacks"), "both could serve: {explained}");
-    desk.leave(&call).await;
-    desk.close().await;
+    center.leave(&call).await;
+    center.close().await;
 }
 
 // Goal: a supervisor holds, consults, joins and transfers by commands, and sees each stage. A caller is listed once they
 // are held for longer than their queue allows. Holds, consultation and transfer are among the events.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_supervisor_follows_a_transfer() {
-    let desk = Desk::open().await;
+    let center = Center::open(Lab::start().await).await;
     let agent = |name: &str| AgentSetup {
         name: name.to_owned(),
         site: 0,
@@ -331,41 +261,41 @@ async fn a_supervisor_follows_a_transfer() {
         queues: vec!["sales".to_owned()],
     };
     let (queue, agents) = (QueueSetup::new("sales", "8700", ""), [agent("amy"), agent("bob")]);
-    center::configure(&desk.lab.cluster, &[queue], &agents).await.unwrap();
-    desk.json(&["queue", "set", "sales", "--ring", "60"]);
-    desk.json(&["agent", "set", "bob", "--number", "42"]);
-    let phones = [phone(&desk, "amy", 0, 6_001).await, phone(&desk, "bob", 0, 6_002).await];
-    desk.json(&["agent", "login", "amy"]);
-    let caller = desk.welcome("8700", "+441632960001").await;
+    center::configure(&center.lab.cluster, &[queue], &agents).await.unwrap();
+    center.tandem(&["queue", "set", "sales", "--ring", "60"]);
+    center.tandem(&["agent", "set", "bob", "--number", "42"]);
+    let phones = [phone(&center, "amy", 0, 6_001).await, phone(&center, "bob", 0, 6_002).await];
+    center.tandem(&["agent", "login", "amy"]);
+    let caller = center.welcome("8700", "+441632960001").await;
     let amy = phones[0].wait_call(PATIENCE_MS).await.unwrap();
     amy.answer().await.unwrap();
     amy.wait_hears_more(caller.sender_tag(), 10, PATIENCE_MS).await.unwrap();
-    let id = desk.waiting("sales").remove(0);
-    let text = |words: &[&str]| String::from_utf8(desk.lab.tandem(&[1], words).stdout).unwrap();
+    let id = line_of(&center, "sales").remove(0);
+    let text = |words: &[&str]| String::from_utf8(center.lab.tandem(&[1], words).stdout).unwrap();
     let listed = |part: &str| text(&["contact", "list"]).contains(part);
     let too_long = || text(&["contact", "list", "--held-too-long"]).contains(&id);
 
-    assert!(desk.refused(&["contact", "transfer", &id]).1.contains("consults nobody"));
-    let (_, said) = desk.refused(&["contact", "transfer", &id, "--number", "+441632960009"]);
+    assert!(center.refused(&["contact", "transfer", &id]).1.contains("consults nobody"));
+    let (_, said) = center.refused(&["contact", "transfer", &id, "--number", "+441632960009"]);
     assert!(said.contains("--outside-number"), "{said}");
-    desk.json(&["contact", "hold", &id]);
+    center.tandem(&["contact", "hold", &id]);
     assert!(listed("on hold") && !too_long());
-    desk.json(&["queue", "set", "sales", "--hold-max", "1"]);
-    desk.until("the caller is held too long", too_long).await;
-    desk.json(&["contact", "resume", &id]);
+    center.tandem(&["queue", "set", "sales", "--hold-max", "1"]);
+    center.until_shows("the caller is held too long", true, async || Ok(too_long())).await;
+    center.tandem(&["contact", "resume", &id]);
     assert!(!listed("on hold") && !too_long());
 
-    desk.json(&["contact", "consult", &id, "--number", "42"]);
+    center.tandem(&["contact", "consult", &id, "--number", "42"]);
     assert!(listed("consulting bob (ringing)"));
     let bob = phones[1].wait_call(PATIENCE_MS).await.unwrap();
     bob.answer().await.unwrap();
     bob.wait_hears_more(amy.sender_tag(), 10, PATIENCE_MS).await.unwrap();
-    desk.json(&["contact", "join", &id]);
+    center.tandem(&["contact", "join", &id]);
     assert!(text(&["explain", &id]).contains("three-way with bob;"));
-    assert_eq!(desk.json(&["contact", "show", &id])["conversation"]["state"], "three-way");
-    desk.json(&["contact", "transfer", &id]);
+    assert_eq!(center.tandem(&["contact", "show", &id])["conversation"]["state"], "three-way");
+    center.tandem(&["contact", "transfer", &id]);
     amy.wait_ended(PATIENCE_MS).await.unwrap();
-    let shown = desk.json(&["contact", "show", &id]);
+    let shown = center.tandem(&["contact", "show", &id]);
     assert_eq!((&shown["agent"], &shown["conversation"]), (&"bob".into(), &Value::Null));
     let events = ["events", "--until-now", "--agent", "bob", "--kind", "contact-transferred"];
     let told = text(&events);
@@ -380,9 +310,9 @@ async fn a_supervisor_follows_a_transfer() {
          consultation-joined consultation-ended"
     );
     assert_eq!(told.matches("sales amy to bob").count(), 4, "{told}");
-    desk.leave(&caller).await;
+    center.leave(&caller).await;
     bob.wait_ended(PATIENCE_MS).await.unwrap();
-    desk.close().await;
+    center.close().await;
 }
 
 /// The commands that show or change one thing, or list all: what they ask for stands at `{}`.
@@ -437,14 +367,14 @@ const ALL: &[&[&str]] = &[
 // anything of the other: one thing of theirs is answered as one that never was, in lists there is no trace.
 #[tokio::test(flavor = "multi_thread")]
 async fn tenants_see_nothing_of_each_other() {
-    let desk = Desk::open().await;
-    let file = desk.lab.cluster.plan().dir.join("password");
+    let center = Center::open(Lab::start().await).await;
+    let file = center.lab.file("password");
     fs::write(&file, PASSWORD).unwrap();
     let mut waiting = Vec::new();
     let mut phones = Vec::new();
     for (index, tenant) in ["acme", "bolt"].into_iter().enumerate() {
-        desk.json(&["tenant", "put", tenant, "--queues", "1", "--contacts", "2"]);
-        let of = |words: &[&str]| desk.json(&[words, &["--tenant", tenant]].concat());
+        center.tandem(&["tenant", "put", tenant, "--queues", "1", "--contacts", "2"]);
+        let of = |words: &[&str]| center.tandem(&[words, &["--tenant", tenant]].concat());
         let thing = |what: &str| format!("{tenant}-{what}");
         let (sales, agent, office) = (thing("sales"), thing("amy"), thing("office"));
         of(&["calendar", "put", &office, "--zone", "UTC", "--hours", "mon-sun 00:00-24:00"]);
@@ -455,22 +385,22 @@ async fn tenants_see_nothing_of_each_other() {
         of(&["phone", "put", &thing("desk"), "--site", "lon"]);
         of(&["callers", "add", &thing("list"), &format!("+4416329600{index}9")]);
         of(&["queue", "number", &thing("8000"), "--queue", &sales, "--refuse", &thing("list")]);
-        let (_, said) = desk.refused(&["queue", "put", "more", "--tenant", tenant]);
+        let (_, said) = center.refused(&["queue", "put", "more", "--tenant", tenant]);
         assert!(said.contains("quota of queues (1)"), "{said}");
         let port = 6_001 + u16::try_from(index).unwrap();
-        let phone = phone(&desk, &format!("{tenant}+{agent}"), 0, port).await;
+        let phone = phone(&center, &format!("{tenant}+{agent}"), 0, port).await;
         of(&["agent", "login", &agent]);
         // One talks with the tenant's own agent, one waits, a third is beyond the quota.
-        let talks = desk.welcome(&thing("8000"), "+441632960001").await;
+        let talks = center.welcome(&thing("8000"), "+441632960001").await;
         phones.push(phone.wait_call(PATIENCE_MS).await.unwrap());
         phones[index].answer().await.unwrap();
         phones[index].wait_hears_more(talks.sender_tag(), 10, PATIENCE_MS).await.unwrap();
-        let waits = desk.welcome(&thing("8000"), "+441632960002").await;
-        assert_eq!(desk.turned_away(&thing("8000"), "+441632960003").await, 486);
+        let waits = center.welcome(&thing("8000"), "+441632960002").await;
+        assert_eq!(center.turned_away(&thing("8000"), "+441632960003").await, 486);
         waiting.push((talks, waits));
     }
     let contact_of = |tenant: &str| {
-        let reply = desk.json(&["contact", "list", "--tenant", tenant]);
+        let reply = center.tandem(&["contact", "list", "--tenant", tenant]);
         let rows = reply["contacts"].as_array().unwrap().clone();
         assert_eq!(rows.len(), 2);
         let waits = rows.iter().find(|row| row["state"] == "queued").unwrap();
@@ -483,7 +413,7 @@ async fn tenants_see_nothing_of_each_other() {
     {
         for words in ALL {
             let words = [words, &["--tenant", tenant][..]].concat();
-            let shown = desk.json(&words).to_string();
+            let shown = center.tandem(&words).to_string();
             let contact = format!("\"{contact}\"");
             assert!(!shown.contains(other) && !shown.contains(&contact), "{words:?}: {shown}");
         }
@@ -508,7 +438,7 @@ async fn tenants_see_nothing_of_each_other() {
                 let words: Vec<String> = words.iter().map(fill).collect();
                 let words: Vec<&str> =
                     words.iter().map(String::as_str).chain(["--tenant", tenant]).collect();
-                let (code, said) = desk.refused(&words);
+                let (code, said) = center.refused(&words);
                 assert_eq!(code, Some(1), "{words:?}: {said}");
                 said.replace(prefix, "X").replace(contact, "C")
             };
@@ -516,9 +446,9 @@ async fn tenants_see_nothing_of_each_other() {
         }
     }
     assert_eq!((contact_of("acme"), contact_of("bolt")), (acme, bolt), "nothing was changed");
-    let (_, said) = desk.refused(&["queue", "list", "--tenant", "nobody"]);
+    let (_, said) = center.refused(&["queue", "list", "--tenant", "nobody"]);
     assert!(said.contains("no tenant nobody"), "{said}");
-    let tenants = desk.json(&["tenant", "list"]);
+    let tenants = center.tandem(&["tenant", "list"]);
     let names: BTreeSet<&str> = tenants["tenants"]
         .as_array()
         .unwrap()
@@ -526,17 +456,17 @@ async fn tenants_see_nothing_of_each_other() {
         .map(|row| row["name"].as_str().unwrap())
         .collect();
     assert_eq!(names, BTreeSet::from(["acme", "bolt", "default"]));
-    let (_, said) = desk.refused(&["tenant", "remove", "acme"]);
+    let (_, said) = center.refused(&["tenant", "remove", "acme"]);
     assert!(said.contains("tenant acme still has"), "{said}");
 
     for (talks, waits) in &waiting {
-        desk.leave(waits).await;
-        desk.leave(talks).await;
+        center.leave(waits).await;
+        center.leave(talks).await;
     }
     for phone in &phones {
         phone.wait_ended(PATIENCE_MS).await.unwrap();
     }
-    desk.close().await;
+    center.close().await;
 }
 
 // Goal: one command changes the state of a site's or a queue's agents, and of nobody else.

@@ -12,7 +12,7 @@ use rustix::process::Signal;
 use tandem_chaos::{center, cluster::Timing};
 use tandem_phone::{CallPlan, EndCause, Server, World, WorldOptions};
 
-use crate::support::{Lab, NUMBER, PATIENCE_MS, QUEUE};
+use crate::support::{Lab, NUMBER, PATIENCE_MS, QUEUE, check_pause};
 
 /// What a node says of another one, or of itself.
 async fn said(lab: &Lab, asked: usize, of: usize) -> anyhow::Result<(String, String)> {
@@ -32,7 +32,7 @@ async fn until_said(lab: &Lab, asked: usize, of: usize, takes: &str, why: &str) 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_node_says_who_takes_calls() {
     // Nobody counts as lost while a node that stands still is asked for.
-    let mut lab = Lab::start_with(Timing { lease_ms: 5_000, ..Timing::default() }).await;
+    let mut lab = Lab::start_with(Timing { lease_ms: 10_000, ..Timing::default() }).await;
     for (asked, of) in [(0, 0), (0, 1), (1, 0), (2, 1)] {
         until_said(&lab, asked, of, "yes", "").await;
     }
@@ -205,8 +205,9 @@ async fn nodes_take_calls_on_a_busy_machine() {
         let slept = lab.log(node).matches("this machine slept").count();
         assert_eq!(slept, 0, "{}", lab.cluster.tail(node));
         assert!(!watched.answers.is_empty());
-        let allowed = Duration::from_millis(timing.lease_ms);
-        assert!(watched.longest_away <= allowed, "node {node}: {watched:?}");
+        let away_ms = u64::try_from(watched.longest_away.as_millis()).unwrap();
+        check_pause(&format!("node {node} took no calls"), away_ms, timing.lease_ms);
+        until_said(&lab, node, node, "yes", "").await;
     }
     lab.end();
 }

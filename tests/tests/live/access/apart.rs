@@ -7,10 +7,7 @@ use prost_reflect::Kind;
 use serde_json::{Value, json};
 
 use super::{at_desk, call, calls, operator, said, start, token, typing};
-use crate::{
-    support::{Lab, files, get},
-    surface::Desk,
-};
+use crate::support::{Center, Lab, files, get};
 
 /// It is part of every name of the tenant that is searched for, and of a trunk's.
 const PLANTED: &str = "zebra";
@@ -20,7 +17,7 @@ const RIGHTS: &str = "--right caller-numbers --right recordings";
 
 /// Gives a tenant one thing of each kind, all with its name, and returns its secrets.
 fn furnish(lab: &Lab, tenant: &str) -> Vec<String> {
-    let file = lab.cluster.plan().dir.join("secret");
+    let file = lab.file("secret");
     fs::write(&file, SECRET).unwrap();
     let (file, of) = (file.display(), |words: &str| {
         operator(lab, &format!("{words} --tenant {tenant}").replace('@', tenant))
@@ -90,12 +87,12 @@ async fn all_readable(lab: &Lab, token: &str, agent: &str) -> Vec<(String, Strin
 // and changes nothing there by naming its things. Nobody finds a secret in an answer, a metric, a log or on a disk.
 #[tokio::test(flavor = "multi_thread")]
 async fn tenants_are_apart() {
-    let desk = Desk::at(start().await).await;
-    let lab = &desk.lab;
+    let center = Center::open(start().await).await;
+    let lab = &center.lab;
     let (theirs, own) = (furnish(lab, PLANTED), furnish(lab, "acme"));
     operator(lab, &format!("trunk put {PLANTED} --accept-from 192.0.2.77"));
     operator(lab, &format!("callers add {PLANTED} {CALLER} --tenant {PLANTED}"));
-    let caller = desk.welcome(PLANTED, CALLER).await;
+    let caller = center.welcome(PLANTED, CALLER).await;
 
     let shows = |answers: &[(String, String)], what: &str| -> Vec<String> {
         answers
@@ -177,8 +174,8 @@ async fn tenants_are_apart() {
         !operator(lab, "audit").to_string().contains(CALLER),
         "the audit holds no callers' numbers"
     );
-    desk.leave(&caller).await;
-    desk.close().await;
+    center.leave(&caller).await;
+    center.close().await;
 }
 
 // Goal: commands that make further calls of their own work with a tenant's credential too.
@@ -191,9 +188,8 @@ async fn a_tenant_manages_itself() {
         command.env("TANDEM_TOKEN", &own).current_dir(&lab.cluster.plan().dir);
         typing(command, "")
     };
-    fs::write(lab.cluster.plan().dir.join("agents.csv"), "name,site,queues\nzed,fra,acme\n")
-        .unwrap();
-    fs::write(lab.cluster.plan().dir.join("acme.toml"), "[[queue]]\nname = 'night'\n").unwrap();
+    fs::write(lab.file("agents.csv"), "name,site,queues\nzed,fra,acme\n").unwrap();
+    fs::write(lab.file("acme.toml"), "[[queue]]\nname = 'night'\n").unwrap();
     for words in [
         "agent import agents.csv --yes",
         "agent export",

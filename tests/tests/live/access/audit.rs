@@ -76,9 +76,7 @@ async fn each_change_is_in_the_audit_once() {
         "all was done before: this proves nothing"
     );
     futures_util::future::try_join_all(writers).await.unwrap();
-    lab.cluster.start_node(leader).unwrap();
-    lab.cluster.until_answers(leader).await.unwrap();
-    lab.cluster.until_up(&[0, 1, 2]).await.unwrap();
+    lab.bring_back(leader).await;
 
     let of_queues = records(&lab, 0, &["--object", "queue"]);
     for author in AUTHORS {

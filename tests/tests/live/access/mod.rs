@@ -19,21 +19,20 @@ use tandem_chaos::cluster::Plan;
 
 use crate::{
     configuration::json,
-    support::{Block, Lab, programs},
+    support::{Block, Lab, programs, steady},
 };
 
 /// A cluster that serves JSON; nothing runs yet.
 pub(crate) fn prepare() -> Lab {
     Lab::prepare_at(Block::take(), |dir, block| {
-        Plan::three_sites(dir, &programs(), block).with_web()
+        let plan = Plan::three_sites(dir, &programs(), block).with_web();
+        Plan { timing: steady(plan.timing), ..plan }
     })
 }
 
 /// The same, founded and up.
 pub(crate) async fn start() -> Lab {
-    let mut lab = prepare();
-    lab.cluster.found().await.unwrap();
-    lab
+    prepare().found().await
 }
 
 /// What the operator's command answers, at any node that runs. Spaces part its words.

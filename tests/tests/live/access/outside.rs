@@ -3,10 +3,10 @@
 use std::{
     fs::{self, File},
     path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
 };
 
-use crate::support::Lab;
+use crate::support::{Lab, Spawned};
 
 /// Something below the folders of `xtask/src/outside.rs`.
 pub(super) fn installed(path: &str) -> PathBuf {
@@ -42,7 +42,7 @@ pub(super) fn blocks(page: &str, language: &str) -> Vec<String> {
 
 /// A program that writes into a file until it is dropped.
 pub(super) struct Running {
-    child: Child,
+    _child: Spawned,
     file: PathBuf,
 }
 
@@ -51,7 +51,7 @@ impl Running {
         let file = lab.cluster.plan().dir.join(format!("{name}.out"));
         let child =
             command.stdin(Stdio::null()).stdout(File::create(&file).unwrap()).spawn().unwrap();
-        Self { child, file }
+        Self { _child: Spawned(child), file }
     }
 
     /// The whole lines so far.
@@ -69,13 +69,5 @@ impl Running {
             .await
             .unwrap();
         self
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        // One that has ended needs no signal.
-        self.child.kill().ok();
-        self.child.wait().ok();
     }
 }

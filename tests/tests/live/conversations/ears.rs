@@ -8,7 +8,7 @@ use std::{
 
 use tandem_phone::{Background, Call, CallState, Heard, Mix, Phone, PhoneError, RunTime, World};
 
-use crate::support::PATIENCE_MS;
+use crate::support::{PATIENCE_MS, until};
 
 /// What somebody hears counts once all packets of this time agree.
 const STEADY_MS: u64 = 300;
@@ -260,16 +260,4 @@ pub(super) async fn talk(step: &str, one: &Person, other: &Person, gone: &[&Pers
     let mut people = vec![(one, Hears::Only(&to_one)), (other, Hears::Only(&to_other))];
     people.extend(gone.iter().map(|person| (*person, Hears::NoCall)));
     hear(step, &people).await;
-}
-
-/// Waits until something is found.
-pub(crate) async fn until<T>(what: &str, mut find: impl AsyncFnMut() -> Option<T>) -> T {
-    let deadline = tokio::time::Instant::now() + Duration::from_millis(PATIENCE_MS);
-    loop {
-        if let Some(found) = find().await {
-            return found;
-        }
-        assert!(tokio::time::Instant::now() < deadline, "waited in vain until {what}");
-        tokio::time::sleep(LOOK_EVERY).await;
-    }
 }

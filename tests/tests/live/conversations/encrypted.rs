@@ -6,15 +6,16 @@ use std::{
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use tandem_chaos::cluster::Timing;
 use tandem_phone::EndCause;
 
 use super::{
-    ears::{Hears::Only, hear, until},
-    floor::{Floor, Stand, cases, side_by_side},
+    ears::{Hears::Only, Person, hear},
     peers::baresip,
     programs::{Baresip, Program, TLS_PORT},
+    team::{Desk, Stand, Team, cases, open_with, side_by_side},
 };
-use crate::support::{Lab, PATIENCE_MS, files};
+use crate::support::{Center, Lab, PATIENCE_MS, files, steady, until};
 
 const CARRIER_NAME: &str = "sbc.carrier.example";
 
@@ -23,14 +24,10 @@ const CARRIER_NAME: &str = "sbc.carrier.example";
 // its certificate, and `always` lets no call in clear through.
 #[tokio::test(flavor = "multi_thread")]
 async fn encrypted_calls() {
-    let mut floor = Floor::open_with(listen_for_tls).await;
-    side_by_side(cases![baresip(&floor, "tls", 2), carrier(&floor), stranger(&floor)]).await;
-    Box::pin(losses(&mut floor)).await;
-    floor.close().await;
-}
-
-fn file(lab: &Lab, name: &str) -> PathBuf {
-    lab.cluster.plan().dir.join(name)
+    let mut center = open_with(steady(Timing::BETWEEN_CITIES), listen_for_tls).await;
+    side_by_side(cases![baresip(&center, "tls", 2), carrier(&center), stranger(&center)]).await;
+    Box::pin(losses(&mut center)).await;
+    center.close().await;
 }
 
 /// One authority signs for the nodes, for the carrier and for a stranger.
@@ -39,17 +36,17 @@ pub(crate) fn listen_for_tls(lab: &Lab) {
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     params.distinguished_name.push(DnType::CommonName, "authority");
     let authority = CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap();
-    fs::write(file(lab, "sip-ca.pem"), authority.pem()).unwrap();
+    fs::write(lab.file("sip-ca.pem"), authority.pem()).unwrap();
     for (owner, name) in
         [("nodes", "sip.center.example"), ("carrier", CARRIER_NAME), ("stranger", "other.example")]
     {
         let key = KeyPair::generate().unwrap();
         let params = CertificateParams::new([name.to_owned()]).unwrap();
         let signed = params.signed_by(&key, &authority).unwrap();
-        fs::write(file(lab, &format!("{owner}.pem")), signed.pem()).unwrap();
-        fs::write(file(lab, &format!("{owner}.key")), key.serialize_pem()).unwrap();
+        fs::write(lab.file(&format!("{owner}.pem")), signed.pem()).unwrap();
+        fs::write(lab.file(&format!("{owner}.key")), key.serialize_pem()).unwrap();
     }
-    let [cert, key, ca] = ["nodes.pem", "nodes.key", "sip-ca.pem"].map(|name| file(lab, name));
+    let [cert, key, ca] = ["nodes.pem", "nodes.key", "sip-ca.pem"].map(|name| lab.file(name));
     for site in 0..3 {
         let at = SocketAddr::new(lab.cluster.address(site), TLS_PORT);
         let (cert, key, ca) = (cert.display(), key.display(), ca.display());
@@ -60,15 +57,15 @@ pub(crate) fn listen_for_tls(lab: &Lab) {
 
 /// A trunk that demands the carrier's certificate, and a Kamailio at its address that shows this one and demands ours.
 pub(super) fn mutual_trunk(
-    floor: &Floor,
+    center: &Center,
     host: u8,
     owner: &str,
     more: &str,
 ) -> (SocketAddr, Program) {
-    let proxy = floor.address(8, host, 5060);
+    let proxy = center.lab.address(8, host, 5060);
     let secure = SocketAddr::new(proxy.ip(), TLS_PORT);
     let [cert, key, ca] = [&format!("{owner}.pem"), &format!("{owner}.key"), "sip-ca.pem"]
-        .map(|name| file(&floor.lab, name).display().to_string());
+        .map(|name| center.lab.file(name).display().to_string());
     let source = proxy.ip();
     let settings = format!(
         r#"{more}
@@ -84,26 +81,26 @@ modparam("tls", "ca_list", "{ca}")
 modparam("tls", "verify_certificate", 1)
 modparam("tls", "require_certificate", 1)"#
     );
-    let node = SocketAddr::new(floor.lab.cluster.address(1), TLS_PORT);
-    let program = Program::kamailio(floor, proxy, &settings, &format!("sip:{node};transport=tls"));
+    let node = SocketAddr::new(center.lab.cluster.address(1), TLS_PORT);
+    let program = Program::kamailio(center, proxy, &settings, &format!("sip:{node};transport=tls"));
     let words = format!(
         "trunk put {owner} --host {secure} --transport tls --mutual-tls --certificate-name {CARRIER_NAME}"
     );
-    floor.tandem(&words.split(' ').collect::<Vec<_>>());
+    center.tandem(&words.split(' ').collect::<Vec<_>>());
     (proxy, program)
 }
 
-async fn refused(floor: &Floor, called: &str, at: SocketAddr) -> Option<EndCause> {
-    let call = floor.dial(&floor.caller(), called, at).await;
+async fn refused(center: &Center, called: &str, at: SocketAddr) -> Option<EndCause> {
+    let call = Person::caller(center).dials_through(center, called, at).await;
     call.wait_ended(PATIENCE_MS).await.unwrap().end
 }
 
-async fn carrier(floor: &Floor) {
-    let (proxy, _kamailio) = mutual_trunk(floor, 40, "carrier", "");
-    let team = floor.team([1, 2, 0]).await;
-    team.connect_through(floor, proxy).await;
+async fn carrier(center: &Center) {
+    let (proxy, _kamailio) = mutual_trunk(center, 40, "carrier", "");
+    let team = Team::new(center, [1, 2, 0]).await;
+    team.connect_through(center, proxy).await;
     let shown =
-        floor.tandem(&["contact", "show", &floor.contact(&team.amys.called).await.unwrap().id]);
+        center.tandem(&["contact", "show", &center.contact(&team.amys.called).await.unwrap().id]);
     assert!(shown.to_string().contains(r#""transport":"tls""#), "{shown}");
     let call = team.caller.call().await;
     call.hold().await.unwrap();
@@ -113,65 +110,65 @@ async fn carrier(floor: &Floor) {
     let end = call.wait_ended(PATIENCE_MS).await.unwrap().end;
     assert!(matches!(end, Some(EndCause::HungUpThere { .. })), "{end:?}");
 
-    floor.tandem(&["trunk", "set", "carrier", "--encryption", "always"]);
-    floor.lab.cluster.api(1).unwrap().status().await.unwrap();
-    let end = refused(floor, &team.amys.called, proxy).await;
+    center.tandem(&["trunk", "set", "carrier", "--encryption", "always"]);
+    center.lab.cluster.api(1).unwrap().status().await.unwrap();
+    let end = refused(center, &team.amys.called, proxy).await;
     assert!(matches!(end, Some(EndCause::RejectedThere { code: 488, .. })), "{end:?}");
 }
 
-async fn stranger(floor: &Floor) {
-    let (proxy, _kamailio) = mutual_trunk(floor, 41, "stranger", "");
-    let desk = floor.desk("amy", 0).await;
+async fn stranger(center: &Center) {
+    let (proxy, _kamailio) = mutual_trunk(center, 41, "stranger", "");
+    let desk = Desk::new(center, "amy", 0).await;
     for _ in 0..2 {
-        floor.dial(&floor.caller(), &desk.called, proxy).await;
+        Person::caller(center).dials_through(center, &desk.called, proxy).await;
     }
     let peer = format!("{}:", proxy.ip());
     let failures = || {
-        let log = floor.lab.log(1);
+        let log = center.lab.log(1);
         let is_about = |line: &&str| line.contains("TLS handshake") && line.contains(&peer);
         log.lines().filter(is_about).filter(|line| line.contains("--certificate-name")).count()
     };
     until("the node names the cause", async || (failures() > 0).then_some(())).await;
-    assert!(floor.contact(&desk.called).await.is_none());
+    assert!(center.contact(&desk.called).await.is_none());
     assert_eq!(failures(), 1);
-    let tested = floor.lab.tandem(&[1], &["trunk", "test", "stranger"]);
+    let tested = center.lab.tandem(&[1], &["trunk", "test", "stranger"]);
     let said = String::from_utf8(tested.stdout).unwrap();
     assert!(said.contains("--certificate-name"), "{said}");
 }
 
-async fn losses(floor: &mut Floor) {
-    let desk = floor.desk("amy", 0).await;
-    let (captured, node) = (file(&floor.lab, "amy.pcapng"), floor.lab.cluster.address(0));
+async fn losses(center: &mut Center) {
+    let desk = Desk::new(center, "amy", 0).await;
+    let (captured, node) = (center.lab.file("amy.pcapng"), center.lab.cluster.address(0));
     let filter = format!("host {node} and (tcp port {TLS_PORT} or udp portrange 61000-61999)");
     let words = ["-q", "-i", "lo", "-f", &filter, "-w", captured.to_str().unwrap()];
-    let capture = Program::start("dumpcap", &words.map(AsRef::as_ref), &file(&floor.lab, ""));
+    let capture = Program::start("dumpcap", &words.map(AsRef::as_ref), &center.lab.file(""));
     until("the capture begins", async || captured.exists().then_some(())).await;
 
-    let (amy, caller) = (Baresip::start(floor, &desk, "tls").await, &floor.caller());
-    floor.tandem(&["agent", "ready", &desk.agent]);
-    floor.call_through(caller, &desk.called, floor.lab.cluster.sip(1)).await;
+    let (amy, caller) = (Baresip::start(center, &desk, "tls").await, &Person::caller(center));
+    center.tandem(&["agent", "ready", &desk.agent]);
+    caller.calls_through(center, &desk.called, center.lab.cluster.sip(1)).await;
     amy.answers().await;
     let echoes = async |step| hear(step, &[(caller, Only(&[caller]))]).await;
     echoes("baresip answers").await;
-    let contact = floor.contact(&desk.called).await.unwrap().id;
-    let shown = floor.tandem(&["contact", "show", &contact]).to_string();
+    let contact = center.contact(&desk.called).await.unwrap().id;
+    let shown = center.tandem(&["contact", "show", &contact]).to_string();
     assert_eq!(shown.matches(r#""is_audio_encrypted":true"#).count(), 1, "{shown}");
-    let trace = floor.tandem(&["trace", &contact]).to_string();
+    let trace = center.tandem(&["trace", &contact]).to_string();
     assert!(trace.contains("sendrecv, SRTP"), "{trace}");
 
-    floor.lab.cluster.kill_relay(0).unwrap();
+    center.lab.cluster.kill_relay(0).unwrap();
     // What was heard before the kill must not count.
     tokio::time::sleep(Duration::from_millis(500)).await;
     echoes("the relay has restarted").await;
-    floor.lab.cluster.kill_node(0).unwrap();
-    floor.lab.until_lost(1).await;
+    center.lab.cluster.kill_node(0).unwrap();
+    center.lab.until_lost(1).await;
     echoes("the node is lost").await;
 
     drop(capture);
     is_noise(&captured);
-    fs::write(file(&floor.lab, "trace.json"), trace).unwrap();
-    floor.tandem(&["cluster", "backup", "encrypted"]);
-    no_file_has_a_key(floor, &desk.agent);
+    fs::write(center.lab.file("trace.json"), trace).unwrap();
+    center.tandem(&["cluster", "backup", "encrypted"]);
+    no_file_has_a_key(center, &desk.agent);
     caller.hangs_up().await;
 }
 
@@ -190,8 +187,8 @@ fn is_noise(captured: &PathBuf) {
 }
 
 /// baresip's own log has the keys of both directions.
-fn no_file_has_a_key(floor: &Floor, agent: &str) {
-    let said = fs::read(file(&floor.lab, &format!("baresip-{agent}/log"))).unwrap();
+fn no_file_has_a_key(center: &Center, agent: &str) {
+    let said = fs::read(center.lab.file(&format!("baresip-{agent}/log"))).unwrap();
     let said = String::from_utf8_lossy(&said);
     let keys: BTreeSet<&str> = said
         .split("inline:")
@@ -205,7 +202,7 @@ fn no_file_has_a_key(floor: &Floor, agent: &str) {
         .collect();
     let beginnings: BTreeSet<&[u8]> = secrets.iter().map(|secret| &secret[..16]).collect();
     let is_ours = |path: &PathBuf| !path.to_string_lossy().contains("baresip-");
-    for path in files(&floor.lab.cluster.plan().dir).into_iter().filter(is_ours) {
+    for path in files(&center.lab.cluster.plan().dir).into_iter().filter(is_ours) {
         let Ok(bytes) = fs::read(&path) else { continue };
         assert!(
             !bytes.windows(16).any(|it| beginnings.contains(it)),

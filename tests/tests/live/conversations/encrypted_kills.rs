@@ -3,15 +3,16 @@
 use std::{ffi::OsStr, fs, net::SocketAddr, time::Duration};
 
 use futures_util::future::join_all;
+use tandem_chaos::cluster::Timing;
 use tandem_phone::{AudioConfig, CallPlan, Caller, CallerConfig, RunTime, SentAudio, Server};
 
 use super::{
-    ears::{Hears::Only, until},
+    ears::Hears::Only,
     encrypted::{listen_for_tls, mutual_trunk},
-    floor::{Floor, Stand, Team},
-    kills::{SITE, Victim},
     programs::Program,
+    team::{Stand, Team, open_with},
 };
+use crate::support::{Center, SITE, Victim, until};
 
 /// From dialling to the kill: 150 packets.
 const KILL_AFTER: Duration = Duration::from_secs(3);
@@ -26,24 +27,24 @@ struct Case {
 // their sequence numbers wrap just before the kill or just after it. `--nocapture` shows the gaps.
 #[tokio::test(flavor = "multi_thread")]
 async fn encrypted_calls_outlive_nodes_and_relays() {
-    let mut floor = Floor::open_with(listen_for_tls).await;
-    Box::pin(play(&mut floor)).await;
-    floor.close().await;
+    let mut center = open_with(Timing::BETWEEN_CITIES, listen_for_tls).await;
+    Box::pin(play(&mut center)).await;
+    center.close().await;
 }
 
-async fn play(floor: &mut Floor) {
-    let (control, callers) = (floor.address(8, 44, 2_223), floor.address(8, 45, 0));
-    let _rtpengine = rtpengine(floor, control).await;
+async fn play(center: &mut Center) {
+    let (control, callers) = (center.lab.address(8, 44, 2_223), center.lab.address(8, 45, 0));
+    let _rtpengine = rtpengine(center, control).await;
     let media = |profile| {
         let callers = callers.ip();
         format!(
             "#!define RTPENGINE \"udp:{control}\"\n#!define CALLERS \"{callers}\"\n#!define PROFILE \"{profile}\""
         )
     };
-    let (secure, _secure) = mutual_trunk(floor, 42, "carrier", &media("RTP/SAVP"));
-    floor.tandem(&["trunk", "set", "carrier", "--encryption", "always"]);
-    let (clear, node) = (floor.address(9, 43, 5060), floor.lab.cluster.sip(SITE));
-    let _clear = Program::kamailio(floor, clear, &media("RTP/AVP"), &format!("sip:{node}"));
+    let (secure, _secure) = mutual_trunk(center, 42, "carrier", &media("RTP/SAVP"));
+    center.tandem(&["trunk", "set", "carrier", "--encryption", "always"]);
+    let (clear, node) = (center.lab.address(9, 43, 5060), center.lab.cluster.sip(SITE));
+    let _clear = Program::kamailio(center, clear, &media("RTP/AVP"), &format!("sip:{node}"));
     let mut cases = Vec::new();
     for (name, proxy, first_sequence) in [
         ("clear", clear, 0),
@@ -52,26 +53,26 @@ async fn play(floor: &mut Floor) {
     ] {
         let audio = AudioConfig { first_sequence: Some(first_sequence), ..AudioConfig::default() };
         let config = CallerConfig::new(name, callers, vec![Server::udp(proxy)]);
-        let trunk = floor.world.caller(CallerConfig { audio, ..config }).await.unwrap();
-        cases.push(Case { name, team: floor.team([SITE, 2, 0]).await, trunk });
+        let trunk = center.world.caller(CallerConfig { audio, ..config }).await.unwrap();
+        cases.push(Case { name, team: Team::new(center, [SITE, 2, 0]).await, trunk });
     }
     for victim in Victim::ALL {
-        floor.lab.lead_at(victim.leader()).await;
+        center.lab.lead_at(victim.leader()).await;
         for case in &cases {
-            floor.tandem(&["agent", "ready", &case.team.amys.agent]);
+            center.tandem(&["agent", "ready", &case.team.amys.agent]);
         }
         let due = tokio::time::sleep(KILL_AFTER);
         join_all(cases.iter().map(Case::connects)).await;
         due.await;
-        let killed = floor.world.now();
-        victim.dies(floor);
-        join_all(cases.iter().map(|case| case.goes_on(floor, victim, killed))).await;
-        victim.returns(floor).await;
+        let killed = center.world.now();
+        victim.dies(center);
+        join_all(cases.iter().map(|case| case.goes_on(center, victim, killed))).await;
+        victim.returns(center).await;
     }
 }
 
-async fn rtpengine(floor: &Floor, control: SocketAddr) -> Program {
-    let dir = floor.lab.cluster.plan().dir.join("rtpengine");
+async fn rtpengine(center: &Center, control: SocketAddr) -> Program {
+    let dir = center.lab.file("rtpengine");
     fs::create_dir(&dir).unwrap();
     let words = format!(
         "--config-file=none --foreground --log-stderr --table=-1 --num-threads=1 --interface={} --listen-ng={control}",
@@ -94,11 +95,11 @@ impl Case {
         self.team.is(self.name, Stand::Talking).await;
     }
 
-    async fn goes_on(&self, floor: &Floor, victim: Victim, killed: RunTime) {
+    async fn goes_on(&self, center: &Center, victim: Victim, killed: RunTime) {
         let (team, step) = (&self.team, &format!("{}, {victim:?} killed", self.name));
         let (caller, amy) = (&team.caller, &team.amy);
         if victim != Victim::Relay {
-            let (call, dead) = (caller.call().await, floor.lab.cluster.address(SITE));
+            let (call, dead) = (caller.call().await, center.lab.cluster.address(SITE));
             until(&format!("{step}: another node has the leg"), async || {
                 let target = call.report().await.unwrap().remote_target?;
                 (!target.starts_with(&format!("{dead}:"))).then_some(())
@@ -111,6 +112,6 @@ impl Case {
         let to_caller = caller.silence_ms(killed, Only(&[amy])).await;
         let to_agent = amy.silence_ms(killed, Only(&[caller])).await;
         println!("{step}: the caller missed {to_caller} ms, the agent {to_agent} ms");
-        team.end(floor).await;
+        team.end(center).await;
     }
 }

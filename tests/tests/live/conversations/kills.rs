@@ -3,58 +3,21 @@
 use std::net::SocketAddr;
 
 use futures_util::{FutureExt, future::LocalBoxFuture};
+use tandem_chaos::cluster::Timing;
 use tandem_phone::{Call, RunTime};
 
 use super::{
     ears::{
         Hears::{Anything, Music, NoCall, Nobody, Only},
-        Person, hear, until,
+        Person, hear,
     },
-    floor::{Floor, Stand, Team, side_by_side},
     operations::{By, Operation, Target},
+    team::{Stand, Team, open_with, side_by_side},
     transfer_key,
 };
-use crate::support::PATIENCE_MS;
+use crate::support::{Center, SITE, Victim, until};
 
-/// The site where things die.
-pub(super) const SITE: usize = 1;
 const PARTIES: [Party; 3] = [Party::Caller, Party::Agent, Party::Colleague];
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Victim {
-    Node,
-    Leader,
-    Relay,
-    /// Node and relay at once.
-    Host,
-}
-
-impl Victim {
-    pub(super) const ALL: [Self; 4] = [Self::Node, Self::Leader, Self::Relay, Self::Host];
-
-    /// The site that must lead before the kill.
-    pub(super) fn leader(self) -> usize {
-        if self == Self::Leader { SITE } else { 0 }
-    }
-
-    pub(super) fn dies(self, floor: &mut Floor) {
-        let cluster = &mut floor.lab.cluster;
-        match self {
-            Self::Node | Self::Leader => cluster.kill_node(SITE),
-            Self::Relay => cluster.kill_relay(SITE),
-            Self::Host => cluster.kill_site(SITE),
-        }
-        .unwrap();
-    }
-
-    pub(super) async fn returns(self, floor: &mut Floor) {
-        if self != Self::Relay {
-            floor.lab.cluster.start_node(SITE).unwrap();
-            floor.lab.cluster.until_answers(SITE).await.unwrap();
-            floor.lab.cluster.until_up(&[0, 1, 2]).await.unwrap();
-        }
-    }
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Party {
@@ -149,7 +112,7 @@ async fn refers_and_outside_calls_outlive_nodes_and_relays() {
 
 /// One cluster has voices for about fifteen cases.
 async fn play(moments: &[(Moment, &[Party])]) {
-    let mut floor = Floor::open().await;
+    let mut center = open_with(Timing::BETWEEN_CITIES, |_| ()).await;
     let mut cases = Vec::new();
     for &(moment, parties) in moments {
         for &party in parties {
@@ -159,34 +122,34 @@ async fn play(moments: &[(Moment, &[Party])]) {
                 Party::Colleague => [2, 0, SITE],
                 Party::Both => [0, SITE, SITE],
             };
-            let mut team = floor.team(sites).await;
+            let mut team = Team::new(&center, sites).await;
             if moment.is_outside() {
-                team.bob = floor.outsider(&team.amys.queue).await;
+                team.bob = Person::outsider(&center, &team.amys.queue).await;
             }
             cases.push(Case { moment, party, team });
         }
     }
     for victim in Victim::ALL {
-        round(&mut floor, &cases, victim).await;
+        round(&mut center, &cases, victim).await;
     }
-    floor.close().await;
+    center.close().await;
 }
 
-async fn round(floor: &mut Floor, cases: &[Case], victim: Victim) {
-    let calls = each(cases, victim, |_, case| case.prepare(floor).boxed_local()).await;
-    floor.lab.lead_at(victim.leader()).await;
-    let killed = floor.world.now();
-    victim.dies(floor);
+async fn round(center: &mut Center, cases: &[Case], victim: Victim) {
+    let calls = each(cases, victim, |_, case| case.prepare(center).boxed_local()).await;
+    center.lab.lead_at(victim.leader()).await;
+    let killed = center.world.now();
+    victim.dies(center);
     let silences = each(cases, victim, |index, case| {
-        case.recovers(floor, &calls[index].contact, victim, killed).boxed_local()
+        case.recovers(center, &calls[index].contact, victim, killed).boxed_local()
     })
     .await;
     for (Case { moment, party, .. }, ms) in cases.iter().zip(silences) {
         println!("killed: {victim:?} of the {party:?}, {moment:?}; longest silence {ms} ms");
     }
-    each(cases, victim, |index, case| case.goes_on(floor, &calls[index], victim).boxed_local())
+    each(cases, victim, |index, case| case.goes_on(center, &calls[index], victim).boxed_local())
         .await;
-    victim.returns(floor).await;
+    victim.returns(center).await;
 }
 
 async fn each<'a, T>(
@@ -228,22 +191,18 @@ impl Case {
         }
     }
 
-    async fn prepare(&self, floor: &Floor) -> Prepared {
+    async fn prepare(&self, center: &Center) -> Prepared {
         let team = &self.team;
         let colleague = (!self.moment.is_outside()).then_some((&team.bob, &team.bobs));
         for (agent, desk) in [(&team.amy, &team.amys)].into_iter().chain(colleague) {
-            // A phone that has gone to another node returns when it restarts.
-            let home = floor.lab.cluster.sip(desk.site);
-            agent.phone().power_off().await.unwrap();
-            agent.phone().power_on().await.unwrap();
-            agent.phone().wait_registered_at(home, PATIENCE_MS).await.unwrap();
+            agent.returns_to(center, desk.site).await;
         }
-        let contact = team.connect(floor).await;
-        let does = async |what| By::Keys.does(floor, &team.amy, &contact, what).await;
+        let contact = team.connect(center).await;
+        let does = async |what| By::Keys.does(center, &team.amy, &contact, what).await;
         let (bob, first, mut second) = (self.bob(), team.amy.call().await, None);
         let second_call = async || {
             let sites_away = (SITE + 3 - team.amys.site) % 3;
-            transfer_key::second_call(floor, team, sites_away).await.1
+            transfer_key::second_call(center, team, sites_away).await.1
         };
         let stand = match self.moment {
             Moment::Dialling => Stand::Talking,
@@ -285,7 +244,7 @@ impl Case {
             }
         };
         team.is("before", stand).await;
-        let is_hit = is_at(self.hit(), floor.lab.cluster.sip(SITE)).await;
+        let is_hit = is_at(self.hit(), center.lab.cluster.sip(SITE)).await;
         assert!(is_hit, "{} is at another node: this would prove nothing", self.hit());
         Prepared { contact, first, second }
     }
@@ -311,20 +270,26 @@ impl Case {
     }
 
     /// Returns the longest time for which somebody missed a voice or the music.
-    async fn recovers(&self, floor: &Floor, contact: &str, victim: Victim, killed: RunTime) -> u64 {
+    async fn recovers(
+        &self,
+        center: &Center,
+        contact: &str,
+        victim: Victim,
+        killed: RunTime,
+    ) -> u64 {
         let team = &self.team;
         let (caller, amy, bob) = (&team.caller, &team.amy, &team.bob);
         let stand = self.stand_afterwards(victim);
         if (self.moment, stand) == (Moment::Dialling, Stand::Ringing) {
             By::Keys
-                .does(floor, amy, contact, Operation::Transfer(Target::Agent(&team.bobs)))
+                .does(center, amy, contact, Operation::Transfer(Target::Agent(&team.bobs)))
                 .await;
         } else if self.moment == Moment::Answering {
             bob.answers().await;
         }
         team.is("after the kill", stand).await;
         if victim != Victim::Relay {
-            let dead = floor.lab.cluster.sip(SITE);
+            let dead = center.lab.cluster.sip(SITE);
             for person in [caller, amy, bob] {
                 let moved = async || (!is_at(person, dead).await).then_some(());
                 until("another node has the leg", moved).await;
@@ -350,32 +315,32 @@ impl Case {
     }
 
     /// Keys, commands and the transfer key work, and no key of before acts again.
-    async fn goes_on(&self, floor: &Floor, prepared: &Prepared, victim: Victim) {
+    async fn goes_on(&self, center: &Center, prepared: &Prepared, victim: Victim) {
         let (team, contact) = (&self.team, &prepared.contact);
         let (caller, amy, bob) = (&team.caller, &team.amy, &team.bob);
-        self.bob_gets_the_caller(floor, prepared, self.stand_afterwards(victim)).await;
+        self.bob_gets_the_caller(center, prepared, self.stand_afterwards(victim)).await;
         if self.moment.is_outside() {
             bob.hangs_up().await;
             hear("the outside party hangs up", &[(caller, NoCall)]).await;
         } else {
-            By::Info.does(floor, bob, contact, Operation::Hold).await;
+            By::Info.does(center, bob, contact, Operation::Hold).await;
             hear("hold afterwards", &[(caller, Music), (bob, Nobody)]).await;
-            By::Command.does(floor, bob, contact, Operation::Resume).await;
+            By::Command.does(center, bob, contact, Operation::Resume).await;
             team.is("resume afterwards", Stand::Transferred).await;
             transfer_key::blind(caller, bob, &amy.name, amy).await;
         }
-        team.end(floor).await;
+        team.end(center).await;
     }
 
-    async fn bob_gets_the_caller(&self, floor: &Floor, prepared: &Prepared, stand: Stand) {
+    async fn bob_gets_the_caller(&self, center: &Center, prepared: &Prepared, stand: Stand) {
         let (team, Prepared { contact, first, second }) = (&self.team, prepared);
         let (caller, amy, bob) = (&team.caller, &team.amy, &team.bob);
         let to_bob = Operation::Transfer(self.bob());
         match (stand, second) {
             (Stand::OnHold, _) => {
-                By::Keys.does(floor, amy, contact, Operation::Resume).await;
+                By::Keys.does(center, amy, contact, Operation::Resume).await;
                 team.is("resume afterwards", Stand::Talking).await;
-                By::Command.does(floor, amy, contact, to_bob).await;
+                By::Command.does(center, amy, contact, to_bob).await;
                 team.bob_takes_over("answer afterwards").await;
             }
             (Stand::Talking, _) if self.moment.awaits_notify() => {
@@ -385,7 +350,7 @@ impl Case {
                 transfer_key::blind(caller, amy, &bob.name, bob).await;
             }
             (Stand::Talking, _) => {
-                By::Keys.does(floor, amy, contact, to_bob).await;
+                By::Keys.does(center, amy, contact, to_bob).await;
                 team.bob_takes_over("answer afterwards").await;
             }
             (Stand::Ringing, _) => {
@@ -400,7 +365,7 @@ impl Case {
                 transfer_key::succeeds(amy, first).await;
             }
             (Stand::Consulting | Stand::ThreeWay, _) => {
-                By::Keys.does(floor, amy, contact, Operation::Complete).await;
+                By::Keys.does(center, amy, contact, Operation::Complete).await;
             }
             (Stand::Transferred, _) => {}
         }

@@ -6,7 +6,6 @@
 mod ears;
 pub(crate) mod encrypted;
 mod encrypted_kills;
-mod floor;
 mod kills;
 mod operations;
 mod outgoing;
@@ -18,7 +17,7 @@ mod recordings;
 mod shifts;
 mod supervisors;
 mod tapes;
+mod team;
 mod transfer_key;
 
-pub(crate) use ears::until;
-pub(crate) use floor::{cases, side_by_side};
+pub(crate) use team::{cases, side_by_side};

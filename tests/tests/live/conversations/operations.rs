@@ -5,11 +5,12 @@ use tandem_phone::Vanish;
 use super::{
     ears::{
         Hears::{Music, NoCall, Nobody, Only},
-        Person, hear, talk, until,
+        Person, hear, talk,
     },
-    floor::{Desk, Floor, Stand, cases, side_by_side},
     shifts,
+    team::{Desk, Stand, Team, cases, open, side_by_side},
 };
+use crate::support::{Center, until};
 
 /// How an agent says what they want.
 #[derive(Clone, Copy, Debug)]
@@ -40,7 +41,7 @@ pub(super) enum Operation<'a> {
 impl By {
     pub(super) async fn does(
         self,
-        floor: &Floor,
+        center: &Center,
         agent: &Person,
         contact: &str,
         what: Operation<'_>,
@@ -66,7 +67,9 @@ impl By {
             }
         };
         match self {
-            Self::Command => drop(floor.tandem(&[&["contact", verb, contact], &*options].concat())),
+            Self::Command => {
+                drop(center.tandem(&[&["contact", verb, contact], &*options].concat()))
+            }
             Self::Keys => agent.call().await.send_digits(&keys).await.unwrap(),
             Self::Info => agent.call().await.send_digits_by_info(&keys).await.unwrap(),
         }
@@ -83,29 +86,29 @@ fn national(number: &str) -> String {
 // they should. Meanwhile agents work shifts by feature codes, three of them at one phone.
 #[tokio::test(flavor = "multi_thread")]
 async fn by_command_and_by_keys() {
-    let floor = Floor::open().await;
+    let center = open().await;
     side_by_side(cases![
-        every_operation(&floor, By::Command),
-        every_operation(&floor, By::Keys),
-        every_operation(&floor, By::Info),
-        hanging_up_completes_a_transfer(&floor),
-        a_failed_transfer_returns_the_caller(&floor),
-        the_colleague_or_the_caller_leaves(&floor),
-        the_agents_phone_is_lost_in_a_consultation(&floor),
-        a_long_hold_is_listed(&floor),
-        what_is_not_allowed_changes_nothing(&floor),
-        shifts::three_shifts_at_one_phone(&floor),
-        shifts::at_her_own_phone(&floor),
+        every_operation(&center, By::Command),
+        every_operation(&center, By::Keys),
+        every_operation(&center, By::Info),
+        hanging_up_completes_a_transfer(&center),
+        a_failed_transfer_returns_the_caller(&center),
+        the_colleague_or_the_caller_leaves(&center),
+        the_agents_phone_is_lost_in_a_consultation(&center),
+        a_long_hold_is_listed(&center),
+        what_is_not_allowed_changes_nothing(&center),
+        shifts::three_shifts_at_one_phone(&center),
+        shifts::at_her_own_phone(&center),
     ])
     .await;
-    floor.close().await;
+    center.close().await;
 }
 
-async fn every_operation(floor: &Floor, by: By) {
+async fn every_operation(center: &Center, by: By) {
     use Operation::{Complete, Consult, Hold, Join, Resume, Transfer};
-    let (team, contact) = floor.talking().await;
+    let (team, contact) = Team::talking(center).await;
     let (caller, amy, bob) = (&team.caller, &team.amy, &team.bob);
-    let does = async |agent, what| by.does(floor, agent, &contact, what).await;
+    let does = async |agent, what| by.does(center, agent, &contact, what).await;
     let to_bob = Target::Agent(&team.bobs);
 
     does(amy, Hold).await;
@@ -136,102 +139,102 @@ async fn every_operation(floor: &Floor, by: By) {
     amy.answers().await;
     team.is("blind transfer", Stand::Talking).await;
 
-    floor.tandem(&["agent", "not-ready", &team.bobs.agent, "--reason", "break"]);
+    center.tandem(&["agent", "not-ready", &team.bobs.agent, "--reason", "break"]);
     does(amy, Transfer(Target::Queue(&team.bobs))).await;
     hear("transfer to a queue", &[(caller, Music), (amy, NoCall), (bob, NoCall)]).await;
-    let waiting = floor.contact(&team.amys.called).await.unwrap();
+    let waiting = center.contact(&team.amys.called).await.unwrap();
     assert_eq!(
         (&waiting.id, &waiting.queue, &*waiting.state),
         (&contact, &team.bobs.queue, "queued")
     );
-    floor.tandem(&["agent", "ready", &team.bobs.agent]);
+    center.tandem(&["agent", "ready", &team.bobs.agent]);
     team.bob_takes_over("the queue's agent").await;
 
-    let outsider = &floor.outsider(&team.bobs.queue).await;
+    let outsider = &Person::outsider(center, &team.bobs.queue).await;
     let outside = Target::Outside(&outsider.name);
-    by.does(floor, bob, &contact, Consult(outside)).await;
+    by.does(center, bob, &contact, Consult(outside)).await;
     outsider.answers().await;
     let apart = [(caller, Music), (bob, Only(&[outsider])), (outsider, Only(&[bob]))];
     hear("consult outside", &apart).await;
     does(bob, Resume).await;
     talk("back from outside", caller, bob, &[amy, outsider]).await;
-    by.does(floor, bob, &contact, Transfer(outside)).await;
+    by.does(center, bob, &contact, Transfer(outside)).await;
     outsider.rings().await;
     hear("outside rings", &[(caller, Music), (bob, Nobody), (outsider, Nobody)]).await;
     outsider.answers().await;
     talk("transfer outside", caller, outsider, &[amy, bob]).await;
-    team.end(floor).await;
+    team.end(center).await;
     hear("the end", &[(outsider, NoCall)]).await;
 }
 
-async fn hanging_up_completes_a_transfer(floor: &Floor) {
-    let (team, contact) = floor.talking().await;
+async fn hanging_up_completes_a_transfer(center: &Center) {
+    let (team, contact) = Team::talking(center).await;
     let (caller, amy, bob) = (&team.caller, &team.amy, &team.bob);
-    floor.tandem(&["contact", "consult", &contact, "--agent", &bob.name]);
+    center.tandem(&["contact", "consult", &contact, "--agent", &bob.name]);
     team.bob_is_consulted("consult").await;
     amy.hangs_up().await;
     team.is("Amy hangs up", Stand::Transferred).await;
 
-    floor.tandem(&["agent", "ready", &amy.name]);
-    floor.tandem(&["contact", "consult", &contact, "--queue", &team.amys.queue]);
+    center.tandem(&["agent", "ready", &amy.name]);
+    center.tandem(&["contact", "consult", &contact, "--queue", &team.amys.queue]);
     amy.answers().await;
     team.is("Bob consults Amy's queue", Stand::Consulting).await;
-    floor.tandem(&["contact", "join", &contact]);
+    center.tandem(&["contact", "join", &contact]);
     team.is("join", Stand::ThreeWay).await;
     bob.hangs_up().await;
     team.is("Bob hangs up", Stand::Talking).await;
 
-    floor.tandem(&["contact", "consult", &contact, "--agent", &bob.name]);
+    center.tandem(&["contact", "consult", &contact, "--agent", &bob.name]);
     team.is("consult again", Stand::Ringing).await;
     amy.hangs_up().await;
     hear("Amy does not wait", &[(caller, Music), (amy, NoCall), (bob, Nobody)]).await;
     team.bob_takes_over("Bob answers").await;
-    team.end(floor).await;
+    team.end(center).await;
 }
 
-async fn a_failed_transfer_returns_the_caller(floor: &Floor) {
-    let (team, contact) = floor.talking().await;
+async fn a_failed_transfer_returns_the_caller(center: &Center) {
+    let (team, contact) = Team::talking(center).await;
     let (amy, bob) = (&team.amy, &team.bob);
     for verb in ["transfer", "consult"] {
-        floor.tandem(&["contact", verb, &contact, "--agent", &bob.name]);
+        center.tandem(&["contact", verb, &contact, "--agent", &bob.name]);
         team.is(verb, Stand::Ringing).await;
         bob.rings().await.reject(486, "Busy Here").await.unwrap();
         team.is("Bob is busy", Stand::Talking).await;
     }
-    floor.tandem(&["contact", "transfer", &contact, "--agent", &bob.name]);
+    center.tandem(&["contact", "transfer", &contact, "--agent", &bob.name]);
     team.is("transfer again", Stand::Ringing).await;
     amy.hangs_up().await;
     team.is("Amy hangs up", Stand::Ringing).await;
     bob.rings().await.reject(603, "Decline").await.unwrap();
     amy.answers().await;
     team.is("Bob declines", Stand::Talking).await;
-    team.end(floor).await;
+    team.end(center).await;
 }
 
-async fn the_colleague_or_the_caller_leaves(floor: &Floor) {
-    let (team, contact) = floor.talking().await;
+async fn the_colleague_or_the_caller_leaves(center: &Center) {
+    let (team, contact) = Team::talking(center).await;
     let consult = async |step| {
-        floor.tandem(&["contact", "consult", &contact, "--agent", &team.bobs.agent]);
+        center.tandem(&["contact", "consult", &contact, "--agent", &team.bobs.agent]);
         team.bob_is_consulted(step).await;
     };
     consult("consult").await;
     team.bob.hangs_up().await;
     team.is("Bob leaves the consultation", Stand::Talking).await;
     consult("consult again").await;
-    floor.tandem(&["contact", "join", &contact]);
+    center.tandem(&["contact", "join", &contact]);
     // A consultation that leaked would sound like this.
     until("the check for privacy objects", async || team.caller.overheard(Music).await).await;
     team.is("join", Stand::ThreeWay).await;
     team.bob.hangs_up().await;
     team.is("Bob leaves the three-way call", Stand::Talking).await;
     consult("consult a third time").await;
-    team.end(floor).await;
+    team.end(center).await;
 }
 
-async fn the_agents_phone_is_lost_in_a_consultation(floor: &Floor) {
-    let (team, contact) = floor.talking().await;
+async fn the_agents_phone_is_lost_in_a_consultation(center: &Center) {
+    let (team, contact) = Team::talking(center).await;
     let (caller, amy, bob) = (&team.caller, &team.amy, &team.bob);
-    floor.tandem(&["contact", "consult", &contact, "--agent", &bob.name]);
+    center.tandem(&["contact", "consult", &contact, "--agent", &bob.name]);
     team.bob_is_consulted("consult").await;
     amy.call().await.vanish(Vanish::Answering481).await.unwrap();
     // The caller is back in her queue, and Bob does not get them.
@@ -239,22 +242,22 @@ async fn the_agents_phone_is_lost_in_a_consultation(floor: &Floor) {
     hear("Amy's phone has restarted", &[(caller, Music), (amy, Nobody), (bob, NoCall)]).await;
     amy.answers().await;
     team.is("Amy is back", Stand::Talking).await;
-    team.end(floor).await;
+    team.end(center).await;
 }
 
-async fn a_long_hold_is_listed(floor: &Floor) {
-    let (team, contact) = floor.talking().await;
+async fn a_long_hold_is_listed(center: &Center) {
+    let (team, contact) = Team::talking(center).await;
     let listed = || {
-        let list = floor.tandem(&["contact", "list", "--held-too-long"]);
+        let list = center.tandem(&["contact", "list", "--held-too-long"]);
         list["contacts"].as_array().unwrap().iter().any(|row| row["id"] == contact.as_str())
     };
-    floor.tandem(&["queue", "set", &team.amys.queue, "--hold-max", "3600"]);
-    floor.tandem(&["contact", "hold", &contact]);
+    center.tandem(&["queue", "set", &team.amys.queue, "--hold-max", "3600"]);
+    center.tandem(&["contact", "hold", &contact]);
     team.is("hold", Stand::OnHold).await;
     assert!(!listed());
-    floor.tandem(&["queue", "set", &team.amys.queue, "--hold-max", "1"]);
+    center.tandem(&["queue", "set", &team.amys.queue, "--hold-max", "1"]);
     until("the hold is listed", async || listed().then_some(())).await;
-    floor.tandem(&["contact", "resume", &contact]);
+    center.tandem(&["contact", "resume", &contact]);
     team.is("resume", Stand::Talking).await;
     assert!(!listed());
 
@@ -264,14 +267,14 @@ async fn a_long_hold_is_listed(floor: &Floor) {
     until("that hold is listed", async || listed().then_some(())).await;
     call.resume().await.unwrap();
     team.is("the phone's hold key again", Stand::Talking).await;
-    team.end(floor).await;
+    team.end(center).await;
 }
 
-async fn what_is_not_allowed_changes_nothing(floor: &Floor) {
-    let (team, contact) = floor.talking().await;
+async fn what_is_not_allowed_changes_nothing(center: &Center) {
+    let (team, contact) = Team::talking(center).await;
     let (amy, bob) = (&team.amy, &team.bob);
     // Only the callers of another queue may reach this number.
-    let outsider = floor.outsider(&team.bobs.queue).await;
+    let outsider = Person::outsider(center, &team.bobs.queue).await;
     for words in [
         &["transfer", &contact, "--number", &outsider.name][..],
         &["consult", &contact, "--agent", "nobody"],
@@ -279,7 +282,7 @@ async fn what_is_not_allowed_changes_nothing(floor: &Floor) {
         &["join", &contact],
         &["transfer", &contact],
     ] {
-        let output = floor.lab.tandem(&[0], &[&["contact"], words].concat());
+        let output = center.lab.tandem(&[0], &[&["contact"], words].concat());
         assert!(!output.status.success(), "{words:?} was taken");
     }
     let callers_keys = format!("*1{}#", team.bobs.number);
@@ -292,10 +295,10 @@ async fn what_is_not_allowed_changes_nothing(floor: &Floor) {
     // Keys act in their order: once this one has, those before it have too.
     amy.call().await.send_digits_by_info("*7").await.unwrap();
     team.is("hold", Stand::OnHold).await;
-    floor.tandem(&["contact", "resume", &contact]);
+    center.tandem(&["contact", "resume", &contact]);
     team.is("resume", Stand::Talking).await;
     for person in [bob, &outsider] {
         assert_eq!(person.phone().report().await.unwrap().invites, 0, "{person} was called");
     }
-    team.end(floor).await;
+    team.end(center).await;
 }

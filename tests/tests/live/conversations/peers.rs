@@ -5,40 +5,40 @@ use tandem_phone::{EndCause, SentAudio};
 use super::{
     ears::{
         Hears::{Music, NoCall, Nobody, Only},
-        hear, talk,
+        Person, hear, talk,
     },
-    floor::{Floor, Stand, cases, side_by_side},
     programs::{Baresip, Program},
     shifts::shows,
+    team::{Desk, Stand, Team, cases, open, side_by_side},
 };
-use crate::support::PATIENCE_MS;
+use crate::support::{Center, PATIENCE_MS};
 
 // Goal: baresip works a shift over UDP and over TCP: it registers, signs in, answers, consults, holds,
 // transfers, takes a break and signs out, and loses no caller although it hangs up when a transfer
 // fails. A call through a record-routing Kamailio is taken over, transferred and ended through it.
 #[tokio::test(flavor = "multi_thread")]
 async fn baresip_and_kamailio() {
-    let mut floor = Floor::open().await;
-    side_by_side(cases![baresip(&floor, "udp", 0), baresip(&floor, "tcp", 1)]).await;
-    Box::pin(kamailio(&mut floor)).await;
-    floor.close().await;
+    let mut center = open().await;
+    side_by_side(cases![baresip(&center, "udp", 0), baresip(&center, "tcp", 1)]).await;
+    Box::pin(kamailio(&mut center)).await;
+    center.close().await;
 }
 
-pub(super) async fn baresip(floor: &Floor, transport: &str, site: usize) {
-    let (amys, bobs) = (floor.desk("amy", site).await, floor.desk("bob", 2).await);
-    let (caller, bob) = (&floor.caller(), &floor.at_phone(&bobs.agent, 2).await);
-    let amy = Baresip::start(floor, &amys, transport).await;
+pub(super) async fn baresip(center: &Center, transport: &str, site: usize) {
+    let (amys, bobs) = (Desk::new(center, "amy", site).await, Desk::new(center, "bob", 2).await);
+    let (caller, bob) = (&Person::caller(center), &Person::at_phone(center, &bobs.agent, 2).await);
+    let amy = Baresip::start(center, &amys, transport).await;
     let echoes = async |step| hear(step, &[(caller, Only(&[caller])), (bob, NoCall)]).await;
     let dials = async |code, state| {
         amy.command("dial", code);
         amy.reports("CALL_ESTABLISHED").await;
         amy.reports("CALL_CLOSED").await;
-        shows(floor, &amys, state).await;
+        shows(center, &amys, state).await;
     };
-    floor.tandem(&["agent", "logout", &amys.agent]);
+    center.tandem(&["agent", "logout", &amys.agent]);
     dials("*52", "not-ready").await;
     dials("*50", "ready").await;
-    floor.call_through(caller, &amys.called, floor.lab.cluster.sip((site + 1) % 2)).await;
+    caller.calls_through(center, &amys.called, center.lab.cluster.sip((site + 1) % 2)).await;
     amy.answers().await;
     echoes("baresip answers").await;
 
@@ -79,22 +79,22 @@ pub(super) async fn baresip(floor: &Floor, transport: &str, site: usize) {
     hear("the caller hangs up", &[(bob, NoCall)]).await;
 }
 
-async fn kamailio(floor: &mut Floor) {
-    let (proxy, node) = (floor.address(9, 40, 5060), floor.lab.cluster.sip(1));
-    let _kamailio = Program::kamailio(floor, proxy, "disable_tcp=yes", &format!("sip:{node}"));
+async fn kamailio(center: &mut Center) {
+    let (proxy, node) = (center.lab.address(9, 40, 5060), center.lab.cluster.sip(1));
+    let _kamailio = Program::kamailio(center, proxy, "disable_tcp=yes", &format!("sip:{node}"));
 
     // The caller repeats its INVITE until the proxy listens.
-    let team = floor.team([1, 2, 0]).await;
-    let contact = team.connect_through(floor, proxy).await;
+    let team = Team::new(center, [1, 2, 0]).await;
+    let contact = team.connect_through(center, proxy).await;
     let call = team.caller.call().await;
-    floor.tandem(&["contact", "consult", &contact, "--agent", &team.bobs.agent]);
+    center.tandem(&["contact", "consult", &contact, "--agent", &team.bobs.agent]);
     team.bob_is_consulted("through the proxy").await;
 
-    floor.lab.cluster.kill_node(1).unwrap();
+    center.lab.cluster.kill_node(1).unwrap();
     let taken = call.wait_for(PATIENCE_MS, "a re-INVITE", |report| report.modifications_count > 0);
     assert_eq!(taken.await.unwrap().modifications[0].from, proxy);
     team.is("the caller's node is killed", Stand::Consulting).await;
-    floor.tandem(&["contact", "transfer", &contact]);
+    center.tandem(&["contact", "transfer", &contact]);
     team.is("complete", Stand::Transferred).await;
 
     call.hold().await.unwrap();
@@ -103,5 +103,5 @@ async fn kamailio(floor: &mut Floor) {
     team.bob.hangs_up().await;
     let end = call.wait_ended(PATIENCE_MS).await.unwrap().end;
     assert!(matches!(end, Some(EndCause::HungUpThere { .. })), "{end:?}");
-    team.end(floor).await;
+    team.end(center).await;
 }

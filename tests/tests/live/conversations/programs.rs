@@ -12,10 +12,8 @@ use std::{
 use serde_json::json;
 use tandem_chaos::{center::PASSWORD, cluster::Process};
 
-use super::{
-    ears::until,
-    floor::{Desk, Floor},
-};
+use super::team::Desk;
+use crate::support::{Center, until};
 
 pub(super) const TLS_PORT: u16 = 5061;
 
@@ -30,8 +28,8 @@ impl Program {
 
     /// A carrier's edge that stays in the path of every request, and sends new calls to this URI. If the settings define
     /// `RTPENGINE`, that relays the audio, and the nodes are offered `PROFILE` for the calls from `CALLERS`.
-    pub(super) fn kamailio(floor: &Floor, own: SocketAddr, settings: &str, next: &str) -> Self {
-        let dir = floor.lab.cluster.plan().dir.join(format!("kamailio-{}", own.ip()));
+    pub(super) fn kamailio(center: &Center, own: SocketAddr, settings: &str, next: &str) -> Self {
+        let dir = center.lab.cluster.plan().dir.join(format!("kamailio-{}", own.ip()));
         fs::create_dir(&dir).unwrap();
         let config = format!(
             r#"children=1
@@ -90,16 +88,17 @@ pub(super) struct Baresip {
 }
 
 impl Baresip {
-    pub(super) async fn start(floor: &Floor, desk: &Desk, transport: &str) -> Self {
-        let dir = floor.lab.cluster.plan().dir.join(format!("baresip-{}", desk.agent));
+    pub(super) async fn start(center: &Center, desk: &Desk, transport: &str) -> Self {
+        let dir = center.lab.cluster.plan().dir.join(format!("baresip-{}", desk.agent));
         fs::create_dir(&dir).unwrap();
-        let control = floor.address(desk.site + 1, 20, 4_000 + desk.number.parse::<u16>().unwrap());
-        let (agent, mut node) = (&desk.agent, floor.lab.cluster.sip(desk.site));
+        let control =
+            center.lab.address(desk.site + 1, 20, 4_000 + desk.number.parse::<u16>().unwrap());
+        let (agent, mut node) = (&desk.agent, center.lab.cluster.sip(desk.site));
         let mut encryption = "";
         if transport == "tls" {
             node.set_port(TLS_PORT);
             encryption = ";mediaenc=srtp-mand";
-            floor.tandem(&["agent", "set", agent, "--encryption", "always"]);
+            center.tandem(&["agent", "set", agent, "--encryption", "always"]);
         }
         let account = format!(
             "<sip:{agent}@{node};transport={transport}>;auth_pass={PASSWORD}{encryption}\n"
@@ -120,7 +119,7 @@ impl Baresip {
         let control = until("baresip listens", async || TcpStream::connect(control).ok()).await;
         control.set_nonblocking(true).unwrap();
         until("baresip is registered", async || {
-            let agents = floor.lab.cluster.api(0).unwrap().agents().await.unwrap();
+            let agents = center.lab.cluster.api(0).unwrap().agents().await.unwrap();
             agents.into_iter().find(|it| it.name == *agent && it.device == "registered")
         })
         .await;

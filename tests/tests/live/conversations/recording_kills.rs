@@ -4,18 +4,19 @@ use std::fs;
 
 use futures_util::FutureExt;
 use serde_json::json;
+use tandem_chaos::cluster::Timing;
 use tandem_phone::SentAudio;
 
 use super::{
     ears::{
         Hears::{Nobody, Only},
-        Person, hear, until,
+        Person, hear,
     },
-    floor::{Floor, Stand, Team, side_by_side},
-    kills::{SITE, Victim},
     supervisors::{self, supervise},
     tapes::{self, Tape},
+    team::{Stand, Team, open_with, side_by_side},
 };
+use crate::support::{Center, SITE, Victim, check_pause, until};
 
 /// A recorded call in which Bob is the supervisor.
 struct Case {
@@ -26,24 +27,17 @@ struct Case {
 }
 
 impl Case {
-    async fn begin(&self, floor: &Floor) -> String {
+    async fn begin(&self, center: &Center) -> String {
         let team = &self.team;
         for (agent, desk) in [(&team.amy, &team.amys), (&team.bob, &team.bobs)] {
-            // A phone that has gone to another node returns when it restarts.
-            agent.phone().power_off().await.unwrap();
-            agent.phone().power_on().await.unwrap();
-            agent
-                .phone()
-                .wait_registered_at(floor.lab.cluster.sip(desk.site), crate::support::PATIENCE_MS)
-                .await
-                .unwrap();
+            agent.returns_to(center, desk.site).await;
         }
-        let contact = team.connect(floor).await;
-        supervise(floor, team, &contact, self.mode);
+        let contact = team.connect(center).await;
+        supervise(center, team, &contact, self.mode);
         team.bob.answers().await;
         supervisors::is(team, "before", self.mode).await;
         if let Some(secret) = &self.secret {
-            floor.tandem(&["recording", "pause", &contact]);
+            center.tandem(&["recording", "pause", &contact]);
             team.caller
                 .call()
                 .await
@@ -66,18 +60,18 @@ impl Case {
     }
 
     /// Returns the caller's longest silence.
-    async fn goes_on(&self, floor: &Floor, contact: &str, killed: tandem_phone::RunTime) -> u64 {
+    async fn goes_on(&self, center: &Center, contact: &str, killed: tandem_phone::RunTime) -> u64 {
         let Team { caller, amy, bob, .. } = &self.team;
         self.stands("after the kill").await;
         let is_held = async || {
-            floor.contact(&self.team.amys.called).await.filter(|contact| {
+            center.contact(&self.team.amys.called).await.filter(|contact| {
                 contact.legs.iter().all(|leg| {
                     leg.control == "held"
-                        && floor
+                        && center
                             .lab
                             .cluster
                             .running()
-                            .any(|site| floor.lab.cluster.places()[site].id == leg.owner)
+                            .any(|site| center.lab.cluster.places()[site].id == leg.owner)
                 })
             })
         };
@@ -87,10 +81,10 @@ impl Case {
         if self.secret.is_some() {
             caller.call().await.send_audio(SentAudio::Tone { hz: caller.voice_hz }).await.unwrap();
             hear("the secret is over", &[(amy, Only(&[caller])), (bob, Nobody)]).await;
-            floor.tandem(&["recording", "resume", contact]);
+            center.tandem(&["recording", "resume", contact]);
             supervisors::is(&self.team, "resumed", self.mode).await;
         }
-        self.team.end(floor).await;
+        self.team.end(center).await;
         silent_ms
     }
 }
@@ -99,12 +93,12 @@ impl Case {
 // packet, no disk has what was said in a pause (V2), every second is recorded or marked (V1), and a node costs no gap.
 #[tokio::test(flavor = "multi_thread")]
 async fn recordings_and_supervisors_outlive_nodes_and_relays() {
-    let mut floor = Floor::open().await;
+    let mut center = open_with(Timing::BETWEEN_CITIES, |_| ()).await;
     let mut cases = Vec::new();
     for sites in [[SITE, 2, 0], [0, SITE, 2], [2, 0, SITE]] {
-        for (secret, mode) in [(Some(floor.caller()), "listen"), (None, "whisper")] {
-            let team = floor.team(sites).await;
-            floor.tandem(&[
+        for (secret, mode) in [(Some(Person::caller(&center)), "listen"), (None, "whisper")] {
+            let team = Team::new(&center, sites).await;
+            center.tandem(&[
                 "queue",
                 "set",
                 &team.amys.queue,
@@ -122,31 +116,28 @@ async fn recordings_and_supervisors_outlive_nodes_and_relays() {
             cases
                 .iter()
                 .enumerate()
-                .map(|(index, case)| (name(index), case.begin(&floor).boxed_local()))
+                .map(|(index, case)| (name(index), case.begin(&center).boxed_local()))
                 .collect(),
         )
         .await;
-        let killed = floor.world.now();
-        victim.dies(&mut floor);
+        let killed = center.world.now();
+        victim.dies(&mut center);
         let going_on = cases.iter().zip(&contacts).enumerate().map(|(index, (case, contact))| {
-            (name(index), case.goes_on(&floor, contact, killed).boxed_local())
+            (name(index), case.goes_on(&center, contact, killed).boxed_local())
         });
         let silences = side_by_side(going_on.collect()).await;
-        victim.returns(&mut floor).await;
+        victim.returns(&mut center).await;
         for ((case, contact), silent_ms) in cases.iter().zip(&contacts).zip(silences) {
-            let (tape, Team { caller, bob, .. }) = (Tape::of(&floor, contact).await, &case.team);
+            let (tape, Team { caller, bob, .. }) = (Tape::of(&center, contact).await, &case.team);
             let gap_ms: u64 = tape.marks("gap").iter().map(|(from, to)| to - from).sum();
-            println!(
-                "killed: {victim:?}; the caller's silence {silent_ms} ms, the gap {gap_ms} ms, unexplained {} ms",
-                tape.unexplained_ms(caller)
-            );
-            assert!(
-                gap_ms <= if victim == Victim::Node { 0 } else { silent_ms + 2_000 },
-                "{victim:?}: {}",
-                tape.shown
-            );
-            assert!(tape.unexplained_ms(caller) <= 1_000, "{victim:?}: {}", tape.shown);
-            let disks = tapes::on_all_disks(&floor, contact);
+            println!("killed: {victim:?}; the caller's silence {silent_ms} ms; {}", tape.shown);
+            if victim == Victim::Node {
+                assert_eq!(gap_ms, 0, "the loss of a node has cost audio");
+            } else {
+                check_pause("the recording's gaps", gap_ms, silent_ms + 2_000);
+            }
+            tape.check_explained(caller);
+            let disks = tapes::on_all_disks(&center, contact);
             assert!(
                 disks.has(caller)
                     && !disks.has(bob)
@@ -156,21 +147,21 @@ async fn recordings_and_supervisors_outlive_nodes_and_relays() {
             );
         }
     }
-    floor.close().await;
+    center.close().await;
 }
 
 // Goal: a disk that fails during a call costs no audio; a lost file is made again; an erasure reaches a node that was down.
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_are_mended() {
-    let mut floor = Floor::open().await;
-    let (team, secret) = (floor.team([0, 1, 2]).await, floor.caller());
-    floor.tandem(&["queue", "set", &team.amys.queue, "--record", "always"]);
-    let contact = &team.connect(&floor).await;
+    let mut center = open_with(Timing::BETWEEN_CITIES, |_| ()).await;
+    let (team, secret) = (Team::new(&center, [0, 1, 2]).await, Person::caller(&center));
+    center.tandem(&["queue", "set", &team.amys.queue, "--record", "always"]);
+    let contact = &team.connect(&center).await;
     let keepers = until("two nodes write", async || {
-        Some(tapes::holders(&floor, contact)).filter(|sites| sites.len() == 2)
+        Some(tapes::holders(&center, contact)).filter(|sites| sites.len() == 2)
     })
     .await;
-    let broken = tapes::folder(&floor, keepers[0]);
+    let broken = tapes::folder(&center, keepers[0]);
     fs::rename(&broken, broken.with_extension("lost")).unwrap();
     // The node may have made its folder again in this instant.
     while fs::write(&broken, "no folder").is_err() {
@@ -178,7 +169,7 @@ async fn copies_are_mended() {
     }
     let others: Vec<usize> = (0..3).filter(|site| *site != keepers[0]).collect();
     until("the third node writes", async || {
-        (tapes::holders(&floor, contact) == others).then_some(())
+        (tapes::holders(&center, contact) == others).then_some(())
     })
     .await;
     for person in [&secret, &team.caller] {
@@ -186,43 +177,43 @@ async fn copies_are_mended() {
         hear("the caller speaks", &[(&team.amy, Only(&[person]))]).await;
     }
     team.is("at the end", Stand::Talking).await;
-    team.end(&floor).await;
-    let tape = Tape::of(&floor, contact).await;
+    team.end(&center).await;
+    let tape = Tape::of(&center, contact).await;
     assert_eq!((tape.marks("gap"), &tape.shown["short_of_copies"]), (vec![], &json!(false)));
     let audio = |site| {
-        tapes::file_at(&floor, site, contact).map(|file| tapes::deciphered(&floor, &file).len())
+        tapes::file_at(&center, site, contact).map(|file| tapes::deciphered(&center, &file).len())
     };
     assert_eq!(audio(others[0]), audio(others[1]));
 
     let whole = audio(others[0]);
-    fs::remove_file(tapes::file_at(&floor, others[0], contact).unwrap()).unwrap();
+    fs::remove_file(tapes::file_at(&center, others[0], contact).unwrap()).unwrap();
     until("the copy is made again", async || {
-        let file = tapes::file_at(&floor, others[0], contact)?;
+        let file = tapes::file_at(&center, others[0], contact)?;
         (fs::metadata(file).ok()?.len() >= whole? as u64 && audio(others[0]) == whole).then_some(())
     })
     .await;
 
-    floor.lab.cluster.kill_site(others[0]).unwrap();
-    floor.lab.until_lost(others[1]).await;
+    center.lab.cluster.kill_site(others[0]).unwrap();
+    center.lab.until_lost(others[1]).await;
     let spoken = tape.said.times_ms(&secret);
     let [from, to] = [spoken[0].saturating_sub(100), spoken[spoken.len() - 1] + 200]
         .map(|ms| format!("{}.{:03}", ms / 1_000, ms % 1_000));
     let erased =
-        floor.tandem(&["recording", "erase", contact, "--from", &from, "--to", &to, "--yes"]);
+        center.tandem(&["recording", "erase", contact, "--from", &from, "--to", &to, "--yes"]);
     assert!(
         erased["sites_behind"]
             .to_string()
-            .contains(&floor.lab.cluster.plan().sites[others[0]].name),
+            .contains(&center.lab.cluster.plan().sites[others[0]].name),
         "{erased}"
     );
     assert!(
-        tapes::on_all_disks(&floor, contact).has(&secret)
-            && !Tape::of(&floor, contact).await.said.has(&secret)
+        tapes::on_all_disks(&center, contact).has(&secret)
+            && !Tape::of(&center, contact).await.said.has(&secret)
     );
-    floor.lab.cluster.start_node(others[0]).unwrap();
-    let note = tapes::file_at(&floor, others[0], contact).unwrap().with_extension("erased");
+    center.lab.cluster.start_node(others[0]).unwrap();
+    let note = tapes::file_at(&center, others[0], contact).unwrap().with_extension("erased");
     until("the node that was down has erased it", async || note.exists().then_some(())).await;
-    let disks = tapes::on_all_disks(&floor, contact);
+    let disks = tapes::on_all_disks(&center, contact);
     assert!(disks.has(&team.caller) && !disks.has(&secret));
-    floor.close().await;
+    center.close().await;
 }

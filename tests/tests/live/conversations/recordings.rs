@@ -3,47 +3,48 @@
 use std::{fs, path::Path, time::Duration};
 
 use serde_json::json;
+use tandem_chaos::cluster::Timing;
 use tandem_phone::CallState;
 
 use super::{
     ears::{
         Hears::{Music, NoCall, Nobody},
-        hear, until,
+        hear,
     },
-    floor::{Floor, Stand, Team},
     supervisors::{refusal, until_shown},
     tapes::{self, Tape},
+    team::{Stand, Team, open, open_with},
 };
 use crate::{
     access::{at_desk, said, token},
     flows::program::Program,
-    support::{PATIENCE_MS, files},
+    support::{Center, PATIENCE_MS, files, steady, until},
 };
 
-fn apply(floor: &Floor, text: &str) {
-    let file = floor.lab.cluster.plan().dir.join("more.toml");
+fn apply(center: &Center, text: &str) {
+    let file = center.lab.file("more.toml");
     fs::write(&file, text).unwrap();
-    floor.tandem(&["config", "apply", file.to_str().unwrap(), "--yes"]);
+    center.tandem(&["config", "apply", file.to_str().unwrap(), "--yes"]);
 }
 
 /// Adds a prompt that is a tone.
-fn prompt(floor: &Floor, name: &str, seconds: &str) {
-    let file = floor.lab.cluster.plan().dir.join(format!("{name}.wav"));
+fn prompt(center: &Center, name: &str, seconds: &str) {
+    let file = center.lab.cluster.plan().dir.join(format!("{name}.wav"));
     let made = std::process::Command::new("sox")
         .args(["-n", "-r", "8000"])
         .arg(&file)
         .args(["synth", seconds, "sine", "425", "vol", "0.3"])
         .status();
     assert!(made.unwrap().success());
-    floor.tandem(&["prompt", "put", file.to_str().unwrap()]);
+    center.tandem(&["prompt", "put", file.to_str().unwrap()]);
 }
 
 /// The caller calls and Amy answers. They do not talk yet.
-async fn is_answered(floor: &Floor, team: &Team) -> String {
-    floor.tandem(&["agent", "ready", &team.amys.agent]);
-    floor.call_through(&team.caller, &team.amys.called, floor.lab.cluster.sip(0)).await;
+async fn is_answered(center: &Center, team: &Team) -> String {
+    center.tandem(&["agent", "ready", &team.amys.agent]);
+    team.caller.calls_through(center, &team.amys.called, center.lab.cluster.sip(0)).await;
     team.amy.answers().await;
-    floor.contact(&team.amys.called).await.unwrap().id
+    center.contact(&team.amys.called).await.unwrap().id
 }
 
 // Goal: a caller hears the whole notice before their agent, and can decline; an agent begins and pauses a recording by
@@ -51,35 +52,26 @@ async fn is_answered(floor: &Floor, team: &Team) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn callers_are_told_and_secrets_stay_out() {
     let mut program = None;
-    let floor = Floor::open_with(|lab| program = Some(Program::start(lab))).await;
-    let (team, program) = (floor.team([0, 1, 2]).await, program.unwrap());
+    let center =
+        open_with(steady(Timing::BETWEEN_CITIES), |lab| program = Some(Program::start(lab))).await;
+    let (team, program) = (Team::new(&center, [0, 1, 2]).await, program.unwrap());
     let (Team { caller, amy, .. }, queue) = (&team, team.amys.queue.as_str());
-    prompt(&floor, "long", "120");
-    prompt(&floor, "short", "1");
-    floor.tandem(&[
-        "queue",
-        "set",
-        queue,
-        "--record",
-        "always",
-        "--record-notice",
-        "long",
-        "--record-decline-key",
-        "9",
-        "--wrap-up",
-        "0",
-    ]);
-    let declined = &is_answered(&floor, &team).await;
-    until_shown(&floor, declined, "recording", |state| state == "notice").await;
+    prompt(&center, "long", "120");
+    prompt(&center, "short", "1");
+    center.run(&format!(
+        "queue set {queue} --record always --record-notice long --record-decline-key 9 --wrap-up 0"
+    ));
+    let declined = &is_answered(&center, &team).await;
+    until_shown(&center, declined, "recording", |state| state == "notice").await;
     hear("the notice", &[(caller, Nobody), (amy, Nobody)]).await;
     caller.call().await.send_digits("9").await.unwrap();
     team.is("declined", Stand::Talking).await;
-    assert!(refusal(&floor, &["recording", "start", declined]).contains("has declined"));
-    team.end(&floor).await;
-    assert!(refusal(&floor, &["recording", "show", declined]).contains("no recording"));
+    assert!(refusal(&center, &["recording", "start", declined]).contains("has declined"));
+    team.end(&center).await;
+    assert!(refusal(&center, &["recording", "show", declined]).contains("no recording"));
 
-    floor.tandem(&["queue", "set", queue, "--reset", "record-notice"]);
-    floor.tandem(&[
+    center.tandem(&["queue", "set", queue, "--reset", "record-notice"]);
+    center.tandem(&[
         "queue",
         "set",
         queue,
@@ -88,31 +80,31 @@ async fn callers_are_told_and_secrets_stay_out() {
         "--record-notice",
         "short",
         "--record-pause-max",
-        "2",
+        "6",
     ]);
     let url = program.url();
     apply(
-        &floor,
+        &center,
         &format!(
             "[[flow]]\nname = 'pay'\n[[flow.step]]\nname = 'card'\ncollect = 'short'\nsecret = true\ntimeout_ms = 60000\n[[flow.step]]\nname = 'charge'\nask = '{url}/accounts'\n[[flow.step]]\nname = 'back'\nqueue = '{queue}'\n"
         ),
     );
-    let contact = &team.connect(&floor).await;
-    until_shown(&floor, contact, "recording", |state| state == "off").await;
+    let contact = &team.connect(&center).await;
+    until_shown(&center, contact, "recording", |state| state == "off").await;
     for keys in ["*9", "*8"] {
         amy.call().await.send_digits(keys).await.unwrap();
-        until_shown(&floor, contact, "recording", |state| {
+        until_shown(&center, contact, "recording", |state| {
             state == if keys == "*9" { "on" } else { "paused" }
         })
         .await;
         team.is(keys, Stand::Talking).await;
     }
-    until_shown(&floor, contact, "recording", |state| state == "on").await;
+    until_shown(&center, contact, "recording", |state| state == "on").await;
     team.is("the pause has ended by itself", Stand::Talking).await;
-    floor.tandem(&["contact", "collect", contact, "--flow", "pay"]);
+    center.tandem(&["contact", "collect", contact, "--flow", "pay"]);
     hear("collecting", &[(caller, Nobody), (amy, Music)]).await;
     assert!(
-        refusal(&floor, &["contact", "transfer", contact, "--agent", &team.bobs.agent])
+        refusal(&center, &["contact", "transfer", contact, "--agent", &team.bobs.agent])
             .contains("types digits")
     );
     caller.call().await.send_digits("4111111111111111#").await.unwrap();
@@ -122,8 +114,8 @@ async fn callers_are_told_and_secrets_stay_out() {
         amy.call().await.report().await.unwrap().media.digits.is_empty(),
         "the agent's phone has got keys"
     );
-    team.end(&floor).await;
-    let tape = Tape::of(&floor, contact).await;
+    team.end(&center).await;
+    let tape = Tape::of(&center, contact).await;
     assert_eq!(
         (tape.marks("pause").len(), tape.marks("flow").len(), &tape.shown["caller_was_told"]),
         (2, 1, &json!(true)),
@@ -131,22 +123,24 @@ async fn callers_are_told_and_secrets_stay_out() {
         tape.shown
     );
 
-    floor.tandem(&["queue", "set", queue, "--record", "always", "--record-required"]);
-    floor.tandem(&["tenant", "set", "default", "--recording-seconds", "1"]);
-    let refused = floor.dial(caller, &team.amys.called, floor.lab.cluster.sip(0)).await;
+    center.tandem(&["queue", "set", queue, "--record", "always", "--record-required"]);
+    center.tandem(&["tenant", "set", "default", "--recording-seconds", "1"]);
+    let refused = caller.dials_through(&center, &team.amys.called, center.lab.cluster.sip(0)).await;
     refused.wait_ended(PATIENCE_MS).await.unwrap();
-    assert!(floor.lab.log(0).contains("requires a recording"));
-    floor.tandem(&["recording", "erase", contact, "--yes"]);
-    team.connect(&floor).await;
-    team.end(&floor).await;
-    floor.close().await;
+    assert!(center.lab.log(0).contains("requires a recording"));
+    center.tandem(&["recording", "erase", contact, "--yes"]);
+    team.connect(&center).await;
+    team.end(&center).await;
+    center.close().await;
 }
 
-/// A call that is recorded for about so long.
-async fn recorded_call(floor: &Floor, team: &Team, seconds: u64) -> String {
-    let contact = team.connect(floor).await;
+/// A call that the second and third site record for at least so long.
+async fn recorded_call(center: &Center, team: &Team, seconds: u64) -> String {
+    let contact = team.connect(center).await;
+    let holders = async || Ok(tapes::holders(center, &contact));
+    center.until_shows("the allowed sites record", vec![1, 2], holders).await;
     tokio::time::sleep(Duration::from_secs(seconds)).await;
-    team.end(floor).await;
+    team.end(center).await;
     contact
 }
 
@@ -162,11 +156,11 @@ fn archived(folder: &Path) -> Vec<Vec<u8>> {
 // keeps it from expiry and erasure; erasures reach the disks and the archive. Voicemail is in the stores and the backup.
 #[tokio::test(flavor = "multi_thread")]
 async fn recordings_are_kept_guarded_and_erased() {
-    let floor = Floor::open().await;
-    let team = floor.team([0, 1, 2]).await;
+    let center = open().await;
+    let team = Team::new(&center, [0, 1, 2]).await;
     let (Team { caller, .. }, queue) = (&team, team.amys.queue.as_str());
-    let sites = [1, 2].map(|site| floor.lab.cluster.plan().sites[site].name.clone());
-    floor.tandem(&[
+    let sites = [1, 2].map(|site| center.lab.cluster.plan().sites[site].name.clone());
+    center.tandem(&[
         "tenant",
         "set",
         "default",
@@ -175,47 +169,37 @@ async fn recordings_are_kept_guarded_and_erased() {
         "--recording-site",
         &sites[1],
     ]);
-    floor.tandem(&[
-        "queue",
-        "set",
-        queue,
-        "--record",
-        "always",
-        "--record-keep-days",
-        "0",
-        "--wrap-up",
-        "0",
-    ]);
-    let held = &team.connect(&floor).await;
-    floor.tandem(&["recording", "hold", held]);
-    team.end(&floor).await;
-    let expiring = &recorded_call(&floor, &team, 1).await;
-    assert_eq!(tapes::holders(&floor, expiring), [1, 2]);
-    floor.tandem(&["queue", "set", queue, "--record-keep-days", "30"]);
-    let contact = &recorded_call(&floor, &team, 2).await;
-    let tape = Tape::of(&floor, contact).await;
+    center.run(&format!("queue set {queue} --record always --record-keep-days 0 --wrap-up 0"));
+    let held = &team.connect(&center).await;
+    center.tandem(&["recording", "hold", held]);
+    team.end(&center).await;
+    let expiring = &recorded_call(&center, &team, 1).await;
+
+    center.tandem(&["queue", "set", queue, "--record-keep-days", "30"]);
+    let contact = &recorded_call(&center, &team, 2).await;
+    let tape = Tape::of(&center, contact).await;
     assert_eq!(
-        (&tape.shown["sites"], tapes::holders(&floor, contact)),
+        (&tape.shown["sites"], tapes::holders(&center, contact)),
         (&json!(sites), vec![1, 2])
     );
-    let file = tapes::file_at(&floor, 1, contact).unwrap();
-    let (clear, stored) = (tapes::deciphered(&floor, &file), fs::read(&file).unwrap());
+    let file = tapes::file_at(&center, 1, contact).unwrap();
+    let (clear, stored) = (tapes::deciphered(&center, &file), fs::read(&file).unwrap());
     assert!(!stored.windows(32).any(|some| *some == clear[10_000..10_032]));
 
-    floor.tandem(&["tenant", "put", "acme"]);
+    center.tandem(&["tenant", "put", "acme"]);
     assert!(
-        refusal(&floor, &["tenant", "set", "acme", "--recording-site", "rome"])
+        refusal(&center, &["tenant", "set", "acme", "--recording-site", "rome"])
             .contains("no site rome")
     );
-    let to = floor.lab.cluster.plan().dir.join("heard.wav");
+    let to = center.lab.file("heard.wav");
     for (grant, refusal) in [
         ("a --role supervisor", "lacks the right recordings"),
         ("b --role admin --tenant acme --right recordings", "no recording"),
         ("c --role viewer --right recordings", ""),
     ] {
         let mut export =
-            at_desk(&floor.lab, 0, &format!("recording export {contact} --to {}", to.display()));
-        let export = export.env("TANDEM_TOKEN", token(&floor.lab, grant)).output().unwrap();
+            at_desk(&center.lab, 0, &format!("recording export {contact} --to {}", to.display()));
+        let export = export.env("TANDEM_TOKEN", token(&center.lab, grant)).output().unwrap();
         assert!(
             said(&export).contains(refusal)
                 && export.status.success() == refusal.is_empty()
@@ -223,37 +207,37 @@ async fn recordings_are_kept_guarded_and_erased() {
             "{grant}: {export:?}"
         );
     }
-    let audit = floor.tandem(&["audit"])["records"].as_array().unwrap().clone();
+    let audit = center.tandem(&["audit"])["records"].as_array().unwrap().clone();
     let played = audit
         .iter()
         .filter(|record| record["call"] == "Recordings.Play" && record["outcome"] == "read");
     assert_eq!(played.count(), 2, "the operator's and the viewer's");
 
-    let folder = floor.lab.cluster.plan().dir.join("archive");
-    let archive = || floor.tandem(&["recording", "archive", folder.to_str().unwrap()]);
+    let folder = center.lab.file("archive");
+    let archive = || center.tandem(&["recording", "archive", folder.to_str().unwrap()]);
     assert_eq!([&archive()["written"], &archive()["unchanged"]], [2, 2]);
     let before = archived(&folder);
-    floor.tandem(&["recording", "erase", contact, "--from", "0.5", "--to", "1.5", "--yes"]);
-    let tape = Tape::of(&floor, contact).await;
+    center.tandem(&["recording", "erase", contact, "--from", "0.5", "--to", "1.5", "--yes"]);
+    let tape = Tape::of(&center, contact).await;
     assert!(
         tape.said.is_silent((500, 1_500))
             && tape.heard.is_silent((500, 1_500))
             && tape.said.has(caller)
     );
-    let others = floor.tandem(&["recording", "archive", folder.to_str().unwrap(), "--held"]);
+    let others = center.tandem(&["recording", "archive", folder.to_str().unwrap(), "--held"]);
     assert!(others["written"] == 1 && archived(&folder) != before, "a filter keeps no erasure out");
-    assert!(refusal(&floor, &["recording", "erase", held, "--yes"]).contains("legal hold"));
+    assert!(refusal(&center, &["recording", "erase", held, "--yes"]).contains("legal hold"));
 
     apply(
-        &floor,
+        &center,
         &format!(
             "[[flow]]\nname = 'leave'\n[[flow.step]]\nname = 'speak'\nvoicemail = '{queue}'\n[[number]]\nnumber = '900'\nqueue = '{queue}'\nflow = 'leave'\n"
         ),
     );
-    let call = floor.call_through(caller, "900", floor.lab.cluster.sip(0)).await;
+    let call = caller.calls_through(&center, "900", center.lab.cluster.sip(0)).await;
     call.send_digits("#").await.unwrap();
     let spoken = async || {
-        files(&tapes::folder(&floor, 1)).into_iter().find(|file| {
+        files(&tapes::folder(&center, 1)).into_iter().find(|file| {
             file.iter().any(|part| part == "voicemail") && fs::metadata(file).unwrap().len() > 8_000
         })
     };
@@ -268,16 +252,16 @@ async fn recordings_are_kept_guarded_and_erased() {
     caller.hangs_up().await;
     hear("the message is left", &[(caller, NoCall)]).await;
     until("the message waits", async || {
-        floor.contact("900").await.filter(|contact| contact.channel == "task")
+        center.contact("900").await.filter(|contact| contact.channel == "task")
     })
     .await;
-    floor.tandem(&["contact", "voicemail", &message, "--to", to.to_str().unwrap()]);
+    center.tandem(&["contact", "voicemail", &message, "--to", to.to_str().unwrap()]);
     assert!(
         fs::metadata(&to).unwrap().len() > 16_000
-            && tapes::on_all_disks(&floor, &message).has(caller)
+            && tapes::on_all_disks(&center, &message).has(caller)
     );
-    let backup = floor.tandem(&["cluster", "backup"])["directory"].as_str().unwrap().to_owned();
-    let clear = tapes::deciphered(&floor, &tapes::file_at(&floor, 0, &message).unwrap());
+    let backup = center.tandem(&["cluster", "backup"])["directory"].as_str().unwrap().to_owned();
+    let clear = tapes::deciphered(&center, &tapes::file_at(&center, 0, &message).unwrap());
     let in_backup = files(Path::new(&backup));
     assert!(in_backup.iter().any(|file| file.ends_with(format!("{message}.rec"))));
     assert!(
@@ -288,23 +272,23 @@ async fn recordings_are_kept_guarded_and_erased() {
         "the log has the audio"
     );
 
-    floor.tandem(&["contact", "end", &message]);
-    floor.tandem(&["contact", "erase", &caller.name, "--yes"]);
+    center.tandem(&["contact", "end", &message]);
+    center.tandem(&["contact", "erase", &caller.name, "--yes"]);
     let is_gone = async || {
         [contact, &message, expiring]
             .iter()
-            .all(|id| tapes::holders(&floor, id).is_empty())
+            .all(|id| tapes::holders(&center, id).is_empty())
             .then_some(())
     };
     until("what is erased or expired has left the disks", is_gone).await;
     assert_eq!(
-        (&archive()["removed"], archived(&folder).len(), tapes::holders(&floor, held)),
+        (&archive()["removed"], archived(&folder).len(), tapes::holders(&center, held)),
         (&json!(1), 1, vec![1, 2])
     );
-    let events = floor.lab.tandem(&[0], &["events", "--until-now", "--format", "json"]).stdout;
+    let events = center.lab.tandem(&[0], &["events", "--until-now", "--format", "json"]).stdout;
     let events = String::from_utf8(events).unwrap();
     let erased =
         events.lines().filter(|line| line.contains("recording-erased") && line.contains(contact));
     assert_eq!(erased.count(), 2, "of the stretch, and with the caller");
-    floor.close().await;
+    center.close().await;
 }

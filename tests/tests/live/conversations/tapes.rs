@@ -13,11 +13,8 @@ use chacha20poly1305::{
 };
 use serde_json::Value;
 
-use super::{
-    ears::{Person, until},
-    floor::Floor,
-};
-use crate::support::files;
+use super::ears::Person;
+use crate::support::{Center, check_pause, files, until};
 
 /// Samples that are judged together: a tenth of a second.
 const WINDOW: usize = 800;
@@ -66,13 +63,14 @@ pub(super) struct Tape {
 
 impl Tape {
     /// Waits until the recording of an ended call is stored, and exports it.
-    pub(super) async fn of(floor: &Floor, contact: &str) -> Self {
+    pub(super) async fn of(center: &Center, contact: &str) -> Self {
         let is_stored = async || {
-            (floor.tandem(&["recording", "show", contact])["state"] == "stored").then_some(())
+            (center.tandem(&["recording", "show", contact])["state"] == "stored").then_some(())
         };
         until("the recording is stored", is_stored).await;
-        let file = floor.lab.cluster.plan().dir.join("export.wav");
-        let shown = floor.tandem(&["recording", "export", contact, "--to", file.to_str().unwrap()]);
+        let file = center.lab.file("export.wav");
+        let shown =
+            center.tandem(&["recording", "export", contact, "--to", file.to_str().unwrap()]);
         let [said, heard] =
             ["1", "2"].map(|channel| sox(&[file.to_str().unwrap()], &["remix", channel]));
         assert_eq!(said.0.len() as u64, shown["length_ms"].as_u64().unwrap() * 8);
@@ -88,8 +86,9 @@ impl Tape {
             .collect()
     }
 
-    /// The longest time in which the recording has neither the caller's voice nor a mark that says why (V1).
-    pub(super) fn unexplained_ms(&self, caller: &Person) -> u64 {
+    /// Each second has the caller's voice, or a mark that says why not (V1). A phone that is held up leaves silence too.
+    pub(super) fn check_explained(&self, caller: &Person) {
+        assert!(self.said.has(caller), "{}", self.shown);
         let voiced = self.said.times_ms(caller).into_iter().map(|at| (at, at + WINDOW_MS));
         let end = self.shown["length_ms"].as_u64().unwrap();
         let mut known: Vec<_> = voiced
@@ -102,7 +101,7 @@ impl Tape {
         for (from, to) in known {
             (longest, until) = (longest.max(from.saturating_sub(until)), until.max(to));
         }
-        longest
+        check_pause("recorded without a voice or a mark", longest, 1_000);
     }
 }
 
@@ -122,13 +121,13 @@ fn sox(input: &[&str], effects: &[&str]) -> Track {
     Track(read.stdout.as_chunks().0.iter().map(|bytes| i16::from_le_bytes(*bytes)).collect())
 }
 
-pub(super) fn folder(floor: &Floor, site: usize) -> PathBuf {
-    floor.lab.cluster.places()[site].dir.join("data/recordings")
+pub(super) fn folder(center: &Center, site: usize) -> PathBuf {
+    center.lab.cluster.places()[site].dir.join("data/recordings")
 }
 
 /// A node's file of a contact.
-pub(super) fn file_at(floor: &Floor, site: usize, contact: &str) -> Option<PathBuf> {
-    let folder = folder(floor, site);
+pub(super) fn file_at(center: &Center, site: usize, contact: &str) -> Option<PathBuf> {
+    let folder = folder(center, site);
     folder
         .is_dir()
         .then(|| files(&folder))?
@@ -137,12 +136,12 @@ pub(super) fn file_at(floor: &Floor, site: usize, contact: &str) -> Option<PathB
 }
 
 /// The sites that have a file of a contact.
-pub(super) fn holders(floor: &Floor, contact: &str) -> Vec<usize> {
-    (0..3).filter(|site| file_at(floor, *site, contact).is_some()).collect()
+pub(super) fn holders(center: &Center, contact: &str) -> Vec<usize> {
+    (0..3).filter(|site| file_at(center, *site, contact).is_some()).collect()
 }
 
 /// All audio in a file, as mu-law, read by the format that `node/src/recordings/file.rs` describes.
-pub(super) fn deciphered(floor: &Floor, file: &Path) -> Vec<u8> {
+pub(super) fn deciphered(center: &Center, file: &Path) -> Vec<u8> {
     let open = |key: &[u8], aad: &[u8], sealed: &[u8]| {
         let (nonce, msg) = sealed.split_first_chunk::<24>()?;
         XChaCha20Poly1305::new_from_slice(key)
@@ -150,8 +149,7 @@ pub(super) fn deciphered(floor: &Floor, file: &Path) -> Vec<u8> {
             .decrypt(&XNonce::from(*nonce), Payload { msg, aad })
             .ok()
     };
-    let digits =
-        fs::read_to_string(floor.lab.cluster.plan().dir.join("certs/cluster.key")).unwrap();
+    let digits = fs::read_to_string(center.lab.file("certs/cluster.key")).unwrap();
     let cluster_key: Vec<u8> =
         (0..32).map(|at| u8::from_str_radix(&digits[2 * at..][..2], 16).unwrap()).collect();
     let (kind, contact) =
@@ -174,12 +172,12 @@ pub(super) fn deciphered(floor: &Floor, file: &Path) -> Vec<u8> {
 }
 
 /// Everything that any node's disk has of a contact.
-pub(super) fn on_all_disks(floor: &Floor, contact: &str) -> Track {
+pub(super) fn on_all_disks(center: &Center, contact: &str) -> Track {
     let audio: Vec<u8> = (0..3)
-        .filter_map(|site| file_at(floor, site, contact))
-        .flat_map(|file| deciphered(floor, &file))
+        .filter_map(|site| file_at(center, site, contact))
+        .flat_map(|file| deciphered(center, &file))
         .collect();
-    let raw = floor.lab.cluster.plan().dir.join("disks.ul");
+    let raw = center.lab.file("disks.ul");
     fs::write(&raw, audio).unwrap();
     sox(&["-t", "ul", "-r", "8000", "-c", "1", raw.to_str().unwrap()], &[])
 }

@@ -7,26 +7,26 @@ use super::{
         Hears::{Music, NoCall, Nobody},
         Person, hear, talk,
     },
-    floor::{Floor, Stand, Team, cases, side_by_side},
+    team::{Stand, Team, cases, open, side_by_side},
 };
-use crate::support::PATIENCE_MS;
+use crate::support::{Center, PATIENCE_MS};
 
 // Goal: a phone transfers to every kind of target, blindly and after a second call through any node;
 // NOTIFYs tell it the outcome, and a transfer that fails or is given up leaves the caller with the agent.
 #[tokio::test(flavor = "multi_thread")]
 async fn by_refer() {
-    let floor = Floor::open().await;
+    let center = open().await;
     side_by_side(cases![
-        blind_to_agents(&floor),
-        blind_to_queues_and_outside(&floor),
-        blind_and_in_vain(&floor),
-        attended(&floor, 0),
-        attended(&floor, 1),
-        attended(&floor, 2),
-        attended_without_waiting(&floor),
+        blind_to_agents(&center),
+        blind_to_queues_and_outside(&center),
+        blind_and_in_vain(&center),
+        attended(&center, 0),
+        attended(&center, 1),
+        attended(&center, 2),
+        attended_without_waiting(&center),
     ])
     .await;
-    floor.close().await;
+    center.close().await;
 }
 
 /// The codes of a call's NOTIFYs, when one has ended the subscription.
@@ -62,8 +62,8 @@ pub(super) async fn blind(caller: &Person, from: &Person, target: &str, to: &Per
     talk(&format!("{target} has answered"), caller, to, &[from]).await;
 }
 
-async fn blind_to_agents(floor: &Floor) {
-    let (team, _) = floor.talking().await;
+async fn blind_to_agents(center: &Center) {
+    let (team, _) = Team::talking(center).await;
     let (caller, amy, bob) = (&team.caller, &team.amy, &team.bob);
     let first = amy.call().await;
     blind(caller, amy, &bob.name, bob).await;
@@ -71,24 +71,24 @@ async fn blind_to_agents(floor: &Floor) {
     // Most phones hold the call before they transfer it.
     bob.call().await.hold().await.unwrap();
     blind(caller, bob, &team.amys.number, amy).await;
-    team.end(floor).await;
+    team.end(center).await;
 }
 
-async fn blind_to_queues_and_outside(floor: &Floor) {
-    let (team, _) = floor.talking().await;
+async fn blind_to_queues_and_outside(center: &Center) {
+    let (team, _) = Team::talking(center).await;
     let (caller, amy, bob) = (&team.caller, &team.amy, &team.bob);
-    floor.tandem(&["agent", "ready", &bob.name]);
+    center.tandem(&["agent", "ready", &bob.name]);
     blind(caller, amy, &team.bobs.queue, bob).await;
     blind(caller, bob, &team.amys.called, amy).await;
-    let outsider = floor.outsider(&team.amys.queue).await;
+    let outsider = Person::outsider(center, &team.amys.queue).await;
     blind(caller, amy, &outsider.name, &outsider).await;
     outsider.hangs_up().await;
     hear("the outsider hangs up", &[(caller, NoCall)]).await;
-    team.end(floor).await;
+    team.end(center).await;
 }
 
-async fn blind_and_in_vain(floor: &Floor) {
-    let (team, _) = floor.talking().await;
+async fn blind_and_in_vain(center: &Center) {
+    let (team, _) = Team::talking(center).await;
     let call = team.amy.call().await;
     call.transfer(&team.bobs.agent).await.unwrap();
     team.is("transfer", Stand::Ringing).await;
@@ -102,47 +102,47 @@ async fn blind_and_in_vain(floor: &Floor) {
     });
     told.await.unwrap();
     team.is("nobody has that name", Stand::Talking).await;
-    team.end(floor).await;
+    team.end(center).await;
 }
 
 /// Amy's phone holds the caller, and calls Bob through the node so many sites from hers.
-pub(super) async fn second_call(floor: &Floor, team: &Team, sites_away: usize) -> (Call, Call) {
+pub(super) async fn second_call(center: &Center, team: &Team, sites_away: usize) -> (Call, Call) {
     let first = team.amy.call().await;
     first.hold().await.unwrap();
     team.is("the phone holds", Stand::OnHold).await;
-    let node = Server::udp(floor.lab.cluster.sip((team.amys.site + sites_away) % 3));
+    let node = Server::udp(center.lab.cluster.sip((team.amys.site + sites_away) % 3));
     let plan = CallPlan { nodes: Some(vec![node]), ..CallPlan::to(&team.bobs.number) };
     let second = team.amy.places(team.amy.phone().call(plan).await.unwrap()).await;
     (first, second)
 }
 
-async fn attended(floor: &Floor, sites_away: usize) {
-    let (team, _) = floor.talking().await;
-    let (first, second) = second_call(floor, &team, sites_away).await;
+async fn attended(center: &Center, sites_away: usize) {
+    let (team, _) = Team::talking(center).await;
+    let (first, second) = second_call(center, &team, sites_away).await;
     team.bob_is_consulted("a second call").await;
     second.hang_up().await.unwrap();
     team.is("the second call ends", Stand::OnHold).await;
     first.resume().await.unwrap();
     team.is("the phone resumes", Stand::Talking).await;
 
-    let (first, second) = second_call(floor, &team, sites_away).await;
+    let (first, second) = second_call(center, &team, sites_away).await;
     team.bob_is_consulted("another second call").await;
     // RFC 5589 7.3: the phone holds the target too.
     second.hold().await.unwrap();
     first.transfer_replacing(&second).await.unwrap();
     succeeds(&team.amy, &first).await;
     team.is("REFER with Replaces", Stand::Transferred).await;
-    team.end(floor).await;
+    team.end(center).await;
 }
 
-async fn attended_without_waiting(floor: &Floor) {
-    let (team, _) = floor.talking().await;
-    let (first, second) = second_call(floor, &team, 1).await;
+async fn attended_without_waiting(center: &Center) {
+    let (team, _) = Team::talking(center).await;
+    let (first, second) = second_call(center, &team, 1).await;
     team.is("a second call", Stand::Ringing).await;
     first.transfer_replacing(&second).await.unwrap();
     team.is("REFER while Bob's phone rings", Stand::Ringing).await;
     team.bob.answers().await;
     succeeds(&team.amy, &first).await;
     team.is("Bob answers", Stand::Transferred).await;
-    team.end(floor).await;
+    team.end(center).await;
 }

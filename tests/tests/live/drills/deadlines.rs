@@ -181,7 +181,7 @@ async fn lose_in_phase(lab: &mut Lab, id: u64, kind: &str, phase: usize, loss: L
 }
 
 // Goal: when the runner or the majority is lost in any phase, the fault ends, the drill gets its verdict, and the center
-// works again. The seed chooses one case. TANDEM_DRILL=site-loss plays all cases of that drill.
+// works again. Each commit plays the next case. TANDEM_DRILL=site-loss plays all cases of that drill.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_loss_in_any_phase() {
     let cases = |kind: &'static str| {
@@ -191,7 +191,7 @@ async fn a_loss_in_any_phase() {
     let mut cases: Vec<_> = DRILLS.into_iter().flat_map(cases).collect();
     match std::env::var("TANDEM_DRILL") {
         Ok(word) => cases.retain(|(kind, ..)| *kind == word),
-        Err(_) => cases = vec![cases[usize::try_from(tandem_seed::seed()).unwrap() % cases.len()]],
+        Err(_) => cases = vec![cases[usize::try_from(tandem_seed::turn()).unwrap() % cases.len()]],
     }
     assert!(!cases.is_empty(), "TANDEM_DRILL names no drill");
     let mut lab = lab().await;

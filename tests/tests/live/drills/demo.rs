@@ -5,24 +5,17 @@ use std::{
     io::{BufRead, BufReader},
     os::unix::{fs::PermissionsExt, process::CommandExt},
     path::Path,
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
 };
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::{access::said, support::programs};
+use crate::{
+    access::said,
+    support::{Spawned, programs},
+};
 
 const NOBODY: u32 = 65_534;
-
-struct Demo(Child);
-
-impl Drop for Demo {
-    fn drop(&mut self) {
-        // It has ended, unless the test has failed.
-        self.0.kill().ok();
-        self.0.wait().unwrap();
-    }
-}
 
 // Goal: the one program runs the demo without root. Its console runs and stops a drill, and Ctrl-C leaves nothing behind.
 #[test]
@@ -37,7 +30,7 @@ fn a_newcomer_watches_a_city_fail() {
     }
     let mut command = Command::new(&program);
     command.arg("demo").env_clear().env("TMPDIR", &own).current_dir(&own).uid(NOBODY).gid(NOBODY);
-    let mut demo = Demo(command.stdout(Stdio::piped()).spawn().unwrap());
+    let mut demo = Spawned(command.stdout(Stdio::piped()).spawn().unwrap());
     let mut lines = BufReader::new(demo.0.stdout.take().unwrap()).lines().map(Result::unwrap);
     let mut after = |start: &str| {
         lines.find_map(|line| Some(line.strip_prefix(start)?.trim().to_owned())).expect(start)

@@ -175,7 +175,9 @@ async fn observing_test_calls_and_schedules() {
         Ok(operator(&lab, "drill list")["drills"][0]["verdict"] == "passed"
             && operator(&lab, "drill status")["drill"]["id"] == 2)
     };
-    until_phase(&lab, "return").await;
+    // Its phases are so short that a look may miss any of them.
+    let has_begun = async || Ok(operator(&lab, "drill status")["drill"]["id"] == 2);
+    lab.cluster.until("the scheduled drill has begun", has_begun).await.unwrap();
     lab.cluster.until("the scheduled drill has passed", has_passed).await.unwrap();
     let list = operator(&lab, "drill list");
     assert_eq!(list["drills"][0]["started_by"], "schedule weekly");

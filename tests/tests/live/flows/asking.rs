@@ -9,8 +9,8 @@ use tokio::{
 };
 
 use super::{
-    stage::{Script, Stage},
-    visitor::Keys,
+    script::Script,
+    visitor::{Keys, Visitor},
 };
 use crate::support::Lab;
 
@@ -21,7 +21,7 @@ name = "support"
 [[flow]]
 name = "lookup"
 step = [
-  { name = "lookup", ask = "PROGRAM/accounts", answers = { gold = "gold" }, otherwise = "wrong" },
+  { name = "lookup", ask = "PROGRAM/accounts", answers = { gold = "gold" }, otherwise = "wrong", timeout_ms = 30000 },
   { name = "gold", say = "gold" },
   { name = "wrong", hang_up = true },
 ]
@@ -54,19 +54,15 @@ async fn a_token_goes_through_a_proxy() {
     lab.put("ask", &format!("proxy = \"http://ada:p%40ss@{}\"", listener.local_addr().unwrap()));
     let (heads, mut proxied) = mpsc::unbounded_channel();
     tokio::spawn(proxy(listener, heads));
-    let stage = Stage::open(
-        lab,
-        Script { own: &[("gold", 300)], first_set: "", configuration: CONFIGURATION },
-    )
-    .await;
-    let (host, file) =
-        (stage.program.url().replace("https://", ""), stage.lab.cluster.plan().dir.join("token"));
+    let script = Script { own: &[("gold", 300)], first_set: "", configuration: CONFIGURATION };
+    let (center, program) = script.open(lab).await;
+    let (host, file) = (program.url().replace("https://", ""), center.lab.file("token"));
     fs::write(&file, "open-sesame\n").unwrap();
-    stage.tandem(&["host", "put", &host, "--token-file", file.to_str().unwrap()]);
+    center.tandem(&["host", "put", &host, "--token-file", file.to_str().unwrap()]);
 
-    let visitor = stage.call("8000", 0, Keys::Events).await;
+    let visitor = Visitor::calls(&center, "8000", 0, Keys::Events).await;
     visitor.hears("gold").await;
-    let [request] = stage.program.requests(&visitor.number).try_into().unwrap();
+    let [request] = program.requests(&visitor.number).try_into().unwrap();
     assert_eq!(
         (request.authorization.as_deref(), &request.body["tenant"]),
         (Some("Bearer open-sesame"), &"default".into())
@@ -78,5 +74,5 @@ async fn a_token_goes_through_a_proxy() {
     );
     assert!(!head.contains("sesame"), "{head}");
     visitor.is_hung_up_on().await;
-    stage.close().await;
+    center.close().await;
 }

@@ -1,38 +1,27 @@
 //! Callers in every kind of step outlive their node and their relay.
 
 use futures_util::{FutureExt, future::LocalBoxFuture};
-use tandem_chaos::{check::Allowances, cluster::Timing};
+use tandem_chaos::{check::Allowances, cluster::Timing, targets};
 use tandem_phone::{
     AnswerPolicy, Call, CallState, HeardPrompt, Phone, PhoneConfig, RunTime, SentAudio,
 };
 
 use super::{
-    stage::{Script, Stage, carrier},
+    program::Program,
+    script::{Script, messages, only_agent},
     visitor::{Keys, MUSIC, Visitor, spoken_ms},
 };
 use crate::{
-    conversations::{side_by_side, until},
-    support::{Lab, PATIENCE_MS},
+    conversations::side_by_side,
+    support::{Center, Lab, PATIENCE_MS, SITE, Victim, check_pause, steady, until},
 };
 
-/// The site where things die. Every caller is there.
-const SITE: usize = 1;
-const TIMING: Timing = Timing::BETWEEN_CITIES;
 const OUTSIDE: &str = "+441632960999";
 const PIN: &str = "7391";
 /// What callers typed and spoke has had this time to reach the log.
 const BEFORE_KILL_MS: u64 = 1_500;
 /// A relay may hold so much of a message that the log does not have yet.
 const UNCOMMITTED_MS_MAX: u64 = 1_000;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Victim {
-    Node,
-    Leader,
-    Relay,
-    /// Node and relay at once.
-    Host,
-}
 
 /// Where a caller is at the kill.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,20 +68,11 @@ const STEPS: [(Step, &str); 15] = [
     (Step::Rating, "*"),
 ];
 
-impl Victim {
-    fn takes_relay(self) -> bool {
-        matches!(self, Self::Relay | Self::Host)
-    }
-
-    fn takes_node(self) -> bool {
-        self != Self::Relay
-    }
-}
-
 /// Those whom callers may reach.
 struct Staff {
     amy: Phone,
     outsider: Phone,
+    program: Program,
 }
 
 struct Case {
@@ -102,6 +82,7 @@ struct Case {
     visitor: Visitor,
     /// Tells the rounds' messages apart.
     seed: u16,
+    allowed: Allowances,
 }
 
 // Goal: a node, the leader, a relay and a host are killed under callers in every kind of step. While the relay lives,
@@ -109,8 +90,8 @@ struct Case {
 // same key, a message keeps what was said, and nobody starts again.
 #[tokio::test(flavor = "multi_thread")]
 async fn flows_outlive_nodes_and_relays() {
-    let lab = Lab::prepare_with(TIMING);
-    lab.set("calls_max", &format!("calls_to = \"{}\"\ncalls_max", carrier(&lab, 200)));
+    let lab = Lab::prepare_with(steady(Timing::BETWEEN_CITIES));
+    lab.allow_calling_out();
     let script = Script {
         own: &[
             ("first", 400),
@@ -126,55 +107,54 @@ async fn flows_outlive_nodes_and_relays() {
                     thank-you no-input wrong-input",
         configuration: include_str!("kills.toml"),
     };
-    let mut stage = Stage::open(lab, script).await;
-    let outsider = PhoneConfig::new("outsider", OUTSIDE, carrier(&stage.lab, 200));
-    let outsider = stage.world.phone(outsider.with_policy(AnswerPolicy::ring())).await.unwrap();
-    let staff = Staff { amy: stage.agent("amy", "rated").await, outsider };
-    stage.tandem(&["agent", "login", "amy"]);
-    for (seed, victim) in
-        (0..).step_by(2).zip([Victim::Node, Victim::Leader, Victim::Relay, Victim::Host])
-    {
-        round(&mut stage, &staff, victim, seed).await;
+    let (mut center, program) = script.open(lab).await;
+    let outsider = PhoneConfig::new("outsider", OUTSIDE, center.lab.outside());
+    let outsider = center.world.phone(outsider.with_policy(AnswerPolicy::ring())).await.unwrap();
+    let staff = Staff { amy: only_agent(&mut center, "amy", "rated").await, outsider, program };
+    center.tandem(&["agent", "login", "amy"]);
+    for (seed, victim) in (0..).step_by(2).zip(Victim::ALL) {
+        round(&mut center, &staff, victim, seed).await;
     }
-    stage.close().await;
+    center.close().await;
 }
 
-async fn round(stage: &mut Stage, staff: &Staff, victim: Victim, seed: u16) {
-    stage.lab.lead_at(if victim == Victim::Leader { SITE } else { 0 }).await;
-    let mut cases = Vec::new();
+async fn round(center: &mut Center, staff: &Staff, victim: Victim, seed: u16) {
+    center.lab.lead_at(victim.leader()).await;
+    let (mut cases, allowed) = (Vec::new(), center.allowances());
     for (step, key) in STEPS {
         let keys = if step == Step::CollectByInfo { Keys::Info } else { Keys::Events };
-        cases.push(Case { step, key, victim, visitor: stage.call("100", SITE, keys).await, seed });
+        cases.push(Case {
+            step,
+            key,
+            victim,
+            visitor: Visitor::calls(center, "100", SITE, keys).await,
+            seed,
+            allowed,
+        });
     }
-    each(&cases, |case| case.prepare(stage, staff).boxed_local()).await;
+    each(&cases, |case| case.prepare(staff).boxed_local()).await;
     each(&cases, |case| case.enter(staff).boxed_local()).await;
     cases[0].visitor.goes_on_for(BEFORE_KILL_MS).await;
 
-    let (cluster, killed) = (&mut stage.lab.cluster, stage.world.now());
-    match victim {
-        Victim::Node | Victim::Leader => cluster.kill_node(SITE),
-        Victim::Relay => cluster.kill_relay(SITE),
-        Victim::Host => cluster.kill_site(SITE),
-    }
-    .unwrap();
-    each(&cases, |case| case.outlives(stage, staff, killed).boxed_local()).await;
+    let killed = center.world.now();
+    victim.dies(center);
+    each(&cases, |case| case.outlives(staff, killed).boxed_local()).await;
 
     // After all calls: a command holds up the other cases.
-    let messages = stage.messages("messages");
+    let messages = messages(center, "messages");
     let (_, message) = messages.iter().find(|(_, it)| spoken_ms(it, seed) > 0).expect("a message");
     let kept_ms = [spoken_ms(message, seed), spoken_ms(message, seed + 1)];
     println!("killed: {victim:?}; the message has {kept_ms:?} ms");
     if victim.takes_relay() {
-        assert!(kept_ms[0] >= BEFORE_KILL_MS - UNCOMMITTED_MS_MAX && kept_ms[1] >= 1_000);
+        let lost_ms = BEFORE_KILL_MS.saturating_sub(kept_ms[0]);
+        targets::check_ms("lost of the message", lost_ms, UNCOMMITTED_MS_MAX).unwrap();
+        assert!(kept_ms[1] >= 1_000);
     } else {
         assert!(kept_ms[0] >= BEFORE_KILL_MS + 1_000);
     }
     assert_eq!(messages.len(), usize::from(seed / 2 + 1));
     if matches!(victim, Victim::Node | Victim::Leader) {
-        let cluster = &mut stage.lab.cluster;
-        cluster.start_node(SITE).unwrap();
-        cluster.until_answers(SITE).await.unwrap();
-        cluster.until_up(&[0, 1, 2]).await.unwrap();
+        center.lab.bring_back(SITE).await;
     }
 }
 
@@ -191,7 +171,7 @@ async fn call_of(phone: &Phone, state: CallState) -> Call {
 
 impl Case {
     /// Takes those to their step who can stay there for as long as it takes.
-    async fn prepare(&self, stage: &Stage, staff: &Staff) {
+    async fn prepare(&self, staff: &Staff) {
         let visitor = &self.visitor;
         visitor.hears_out("first").await;
         if self.is_timed() {
@@ -202,10 +182,10 @@ impl Case {
             Step::Collect | Step::CollectByInfo => self.answers("10").await,
             Step::CollectLate => self.answers("").await,
             Step::Secret => self.answers(&PIN[..2]).await,
-            Step::Ask => self.is_asked_about(stage, 1).await,
+            Step::Ask => self.is_asked_about(staff, 1).await,
             Step::SecretAsk => {
                 self.answers(&format!("{PIN}#")).await;
-                self.is_asked_about(stage, 1).await;
+                self.is_asked_about(staff, 1).await;
             }
             Step::Music => drop(visitor.hears(MUSIC).await),
             Step::Transfer => drop(call_of(&staff.outsider, CallState::Ringing).await),
@@ -239,8 +219,8 @@ impl Case {
         self.visitor.types(digits).await;
     }
 
-    async fn is_asked_about(&self, stage: &Stage, times: usize) {
-        let asked = || stage.program.requests(&self.visitor.number).len() >= times;
+    async fn is_asked_about(&self, staff: &Staff, times: usize) {
+        let asked = || staff.program.requests(&self.visitor.number).len() >= times;
         until("the program is asked", async || asked().then_some(())).await;
     }
 
@@ -249,13 +229,15 @@ impl Case {
         if self.victim.takes_node() {
             self.visitor.until("a takeover", |report| report.takeovers > 0).await;
         }
-        let since = killed.plus_ms(100);
+        // The kill takes a while, and what the old relay has sent meanwhile must not count.
+        let last = self.visitor.report().await.media.last_audio_us;
+        let since = killed.max(last.unwrap_or(killed)).plus_ms(100);
         self.visitor.until("audio", |report| report.media.last_audio_us > Some(since)).await;
     }
 
-    async fn outlives(&self, stage: &Stage, staff: &Staff, killed: RunTime) {
+    async fn outlives(&self, staff: &Staff, killed: RunTime) {
         let (visitor, Self { step, victim, .. }) = (&self.visitor, self);
-        let wanted = self.goes_on(stage, staff, killed).await;
+        let wanted = self.goes_on(staff, killed).await;
         let heard = match step {
             Step::Announcement | Step::Music => visitor.hangs_up().await,
             _ => visitor.is_hung_up_on().await,
@@ -276,32 +258,25 @@ impl Case {
             }
         }
 
-        let allowed = Allowances::for_lease(TIMING.lease_ms, 1);
-        let gap_ms = report.media.gap_ms_max();
-        let mut said = format!("killed: {victim:?}, in {step:?}; no packet for {gap_ms} ms");
-        let next = report.media.prompts.iter().find(|it| it.from_us > killed);
+        let said = format!("killed: {victim:?}, in {step:?}");
+        let Allowances { gap_ms_max, relay_loss_gap_ms_max, .. } = self.allowed;
+        let target_ms = if victim.takes_relay() { relay_loss_gap_ms_max } else { gap_ms_max };
+        check_pause(&format!("{said}; no packet"), report.media.gap_ms_max(), target_ms);
         if victim.takes_relay() {
-            assert!(gap_ms <= allowed.relay_loss_gap_ms_max, "{said}");
             let is_silent = matches!(step, Step::Ask | Step::SecretAsk | Step::Transfer);
-            if let Some(next) = next.filter(|_| !is_silent) {
+            let next = report.media.prompts.iter().find(|prompt| prompt.from_us > killed);
+            if !is_silent && let Some(next) = next {
                 let again_ms = visitor.honest_ms(killed, next.from_us).await;
-                said += &format!("; hears {} after {again_ms} ms", next.name);
-                assert!(again_ms <= allowed.relay_loss_gap_ms_max, "{said}");
+                check_pause(&format!("{said}; until {}", next.name), again_ms, target_ms);
             }
-        } else {
-            assert!(gap_ms <= allowed.gap_ms_max, "{said}");
-            if *step == Step::Chain {
-                let pauses = report.media.prompts[2..].iter().map(|it| it.pause_before_ms);
-                let pause_ms = pauses.max().unwrap();
-                said += &format!("; between steps {pause_ms} ms");
-                assert!(pause_ms <= allowed.gap_ms_max, "{said}");
-            }
+        } else if *step == Step::Chain {
+            let pauses = report.media.prompts[2..].iter().map(|prompt| prompt.pause_before_ms);
+            check_pause(&format!("{said}; between steps"), pauses.max().unwrap(), target_ms);
         }
-        println!("{said}");
     }
 
     /// Does what a caller would, from the kill on. Returns what they must hear behind the first step.
-    async fn goes_on(&self, stage: &Stage, staff: &Staff, killed: RunTime) -> Option<String> {
+    async fn goes_on(&self, staff: &Staff, killed: RunTime) -> Option<String> {
         let (visitor, relay_lost) = (&self.visitor, self.victim.takes_relay());
         let either =
             |if_lost: &str, if_kept: &str| if relay_lost { if_lost } else { if_kept }.to_owned();
@@ -328,12 +303,12 @@ impl Case {
                 "long~ done".to_owned()
             }
             Step::Collect | Step::CollectByInfo | Step::CollectLate => {
-                self.collect(stage, killed).await
+                self.collect(staff, killed).await
             }
-            Step::Secret | Step::SecretAsk => self.secret(stage).await,
+            Step::Secret | Step::SecretAsk => self.secret(staff).await,
             Step::Ask => {
                 self.is_back(killed).await;
-                self.is_answered(stage).await;
+                self.is_answered(staff).await;
                 "done".to_owned()
             }
             Step::Announcement => {
@@ -372,7 +347,7 @@ impl Case {
         })
     }
 
-    async fn collect(&self, stage: &Stage, killed: RunTime) -> String {
+    async fn collect(&self, staff: &Staff, killed: RunTime) -> String {
         let visitor = &self.visitor;
         let is_late = self.step == Step::CollectLate;
         let is_doubted = self.step == Step::CollectByInfo && self.victim.takes_node();
@@ -393,12 +368,12 @@ impl Case {
         }
         visitor.types("1#").await;
         visitor.hears("done").await;
-        let [request] = stage.program.requests(&visitor.number).try_into().unwrap();
+        let [request] = staff.program.requests(&visitor.number).try_into().unwrap();
         assert_eq!(request.body["attributes"]["account"], "10001");
         wanted + " done"
     }
 
-    async fn secret(&self, stage: &Stage) -> String {
+    async fn secret(&self, staff: &Staff) -> String {
         let visitor = &self.visitor;
         let is_asking = self.step == Step::SecretAsk;
         if !is_asking {
@@ -410,10 +385,10 @@ impl Case {
             visitor.types(&format!("{PIN}#")).await;
         }
         if is_asking {
-            self.is_answered(stage).await;
+            self.is_answered(staff).await;
         }
         visitor.hears("done").await;
-        let request = stage.program.requests(&visitor.number).pop().unwrap();
+        let request = staff.program.requests(&visitor.number).pop().unwrap();
         let secrets: Vec<_> = request.body["secrets"].as_object().unwrap().values().collect();
         assert_eq!(secrets, [PIN]);
         if is_lost { "question interrupted question type-again done" } else { "question done" }
@@ -421,12 +396,12 @@ impl Case {
     }
 
     /// The slow program answers, once the next node has asked too.
-    async fn is_answered(&self, stage: &Stage) {
+    async fn is_answered(&self, staff: &Staff) {
         let times = 1 + usize::from(self.victim.takes_node());
-        self.is_asked_about(stage, times).await;
-        stage.program.release(&self.visitor.number);
+        self.is_asked_about(staff, times).await;
+        staff.program.release(&self.visitor.number);
         self.visitor.until("the end", |report| report.end.is_some()).await;
-        let requests = stage.program.requests(&self.visitor.number);
+        let requests = staff.program.requests(&self.visitor.number);
         assert_eq!(requests, vec![requests[0].clone(); times]);
     }
 

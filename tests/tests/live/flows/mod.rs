@@ -7,6 +7,6 @@ mod asking;
 mod journeys;
 mod kills;
 pub(crate) mod program;
+mod script;
 mod secrets;
-mod stage;
 mod visitor;

@@ -5,12 +5,12 @@ use std::{collections::BTreeMap, fs};
 use tandem_chaos::cluster::{Dress, Timing};
 
 use super::{
-    stage::{Script, Stage},
-    visitor::Keys,
+    program::Program,
+    script::Script,
+    visitor::{Keys, Visitor},
 };
 use crate::{
-    conversations::until,
-    support::{Lab, files, get},
+    support::{Center, Lab, files, get, until},
     telemetry::Collector,
 };
 
@@ -52,28 +52,27 @@ async fn secret_digits_are_nowhere() {
     let collector = Collector::start(&lab);
     let own = &[("account", 300), ("pin", 300), ("done", 300)];
     let script = Script { own, first_set: "type-again", configuration: CONFIGURATION };
-    let mut stage = Stage::open(lab, script).await;
+    let (mut center, program) = script.open(lab).await;
     let mut told = BTreeMap::new();
     let mut contacts = Vec::new();
     for (keys, open, secret) in PLANTED {
-        let contact = call(&mut stage, keys, open, secret, &mut told).await;
+        let contact = call(&mut center, &program, keys, open, secret, &mut told).await;
         contacts.push(contact);
     }
     let exported = async || (collector.text().matches("caller leg").count() >= 2).then_some(());
     until("the collector has the calls", exported).await;
     told.insert("collector".to_owned(), collector.text().into());
     for contact in &contacts {
-        ask_about(&stage, contact, "ended", &mut told);
+        ask_about(&center, contact, "ended", &mut told);
     }
     let events = ["events", "--until-now", "--from", "oldest", "--callers", "shown"];
     told.insert(
         "events".to_owned(),
-        stage.text(&[&events[..], &["--output", "json"]].concat()).into(),
+        center.text(&[&events[..], &["--output", "json"]].concat()).into(),
     );
-    stage.tandem(&["cluster", "backup", "planted"]);
-    stage.world.clone().stop(5_000).await.unwrap();
-    assert_eq!(stage.lab.cluster.end(), [""; 0]);
-    let dir = &stage.lab.cluster.plan().dir;
+    center.tandem(&["cluster", "backup", "planted"]);
+    center.stop_all().await;
+    let dir = &center.lab.cluster.plan().dir;
     for file in files(dir) {
         let name = file.strip_prefix(dir).unwrap().display().to_string();
         told.insert(name, fs::read(file).unwrap());
@@ -99,43 +98,44 @@ async fn secret_digits_are_nowhere() {
     assert!(found.values().flatten().any(|it| it.ends_with("key by key")));
     for target in ["tandem_node", "tandem_media_relay"] {
         let is_verbose = |line: &str| line.contains("DEBUG") && line.contains(target);
-        assert!(stage.lab.log(1).lines().any(is_verbose), "{target} does not log everything");
+        assert!(center.lab.log(1).lines().any(is_verbose), "{target} does not log everything");
     }
 }
 
 /// Returns the contact.
 async fn call(
-    stage: &mut Stage,
+    center: &mut Center,
+    program: &Program,
     keys: Keys,
     open: &str,
     secret: &str,
     told: &mut BTreeMap<String, Vec<u8>>,
 ) -> String {
     let site = if keys == Keys::Events { 2 } else { 1 };
-    let visitor = stage.call("100", site, keys).await;
+    let visitor = Visitor::calls(center, "100", site, keys).await;
     visitor.hears_out("account").await;
     visitor.types(&format!("{open}#")).await;
     visitor.hears_out("pin").await;
     visitor.types(secret).await;
     if keys == Keys::Info {
         visitor.goes_on_for(1_000).await;
-        stage.lab.cluster.kill_node(site).unwrap();
+        center.lab.cluster.kill_node(site).unwrap();
         visitor.hears_out("type-again").await;
         visitor.types(secret).await;
     }
     visitor.types("#").await;
     visitor.hears_out("done").await;
-    let [first, second] = stage.program.requests(&visitor.number).try_into().unwrap();
+    let [first, second] = program.requests(&visitor.number).try_into().unwrap();
     assert_eq!(first.body["secrets"]["pin"], secret);
     assert_eq!(second.body["attributes"], serde_json::json!({ "account": open, "name": "Ada" }));
     assert!(!second.body.to_string().contains(secret), "{}", second.body);
     let contact = first.body["contact"].as_str().unwrap().to_owned();
-    ask_about(stage, &contact, "waiting", told);
+    ask_about(center, &contact, "waiting", told);
     visitor.hangs_up().await;
     contact
 }
 
-fn ask_about(stage: &Stage, contact: &str, when: &str, told: &mut BTreeMap<String, Vec<u8>>) {
+fn ask_about(center: &Center, contact: &str, when: &str, told: &mut BTreeMap<String, Vec<u8>>) {
     let mut note =
         |what: &str, text: String| told.insert(format!("{what} {contact} {when}"), text.into());
     for form in ["table", "json"] {
@@ -148,11 +148,11 @@ fn ask_about(stage: &Stage, contact: &str, when: &str, told: &mut BTreeMap<Strin
         ] {
             note(
                 &format!("{} {form}", words.join(" ")),
-                stage.text(&[words, &["--output", form]].concat()),
+                center.text(&[words, &["--output", form]].concat()),
             );
         }
     }
-    let cluster = &stage.lab.cluster;
+    let cluster = &center.lab.cluster;
     let nodes = cluster.running().map(|site| cluster.metrics(site));
     for at in nodes.chain((0..3).map(|site| cluster.relay_metrics(site))) {
         note(&format!("metrics {at}"), get(at, "/metrics").unwrap().1);

@@ -3,11 +3,11 @@
 use std::cell::Cell;
 
 use tandem_phone::{
-    Call, CallReport, EndCause, Heard, HeardPrompt, RunTime, SentAudio,
+    Call, CallPlan, CallReport, EndCause, Heard, HeardPrompt, RunTime, SentAudio,
     media::{correlation, noise},
 };
 
-use crate::support::PATIENCE_MS;
+use crate::support::{Center, PATIENCE_MS};
 
 /// The prompt that plays in place of the tune.
 pub(super) const MUSIC: &str = "music";
@@ -31,7 +31,22 @@ pub(super) struct Visitor {
 }
 
 impl Visitor {
-    pub(super) fn new(call: Call, number: &str, keys: Keys) -> Self {
+    /// A silent caller from a number of their own, who is answered at this site.
+    pub(super) async fn calls(center: &Center, called: &str, site: usize, keys: Keys) -> Self {
+        let number = format!("+441632960{:03}", center.people.replace(center.people.get() + 1));
+        Self::calls_from(center, &number, called, site, keys).await
+    }
+
+    pub(super) async fn calls_from(
+        center: &Center,
+        number: &str,
+        called: &str,
+        site: usize,
+        keys: Keys,
+    ) -> Self {
+        let plan = CallPlan { sent: Some(SentAudio::Silence), ..CallPlan::to(called).from(number) };
+        let call = center.dial(keys as usize, center.lab.cluster.sip(site), plan).await;
+        call.wait_established(PATIENCE_MS).await.unwrap();
         Self { call, number: number.to_owned(), keys, passed: Cell::new(0) }
     }
 

@@ -4,7 +4,7 @@
 mod dashboards;
 mod faults;
 mod prometheus;
-mod rig;
+mod watched;
 
 use std::{
     collections::BTreeSet,

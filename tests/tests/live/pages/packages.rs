@@ -3,7 +3,7 @@
 
 use std::{fs, os::unix::fs::PermissionsExt, path::Path, process::Command};
 
-use crate::support::programs;
+use crate::support::{built, programs};
 
 /// Where the built programs are on each machine.
 pub(super) const BUILT: &str = "/usr/local/lib/tandem";
@@ -14,16 +14,16 @@ pub(super) const INSTALLED: &str = "Package: systemd\nStatus: install ok install
 
 /// Writes both packages into a folder, as `cargo xtask package` does.
 pub(super) fn make(version: &str, out: &Path) {
-    let (built, scripts) = (programs(), tempfile::tempdir().unwrap());
+    let (folder, scripts) = (programs(), tempfile::tempdir().unwrap());
     for name in ["tandem", "tandem-relay"] {
         // They are asked for their manual pages here, and run on the machines.
         let text = format!(
             "#!/bin/sh\n[ -d {BUILT} ] && exec {BUILT}/{name} \"$@\"\nexec '{}/{name}' \"$@\"\n",
-            built.display()
+            folder.display()
         );
         program(&scripts.path().join(name), &text);
     }
-    let mut xtask = Command::new(built.join("xtask"));
+    let mut xtask = Command::new(built().join("xtask"));
     xtask.args(["package", "--yes", "--version", version]);
     xtask.arg("--programs").arg(scripts.path()).arg("--out").arg(out);
     // It takes the folder above for the repository.

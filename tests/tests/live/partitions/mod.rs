@@ -3,7 +3,7 @@
 mod alone;
 mod cuts;
 mod firewall;
-mod floor;
 mod nat;
+mod seats;
 mod sites;
 mod slow_link;

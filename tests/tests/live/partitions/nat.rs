@@ -6,16 +6,16 @@ use tandem_chaos::{center::PASSWORD, cluster::LocalCluster};
 use tandem_phone::{AnswerPolicy, KeepAlive, PhoneConfig, Server, World, WorldOptions};
 use tokio::{runtime::Handle, task::block_in_place};
 
-use super::floor::{Floor, HOMES, Seat};
-use crate::support::PATIENCE_MS;
+use super::seats::{Seat, hire, open};
+use crate::support::{Center, HOMES, PATIENCE_MS};
 
 /// The one site whose node the phones know.
 const HOME: usize = 1;
 const AGENTS: usize = 4;
 
 /// The agents' phones, in a world of their own behind the NAT.
-async fn seats_behind_nat(floor: &Floor) -> (World, Vec<Seat>) {
-    let (host, [outside, inside]) = (floor.hosts.0.host(HOMES).unwrap(), floor.homes);
+async fn seats_behind_nat(center: &Center) -> (World, Vec<Seat>) {
+    let (host, [outside, inside]) = (center.lab.hosts().0.host(HOMES).unwrap(), center.lab.homes());
     // `random` gives each destination another port, which is the hardest kind of NAT.
     let rules = format!(
         "table ip home {{
@@ -30,6 +30,7 @@ async fn seats_behind_nat(floor: &Floor) -> (World, Vec<Seat>) {
     let runtime = Handle::current();
     let start = || runtime.block_on(World::start(WorldOptions::default()));
     let world = block_in_place(|| host.run_in(start)).unwrap().unwrap();
+    let agents = hire(center, &[HOME; AGENTS]).await;
     let mut phones = Vec::new();
     for (index, port) in (0..AGENTS).zip(6_000..) {
         let name = format!("agent{index:02}");
@@ -37,28 +38,28 @@ async fn seats_behind_nat(floor: &Floor) -> (World, Vec<Seat>) {
             keep_alive: KeepAlive::Options { every_ms: 1_000 },
             domain: Some("tandem".to_owned()),
             ..PhoneConfig::new(&name, &name, SocketAddr::new(inside, port))
-                .registering(PASSWORD, vec![Server::udp(floor.lab.cluster.sip(HOME))])
+                .registering(PASSWORD, vec![Server::udp(center.lab.cluster.sip(HOME))])
                 .with_policy(AnswerPolicy::answer_after(50))
         };
         let phone = world.phone(config).await.unwrap();
         phone.wait_registered(PATIENCE_MS).await.unwrap();
         phones.push(phone);
     }
-    (world, floor.seats_with(phones).await)
+    (world, Seat::at_phones(center, &agents, phones).await)
 }
 
 /// After their node has gone this way and come back, one agent holds and hangs up, one transfers, and one is told that
 /// the caller has hung up.
 async fn phones_stay_in_control(goes: fn(&mut LocalCluster)) {
-    let mut floor = Floor::start(&[HOME; AGENTS]).await;
-    let (homes, seats) = seats_behind_nat(&floor).await;
+    let mut center = open().await;
+    let (homes, seats) = seats_behind_nat(&center).await;
     let mut talks = Vec::new();
     for seat in &seats[..3] {
-        talks.push(floor.talk(2, seat).await);
+        talks.push(seat.talks(&center, 2).await);
     }
-    goes(&mut floor.lab.cluster);
-    floor.lab.until_lost(0).await;
-    floor.lab.cluster.start_node(HOME).unwrap();
+    goes(&mut center.lab.cluster);
+    center.lab.until_lost(0).await;
+    center.lab.cluster.start_node(HOME).unwrap();
     for talk in &talks {
         let back = talk.agent.wait_for(PATIENCE_MS, "a re-INVITE", |it| it.modifications_count > 0);
         back.await.unwrap();
@@ -71,7 +72,7 @@ async fn phones_stay_in_control(goes: fn(&mut LocalCluster)) {
     seats[3].answers(talks[1].caller.clone(), PATIENCE_MS).await;
     talks[2].is_ended_by(&talks[2].caller).await;
     homes.stop(5_000).await.unwrap();
-    floor.end().await;
+    center.close().await;
 }
 
 // Goal: phones behind NAT hold, transfer and hang up after their node was killed.

@@ -5,15 +5,12 @@ mod server;
 
 use std::{fs, net::SocketAddr};
 
-use tandem_chaos::{
-    center::{self, QueueSetup},
-    faults::{self, FaultKind},
-};
-use tandem_phone::{AnswerPolicy, Call, SentAudio, World, WorldOptions};
+use tandem_chaos::{center::QueueSetup, faults::FaultKind};
+use tandem_phone::{AnswerPolicy, Call, SentAudio, WorldOptions};
 
 use crate::{
     configuration::json,
-    support::{Lab, NUMBER, PATIENCE_MS, QUEUE, agents},
+    support::{Center, Lab, NUMBER, PATIENCE_MS, QUEUE, agents, until},
     telemetry::until_is,
 };
 use carrier::{AGENT_HZ, CARRIER_HZ, Carrier, DOMAIN, Got, PASSWORD, State, USER};
@@ -24,15 +21,30 @@ const OUTSIDE: &str = "+441632960777";
 /// Half a second of audio.
 const PACKETS: usize = 25;
 
-struct Rig {
-    lab: Lab,
-    world: World,
-    carrier: Carrier,
+async fn agent_hears_carrier(center: &Center, desk: &Call) {
+    let since = center.world.now();
+    let hears = async || {
+        let mixes = desk.mixes_since(since).await?;
+        Ok(mixes.iter().filter(|mix| mix.voices_hz == [CARRIER_HZ]).count() >= PACKETS)
+    };
+    center.lab.cluster.until("the agent hears the carrier", hears).await.unwrap();
 }
 
-impl Rig {
+/// Transfers the only contact to an outside number, through this site's node.
+fn transfer(center: &Center, site: usize) {
+    let contacts = json(&center.lab, &[site], &["contact", "list"]);
+    let id = contacts["contacts"][0]["id"].as_str().unwrap();
+    json(&center.lab, &[site], &["contact", "transfer", id, "--number", OUTSIDE]);
+}
+
+async fn until_metric(center: &Center, site: usize, name: &str, value: f64) {
+    let at = center.lab.cluster.metrics(site);
+    until_is(&center.lab, at, name, &["trunk=\"carrier\""], Some(value)).await;
+}
+
+impl Carrier {
     async fn until(&self, what: &str, holds: impl Fn(&State) -> bool) {
-        self.lab.cluster.until(what, async || Ok(holds(&self.carrier.state()))).await.unwrap();
+        until(what, async || holds(&self.state()).then_some(())).await;
     }
 
     /// The next request with this method, or response with this status, that the carrier gets.
@@ -42,35 +54,23 @@ impl Rig {
             method.or(got.message.code().map(|code| code.to_string())).as_deref() == Some(what)
         };
         self.until(what, |state| state.inbox.iter().any(is_it)).await;
-        let mut state = self.carrier.state();
+        let mut state = self.state();
         let place = state.inbox.iter().position(is_it).unwrap();
         state.inbox.remove(place).unwrap()
     }
 
-    async fn until_registered(&self, site: usize, server: usize) {
-        let contact = format!(
-            "<sip:{USER}@{}{}>",
-            self.lab.cluster.sip(site),
-            self.carrier.transport.parameter()
-        );
+    async fn until_registered(&self, center: &Center, site: usize, server: usize) {
+        let contact =
+            format!("<sip:{USER}@{}{}>", center.lab.cluster.sip(site), self.transport.parameter());
         self.until("one node is registered", |state| {
             state.bindings.iter().eq([(&contact, &server)])
         })
         .await;
     }
 
-    async fn agent_hears_carrier(&self, desk: &Call) {
-        let since = self.world.now();
-        let hears = async || {
-            let mixes = desk.mixes_since(since).await?;
-            Ok(mixes.iter().filter(|mix| mix.voices_hz == [CARRIER_HZ]).count() >= PACKETS)
-        };
-        self.lab.cluster.until("the agent hears the carrier", hears).await.unwrap();
-    }
-
-    async fn both_hear(&self, desk: &Call) {
-        self.agent_hears_carrier(desk).await;
-        let wanted = self.carrier.state().of_agent + PACKETS;
+    async fn both_hear(&self, center: &Center, desk: &Call) {
+        agent_hears_carrier(center, desk).await;
+        let wanted = self.state().of_agent + PACKETS;
         self.until("the carrier hears the agent", |state| state.of_agent >= wanted).await;
     }
 
@@ -84,23 +84,23 @@ impl Rig {
         more: &str,
         body: &str,
     ) {
-        let (at, (number, method)) = (self.carrier.address(0), cseq.split_once(' ').unwrap());
+        let (at, (number, method)) = (self.address(0), cseq.split_once(' ').unwrap());
         let is_refused = ["callback", "redirected"].contains(&call);
         let branch = if method == "ACK" && is_refused { "INVITE" } else { method };
-        let transport = self.carrier.transport.word().to_uppercase();
+        let transport = self.transport.word().to_uppercase();
         let head = format!(
             "{method} sip:{USER}@{node} SIP/2.0\nVia: SIP/2.0/{transport} {at};branch=z9hG4bK{call}{number}{branch}\n\
              Max-Forwards: 70\nFrom: <sip:{CALLER}@{DOMAIN}>;tag=near\nTo: {to}\nCall-ID: {call}\nCSeq: {cseq}\n{more}"
         );
-        self.carrier.send(0, node, &head, body).await;
+        self.send(0, node, &head, body).await;
     }
 
     /// The carrier calls the registered Contact, and acknowledges the reliable 183. Returns the dialog's To.
     async fn call_in(&self, node: SocketAddr, call: &str) -> String {
-        let (to, sdp) = (format!("<sip:{NUMBER}@{DOMAIN}>"), self.carrier.sdp());
+        let (to, sdp) = (format!("<sip:{NUMBER}@{DOMAIN}>"), self.sdp());
         self.request(node, call, "1 INVITE", &to, "Require: 100rel\n", &sdp).await;
         let progress = self.take("183").await.message;
-        self.carrier.speak_to(&progress);
+        self.speak_to(&progress);
         let to = progress.header("To").unwrap().to_owned();
         let rack = format!("RAck: {} 1 INVITE\n", progress.header("RSeq").unwrap());
         self.request(node, call, "2 PRACK", &to, &rack, "").await;
@@ -108,22 +108,10 @@ impl Rig {
         to
     }
 
-    /// Transfers the only contact to an outside number, through this site's node.
-    fn transfer(&self, site: usize) {
-        let contacts = json(&self.lab, &[site], &["contact", "list"]);
-        let id = contacts["contacts"][0]["id"].as_str().unwrap();
-        json(&self.lab, &[site], &["contact", "transfer", id, "--number", OUTSIDE]);
-    }
-
-    async fn until_metric(&self, site: usize, name: &str, value: f64) {
-        let at = self.lab.cluster.metrics(site);
-        until_is(&self.lab, at, name, &["trunk=\"carrier\""], Some(value)).await;
-    }
-
     /// The agent hangs up, and the carrier gets a BYE with credentials.
     async fn hang_up(&self, desk: &Call) {
         desk.hang_up().await.unwrap();
-        self.carrier.respond(&self.take("BYE").await, 200, "", "").await;
+        self.respond(&self.take("BYE").await, 200, "", "").await;
     }
 }
 
@@ -143,123 +131,118 @@ async fn a_carrier_speaks_tcp() {
 }
 
 async fn demand_everything(transport: Transport) {
-    let mut lab = Lab::prepare();
+    let lab = Lab::prepare();
     let [a, b, _, _] = lab.cluster.plan().sites[0].address.octets();
     let carrier = Carrier::start([a, b, 8], transport).await;
     lab.put("sip", &format!("name_servers = [\"{}\"]", carrier.name_server));
-    lab.cluster.found().await.unwrap();
+
     let options = WorldOptions { voices_hz: vec![CARRIER_HZ, AGENT_HZ], ..WorldOptions::default() };
-    let world = World::start(options).await.unwrap();
+    let mut center = Center::open_with(lab.found().await, options).await;
     let (agents, queues) = (agents(1), [QueueSetup::new(QUEUE, NUMBER, "english>=3")]);
-    center::configure(&lab.cluster, &queues, &agents).await.unwrap();
-    let phones =
-        center::phones(&lab.cluster, &world, &agents, &AnswerPolicy::answer_after(300)).await;
-    let phone = phones.unwrap().remove(0);
-    let file = lab.cluster.plan().dir.join("trunk-password");
+    center.staff(&queues, &agents, &AnswerPolicy::answer_after(300)).await;
+    let phone = center.phones[0].clone();
+    let file = center.lab.file("trunk-password");
     fs::write(&file, PASSWORD).unwrap();
-    let run = |lab: &Lab, line: &str| json(lab, &[0], &line.split(' ').collect::<Vec<_>>());
+
     // Health checks are rare, so that the call itself meets the dead address.
-    run(
-        &lab,
-        &format!(
-            "trunk put carrier --host {DOMAIN} --user {USER} --outbound --dialled-in to --check-every 3600 \
-             --returns-by both --transport {}",
-            transport.word()
-        ),
+    let words = format!(
+        "trunk put carrier --host {DOMAIN} --user {USER} --outbound --dialled-in to --check-every 3600 \
+         --returns-by both --transport {}",
+        transport.word()
     );
-    json(&lab, &[0], &["trunk", "password", "carrier", "--file", file.to_str().unwrap()]);
-    run(&lab, "trunk set carrier --register");
-    run(&lab, &format!("queue set-number {NUMBER} --answer by-agent"));
-    run(&lab, &format!("queue set {QUEUE} --outside-number +44"));
-    let mut rig = Rig { lab, world, carrier };
-    rig.until_registered(0, 0).await;
-    let tested = run(&rig.lab, "trunk test carrier");
+    center.run(&words);
+    center.tandem(&["trunk", "password", "carrier", "--file", file.to_str().unwrap()]);
+    center.run("trunk set carrier --register");
+    center.run(&format!("queue set-number {NUMBER} --answer by-agent"));
+    center.run(&format!("queue set {QUEUE} --outside-number +44"));
+
+    carrier.until_registered(&center, 0, 0).await;
+    let tested = center.run("trunk test carrier");
     let findings = tested["findings"].as_array().unwrap();
     let passed = |check: &str| {
         findings.iter().filter(|it| it["check"] == check && it["verdict"] == "passed").count()
     };
     assert_eq!(["dns", "reach", "registration"].map(passed), [3, 6, 1], "{tested}");
-    let (node, agent) = (rig.lab.cluster.sip(0), &agents[0].name);
+    let (node, agent) = (center.lab.cluster.sip(0), &agents[0].name);
     let at_carrier = format!("<sip:{OUTSIDE}@{DOMAIN}>");
 
-    let to = rig.call_in(node, "redirected").await;
-    rig.transfer(0);
-    assert_eq!(rig.take("302").await.message.header("Contact"), Some(at_carrier.as_str()));
-    rig.request(node, "redirected", "1 ACK", &to, "", "").await;
+    let to = carrier.call_in(node, "redirected").await;
+    transfer(&center, 0);
+    assert_eq!(carrier.take("302").await.message.header("Contact"), Some(at_carrier.as_str()));
+    carrier.request(node, "redirected", "1 ACK", &to, "", "").await;
 
-    let to = rig.call_in(node, "first").await;
-    rig.until("the caller hears music", |state| state.of_music >= PACKETS).await;
-    assert!(rig.carrier.state().inbox.iter().all(|got| got.message.code() != Some(200)));
-    run(&rig.lab, &format!("agent login {agent}"));
+    let to = carrier.call_in(node, "first").await;
+    carrier.until("the caller hears music", |state| state.of_music >= PACKETS).await;
+    assert!(carrier.state().inbox.iter().all(|got| got.message.code() != Some(200)));
+    center.run(&format!("agent login {agent}"));
     let desk = phone.wait_call(PATIENCE_MS).await.unwrap();
-    rig.take("200").await;
-    rig.request(node, "first", "1 ACK", &to, "", "").await;
+    carrier.take("200").await;
+    carrier.request(node, "first", "1 ACK", &to, "", "").await;
     let from = desk.invite_header("From").await.unwrap().unwrap();
     assert!(from.starts_with(&format!("\"{CALLER} ({QUEUE}, 0:")), "{from}");
     desk.send_audio(SentAudio::Tone { hz: AGENT_HZ }).await.unwrap();
-    rig.both_hear(&desk).await;
+    carrier.both_hear(&center, &desk).await;
     if transport == Transport::Tcp {
         // This carrier delivers calls only over the connection that has registered.
-        rig.carrier.state().bindings.clear();
+        carrier.state().bindings.clear();
     }
-    rig.carrier.servers[0].close_connections();
-    rig.until_registered(0, 0).await;
-    rig.both_hear(&desk).await;
-    run(&rig.lab, &format!("agent not-ready {agent}"));
-    rig.hang_up(&desk).await;
+    carrier.servers[0].close_connections();
+    carrier.until_registered(&center, 0, 0).await;
+    carrier.both_hear(&center, &desk).await;
+    center.run(&format!("agent not-ready {agent}"));
+    carrier.hang_up(&desk).await;
 
-    let to = rig.call_in(node, "callback").await;
-    let contacts = run(&rig.lab, "contact list");
-    run(&rig.lab, &format!("contact callback {}", contacts["contacts"][0]["id"].as_str().unwrap()));
-    rig.take("480").await;
-    rig.request(node, "callback", "1 ACK", &to, "", "").await;
-    rig.carrier.state().dead = Some(0);
-    run(&rig.lab, &format!("agent ready {agent}"));
+    let to = carrier.call_in(node, "callback").await;
+    let contacts = center.run("contact list");
+    center.run(&format!("contact callback {}", contacts["contacts"][0]["id"].as_str().unwrap()));
+    carrier.take("480").await;
+    carrier.request(node, "callback", "1 ACK", &to, "", "").await;
+    carrier.state().dead = Some(0);
+    center.run(&format!("agent ready {agent}"));
     let desk = phone.wait_call(PATIENCE_MS).await.unwrap();
-    let invite = rig.take("INVITE").await;
+    let invite = carrier.take("INVITE").await;
     assert_eq!(invite.message.header("To"), Some(format!("<sip:{CALLER}@{DOMAIN}>").as_str()));
-    assert!(invite.server == 1 && rig.carrier.state().invites_ignored > 0);
+    assert!(invite.server == 1 && carrier.state().invites_ignored > 0);
     desk.send_audio(SentAudio::Tone { hz: AGENT_HZ }).await.unwrap();
-    rig.carrier.respond(&invite, 183, "Require: 100rel\nRSeq: 1\n", &rig.carrier.sdp()).await;
-    rig.carrier.speak_to(&invite.message);
-    rig.carrier.respond(&rig.take("PRACK").await, 200, "", "").await;
-    rig.agent_hears_carrier(&desk).await;
-    assert_eq!(rig.carrier.state().of_agent, 0, "early media goes one way");
-    rig.carrier.respond(&invite, 200, "", "").await;
-    rig.both_hear(&desk).await;
-    rig.hang_up(&desk).await;
-    rig.until_registered(0, 1).await;
+    carrier.respond(&invite, 183, "Require: 100rel\nRSeq: 1\n", &carrier.sdp()).await;
+    carrier.speak_to(&invite.message);
+    carrier.respond(&carrier.take("PRACK").await, 200, "", "").await;
+    agent_hears_carrier(&center, &desk).await;
+    assert_eq!(carrier.state().of_agent, 0, "early media goes one way");
+    carrier.respond(&invite, 200, "", "").await;
+    carrier.both_hear(&center, &desk).await;
+    carrier.hang_up(&desk).await;
+    carrier.until_registered(&center, 0, 1).await;
 
-    rig.carrier.state().dead = None;
-    let to = rig.call_in(node, "referred").await;
+    carrier.state().dead = None;
+    let to = carrier.call_in(node, "referred").await;
     let desk = phone.wait_call(PATIENCE_MS).await.unwrap();
-    rig.take("200").await;
-    rig.request(node, "referred", "1 ACK", &to, "", "").await;
+    carrier.take("200").await;
+    carrier.request(node, "referred", "1 ACK", &to, "", "").await;
     desk.send_audio(SentAudio::Tone { hz: AGENT_HZ }).await.unwrap();
-    rig.both_hear(&desk).await;
-    faults::inject(&mut rig.lab.cluster, &rig.world, FaultKind::KillNode, 0).await.unwrap();
-    let takeover = rig.take("INVITE").await;
-    rig.carrier.respond(&takeover, 200, "", &rig.carrier.sdp()).await;
-    rig.until_registered(1, 0).await;
-    rig.both_hear(&desk).await;
-    rig.until_metric(1, "tandem_trunk_channels", 1.0).await;
-    rig.until_metric(1, "tandem_trunk_registered", 1.0).await;
-    rig.until_metric(1, "tandem_trunk_reachable", 2.0).await;
+    carrier.both_hear(&center, &desk).await;
+    center.fault(FaultKind::KillNode, 0).await;
+    let takeover = carrier.take("INVITE").await;
+    carrier.respond(&takeover, 200, "", &carrier.sdp()).await;
+    carrier.until_registered(&center, 1, 0).await;
+    carrier.both_hear(&center, &desk).await;
+    until_metric(&center, 1, "tandem_trunk_channels", 1.0).await;
+    until_metric(&center, 1, "tandem_trunk_registered", 1.0).await;
+    until_metric(&center, 1, "tandem_trunk_reachable", 2.0).await;
 
-    rig.transfer(1);
-    let refer = rig.take("REFER").await;
+    transfer(&center, 1);
+    let refer = carrier.take("REFER").await;
     assert_eq!(refer.message.header("Refer-To"), Some(at_carrier.as_str()));
-    rig.carrier.respond(&refer, 202, "", "").await;
+    carrier.respond(&refer, 202, "", "").await;
     let owner = SocketAddr::new(refer.from.ip(), node.port());
     let news = "Event: refer\nSubscription-State: terminated\nContent-Type: message/sipfrag\n";
-    rig.request(owner, "referred", "3 NOTIFY", &to, news, "SIP/2.0 200 OK\r\n").await;
-    assert_eq!(rig.take("200").await.message.header("CSeq"), Some("3 NOTIFY"));
-    rig.carrier.respond(&rig.take("BYE").await, 200, "", "").await;
-    rig.until_metric(1, "tandem_trunk_channels", 0.0).await;
+    carrier.request(owner, "referred", "3 NOTIFY", &to, news, "SIP/2.0 200 OK\r\n").await;
+    assert_eq!(carrier.take("200").await.message.header("CSeq"), Some("3 NOTIFY"));
+    carrier.respond(&carrier.take("BYE").await, 200, "", "").await;
+    until_metric(&center, 1, "tandem_trunk_channels", 0.0).await;
 
-    json(&rig.lab, &[1], &["trunk", "remove", "carrier"]);
-    rig.until("the Contact is removed", |state| state.bindings.is_empty()).await;
-    assert!((0..3).all(|site| !rig.lab.log(site).contains(PASSWORD)));
-    rig.world.stop(5_000).await.unwrap();
-    rig.lab.end();
+    json(&center.lab, &[1], &["trunk", "remove", "carrier"]);
+    carrier.until("the Contact is removed", |state| state.bindings.is_empty()).await;
+    assert!((0..3).all(|site| !center.lab.log(site).contains(PASSWORD)));
+    center.close().await;
 }

@@ -41,7 +41,8 @@ use tandem_routing::{
 
 use super::{
     ALL, FRA, LON,
-    scene::{Scene, rows},
+    books::{check_digests, rows},
+    people::{border, open_serving, until_alone, until_merged},
 };
 
 const USUAL_CONTACTS: u64 = 3_000;
@@ -248,19 +249,20 @@ async fn a_day_alone_merges() {
     let contacts = std::env::var("TANDEM_CONTACTS").map_or(USUAL_CONTACTS, |text| {
         text.parse::<u64>().expect("TANDEM_CONTACTS is a number of contacts")
     });
-    let mut scene = Scene::start(&[LON], &[("amy", LON, "english"), ("fay", FRA, "english")]).await;
-    let fra = scene.cluster().api(FRA).unwrap();
-    scene.border(LON, LinkState::Down);
-    scene.until_alone("after the cut", LON).await;
+    let mut center =
+        open_serving(&[LON], &[("amy", LON, "english"), ("fay", FRA, "english")]).await;
+    let fra = center.lab.cluster.api(FRA).unwrap();
+    border(&center, LON, LinkState::Down);
+    until_alone(&center, "after the cut", LON).await;
     let away = async || Ok(fra.status_local().await?.away_sites.len());
-    scene.until("the majority counts lon as away", 1_usize, away).await;
+    center.until_shows("the majority counts lon as away", 1_usize, away).await;
 
-    scene.floor.lab.cluster.kill_node(LON).unwrap();
-    let data = scene.cluster().places()[LON].dir.join("data");
+    center.lab.cluster.kill_node(LON).unwrap();
+    let data = center.lab.cluster.places()[LON].dir.join("data");
     tokio::task::spawn_blocking(move || Day::play(&data, contacts)).await.unwrap();
-    scene.floor.lab.cluster.start_node(LON).unwrap();
-    scene.until_alone("after its restart", LON).await;
-    let lon = scene.cluster().api(LON).unwrap();
+    center.lab.cluster.start_node(LON).unwrap();
+    until_alone(&center, "after its restart", LON).await;
+    let lon = center.lab.cluster.api(LON).unwrap();
     let mut left = unmerged(&lon).await.unwrap().expect("lon is still alone");
     assert!(left >= contacts, "lon has {left} contacts to merge, and {contacts} were played");
 
@@ -268,7 +270,7 @@ async fn a_day_alone_merges() {
     let deciding = tokio::spawn(keep_deciding(fra.clone(), Arc::clone(&is_over)));
     tokio::time::sleep(BASELINE).await;
     let repaired = Instant::now();
-    scene.border(LON, LinkState::Up);
+    border(&center, LON, LinkState::Up);
     // Only a standstill fails, so that a slow machine still prints its times.
     while left > 0 {
         let before = left;
@@ -276,11 +278,11 @@ async fn a_day_alone_merges() {
             left = unmerged(&lon).await?.unwrap_or(0);
             Ok(left < before)
         };
-        scene.until("the cluster has more of lon's contacts", true, has_moved).await;
+        center.until_shows("the cluster has more of lon's contacts", true, has_moved).await;
     }
     let all_in = Instant::now();
-    scene.until("lon's stint is over", None, async || unmerged(&lon).await).await;
-    scene.until_merged(&ALL).await;
+    center.until_shows("lon's stint is over", None, async || unmerged(&lon).await).await;
+    until_merged(&center, &ALL).await;
     let merged = Instant::now();
     is_over.store(true, Ordering::Relaxed);
     let decisions = deciding.await.unwrap();
@@ -296,18 +298,20 @@ async fn a_day_alone_merges() {
     print_latencies("during the whole merge", &decisions, &(repaired..merged));
 
     for node in ALL {
-        let (site, client) = (CITIES[node].0, scene.cluster().api(node).unwrap());
+        let (site, client) = (CITIES[node].0, center.lab.cluster.api(node).unwrap());
         let figures = async || {
-            let report = scene.tandem(node, "stats --by all")?;
+            let report = center.run_at(node, "stats --by all")?;
             let sum = |figure: &str| -> u64 {
                 rows(&report, "queues").map(|row| row[figure].as_u64().unwrap()).sum()
             };
             Ok(["offered", "answered", "handled"].map(sum))
         };
-        scene.until(&format!("{site} reports each contact once"), [contacts; 3], figures).await;
+        center
+            .until_shows(&format!("{site} reports each contact once"), [contacts; 3], figures)
+            .await;
         let records = async || count_records(&client).await;
-        scene.until(&format!("{site} has each record once"), [contacts; 2], records).await;
+        center.until_shows(&format!("{site} has each record once"), [contacts; 2], records).await;
     }
-    scene.check_digests().await;
-    scene.floor.end().await;
+    check_digests(&center).await;
+    center.close().await;
 }

@@ -1,30 +1,25 @@
-//! A center in which every case has agents, queues and a caller of its own.
+//! Every case has agents, queues and a caller of its own.
 
-use std::{cell::Cell, net::SocketAddr, panic::AssertUnwindSafe};
+use std::{net::SocketAddr, panic::AssertUnwindSafe};
 
 use futures_util::{
     FutureExt,
     future::{LocalBoxFuture, join_all},
 };
-use serde_json::Value;
 use tandem_chaos::{
     center::{self, PASSWORD, QueueSetup},
     cluster::Timing,
 };
 use tandem_phone::{
-    AnswerPolicy, AudioConfig, Call, CallPlan, Caller, KeepAlive, PhoneConfig, SentAudio, Server,
-    World, WorldOptions, media::VOICE_STEP_HZ,
+    AnswerPolicy, AudioConfig, Call, CallPlan, KeepAlive, PhoneConfig, SentAudio, Server,
+    WorldOptions, media::VOICE_STEP_HZ,
 };
-use tandem_proto::api::v1 as api;
 
 use super::ears::{
     Hears::{Music, NoCall, Nobody, Only},
-    Person, hear, talk, until,
+    Person, hear, talk,
 };
-use crate::{
-    configuration::json,
-    support::{Lab, PATIENCE_MS},
-};
+use crate::support::{Center, Lab, PATIENCE_MS, steady, until};
 
 /// Above the notes of the music.
 const VOICE_HZ_MIN: u16 = 1_300;
@@ -33,14 +28,6 @@ const VOICES: u16 = 50;
 const OUTSIDE_PREFIX: &str = "+441632";
 /// No phone stops ringing while a case waits for others.
 const RING_MS: u64 = 300_000;
-
-pub(super) struct Floor {
-    pub(super) lab: Lab,
-    pub(super) world: World,
-    trunk: Caller,
-    voices: Cell<u16>,
-    desks: Cell<u16>,
-}
 
 /// An agent's place: they alone serve a queue, and are signed in but not ready.
 pub(super) struct Desk {
@@ -77,56 +64,34 @@ pub(super) enum Stand {
     Transferred,
 }
 
-impl Floor {
-    /// Three sites with the default times, and a carrier that takes calls.
-    pub(super) async fn open() -> Self {
-        Self::open_with(|_| ()).await
-    }
+/// Three sites whose phones tell voices apart, and a carrier that takes calls.
+pub(super) async fn open() -> Center {
+    open_with(steady(Timing::BETWEEN_CITIES), |_| ()).await
+}
 
-    /// The same, with further settings.
-    pub(super) async fn open_with(set: impl FnOnce(&Lab)) -> Self {
-        let mut lab = Lab::prepare_with(Timing::BETWEEN_CITIES);
-        set(&lab);
-        lab.set("calls_max", &format!("calls_to = \"{}\"\ncalls_max", carrier(&lab)));
-        lab.put("sip", "country = \"44\"");
-        lab.cluster.found().await.unwrap();
-        let voices_hz = (0..VOICES).map(|index| VOICE_HZ_MIN + index * VOICE_STEP_HZ).collect();
-        let options = WorldOptions { voices_hz, ..WorldOptions::default() };
-        let world = World::start(options).await.unwrap();
-        json(&lab, &[0], &["tenant", "set", "default", "--break-reason", "1=lunch"]);
-        let trunk = center::trunk(&lab.cluster, &world, 0).await.unwrap();
-        Self { lab, world, trunk, voices: Cell::new(0), desks: Cell::new(0) }
-    }
+/// The same with another timing and further settings.
+pub(super) async fn open_with(timing: Timing, set: impl FnOnce(&Lab)) -> Center {
+    let lab = Lab::prepare_with(timing);
+    set(&lab);
+    lab.allow_calling_out();
+    lab.put("sip", "country = \"44\"");
+    let voices_hz = (0..VOICES).map(|index| VOICE_HZ_MIN + index * VOICE_STEP_HZ).collect();
+    let options = WorldOptions { voices_hz, ..WorldOptions::default() };
+    let center = Center::open_with(lab.found().await, options).await;
+    center.run("tenant set default --break-reason 1=lunch");
+    center
+}
 
-    pub(super) async fn close(self) {
-        self.world.stop(5_000).await.unwrap();
-        self.lab.end();
-    }
+fn voice_hz(center: &Center) -> u16 {
+    let index = center.people.replace(center.people.get() + 1);
+    assert!(index < VOICES, "too many people for one cluster");
+    VOICE_HZ_MIN + index * VOICE_STEP_HZ
+}
 
-    /// Runs a command that must succeed.
-    pub(super) fn tandem(&self, words: &[&str]) -> Value {
-        json(&self.lab, &self.lab.cluster.running().collect::<Vec<_>>(), words)
-    }
-
-    /// An address in the cluster's block: sites are the networks 1 to 3, and carriers 9.
-    pub(super) fn address(&self, network: usize, host: u8, port: u16) -> SocketAddr {
-        address(&self.lab, network, host, port)
-    }
-
-    /// Where outsiders' phones are.
-    pub(super) fn carrier(&self) -> SocketAddr {
-        carrier(&self.lab)
-    }
-
-    fn voice_hz(&self) -> u16 {
-        let index = self.voices.replace(self.voices.get() + 1);
-        assert!(index < VOICES, "too many people for one cluster");
-        VOICE_HZ_MIN + index * VOICE_STEP_HZ
-    }
-
-    pub(super) async fn desk(&self, name: &str, site: usize) -> Desk {
-        let index = self.desks.replace(self.desks.get() + 1);
-        let desk = Desk {
+impl Desk {
+    pub(super) async fn new(center: &Center, name: &str, site: usize) -> Self {
+        let index = center.desks.replace(center.desks.get() + 1);
+        let desk = Self {
             agent: format!("{name}{index}"),
             number: format!("{}", 100 + index),
             queue: format!("queue{index}"),
@@ -141,101 +106,110 @@ impl Floor {
             skills: Vec::new(),
             queues: vec![desk.queue.clone()],
         };
-        center::configure(&self.lab.cluster, &[queue], &[agent]).await.unwrap();
-        self.tandem(&["agent", "set", &desk.agent, "--number", &desk.number]);
-        self.tandem(&["agent", "login", &desk.agent, "--not-ready", "training"]);
+        center::configure(&center.lab.cluster, &[queue], &[agent]).await.unwrap();
+        center.tandem(&["agent", "set", &desk.agent, "--number", &desk.number]);
+        center.tandem(&["agent", "login", &desk.agent, "--not-ready", "training"]);
         desk
     }
+}
 
+impl Person {
     /// Somebody at a phone that is registered at this site and rings until they answer.
-    pub(super) async fn at_phone(&self, user: &str, site: usize) -> Person {
-        let nodes = (0..3).map(|step| Server::udp(self.lab.cluster.sip((site + step) % 3)));
+    pub(super) async fn at_phone(center: &Center, user: &str, site: usize) -> Self {
+        let nodes = (0..3).map(|step| Server::udp(center.lab.cluster.sip((site + step) % 3)));
         let config = PhoneConfig {
             keep_alive: KeepAlive::Options { every_ms: 2_000 },
             failover_after_ms: Some(4_000),
             domain: Some("tandem".to_owned()),
-            ..PhoneConfig::new(user, user, self.address(site + 1, 100, 0))
+            ..PhoneConfig::new(user, user, center.lab.address(site + 1, 100, 0))
                 .registering(PASSWORD, nodes.collect())
         };
-        let person = self.person(config).await;
+        let person = Self::with_phone(center, config).await;
         person.phone().wait_registered(PATIENCE_MS).await.unwrap();
         person
     }
 
     /// Somebody behind the carrier, whose name is their number; this queue's callers may reach them.
-    pub(super) async fn outsider(&self, queue: &str) -> Person {
-        self.tandem(&["queue", "set", queue, "--outside-number", OUTSIDE_PREFIX]);
-        let number = format!("{OUTSIDE_PREFIX}9600{:02}", self.voices.get());
-        self.person(PhoneConfig::new("outsider", &number, carrier(&self.lab))).await
+    pub(super) async fn outsider(center: &Center, queue: &str) -> Self {
+        center.tandem(&["queue", "set", queue, "--outside-number", OUTSIDE_PREFIX]);
+        let number = format!("{OUTSIDE_PREFIX}9600{:02}", center.people.get());
+        Self::with_phone(center, PhoneConfig::new("outsider", &number, center.lab.outside())).await
     }
 
-    pub(super) async fn person(&self, config: PhoneConfig) -> Person {
-        let (name, hz) = (config.user.clone(), self.voice_hz());
+    pub(super) async fn with_phone(center: &Center, config: PhoneConfig) -> Self {
+        let (name, hz) = (config.user.clone(), voice_hz(center));
         let audio = AudioConfig { sent: SentAudio::Tone { hz }, ..AudioConfig::default() };
         let config = PhoneConfig { audio, ..config.with_policy(AnswerPolicy::ring()) };
-        Person::new(&self.world, &name, hz, Some(self.world.phone(config).await.unwrap()))
+        Self::new(&center.world, &name, hz, Some(center.world.phone(config).await.unwrap()))
     }
 
     /// Somebody who will call.
-    pub(super) fn caller(&self) -> Person {
-        let number = format!("+4416329601{:02}", self.voices.get());
-        Person::new(&self.world, &number, self.voice_hz(), None)
+    pub(super) fn caller(center: &Center) -> Self {
+        let number = format!("+4416329601{:02}", center.people.get());
+        Self::new(&center.world, &number, voice_hz(center), None)
+    }
+
+    /// Restarts their phone. If it has gone to another node, it returns to that of this site.
+    pub(super) async fn returns_to(&self, center: &Center, site: usize) {
+        self.phone().power_off().await.unwrap();
+        self.phone().power_on().await.unwrap();
+        self.phone().wait_registered_at(center.lab.cluster.sip(site), PATIENCE_MS).await.unwrap();
     }
 
     /// They call a number through this address, and are answered.
-    pub(super) async fn call_through(&self, caller: &Person, called: &str, at: SocketAddr) -> Call {
-        caller.places(self.dial(caller, called, at).await).await
+    pub(super) async fn calls_through(
+        &self,
+        center: &Center,
+        called: &str,
+        at: SocketAddr,
+    ) -> Call {
+        self.places(self.dials_through(center, called, at).await).await
     }
 
     /// The same without waiting for an answer.
-    pub(super) async fn dial(&self, caller: &Person, called: &str, at: SocketAddr) -> Call {
-        let plan = CallPlan {
-            sent: Some(SentAudio::Tone { hz: caller.voice_hz }),
-            nodes: Some(vec![Server::udp(at)]),
-            ..CallPlan::to(called).from(&caller.name)
-        };
-        self.trunk.call(plan).await.unwrap()
-    }
-
-    /// The sites of the caller, Amy and Bob.
-    pub(super) async fn team(&self, [caller_site, amy_site, bob_site]: [usize; 3]) -> Team {
-        let (amys, bobs) = (self.desk("amy", amy_site).await, self.desk("bob", bob_site).await);
-        let amy = self.at_phone(&amys.agent, amy_site).await;
-        let bob = self.at_phone(&bobs.agent, bob_site).await;
-        Team { caller: self.caller(), amy, bob, caller_site, amys, bobs }
-    }
-
-    /// A team across three sites whose caller talks to Amy, and the contact's id.
-    pub(super) async fn talking(&self) -> (Team, String) {
-        let first = usize::from(self.desks.get() / 2);
-        let team = self.team([first % 3, (first + 1) % 3, (first + 2) % 3]).await;
-        let contact = team.connect(self).await;
-        (team, contact)
-    }
-
-    /// The live contact that called this number.
-    pub(super) async fn contact(&self, called: &str) -> Option<api::Contact> {
-        let node = self.lab.cluster.running().next().unwrap();
-        let api = self.lab.cluster.api(node).unwrap();
-        // After a linearizable reading, the node's own list is up to date.
-        api.status().await.unwrap();
-        let contacts = api.contacts().await.unwrap();
-        contacts.into_iter().find(|contact| contact.called == called)
+    pub(super) async fn dials_through(
+        &self,
+        center: &Center,
+        called: &str,
+        at: SocketAddr,
+    ) -> Call {
+        let sent = Some(SentAudio::Tone { hz: self.voice_hz });
+        center.dial(0, at, CallPlan { sent, ..CallPlan::to(called).from(&self.name) }).await
     }
 }
 
 impl Team {
-    /// The caller calls and talks to Amy; returns the contact's id.
-    pub(super) async fn connect(&self, floor: &Floor) -> String {
-        self.connect_through(floor, floor.lab.cluster.sip(self.caller_site)).await
+    /// The sites of the caller, Amy and Bob.
+    pub(super) async fn new(
+        center: &Center,
+        [caller_site, amy_site, bob_site]: [usize; 3],
+    ) -> Self {
+        let (amys, bobs) =
+            (Desk::new(center, "amy", amy_site).await, Desk::new(center, "bob", bob_site).await);
+        let amy = Person::at_phone(center, &amys.agent, amy_site).await;
+        let bob = Person::at_phone(center, &bobs.agent, bob_site).await;
+        Self { caller: Person::caller(center), amy, bob, caller_site, amys, bobs }
     }
 
-    pub(super) async fn connect_through(&self, floor: &Floor, at: SocketAddr) -> String {
-        floor.tandem(&["agent", "ready", &self.amys.agent]);
-        floor.call_through(&self.caller, &self.amys.called, at).await;
+    /// A team across three sites whose caller talks to Amy, and the contact's id.
+    pub(super) async fn talking(center: &Center) -> (Self, String) {
+        let first = usize::from(center.desks.get() / 2);
+        let team = Self::new(center, [first % 3, (first + 1) % 3, (first + 2) % 3]).await;
+        let contact = team.connect(center).await;
+        (team, contact)
+    }
+
+    /// The caller calls and talks to Amy; returns the contact's id.
+    pub(super) async fn connect(&self, center: &Center) -> String {
+        self.connect_through(center, center.lab.cluster.sip(self.caller_site)).await
+    }
+
+    pub(super) async fn connect_through(&self, center: &Center, at: SocketAddr) -> String {
+        center.tandem(&["agent", "ready", &self.amys.agent]);
+        self.caller.calls_through(center, &self.amys.called, at).await;
         self.amy.answers().await;
         self.is("answered", Stand::Talking).await;
-        floor.contact(&self.amys.called).await.expect("a contact").id
+        center.contact(&self.amys.called).await.expect("a contact").id
     }
 
     /// Waits until everybody hears what they should then.
@@ -281,11 +255,11 @@ impl Team {
     }
 
     /// The caller hangs up; no call and no contact stays, and no phone got an RTP number twice.
-    pub(super) async fn end(&self, floor: &Floor) {
+    pub(super) async fn end(&self, center: &Center) {
         self.caller.hangs_up().await;
         let people = [&self.caller, &self.amy, &self.bob];
         hear("the caller has hung up", &people.map(|person| (person, NoCall))).await;
-        let ended = async || floor.contact(&self.amys.called).await.is_none().then_some(());
+        let ended = async || center.contact(&self.amys.called).await.is_none().then_some(());
         until("the contact has ended", ended).await;
         for agent in [&self.amy, &self.bob] {
             for call in agent.phone().calls().await.unwrap() {
@@ -294,16 +268,6 @@ impl Team {
             }
         }
     }
-}
-
-fn address(lab: &Lab, network: usize, host: u8, port: u16) -> SocketAddr {
-    let [a, b, _, _] = lab.cluster.plan().sites[0].address.octets();
-    SocketAddr::from(([a, b, u8::try_from(network).unwrap(), host], port))
-}
-
-/// Where the nodes call out.
-fn carrier(lab: &Lab) -> SocketAddr {
-    address(lab, 9, 200, 5060)
 }
 
 /// Runs cases side by side, each to its end, and fails with the names of those that failed.
