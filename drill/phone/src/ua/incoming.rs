@@ -395,7 +395,13 @@ impl Core {
         let found = self.legs.values_mut().find(is_of).map(|leg| (leg.id, leg.incoming.take()));
         let tag = match &found {
             Some((id, _)) => self.legs.get(id).map(|leg| leg.local_tag.clone()),
-            None => None,
+            // A CANCEL that comes after the answer gets that answer's tag too (RFC 3261 9.2).
+            None => {
+                let call = call_key(&request.call_id, request.from.tag().unwrap_or_default());
+                let is_answered =
+                    |leg: &&Leg| leg.report.role == Role::Callee && leg.report.call == call;
+                self.legs.values().find(is_answered).map(|leg| leg.local_tag.clone())
+            }
         };
         let tag = tag.unwrap_or_else(|| self.dice.token());
         let response = Message::response(request, 200, "OK", Some(&tag));

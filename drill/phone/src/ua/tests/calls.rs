@@ -100,8 +100,12 @@ fn cancel() {
     let mut original = far.request_with(Method::Invite, cseq);
     far.branches = 0;
     original.push_first("Via", format!("SIP/2.0/UDP {NODE_A};branch=z9hG4bKfar-1"));
+    original.push_first("To", "<sip:1001@phone>");
     bench.receive(NODE_A, &cancel_of(&original));
-    assert_eq!(heads(&bench.sent()), ["200 CANCEL"]);
+    let response = bench.sent_one().message;
+    assert_eq!(head(&response), "200 CANCEL");
+    let tag = &bench.core.legs[&leg].local_tag;
+    assert!(response.header("To").is_some_and(|to| to.ends_with(tag)), "{response:?}");
     assert_eq!(bench.state(leg), CallState::Established);
 
     let mut bench = bench_with(AnswerPolicy::ring());
