@@ -64,7 +64,7 @@ async fn epochs_fence_old_owners() {
     let mut wanted = old.session(1, &phone, music());
     wanted.rtcp_mux = true;
     let address = old.put_done(wanted).await;
-    tokio::time::sleep(Duration::from_millis(300)).await;
+    phone.hears_more(15).await;
     let mut wanted = new.session(1, &phone, music());
     wanted.rtcp_mux = true;
     assert_eq!(new.put_done(wanted).await, address, "the same ports");
@@ -73,7 +73,7 @@ async fn epochs_fence_old_owners() {
         late.direction = Direction::Inactive.into();
         assert_eq!(old.put(late).await.outcome(), PutOutcome::RefusedEpoch);
         assert_eq!(old.remove(1).await, (false, None));
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        phone.hears_more(5).await;
     }
     let mut stale = new.session(1, &phone, music());
     stale.revision = 0;
@@ -119,6 +119,8 @@ async fn strangers_are_not_heard() {
         fixed.send(to_fixed, &audio(1, number));
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
+    agent.hears_number(49).await;
+    nat.hears_more(40).await;
     let counts = node.describe().await.counters.expect("counted");
     assert_eq!((counts.dropped_source, counts.received), (100, 51));
     assert_eq!(stranger.hang_up().packets.len(), 0, "nothing leaks to a stranger");

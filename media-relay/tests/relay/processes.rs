@@ -141,7 +141,7 @@ async fn outlives_its_node_and_ends_in_order() {
     // A refused call writes into the closed log.
     let mut operator = lab.caller(file.control, Role::Operator).await.expect("of this cluster");
     operator.client.retire(RetireRequest {}).await.expect_err("refused");
-    tokio::time::sleep(Duration::from_millis(200)).await;
+    phone.hears_more(10).await;
     assert_eq!(node.describe().await.sessions, 1);
     signal(&child, Signal::TERM);
     assert_eq!(exit_code(&mut child).await, Some(0));
@@ -274,15 +274,15 @@ async fn old_log_filters_work() {
 async fn orphans_end_by_themselves() {
     let lab = Lab::new();
     let mut settings = lab.settings("orphan");
-    settings.relay.orphan_exit_ms = 800;
+    settings.relay.orphan_exit_ms = 3_000;
     let mut relay = RelayProcess::start(&lab, &settings).await;
     let mut node = lab.node(relay.file.control).await;
-    for _ in 0..15 {
+    for _ in 0..40 {
         tokio::time::sleep(Duration::from_millis(100)).await;
         node.describe().await;
     }
     let listening = node.events().await.expect("a stream");
-    tokio::time::sleep(Duration::from_millis(1_500)).await;
+    tokio::time::sleep(Duration::from_secs(4)).await;
     assert_eq!(relay.child.try_wait().expect("a child"), None, "a node listens");
     drop(listening);
     assert_eq!(exit_code(&mut relay.child).await, Some(0));
@@ -303,7 +303,7 @@ async fn another_relay_continues_the_stream() {
         origin.elapsed_ms = began.elapsed().as_millis() as u64;
         origin.takeovers = takeovers;
         node.put_done(wanted).await;
-        tokio::time::sleep(Duration::from_millis(800)).await;
+        phone.hears_more(40).await;
         relay.kill();
         // Nobody notices a loss sooner than this. A taker within one frame of the last packet
         // would begin before that packet ends.

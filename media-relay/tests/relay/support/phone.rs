@@ -3,7 +3,7 @@
 use std::{
     net::{SocketAddr, UdpSocket},
     sync::{
-        Arc,
+        Arc, Mutex,
         atomic::{AtomicBool, Ordering},
     },
     thread,
@@ -21,7 +21,8 @@ use tandem_rtp::{
 pub(crate) struct Phone {
     socket: Arc<UdpSocket>,
     stop: Arc<AtomicBool>,
-    listener: Option<thread::JoinHandle<Vec<Vec<u8>>>>,
+    heard: Arc<Mutex<Recording>>,
+    listener: Option<thread::JoinHandle<()>>,
 }
 
 /// What a phone heard, in the order of arrival.
@@ -42,18 +43,37 @@ impl Phone {
         socket.set_read_timeout(Some(Duration::from_millis(20))).expect("set");
         let (socket, stop) = (Arc::new(socket), Arc::new(AtomicBool::new(false)));
         let (hearing, stopping) = (Arc::clone(&socket), Arc::clone(&stop));
+        let heard = Arc::new(Mutex::new(Recording { packets: Vec::new() }));
+        let recording = Arc::clone(&heard);
         let listener = thread::spawn(move || {
-            let mut heard = Vec::new();
             let mut buffer = [0; 2_048];
+            let mut hear = || {
+                // An error is the timeout, or says that nothing is left.
+                let Ok((len, _)) = hearing.recv_from(&mut buffer) else { return false };
+                recording.lock().expect("unpoisoned").packets.push(buffer[..len].to_vec());
+                true
+            };
             while !stopping.load(Ordering::Acquire) {
-                // An error is the timeout: time to look whether to stop.
-                if let Ok((len, _)) = hearing.recv_from(&mut buffer) {
-                    heard.push(buffer[..len].to_vec());
-                }
+                hear();
             }
-            heard
+            // What came while this thread waited for a processor was heard too.
+            hearing.set_nonblocking(true).expect("set");
+            while hear() {}
         });
-        Self { socket, stop, listener: Some(listener) }
+        Self { socket, stop, heard, listener: Some(listener) }
+    }
+
+    /// Waits for so many more packets of audio, however long a busy machine takes for them.
+    pub(crate) async fn hears_more(&self, packets: usize) {
+        let count = || self.heard.lock().expect("unpoisoned").rtp().count();
+        let wanted = count() + packets;
+        super::until_now("the phone hears more audio", || count() >= wanted).await;
+    }
+
+    /// Waits for this packet of a speaking phone.
+    pub(crate) async fn hears_number(&self, number: u32) {
+        let has_come = || self.heard.lock().expect("unpoisoned").numbers().contains(&number);
+        super::until_now(&format!("the phone hears packet {number}"), has_come).await;
     }
 
     pub(crate) fn address(&self) -> SocketAddr {
@@ -64,7 +84,8 @@ impl Phone {
     pub(crate) fn hang_up(mut self) -> Recording {
         thread::sleep(Duration::from_millis(100));
         self.stop.store(true, Ordering::Release);
-        let packets = self.listener.take().expect("listening").join().expect("no panic");
+        self.listener.take().expect("listening").join().expect("no panic");
+        let packets = std::mem::take(&mut self.heard.lock().expect("unpoisoned").packets);
         Recording { packets }
     }
 

@@ -39,7 +39,8 @@ fn a_fast_clock_is_fast() {
     clock.set(Setting { offset_ms: 0, rate_permille: 100_000 }).unwrap();
     let mut puppet = Puppet::start(clock.wrap(Puppet::invocation()));
     let first = puppet.times();
-    std::thread::sleep(Duration::from_millis(200));
+    // Long enough that a stall between the readings of the two clocks hardly changes the ratio.
+    std::thread::sleep(Duration::from_secs(2));
     let second = puppet.times();
     let rate = (second.wall_ms - first.wall_ms) / (second.monotonic_ms - first.monotonic_ms);
     assert!((80..120).contains(&rate), "{rate}");

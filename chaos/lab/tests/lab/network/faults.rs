@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 
 use tandem_lab::wan::{Filter, LinkSettings, LinkState, Loss, Party, Share};
 
-use super::support::{Echo, answered, counters, eventually, lab_of, party, ping, socket};
+use super::support::{Echo, answered, are_lost, counters, eventually, lab_of, party, ping, socket};
 
 /// A cut of one direction stops exactly that direction, and healing brings it back.
 #[test]
@@ -18,7 +18,7 @@ fn a_link_is_cut_one_way_and_healed() {
 
     let down = LinkSettings { state: LinkState::Down, ..LinkSettings::default() };
     lab.router().set(&party("b"), &party("a"), &down).unwrap();
-    assert_eq!(answered(&ping(&from_a, b.address, 3, 100)), 0);
+    assert!(are_lost(&from_a, b.address, 3, 100));
     assert_eq!(answered(&ping(&from_a, c.address, 3, 100)), 3);
     assert_eq!(counters(&lab, "a", "b").delivered, 8, "the other direction went on");
     assert_eq!(counters(&lab, "b", "a").dropped.down, 3);
@@ -36,8 +36,8 @@ fn a_host_is_isolated() {
     let b = Echo::start(lab.host("b").unwrap());
     let c = Echo::start(lab.host("c").unwrap());
     lab.router().isolate(&party("a")).unwrap();
-    assert_eq!(answered(&ping(&from_a, b.address, 2, 100)), 0);
-    assert_eq!(answered(&ping(&from_b, a.address, 2, 100)), 0);
+    assert!(are_lost(&from_a, b.address, 2, 100));
+    assert!(are_lost(&from_b, a.address, 2, 100));
     assert_eq!(answered(&ping(&from_b, c.address, 5, 100)), 5);
     lab.router().rejoin(&party("a")).unwrap();
     assert_eq!(answered(&ping(&from_a, b.address, 5, 100)), 5);
@@ -84,7 +84,7 @@ fn an_mtu_hole_swallows_long_packets() {
     let b = Echo::start(lab.host("b").unwrap());
     let ip_and_udp = 28;
     assert_eq!(answered(&ping(&from_a, b.address, 5, 1_300 - ip_and_udp)), 5);
-    assert_eq!(answered(&ping(&from_a, b.address, 3, 1_301 - ip_and_udp)), 0);
+    assert!(are_lost(&from_a, b.address, 3, 1_301 - ip_and_udp));
     assert_eq!(counters(&lab, "a", "b").dropped.filtered, 3);
 }
 
@@ -98,7 +98,7 @@ fn a_blocked_port_is_silent() {
     let filter = Filter { port: Some(blocked.address.port()), ..Filter::default() };
     let settings = LinkSettings { filters: vec![filter], ..LinkSettings::default() };
     lab.router().set(&party("a"), &party("b"), &settings).unwrap();
-    assert_eq!(answered(&ping(&from_a, blocked.address, 2, 100)), 0);
+    assert!(are_lost(&from_a, blocked.address, 2, 100));
     assert_eq!(answered(&ping(&from_a, open.address, 5, 100)), 5);
 }
 

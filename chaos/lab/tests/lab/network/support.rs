@@ -44,7 +44,7 @@ pub(crate) fn counters(lab: &Lab, from: &str, to: &str) -> LinkCounters {
 /// A socket of a host at an address of its own.
 pub(crate) fn socket_at(host: &Host, address: IpAddr) -> UdpSocket {
     let socket = host.run_in(|| UdpSocket::bind((address, 0))).unwrap().unwrap();
-    socket.set_read_timeout(Some(LOST_AFTER)).unwrap();
+    socket.set_read_timeout(Some(PATIENCE)).unwrap();
     socket
 }
 
@@ -118,6 +118,14 @@ pub(crate) fn ping(
         }
     };
     (0..count).map(&mut round_trip).collect()
+}
+
+/// True when none of so many packets comes back. Only this waits briefly, which a busy machine cannot make fail.
+pub(crate) fn are_lost(socket: &UdpSocket, to: SocketAddr, count: usize, len: usize) -> bool {
+    socket.set_read_timeout(Some(LOST_AFTER)).unwrap();
+    let round_trips = ping(socket, to, count, len);
+    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    answered(&round_trips) == 0
 }
 
 pub(crate) fn answered(round_trips: &[Option<Duration>]) -> usize {
