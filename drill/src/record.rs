@@ -132,9 +132,10 @@ impl Recorder {
         for (facts, call, left_us) in callers {
             let report = call.report().await.context("a caller's report")?;
             let own = (report.started_us, report.sender_tag);
-            tags.entry(facts.number).or_default().push(own);
+            tags.entry(facts.number.clone()).or_default().push(own);
             evidence.callers.push(CallerLeg {
                 person: facts.person,
+                number: facts.number,
                 line: facts.line,
                 site: facts.site,
                 left_us,

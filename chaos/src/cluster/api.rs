@@ -11,7 +11,7 @@ use tonic::{
 
 use crate::rpc::{
     agents_client::AgentsClient, cluster_client::ClusterClient, contacts_client::ContactsClient,
-    queues_client::QueuesClient, sites_client::SitesClient,
+    events_client::EventsClient, queues_client::QueuesClient, sites_client::SitesClient,
 };
 
 /// Role name of nodes in certificates.
@@ -224,6 +224,27 @@ impl Api {
         let request =
             api::ListContactsRequest { consistency: LOCAL, limit: 10_000, ..<_>::default() };
         Ok(done(ContactsClient::new(self.channel.clone()).list(request)).await?.contacts)
+    }
+
+    /// All events that this node keeps, with callers' numbers, up to what was committed before the call.
+    ///
+    /// # Errors
+    /// What the node says.
+    pub async fn events(&self) -> Result<Vec<api::Event>> {
+        // The feed ends at what the node has applied, and a linearizable reading lets it catch up.
+        self.status().await?;
+        let request = api::WatchEventsRequest {
+            start: api::EventStart::Oldest.into(),
+            end: api::EventEnd::Now.into(),
+            caller_numbers: api::CallerNumbers::Shown.into(),
+            ..<_>::default()
+        };
+        let mut batches = done(EventsClient::new(self.channel.clone()).watch(request)).await?;
+        let mut events = Vec::new();
+        while let Some(batch) = done(async { batches.message().await.map(Response::new) }).await? {
+            events.extend(batch.events);
+        }
+        Ok(events)
     }
 
     /// One contact, live or ended.

@@ -40,6 +40,15 @@ impl Timing {
         lease_margin_ms: 10,
     };
 
+    /// Shows that nobody waits for a lease: whoever does is seconds late, which no busy machine explains.
+    pub const LONG_LEASE: Self = Self {
+        heartbeat_ms: 50,
+        election_min_ms: 150,
+        election_max_ms: 300,
+        lease_ms: 6_000,
+        lease_margin_ms: 100,
+    };
+
     /// For nodes as far from each other as the world allows, or behind bad links.
     pub const FAR: Self = Self {
         heartbeat_ms: 100,

@@ -36,8 +36,10 @@ use crate::{
     center::{self, AgentSetup},
     check::{Allowances, Evidence, Judgement, judge},
     cluster::{LocalCluster, Plan, Timing},
+    evidence,
     folder::RunFolder,
     ports,
+    pressure::Pressure,
     record::Recorder,
     report::{self, Run},
     scene::{self, Board, Crowd, LINES, NUMBERS, Note, Watch},
@@ -103,6 +105,11 @@ pub fn judge_again(file: &Path) -> ExitCode {
         });
     match evidence {
         Ok(evidence) => {
+            if evidence.log.is_empty() {
+                eprintln!(
+                    "This evidence has no log, so a caller who was passed during a takeover counts as an order inversion."
+                );
+            }
             let allowances = Allowances::for_lease(Timing::default().lease_ms, ROUND_TRIP_MS);
             let judgement = judge(&evidence, &allowances);
             println!("{}", verdict::table(&judgement));
@@ -204,11 +211,15 @@ async fn watched(
         trunks.push(center::trunk(cluster, world, site).await?);
     }
     let sites = cluster.plan().sites.iter().map(|site| site.name.clone()).collect();
+    let pressure = Pressure::from_now();
     let began = Instant::now();
     let mut crowd = Crowd::start(&pace.callers, trunks.clone(), sites, &recorder, board);
     let crowd = &mut crowd;
     Story { cluster, world, recorder: &recorder, board, pace, crowd, began }.tell().await?;
-    Ok((world.clone(), trunks, Evidence { is_announcing: true, ..recorder.evidence().await? }))
+    let mut evidence = evidence::gather(cluster, &recorder).await?;
+    evidence.is_announcing = true;
+    evidence.processor_wait_percent = pressure.wait_percent();
+    Ok((world.clone(), trunks, evidence))
 }
 
 /// Judges, writes evidence and report, and says the result.

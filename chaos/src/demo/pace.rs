@@ -1,4 +1,4 @@
-//! The demo's time table: who calls when, talks for how long, and when the faults come.
+//! The demo's time table: who calls when, talks for how long, and when the faults come at the earliest.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ pub(super) struct Pace {
     pub(super) kill_site_at: Duration,
     /// It is started again.
     pub(super) restart_site_at: Duration,
-    /// Everybody must have been served by then.
+    /// Everybody must have been served by then, unless the line still moves.
     pub(super) end_max: Duration,
 }
 

@@ -8,6 +8,7 @@ use tokio::time::{self, Instant};
 
 use super::pace::Pace;
 use crate::{
+    check::{Allowances, Evidence, conversations, is_open, losses::losses},
     cluster::LocalCluster,
     faults::{self, Fault, FaultKind},
     record::Recorder,
@@ -18,6 +19,8 @@ use crate::{
 pub(super) const PHASES: usize = Step::ALL.len();
 /// The cluster must show a fault within this time.
 const SEEN_WITHIN: Duration = Duration::from_secs(30);
+/// The reports of all calls cost the phones some time.
+const ASK_PHONES_EVERY: Duration = Duration::from_millis(500);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 /// The phases, in their order.
@@ -139,6 +142,7 @@ impl Story<'_> {
 
     async fn kill_leader(&mut self) -> Result<usize> {
         self.until(self.pace.kill_leader_at).await?;
+        self.until_ready_for_a_loss().await?;
         let leader = self.cluster.leader().await?;
         let name = self.name(leader);
         self.phase(Step::KillLeader, &name);
@@ -150,6 +154,7 @@ impl Story<'_> {
 
     async fn kill_site(&mut self, site: usize) -> Result<()> {
         self.until(self.pace.kill_site_at).await?;
+        self.until_ready_for_a_loss().await?;
         let name = self.name(site);
         self.phase(Step::KillSite, &name);
         self.make(FaultKind::KillSite, site).await
@@ -157,6 +162,8 @@ impl Story<'_> {
 
     async fn restart(&mut self, site: usize, at: Duration) -> Result<()> {
         self.until(at).await?;
+        // A node that is back too early would hide that nobody else took its calls.
+        self.until_phones_show("the survivors have all calls", are_taken_over).await?;
         self.make(FaultKind::StartNode, site).await
     }
 
@@ -224,6 +231,26 @@ impl Story<'_> {
         sites.rfind(|index| fits(*index, Some(leader))).context("no such site")
     }
 
+    /// A loss needs all three votes before it, and shows nothing unless somebody talks.
+    async fn until_ready_for_a_loss(&mut self) -> Result<()> {
+        let sites: Vec<usize> = (0..self.cluster.places().len()).collect();
+        self.cluster.until_up(&sites).await?;
+        self.until_phones_show("somebody talks", somebody_talks).await
+    }
+
+    /// Waits for a state of the calls. If it does not come, the story goes on, so that the checkers can name the cause.
+    async fn until_phones_show(&mut self, what: &str, holds: fn(&Evidence) -> bool) -> Result<()> {
+        let deadline = Instant::now() + SEEN_WITHIN;
+        while self.crowd.open() > 0 && !holds(&self.recorder.evidence().await?) {
+            if Instant::now() > deadline {
+                self.board.note(format!("waited in vain until {what}"));
+                break;
+            }
+            self.crowd.until(Instant::now() + ASK_PHONES_EVERY).await?;
+        }
+        Ok(())
+    }
+
     /// Waits for a moment of the time table.
     async fn until(&mut self, at: Duration) -> Result<()> {
         self.crowd.until(self.began + at).await
@@ -241,6 +268,18 @@ impl Story<'_> {
     fn logs(&self) -> String {
         (0..self.cluster.places().len()).map(|site| self.cluster.tail(site)).collect()
     }
+}
+
+fn somebody_talks(evidence: &Evidence) -> bool {
+    evidence.legs.iter().any(|leg| is_open(&leg.report) && !leg.report.media.senders.is_empty())
+}
+
+/// True when the node that was lost last owns no leg any more.
+fn are_taken_over(evidence: &Evidence) -> bool {
+    let losses = losses(evidence, &conversations(evidence), &[], &[], &Allowances::default());
+    losses
+        .last()
+        .is_none_or(|loss| [loss.legs, loss.reinvited].iter().all(|legs| legs.kept == legs.of))
 }
 
 fn shown(fault: &Fault, seen: RunTime) -> String {

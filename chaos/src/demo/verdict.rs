@@ -12,6 +12,7 @@ use crate::{
     },
     faults::FaultKind,
     limits::PROBLEMS_SHOWN_MAX,
+    targets,
 };
 
 /// The result as a JSON document.
@@ -109,6 +110,10 @@ pub(super) fn table(judgement: &Judgement) -> String {
     ));
     lines.extend(judgement.losses.iter().map(row));
     lines.push(String::new());
+    for line in targets::misses(judgement).iter().chain([&targets::sentence(judgement)]) {
+        lines.extend(wrapped(line).iter().map(|part| format!("  {part}")));
+    }
+    lines.push(String::new());
     if !judgement.problems.is_empty() {
         lines.push(format!("  problems: {}", judgement.problems.len()));
         let named = judgement.problems.iter().take(PROBLEMS_SHOWN_MAX);
@@ -164,6 +169,7 @@ pub fn figures(judgement: &Judgement) -> Vec<(&'static str, String)> {
         ("answered by an agent", judgement.answered.to_string()),
         ("hung up while waiting, by themselves", judgement.left.to_string()),
         ("lost", judgement.lost.to_string()),
+        ("refused before they had a place", judgement.refused.to_string()),
         ("legs kept (nodes killed)", share(sum(|loss| loss.legs))),
         ("places kept (nodes killed)", share(sum(|loss| loss.places))),
         ("places reserved (call broke, called again)", share(reserved)),
@@ -172,11 +178,9 @@ pub fn figures(judgement: &Judgement) -> Vec<(&'static str, String)> {
         ("delivered twice", twice(judgement)),
         ("agents without the skill", judgement.skill_mismatches.to_string()),
         ("phones that rang for nobody", judgement.ghosts.to_string()),
-        ("longest gap, relay alive", format!("{} ms", judgement.gap_ms_max_relay_alive)),
-        ("longest gap, relay killed too", relay_gap(judgement)),
         ("next delivery after a loss, at most", format!("{slowest} s")),
     ];
-    figures.into_iter().chain(told).collect()
+    figures.into_iter().chain(targets::pauses(judgement)).chain(told).collect()
 }
 
 fn order(judgement: &Judgement) -> String {
@@ -191,14 +195,6 @@ fn twice(judgement: &Judgement) -> String {
         0 => judgement.delivered_twice.to_string(),
         again => format!("{} ({again} whose agent had left)", judgement.delivered_twice),
     }
-}
-
-fn relay_gap(judgement: &Judgement) -> String {
-    let limit = judgement.allowances.gap_ms_max;
-    let long = judgement.gaps.iter().filter(|gap| gap.gap_ms_max > limit);
-    let longest = long.map(|gap| gap.gap_ms).max();
-    let allowed = judgement.allowances.relay_loss_gap_ms_max;
-    longest.map_or("-".to_owned(), |ms| format!("{ms} ms (allowed: {allowed})"))
 }
 
 fn row(loss: &Loss) -> String {
@@ -261,5 +257,24 @@ mod tests {
         let json = serde_json::to_value(&judgement).unwrap();
         assert_eq!(json["lost"], 1);
         assert_eq!(json["problems"][0]["problem"], "caller_lost");
+    }
+
+    // Goal: a long pause is shown beside its target and fails nothing. The machine is blamed only if it was measured as busy.
+    #[test]
+    fn a_missed_target_is_said() {
+        for (stalled_ms, wait_percent, is_busy) in
+            [(0, None, false), (10, Some(5), false), (900, None, true), (0, Some(70), true)]
+        {
+            let mut run = run();
+            run.gap(0, 3_990, 2_104, 0, tandem_phone::GapKind::Between);
+            run.evidence.callers[0].report.media.own_stall_us = stalled_ms * 1_000;
+            run.evidence.processor_wait_percent = wait_percent;
+            let text = table(&judge(&run.evidence, &Allowances::default()));
+            assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
+            for part in ["2104 ms (target 2002, missed)", "Nobody was lost"] {
+                assert!(text.contains(part), "{part}:\n{text}");
+            }
+            assert_eq!(text.contains("too busy"), is_busy, "{text}");
+        }
     }
 }

@@ -4,8 +4,9 @@
 //! the cluster's own status, and the page says so.
 
 mod charts;
-pub mod plot;
 mod timeline;
+
+use tandem_plot::{DARK_STYLE, STYLE, escape};
 
 use crate::{
     check::{
@@ -15,11 +16,11 @@ use crate::{
     demo::{figures, sentence},
     limits::PROBLEMS_REPORTED_MAX,
     scene::Sample,
+    targets,
 };
 use charts::Clock;
-use plot::escape;
 
-const STYLE: &str = include_str!("style.css");
+const PAGE_STYLE: &str = include_str!("style.css");
 
 /// What the page shows.
 #[derive(Debug, Clone, Copy)]
@@ -70,13 +71,11 @@ pub fn html(run: &Run<'_>) -> String {
             "One queue over all sites. Curves: the cluster's own status, four times a second. Shaded: \
              something is broken.",
             &charts::queue(run, clock),
-            &key(&[("a", "waiting"), ("c", "talking")]),
         ),
         section(
             "Leaders and faults",
             "Who led, as the cluster said four times a second, and what was broken at which site.",
             &timeline::chart(run, clock),
-            &site_key(run, "led by "),
         ),
         faults(run),
         section(
@@ -84,21 +83,18 @@ pub fn html(run: &Run<'_>) -> String {
             "One row for each agent, one bar for each conversation, as both phones heard it. A bar \
              that crosses a mark went on. Shaded: the node of these agents' site is dead.",
             &charts::conversations(run, clock),
-            &site_key(run, "called in at "),
         ),
         section(
             "Load of the sites",
             "Agents who talk, site by site. A drained site runs empty and its load moves to the others; \
              the agents of a dead site (shaded) go on talking, their legs owned by other nodes.",
             &charts::load(run, clock),
-            &site_key(run, ""),
         ),
         section(
             "What people heard",
             "Every pause of more than 60 ms in what a caller or an agent heard, music included; without \
              what the measuring process itself slept through on a busy machine.",
             &charts::gaps(run, clock),
-            &key(&[("a", "relay alive"), ("b", "relay killed with its site")]),
         ),
         section(
             "First come, first served",
@@ -106,9 +102,9 @@ pub fn html(run: &Run<'_>) -> String {
              dot clearly lower than one to its left, of the same colour, would be an order inversion; \
              a second or so is the phones' ringing, or a leg that was just being taken over.",
             &charts::order(run, clock),
-            &line_key(run),
         ),
         all_figures(run.judgement),
+        times(run.judgement),
         problems(run.judgement),
         findings(run),
         foot(),
@@ -116,7 +112,7 @@ pub fn html(run: &Run<'_>) -> String {
     format!(
         "<!doctype html><html lang='en'><head><meta charset='utf-8'>\
          <meta name='viewport' content='width=device-width, initial-scale=1'>\
-         <title>{}</title><style>{STYLE}</style></head><body>{}</body></html>\n",
+         <title>{}</title><style>{STYLE}{DARK_STYLE}{PAGE_STYLE}</style></head><body>{}</body></html>\n",
         escape(run.title),
         sections.concat()
     )
@@ -130,7 +126,7 @@ fn head(run: &Run<'_>) -> String {
     let word = run.ending.map(|ending| format!("<b>{}</b> ", escape(ending.word)));
     format!(
         "<header><h1>{}</h1><p class='soft'>{} {} calls, real SIP and RTP. Judged by the callers' and \
-         agents' phones, not by the cluster.</p><p class='{class}'>{}{}</p></header>",
+         agents' phones, and by the order of the log.</p><p class='{class}'>{}{}</p></header>",
         escape(run.title),
         escape(run.about),
         judgement.offered,
@@ -169,9 +165,12 @@ fn cards(judgement: &Judgement) -> String {
             "talking legs taken over by a survivor",
         ),
         card(
-            clean(usize::from(!is_short)),
+            if is_short { "good" } else { "" },
             &format!("{alive} ms"),
-            "longest pause where the relay lived (gaps over 60 ms count)",
+            &format!(
+                "longest pause where the relay lived (target {} ms)",
+                judgement.allowances.gap_ms_max
+            ),
         ),
     ];
     format!("<div class='cards'>{}</div>", cards.concat())
@@ -221,33 +220,8 @@ fn row(number: usize, loss: &Loss, clock: Clock) -> String {
     format!("<tr>{cells}</tr>")
 }
 
-fn section(title: &str, words: &str, chart: &str, key: &str) -> String {
-    format!("<h2>{title}</h2><p class='soft'>{words}</p><figure>{chart}{key}</figure>")
-}
-
-fn key(entries: &[(&str, &str)]) -> String {
-    let entry = |(class, words): &(&str, &str)| {
-        format!("<span><i class='{class}'></i>{}</span>", escape(words))
-    };
-    let entries: String = entries.iter().map(entry).collect();
-    format!(
-        "<div class='key'>{entries}<span><i class='dash markcolour'></i>faults, by their number</span></div>"
-    )
-}
-
-fn site_key(run: &Run<'_>, before: &str) -> String {
-    let words: Vec<String> =
-        charts::sites(run).iter().map(|site| format!("{before}{site}")).collect();
-    key(&charts::CLASSES.into_iter().zip(words.iter().map(String::as_str)).collect::<Vec<_>>())
-}
-
-fn line_key(run: &Run<'_>) -> String {
-    let lines = charts::lines(run);
-    let entries = ["a", "b", "c"].into_iter().zip(&lines);
-    let entries: String = entries
-        .map(|(class, line)| format!("<span><i class='{class}'></i>line {}</span>", escape(line)))
-        .collect();
-    format!("<div class='key'>{entries}</div>")
+fn section(title: &str, words: &str, chart: &str) -> String {
+    format!("<h2>{title}</h2><p class='soft'>{words}</p><figure>{chart}</figure>")
 }
 
 fn all_figures(judgement: &Judgement) -> String {
@@ -258,6 +232,12 @@ fn all_figures(judgement: &Judgement) -> String {
         })
         .collect();
     format!("<h2>All figures</h2><div class='wide'><table><tbody>{rows}</tbody></table></div>")
+}
+
+fn times(judgement: &Judgement) -> String {
+    let misses = targets::misses(judgement);
+    let rows: String = misses.iter().map(|miss| format!("<li>{}</li>", escape(miss))).collect();
+    format!("<h2>Times</h2><p>{}</p><ul>{rows}</ul>", escape(&targets::sentence(judgement)))
 }
 
 fn problems(judgement: &Judgement) -> String {

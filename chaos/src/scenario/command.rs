@@ -40,7 +40,7 @@ pub enum Command {
     },
     /// Runs scenarios, one after the other.
     #[command(
-        after_help = "Exit codes: 0 everything held; 1 the laboratory failed; 2 wrong arguments; 3 something was\nviolated.\n\nExamples:\n  tandem-chaos run leader-killed\n  tandem-chaos run --set short --output json > verdicts.json\n  tandem-chaos run all-lose-power --times 50\n  tandem-chaos run ./mine.toml --dir /var/tmp/mine"
+        after_help = "Exit codes: 0 everything held; 1 the laboratory failed; 2 wrong arguments; 3 something was\nviolated. A missed time is a violation only with TANDEM_JUDGE_TIMES=1.\n\nExamples:\n  tandem-chaos run leader-killed\n  tandem-chaos run --set short --output json > verdicts.json\n  tandem-chaos run all-lose-power --times 50\n  tandem-chaos run ./mine.toml --dir /var/tmp/mine"
     )]
     Run {
         /// Names from `list`, or files of your own.
@@ -59,7 +59,7 @@ pub enum Command {
         #[arg(long, value_name = "DIR")]
         dir: Option<PathBuf>,
         /// Folder with the programs tandem and tandem-relay; beside this program when not given.
-        #[arg(long, value_name = "DIR")]
+        #[arg(long, value_name = "DIR", env = "TANDEM_PROGRAMS")]
         programs: Option<PathBuf>,
         /// Second part of the loopback addresses, 127.BLOCK.x.x.
         #[arg(long, default_value_t = 90)]

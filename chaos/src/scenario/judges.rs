@@ -21,13 +21,15 @@ use tokio::{
 
 use crate::{
     check::{
-        Allowances, Evidence, Problem, conversations,
+        Allowances, Evidence, Found, Judgement, conversations,
         digests::{Compared, DigestSeen, compare},
+        found::STALL_MS_MAX,
         leftovers::{Listing, Scope, Thing},
         statistics::{Sample, TRAVELS_MS, wrong_counts, wrong_samples},
+        taken_over_us,
     },
     cluster::{Api, LocalCluster},
-    limits::{CONTACTS_MAX, SAMPLES_MAX},
+    limits::SAMPLES_MAX,
 };
 
 /// Between two rounds of questions.
@@ -45,8 +47,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// What the judges found.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
-    /// What must not be, as phones' evidence shows it.
-    pub(super) problems: Vec<Problem>,
+    /// What is wrong or late in the cluster's figures, as phones' evidence shows it.
+    pub(super) figures: Found,
     /// Operations of API clients that were answered, and judged.
     pub(super) operations: usize,
     /// What must not be, in words.
@@ -60,8 +62,8 @@ pub(super) struct Findings {
 impl Findings {
     /// Those of another judge too.
     pub(super) fn add(&mut self, other: Self) {
-        let Self { problems, operations, violated, unproven, proven } = other;
-        self.problems.extend(problems);
+        let Self { figures, operations, violated, unproven, proven } = other;
+        self.figures.add(figures);
         self.operations += operations;
         self.violated.extend(violated);
         self.unproven.extend(unproven);
@@ -80,7 +82,6 @@ pub(super) struct Inquiry {
 struct Book {
     digests: Vec<DigestSeen>,
     samples: Vec<Sample>,
-    contacts: BTreeSet<String>,
 }
 
 impl Inquiry {
@@ -114,20 +115,20 @@ impl Inquiry {
         // Copies: a guard in the head of a loop is held through the loop, and across its awaits.
         let samples = self.book().samples.clone();
         for (travels_ms, samples) in by_travel(&samples, evidence, allowances) {
-            findings.problems.extend(wrong_samples(evidence, &talks, &samples, travels_ms));
+            findings.figures.add(judge_samples(evidence, &samples, travels_ms));
         }
         if samples.is_empty() {
             findings.unproven.push("the cluster never told its figures: none was judged".into());
         }
         // Who still calls is a problem of its own, and no count is final.
         if callers_left == 0 {
-            match self.ended_contacts(cluster).await? {
+            match Self::ended_contacts(cluster, evidence).await? {
                 Ok(contacts) => {
                     let wrong = wrong_counts(evidence, &talks, &contacts);
                     if !wrong.is_empty() {
                         findings.proven.extend(contacts.iter().filter_map(unusual_end));
                     }
-                    findings.problems.extend(wrong);
+                    findings.figures.problems.extend(wrong);
                     findings.proven.push(format!("{} ended contacts counted", contacts.len()));
                 }
                 Err(why) => findings.violated.push(why),
@@ -159,13 +160,13 @@ impl Inquiry {
         }
     }
 
-    /// Every contact that was ever seen, once all have ended; or which one does not.
+    /// Every contact of the log, once all have ended; or which one does not.
     async fn ended_contacts(
-        &self,
         cluster: &LocalCluster,
+        evidence: &Evidence,
     ) -> Result<Result<Vec<api::Contact>, String>> {
         let deadline = Instant::now() + SETTLES_WITHIN;
-        let ids = self.book().contacts.clone();
+        let ids: BTreeSet<&str> = evidence.log.iter().map(|event| event.contact.as_str()).collect();
         loop {
             let (mut found, mut open) = (Vec::new(), Vec::new());
             for id in &ids {
@@ -213,11 +214,6 @@ async fn ask_one(api: Api, book: Arc<Mutex<Book>>) {
             if book.digests.len() < SAMPLES_MAX {
                 book.digests.extend(DigestSeen::of(&status));
             }
-        }
-        if let Ok(Ok(contacts)) = time::timeout(ANSWERS_WITHIN, api.contacts()).await {
-            let mut book = lock(&book);
-            let room = CONTACTS_MAX.saturating_sub(book.contacts.len());
-            book.contacts.extend(contacts.into_iter().take(room).map(|contact| contact.id));
         }
     }
 }
@@ -330,6 +326,42 @@ fn judge_states(
     }
 }
 
+/// A figure that a stall of the machine explains is late, and any other wrong one is a problem.
+fn judge_samples(evidence: &Evidence, samples: &[Sample], travels_ms: u64) -> Found {
+    let talks = conversations(evidence);
+    let mut found = Found::default();
+    for sample in samples {
+        let wrong = wrong_samples(evidence, &talks, &[*sample], travels_ms + STALL_MS_MAX);
+        if wrong.is_empty() {
+            found.missed.extend(wrong_samples(evidence, &talks, &[*sample], travels_ms));
+        }
+        found.problems.extend(wrong);
+    }
+    found
+}
+
+/// The takeovers and pauses that took half a lease. A node renews its lease before half of it is over, so whoever waits
+/// for its end takes longer than that.
+pub(super) fn waits_for_lease(
+    evidence: &Evidence,
+    judgement: &Judgement,
+    lease_ms: u64,
+) -> Vec<String> {
+    let mut waits = vec![("the longest pause".to_owned(), judgement.gap_ms_max)];
+    for fault in evidence.faults.iter().filter(|fault| fault.kind.loses_node()) {
+        let at = fault.made_us;
+        let owned = evidence.callers.iter().filter(|caller| caller.owner(at) == Some(fault.sip));
+        let taken = owned.filter_map(|caller| taken_over_us(&caller.report, fault.sip, at));
+        let first = taken.min().or(fault.seen_us).unwrap_or(evidence.ended_us);
+        waits.push((format!("the first takeover after '{fault}'"), first.ms_since(at)));
+    }
+    waits.retain(|(_, took_ms)| *took_ms >= lease_ms / 2);
+    let words = |(what, took_ms)| {
+        format!("{what} took {took_ms} ms, although nobody may wait for the lease of {lease_ms} ms")
+    };
+    waits.into_iter().map(words).collect()
+}
+
 /// Samples by how far they may be from the phones in time: near a fault, legs may be on their way to
 /// another node for as long as that may take.
 fn by_travel(
@@ -399,6 +431,34 @@ mod tests {
             let groups = by_travel(&[sample], &run.evidence, &allowances);
             assert_eq!(groups[group].1.len(), 1, "{at_ms}");
             assert_eq!(groups[1 - group].1, [], "{at_ms}");
+        }
+    }
+
+    // Goal: a figure that was true a stall ago is late, and an older one is wrong.
+    #[test]
+    fn late_and_wrong_figures() {
+        let mut run = Run::default();
+        run.caller("sales", 1_000, 5_000);
+        for (at_ms, counts) in [(6_000, (0, 0)), (6_001, (0, 1)), (9_001, (1, 0))] {
+            let at = RunTime::from_ms(at_ms);
+            let sample = Sample { asked_us: at, answered_us: at, waiting: 1, talking: 0 };
+            let found = judge_samples(&run.evidence, &[sample], TRAVELS_MS);
+            assert_eq!((found.problems.len(), found.missed.len()), counts, "{at_ms}");
+        }
+    }
+
+    // Goal: a takeover or a pause that waited for the lease is found, and a slow one is not.
+    #[test]
+    fn waiting_for_the_lease() {
+        for (takeover_ms, gap_ms, found) in [(2_999, 2_999, 0), (3_000, 0, 1), (50, 3_000, 1)] {
+            let mut run = Run::default();
+            let caller = run.caller("sales", 1_000, 20_000);
+            run.fault(FaultKind::KillNode, 0, 5_000);
+            run.reinvite_caller(caller, 1, 5_000 + takeover_ms);
+            run.gap(caller, 5_000, gap_ms, 0, tandem_phone::GapKind::Between);
+            let judgement = crate::check::judge(&run.evidence, &Allowances::default());
+            let waits = waits_for_lease(&run.evidence, &judgement, 6_000);
+            assert_eq!(waits.len(), found, "{waits:?}");
         }
     }
 }

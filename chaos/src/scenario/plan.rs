@@ -141,6 +141,10 @@ pub enum Times {
     Quick,
     /// [`Timing::FAR`].
     Far,
+    /// The lease of [`Timing::LONG_LEASE`], and nobody may wait for it.
+    LongLease,
+    /// The elections of [`Timing::FAR`], so that a leader whom the machine holds up is not replaced.
+    SlowElections,
 }
 
 impl Times {
@@ -151,6 +155,12 @@ impl Times {
             Self::Usual => usual,
             Self::Quick => Timing::QUICK,
             Self::Far => Timing::FAR,
+            Self::LongLease => Timing { lease_ms: Timing::LONG_LEASE.lease_ms, ..usual },
+            Self::SlowElections => Timing {
+                election_min_ms: Timing::FAR.election_min_ms,
+                election_max_ms: Timing::FAR.election_max_ms,
+                ..usual
+            },
         }
     }
 }
@@ -318,7 +328,7 @@ impl Scenario {
         rows.into_iter().find_map(|(wrong, what)| wrong.then_some(what))
     }
 
-    /// What its checkers allow.
+    /// Its targets.
     #[must_use]
     pub fn allowances(&self, timing: Timing, round_trip_ms: u64) -> Allowances {
         let usual = Allowances::for_lease(timing.lease_ms, round_trip_ms);

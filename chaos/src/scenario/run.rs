@@ -14,11 +14,11 @@ use tokio::{
 use super::{
     action::{Action, Needs, Open},
     api_clients::ApiClients,
-    judges::{Findings, Inquiry},
+    judges::{Findings, Inquiry, waits_for_lease},
     life::{Life, Phase},
     machine::Machines,
     people::People,
-    plan::{Leads, Scenario, Step, Target},
+    plan::{Leads, Scenario, Step, Target, Times},
     verdict::{Episode, Verdict},
     wan::{Direction, Done, Wan},
 };
@@ -26,9 +26,12 @@ use crate::{
     center,
     check::{Allowances, Evidence, judge},
     cluster::{Api, LocalCluster},
+    evidence,
     faults::{self, Fault, FaultKind},
+    pressure::Pressure,
     record::Recorder,
     scene::{self, Board, CallerPlan, Crowd, LINES, Watch, millis},
+    targets,
 };
 
 /// A fault must show, and be over, within this time.
@@ -67,7 +70,8 @@ pub(super) async fn run(
     let round_trip_ms = wan.as_ref().map_or(ROUND_TRIP_MS, |wan| wan.round_trip_ms());
     let board = Arc::new(Board::new(scenario.step.len() + 2, scenario.center.callers as u64));
     let mut verdict = Verdict::of(scenario);
-    let allowances = scenario.allowances(cluster.plan().timing, round_trip_ms);
+    let timing = cluster.plan().timing;
+    let allowances = scenario.allowances(timing, round_trip_ms);
     let on = Ground { wan, machines: &mut machines };
     let played = play(scenario, &mut cluster, on, &board, &allowances, &mut verdict).await;
     verdict.did_not_end = cluster.end();
@@ -78,12 +82,20 @@ pub(super) async fn run(
     let evidence = match played {
         Ok((evidence, findings)) => {
             let mut judgement = judge(&evidence, &allowances);
-            judgement.problems.extend(findings.problems);
+            judgement.problems.extend(findings.figures.problems);
+            judgement.missed.extend(findings.figures.missed);
+            if scenario.center.timing == Times::LongLease {
+                verdict.violated.extend(waits_for_lease(&evidence, &judgement, timing.lease_ms));
+            }
+            if targets::are_judged() && !judgement.missed.is_empty() {
+                verdict.violated.push("times are judged, and a target was missed".to_owned());
+            }
             verdict.operations = findings.operations;
             verdict.violated.extend(findings.violated);
             verdict.unproven.extend(findings.unproven);
             verdict.notes.extend(findings.proven);
             judgement.problems.truncate(crate::limits::PROBLEMS_KEPT_MAX);
+            judgement.missed.truncate(crate::limits::PROBLEMS_KEPT_MAX);
             verdict.judgement = Some(judgement);
             Some(evidence)
         }
@@ -133,6 +145,7 @@ async fn play(
         trunks.push(center::trunk(cluster, &world, site).await?);
     }
     let sites = cluster.plan().sites.iter().map(|site| site.name.clone()).collect();
+    let pressure = Pressure::from_now();
     let began = Instant::now();
     let crowd = Crowd::start(&callers(scenario), trunks, sites, &recorder, board);
     let Ground { wan, machines } = on;
@@ -188,7 +201,8 @@ async fn play(
         board.note(&what);
         verdict.violated.push(what);
     }
-    let evidence = stage.recorder.evidence().await?;
+    let mut evidence = evidence::gather(stage.cluster, &stage.recorder).await?;
+    evidence.processor_wait_percent = pressure.wait_percent();
     let mut clients_found = Findings::default();
     if let Some(clients) = clients {
         clients.close(&mut clients_found).await?;

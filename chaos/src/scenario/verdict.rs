@@ -13,6 +13,7 @@ use crate::{
     check::{Judgement, leftovers::Thing},
     demo::sentence,
     limits::PROBLEMS_SHOWN_MAX,
+    targets,
 };
 
 /// How it ended. There is no fourth way, and a run that proves nothing is not *held*.
@@ -176,6 +177,7 @@ impl Verdict {
             if more > 0 {
                 lines.push(format!("  and {more} more"));
             }
+            lines.extend(targets::lines(judgement).iter().map(|line| format!("  {line}")));
         }
         lines.extend(self.findings().iter().map(|finding| format!("  {finding}")));
         lines.push(format!("{}: {}", self.scenario, self.outcome));

@@ -25,6 +25,8 @@ use crate::{
 const AGAIN_AFTER: Duration = Duration::from_millis(1_500);
 /// Longer than any demo: a call's own end is waited for.
 const CALL_MS_MAX: u64 = 3_600_000;
+/// Longer than any talk: while a line moves at all, some call ends within this time.
+const MOVES_WITHIN: Duration = Duration::from_secs(45);
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// One caller's plan.
@@ -124,14 +126,18 @@ impl Crowd {
         Ok(())
     }
 
-    /// Waits until the last one is over or the time is up; returns how many are left.
+    /// Waits until the last one is over, or the time is up and the line has stopped moving; returns how many are left.
     ///
     /// # Errors
     /// As [`Crowd::check`].
-    pub(crate) async fn until_over(&mut self, deadline: time::Instant) -> Result<usize> {
+    pub(crate) async fn until_over(&mut self, mut deadline: time::Instant) -> Result<usize> {
         while self.open() > 0 && time::Instant::now() < deadline {
             self.check()?;
+            let before = self.open();
             time::sleep(LOOK_EVERY).await;
+            if self.open() < before {
+                deadline = deadline.max(time::Instant::now() + MOVES_WITHIN);
+            }
         }
         self.check()?;
         Ok(self.open())

@@ -3,7 +3,7 @@
 use serde::Serialize;
 use tandem_phone::{HeardPrompt, RunTime};
 
-use super::{CallerLeg, Evidence, Problem, losses::Share};
+use super::{CallerLeg, Evidence, Found, Problem, found::STALL_MS_MAX, losses::Share};
 
 /// The prompt that greets.
 pub const GREETING: &str = "welcome";
@@ -36,44 +36,53 @@ pub fn prompts(place_max: u32) -> Vec<String> {
 }
 
 /// `None` if this run's queues announce nothing.
+///
+/// A relay that stalls skips a part of a prompt, so a prompt that was cut is only a miss, unless most callers heard it so.
 #[must_use]
-pub fn told(evidence: &Evidence) -> Option<(Told, Vec<Problem>)> {
+pub fn told(evidence: &Evidence) -> Option<(Told, Found)> {
     if !evidence.is_announcing {
         return None;
     }
-    let (mut told, mut problems) = (Told::default(), Vec::new());
+    let (mut told, mut found) = (Told::default(), Found::default());
     for caller in &evidence.callers {
         let heard = &caller.report.media.prompts;
-        let mut misled = |what: String| {
-            problems.push(Problem::Mistold { caller: caller.report.phone.clone(), what });
-        };
+        let mistold = |what: String| Problem::Mistold { caller: caller.report.phone.clone(), what };
         let places = places(heard);
         told.places_heard += places.len();
         for (before, after) in places.iter().zip(places.iter().skip(1)).filter(|(a, b)| b > a) {
             told.places_risen += 1;
-            misled(format!("place {after} after place {before}"));
+            found.problems.push(mistold(format!("place {after} after place {before}")));
         }
-        if !had_time(evidence, caller) {
+        if !has_waited(evidence, caller, WAIT_MS_MIN) {
             continue;
         }
         let is_greeted = heard.iter().any(|it| it.name == GREETING && it.is_whole());
-        for (share, holds, what) in [
-            (&mut told.greeted, is_greeted, "no greeting"),
-            (&mut told.place, !places.is_empty(), "no place"),
+        for (share, holds, parts, what) in [
+            (&mut told.greeted, is_greeted, &[GREETING][..], "greeting"),
+            (&mut told.place, !places.is_empty(), &[NEXT, BEFORE, AFTER][..], "place"),
         ] {
             share.of += 1;
             share.kept += usize::from(holds);
-            if !holds {
-                misled(what.to_owned());
+            if holds {
+                continue;
+            }
+            let heard_part = heard.iter().any(|prompt| parts.contains(&prompt.name.as_str()));
+            if !heard_part && has_waited(evidence, caller, WAIT_MS_MIN + STALL_MS_MAX) {
+                found.problems.push(mistold(format!("no {what}")));
+            } else {
+                found.missed.push(mistold(format!("no whole {what}")));
             }
         }
     }
-    Some((told, problems))
+    if [told.greeted, told.place].iter().any(|share| share.kept * 2 < share.of) {
+        found.problems.append(&mut found.missed);
+    }
+    Some((told, found))
 }
 
-fn had_time(evidence: &Evidence, caller: &CallerLeg) -> bool {
+fn has_waited(evidence: &Evidence, caller: &CallerLeg, wait_ms: u64) -> bool {
     let Some(from) = caller.report.answered_us else { return false };
-    let until = from.plus_ms(WAIT_MS_MIN);
+    let until = from.plus_ms(wait_ms);
     let is_within = |at: RunTime| (from..until).contains(&at);
     let mut losses = evidence.faults.iter().filter(|it| it.kind.loses_node());
     caller.is_there(until)
@@ -104,11 +113,10 @@ fn places(heard: &[HeardPrompt]) -> Vec<u32> {
 mod tests {
     use super::{super::fixture::Run, *};
 
-    /// What is wrong for a caller who waited so long and heard these prompts; `~` marks one that was cut.
+    /// What is wrong for callers who waited so long and heard these prompts. `~` marks one that was cut, and `;` ends a caller.
     fn wrong(waited_ms: u64, heard: &str) -> Vec<String> {
         let mut run = Run::default();
         run.evidence.is_announcing = true;
-        let caller = run.caller("sales", 1_000, 1_100 + waited_ms);
         let prompt = |word: &str| HeardPrompt {
             name: word.trim_end_matches('~').to_owned(),
             from_us: RunTime::START,
@@ -117,8 +125,14 @@ mod tests {
             has_end: !word.ends_with('~'),
             pause_before_ms: 0,
         };
-        run.evidence.callers[caller].report.media.prompts = heard.split(' ').map(prompt).collect();
-        told(&run.evidence).unwrap().1.iter().map(ToString::to_string).collect()
+        for heard in heard.split("; ") {
+            let caller = run.caller("sales", 1_000, 1_100 + waited_ms);
+            run.evidence.callers[caller].report.media.prompts =
+                heard.split(' ').map(prompt).collect();
+        }
+        let Found { problems, missed } = told(&run.evidence).unwrap().1;
+        let missed = missed.iter().map(|miss| format!("{miss} (missed)"));
+        problems.iter().map(ToString::to_string).chain(missed).collect()
     }
 
     // Goal: who waits must hear the whole greeting and a whole place, and no place above an earlier one.
@@ -128,8 +142,11 @@ mod tests {
         assert_eq!(wrong(20_000, &format!("welcome {place_21} place-next")), [""; 0]);
         assert_eq!(wrong(5_000, "welcome~"), [""; 0]);
         for (heard, problem) in [
-            ("welcome~ place-next", "no greeting"),
-            ("welcome place-before number-2~ place-after", "no place"),
+            ("welcome~ place-next", "no whole greeting"),
+            ("welcome~ place-next; welcome place-next", "no whole greeting (missed)"),
+            ("place-next; welcome place-next", "no greeting"),
+            ("welcome; welcome place-next", "no place"),
+            ("welcome place-before number-2~ place-after", "no whole place"),
             (&format!("welcome place-next {place_21}"), "place 21 after place 1"),
         ] {
             assert_eq!(wrong(20_000, heard), [format!("caller#1 heard {problem}")]);

@@ -5,7 +5,10 @@ use std::net::{IpAddr, SocketAddr};
 use serde::Serialize;
 use tandem_phone::{CallReport, EndCause, Gap, GapKind, RunTime};
 
-use super::{AgentLeg, Allowances, CallerLeg, Conversation, Evidence, Problem};
+use super::{
+    AgentLeg, Allowances, CallerLeg, Conversation, Evidence, Found, Problem,
+    found::{OVERDUE_MS_MAX, STALL_MS_MAX},
+};
 use crate::faults::Fault;
 
 /// How long after a packet its source counts as in use.
@@ -25,10 +28,12 @@ pub struct HeardGap {
     pub at_us: RunTime,
     /// Length without what the measuring process itself slept through, milliseconds.
     pub gap_ms: u64,
-    /// The longest that may be, milliseconds.
+    /// Its target, milliseconds.
     pub gap_ms_max: u64,
     /// Index of the fault that it follows; none for a pause out of the blue.
     pub fault: Option<usize>,
+    /// False if it lasted until the call or the run ended.
+    pub came_back: bool,
 }
 
 /// All pauses of all calls in the order of time, each with what is allowed there.
@@ -66,17 +71,16 @@ pub fn gaps(
     found
 }
 
-/// The pauses that are too long.
+/// The pauses beyond their targets, and the audio that never came back.
 #[must_use]
-pub fn too_long(gaps: &[HeardGap]) -> Vec<Problem> {
-    let long = gaps.iter().filter(|gap| gap.gap_ms > gap.gap_ms_max);
-    long.map(|gap| Problem::AudioGap {
-        who: gap.who.clone(),
-        at_us: gap.at_us,
-        gap_ms: gap.gap_ms,
-        gap_ms_max: gap.gap_ms_max,
-    })
-    .collect()
+pub fn too_long(gaps: &[HeardGap]) -> Found {
+    let mut found = Found::default();
+    for HeardGap { who, at_us, gap_ms, gap_ms_max, came_back, .. } in gaps.iter().cloned() {
+        let margin_ms = if came_back { OVERDUE_MS_MAX } else { STALL_MS_MAX };
+        let what = Problem::AudioGap { who, at_us, gap_ms, gap_ms_max };
+        found.weigh(gap_ms, gap_ms_max, margin_ms, what);
+    }
+    found
 }
 
 /// Sequence numbers that were used again or went back (invariant M1).
@@ -134,14 +138,18 @@ fn gaps_of<'a>(
                 && can_cause(fault, gap)
                 && (uses(end, fault) || partners.iter().any(|partner| uses(*partner, fault)))
         });
-        let gap_ms_max =
+        let mut gap_ms_max =
             if relay_lost { allowances.relay_loss_gap_ms_max } else { allowances.gap_ms_max };
+        if partners.iter().any(|partner| had_left(partner.report(), gap)) {
+            gap_ms_max = gap_ms_max.max(allowances.ghost_silence_ms_max);
+        }
         HeardGap {
             who: report.phone.clone(),
             at_us: gap.start_us,
             gap_ms: gap.honest_ms(),
             gap_ms_max,
             fault: fault.map(|(index, _)| index),
+            came_back: gap.kind != GapKind::AtEnd,
         }
     })
 }
@@ -220,7 +228,7 @@ mod tests {
             let mut run = Run::default();
             let caller = run.caller("sales", 1_000, 9_000);
             run.gap(caller, 4_000, length_ms, stall_ms, GapKind::Between);
-            assert_eq!(too_long(&judged(&run)).len(), problems, "{length_ms} {stall_ms}");
+            assert_eq!(too_long(&judged(&run)).all().len(), problems, "{length_ms} {stall_ms}");
         }
     }
 
@@ -251,14 +259,18 @@ mod tests {
             let caller = run.caller("sales", 1_000, 9_000);
             run.fault(kind, site, 4_100);
             run.gap(caller, 4_090, length_ms, 0, GapKind::Between);
-            assert_eq!(too_long(&judged(&run)).len(), problems, "{kind:?} {site} {length_ms}");
+            assert_eq!(
+                too_long(&judged(&run)).all().len(),
+                problems,
+                "{kind:?} {site} {length_ms}"
+            );
         }
         let mut run = Run::default();
         let caller = run.caller("sales", 1_000, 9_000);
         let leg = run.talk(caller, "ann", 2_000, 3_000, 9_000);
         run.fault(FaultKind::KillSite, 0, 4_100);
         run.agent_gap(leg, 4_090, long, 0, GapKind::Between);
-        assert_eq!(too_long(&judged(&run)), [], "the caller's relay was lost");
+        assert_eq!(too_long(&judged(&run)).all(), [], "the caller's relay was lost");
     }
 
     // Goal: whose agent had just answered, and had heard nothing yet, lost that agent's relay as well;
@@ -278,7 +290,7 @@ mod tests {
             }
             run.fault(FaultKind::KillSite, 1, 4_100);
             run.gap(caller, 4_090, long, 0, GapKind::Between);
-            assert_eq!(too_long(&judged(&run)).len(), problems, "{invited_by} {taken_over}");
+            assert_eq!(too_long(&judged(&run)).all().len(), problems, "{invited_by} {taken_over}");
         }
     }
 
@@ -307,7 +319,7 @@ mod tests {
         run.evidence.legs[leg].report.end = Some(EndCause::HungUpHere);
         assert_eq!(judged(&run), []);
         run.evidence.legs[leg].report.end = Some(EndCause::HungUpThere { reason: None });
-        assert_eq!(too_long(&judged(&run)).len(), 1);
+        assert_eq!(too_long(&judged(&run)).all().len(), 1);
         run.evidence.callers[caller].report.media.first_audio_us = None;
         assert_eq!(judged(&run), [], "never heard anything");
     }
@@ -323,7 +335,7 @@ mod tests {
             let caller = run.caller("sales", 1_000, from_ms + length_ms);
             run.talk(caller, "ann", 2_000, 3_000, 7_000);
             run.gap(caller, from_ms, length_ms, 0, GapKind::AtEnd);
-            assert_eq!(too_long(&judged(&run)).len(), problems, "{from_ms} {length_ms}");
+            assert_eq!(too_long(&judged(&run)).all().len(), problems, "{from_ms} {length_ms}");
         }
     }
 
@@ -335,5 +347,23 @@ mod tests {
         assert_eq!(sequence_faults(&run.evidence), []);
         run.source_fault(caller);
         assert_eq!(sequence_faults(&run.evidence).len(), 1);
+    }
+
+    // Goal: a long pause only misses its target. Audio that stays away, or is overdue, is a problem.
+    #[test]
+    fn late_or_never() {
+        for (kind, length_ms, counts) in [
+            (GapKind::Between, 2_104, (0, 1)),
+            (GapKind::Between, 12_002, (0, 1)),
+            (GapKind::Between, 12_003, (1, 0)),
+            (GapKind::AtEnd, 5_002, (0, 1)),
+            (GapKind::AtEnd, 5_003, (1, 0)),
+        ] {
+            let mut run = Run::default();
+            let caller = run.caller("sales", 1_000, 30_000);
+            run.fault(FaultKind::KillSite, 0, 4_100);
+            run.gap(caller, 4_090, length_ms, 0, kind);
+            assert_eq!(too_long(&judged(&run)).counts(), counts, "{kind:?} {length_ms}");
+        }
     }
 }

@@ -7,7 +7,7 @@
 
 use tandem_phone::{CallReport, RunTime, StreamBreak};
 
-use super::{Evidence, Problem};
+use super::{Evidence, Found, Problem, found::STALL_MS_MAX};
 
 /// A receiver takes a wider step forward for a restart of the source: MAX_DROPOUT of RFC 3550 A.1.
 pub const SEQUENCE_JUMP_MAX: u64 = 3_000;
@@ -21,42 +21,53 @@ const PACKET_SAMPLES: i64 = 160;
 
 /// Streams that a receiver could not go on playing.
 #[must_use]
-pub fn breaks(evidence: &Evidence, off_ms_max: u64) -> Vec<Problem> {
+pub fn breaks(evidence: &Evidence, off_ms_max: u64) -> Found {
+    let mut found = Found::default();
     let callers = evidence.callers.iter().map(|caller| &caller.report);
-    let reports = callers.chain(evidence.legs.iter().map(|leg| &leg.report));
-    reports.flat_map(|report| breaks_of(report, off_ms_max)).collect()
+    for report in callers.chain(evidence.legs.iter().map(|leg| &leg.report)) {
+        found.add(breaks_of(report, off_ms_max));
+    }
+    found
 }
 
-fn breaks_of(report: &CallReport, off_ms_max: u64) -> Vec<Problem> {
-    let slept_ms = report.media.own_stall_us / 1_000;
-    let mut problems = Vec::new();
-    let mut add = |at_us: RunTime, what: String| {
-        problems.push(Problem::StreamBroken { who: report.phone.clone(), at_us, what });
+fn breaks_of(report: &CallReport, off_ms_max: u64) -> Found {
+    // A phone that slept takes what came meanwhile all at once: so much more is nobody's fault.
+    let target_ms = off_ms_max + report.media.own_stall_us / 1_000;
+    let mut found = Found::default();
+    let broken = |at_us: RunTime, what: String| Problem::StreamBroken {
+        who: report.phone.clone(),
+        at_us,
+        what,
     };
     for stream in &report.media.ssrcs {
         if stream.timestamps_back > 0 {
-            let count = stream.timestamps_back;
-            add(stream.last_us, format!("timestamps went back {count} times"));
+            let what = format!("timestamps went back {} times", stream.timestamps_back);
+            found.problems.push(broken(stream.last_us, what));
         }
-        for found in &stream.breaks {
-            if found.missing > SEQUENCE_JUMP_MAX {
-                add(found.at_us, format!("a jump over {} sequence numbers", found.missing));
-            } else if let Some(off_ms) = off_ms(found, off_ms_max + slept_ms) {
-                add(found.at_us, format!("the timestamp is {off_ms} ms off the time that passed"));
+        for step in &stream.breaks {
+            if step.missing > SEQUENCE_JUMP_MAX {
+                let what = format!("a jump over {} sequence numbers", step.missing);
+                found.problems.push(broken(step.at_us, what));
+            } else if let Some(off_ms) = off_ms(step) {
+                let what = format!("the timestamp is {off_ms} ms off the time that passed");
+                found.weigh(
+                    off_ms.unsigned_abs(),
+                    target_ms,
+                    STALL_MS_MAX,
+                    broken(step.at_us, what),
+                );
             }
         }
     }
-    problems
+    found
 }
 
-/// How far a timestamp is off the time between the arrivals, if too far. A phone that slept takes what
-/// came meanwhile all at once: so much more is nobody's fault.
-fn off_ms(found: &StreamBreak, off_ms_max: u64) -> Option<i64> {
+/// How far a timestamp is off the time between the arrivals.
+fn off_ms(found: &StreamBreak) -> Option<i64> {
     let packets = i64::try_from(found.missing).ok()?.saturating_add(1);
     let step = packets.saturating_mul(PACKET_SAMPLES).saturating_add(found.timestamp_off_samples);
     let elapsed_ms = i64::try_from(found.elapsed_us / 1_000).ok()?;
-    let off_ms = (step / SAMPLES_PER_MS).saturating_sub(elapsed_ms);
-    (off_ms.unsigned_abs() > off_ms_max).then_some(off_ms)
+    Some((step / SAMPLES_PER_MS).saturating_sub(elapsed_ms))
 }
 
 /// SSRCs that began where no fault explains a new source: within a call the cluster keeps one, also
@@ -107,22 +118,22 @@ mod tests {
     }
 
     // Goal: lost packets and a takeover whose timestamps follow the clock are fine; timestamps that
-    // leave it by more than half a second, either way, are found.
+    // leave it by more than half a second, either way, miss the target, and those that no stall explains are problems.
     #[test]
     fn timestamps_follow_the_clock() {
         let limit = TIMESTAMP_OFF_MS_MAX;
         for (missing, off_samples, elapsed_ms, found) in [
-            (10, 0, 220, 0),
+            (10, 0, 220, (0, 0)),
             // 500 numbers are skipped at a takeover; the timestamp follows the second that passed.
-            (500, 8_000 - 501 * 160, 1_000, 0),
-            (0, 0, 20 + limit, 0),
-            (0, 0, 21 + limit, 1),
-            (0, 8 * 500, 20, 0),
-            (0, 8 * 501, 20, 1),
-            (500, 0, 1_000, 1),
+            (500, 8_000 - 501 * 160, 1_000, (0, 0)),
+            (0, 0, 20 + limit, (0, 0)),
+            (0, 0, 21 + limit, (0, 1)),
+            (0, 8 * 500, 20, (0, 0)),
+            (0, 8 * 501, 20, (0, 1)),
+            (500, 0, 1_000, (1, 0)),
         ] {
             let run = with_break(missing, off_samples, elapsed_ms);
-            let count = breaks(&run.evidence, TIMESTAMP_OFF_MS_MAX).len();
+            let count = breaks(&run.evidence, TIMESTAMP_OFF_MS_MAX).counts();
             assert_eq!(count, found, "{missing} {off_samples} {elapsed_ms}");
         }
     }
@@ -134,7 +145,11 @@ mod tests {
             // 99 packets overflowed while the phone slept: 2 s of the stream in 20 ms.
             let mut run = with_break(99, 0, 20);
             run.evidence.callers[0].report.media.own_stall_us = slept_ms * 1_000;
-            assert_eq!(breaks(&run.evidence, TIMESTAMP_OFF_MS_MAX).len(), found, "{slept_ms}");
+            assert_eq!(
+                breaks(&run.evidence, TIMESTAMP_OFF_MS_MAX).missed.len(),
+                found,
+                "{slept_ms}"
+            );
         }
     }
 
@@ -143,7 +158,11 @@ mod tests {
     fn wide_jumps_are_found() {
         for (missing, found) in [(SEQUENCE_JUMP_MAX, 0), (SEQUENCE_JUMP_MAX + 1, 1)] {
             let run = with_break(missing, 0, (missing + 1) * 20);
-            assert_eq!(breaks(&run.evidence, TIMESTAMP_OFF_MS_MAX).len(), found, "{missing}");
+            assert_eq!(
+                breaks(&run.evidence, TIMESTAMP_OFF_MS_MAX).problems.len(),
+                found,
+                "{missing}"
+            );
         }
     }
 
@@ -151,9 +170,9 @@ mod tests {
     #[test]
     fn timestamps_back_are_found() {
         let mut run = with_break(0, 0, 20);
-        assert_eq!(breaks(&run.evidence, TIMESTAMP_OFF_MS_MAX), []);
+        assert_eq!(breaks(&run.evidence, TIMESTAMP_OFF_MS_MAX).all(), []);
         run.evidence.callers[0].report.media.ssrcs[0].timestamps_back = 1;
-        assert_eq!(breaks(&run.evidence, TIMESTAMP_OFF_MS_MAX).len(), 1);
+        assert_eq!(breaks(&run.evidence, TIMESTAMP_OFF_MS_MAX).problems.len(), 1);
     }
 
     // Goal: a second source after a fault is explained, long after it and without one it is not.

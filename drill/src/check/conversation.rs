@@ -5,7 +5,11 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 use tandem_phone::{RunTime, SenderTag};
 
-use super::{Evidence, Problem, evidence::earliest};
+use super::{
+    Allowances, Evidence, Found, Problem,
+    evidence::earliest,
+    found::{OVERDUE_MS_MAX, STALL_MS_MAX},
+};
 
 /// Answered agents and their callers hear each other within this time, milliseconds: an entry of the log,
 /// and packets.
@@ -75,34 +79,63 @@ pub fn first_of(conversations: &[Conversation], caller: usize) -> Option<&Conver
 
 /// Conversations that one side did not hear at all although they lasted a second or more.
 #[must_use]
-pub fn one_way(evidence: &Evidence, conversations: &[Conversation]) -> Vec<Problem> {
-    const LASTED_MS_MIN: u64 = 1_000;
-    let deaf = conversations.iter().filter(|conversation| {
-        conversation.heard != HeardBy::Both
-            && conversation.to_us.ms_since(conversation.from_us) >= LASTED_MS_MIN
-    });
-    deaf.filter_map(|conversation| {
-        Some(Problem::HeardOneWay {
-            caller: evidence.callers.get(conversation.caller)?.report.phone.clone(),
-            agent: evidence.legs.get(conversation.leg)?.agent.clone(),
-            heard: conversation.heard,
-        })
-    })
-    .collect()
+pub fn one_way(evidence: &Evidence, conversations: &[Conversation]) -> Found {
+    let mut found = Found::default();
+    for conversation in conversations.iter().filter(|talk| talk.heard != HeardBy::Both) {
+        let Some(caller) = evidence.callers.get(conversation.caller) else { continue };
+        let Some(leg) = evidence.legs.get(conversation.leg) else { continue };
+        let (caller, agent) = (caller.report.phone.clone(), leg.agent.clone());
+        let what = Problem::HeardOneWay { caller, agent, heard: conversation.heard };
+        let lasted_ms = conversation.to_us.ms_since(conversation.from_us);
+        if lasted_ms > STALL_MS_MAX {
+            found.problems.push(what);
+        } else if lasted_ms >= LATE_MS {
+            found.missed.push(what);
+        }
+    }
+    found
+}
+
+/// Conversations in which a voice was lost for good while both stayed on the line. A relay may play music or silence in
+/// its place, so that no pause shows it.
+#[must_use]
+pub fn never_heard_again(
+    evidence: &Evidence,
+    conversations: &[Conversation],
+    allowances: &Allowances,
+) -> Vec<Problem> {
+    let silent_ms_max = allowances.relay_loss_gap_ms_max.max(allowances.gap_ms_max) + STALL_MS_MAX;
+    let mut problems = Vec::new();
+    for conversation in conversations {
+        let Some(caller) = evidence.callers.get(conversation.caller) else { continue };
+        let Some(leg) = evidence.legs.get(conversation.leg) else { continue };
+        let agent_gone = earliest(leg.report.let_go_us, leg.report.ended_us);
+        let over = earliest(caller.gone_us(), agent_gone).unwrap_or(evidence.ended_us);
+        for (listener, speaker) in [(&caller.report, &leg.report), (&leg.report, &caller.report)] {
+            if let Some(voice) = listener.media.sender(speaker.sender_tag)
+                && over.ms_since(voice.last_us) > silent_ms_max
+            {
+                let (who, other) = (listener.phone.clone(), speaker.phone.clone());
+                problems.push(Problem::NeverHeardAgain { who, other, at_us: voice.last_us });
+            }
+        }
+    }
+    problems
 }
 
 /// Conversations whose sides heard each other too late after the agent's answer, or after the last fault or
-/// its end: until then music or
-/// silence is played, so that no pause shows it.
+/// its end: until then music or silence is played, so that no pause shows it.
 #[must_use]
-pub fn late(evidence: &Evidence, conversations: &[Conversation]) -> Vec<Problem> {
-    let late = conversations.iter().filter_map(|conversation| {
-        let caller = evidence.callers.get(conversation.caller)?;
-        let leg = evidence.legs.get(conversation.leg)?;
-        let answered = leg.report.answered_us?;
+pub fn late(evidence: &Evidence, conversations: &[Conversation]) -> Found {
+    let mut found = Found::default();
+    for conversation in conversations {
+        let Some(caller) = evidence.callers.get(conversation.caller) else { continue };
+        let Some(leg) = evidence.legs.get(conversation.leg) else { continue };
+        let Some(answered) = leg.report.answered_us else { continue };
         let by_caller = caller.report.media.sender(leg.report.sender_tag);
         let by_agent = leg.report.media.sender(caller.report.sender_tag);
-        let heard = by_caller.map(|s| s.first_us).max(by_agent.map(|s| s.first_us))?;
+        let voices = by_caller.into_iter().chain(by_agent);
+        let heard = voices.map(|voice| voice.first_us).fold(conversation.from_us, RunTime::max);
         let is_near = |at: RunTime| heard >= at && answered <= at.plus_ms(NEAR_FAULT_MS);
         let near: Vec<RunTime> =
             evidence.faults.iter().map(|fault| fault.made_us).filter(|at| is_near(*at)).collect();
@@ -110,14 +143,11 @@ pub fn late(evidence: &Evidence, conversations: &[Conversation]) -> Vec<Problem>
         let since = near.iter().copied().fold(answered, RunTime::max);
         let after_ms = heard.ms_since(since);
         let after_ms_max = if near.is_empty() { LATE_MS } else { LATE_NEAR_FAULT_MS };
-        (after_ms > after_ms_max).then(|| Problem::LateVoice {
-            caller: caller.report.phone.clone(),
-            agent: leg.agent.clone(),
-            after_ms,
-            after_ms_max,
-        })
-    });
-    late.collect()
+        let (caller, agent) = (caller.report.phone.clone(), leg.agent.clone());
+        let what = Problem::LateVoice { caller, agent, after_ms, after_ms_max };
+        found.weigh(after_ms, after_ms_max, OVERDUE_MS_MAX, what);
+    }
+    found
 }
 
 /// Voices that nobody should have heard: callers hear agents only, agents hear callers only.
@@ -151,13 +181,14 @@ mod tests {
     #[test]
     fn late_voices() {
         for (after_ms, fault_ms, found) in [
-            (1_000, None, 0),
-            (1_001, None, 1),
-            (1_001, Some(2_500), 0),
-            (5_001, Some(2_500), 1),
-            (5_000, Some(2_500), 0),
-            (8_000, Some(6_000), 0),
-            (8_001, Some(6_000), 1),
+            (1_000, None, (0, 0)),
+            (1_001, None, (0, 1)),
+            (11_001, None, (1, 0)),
+            (1_001, Some(2_500), (0, 0)),
+            (5_001, Some(2_500), (0, 1)),
+            (5_000, Some(2_500), (0, 0)),
+            (8_000, Some(6_000), (0, 0)),
+            (8_001, Some(6_000), (0, 1)),
         ] {
             for side in 0..2 {
                 let mut run = Run::default();
@@ -172,12 +203,12 @@ mod tests {
                     run.fault(FaultKind::KillNode, 1, at);
                 }
                 let late = late(&run.evidence, &conversations(&run.evidence));
-                assert_eq!(late.len(), found, "{after_ms} {fault_ms:?} {side}");
+                assert_eq!(late.counts(), found, "{after_ms} {fault_ms:?} {side}");
             }
         }
     }
 
-    fn deaf(run: &Run) -> Vec<Problem> {
+    fn deaf(run: &Run) -> Found {
         one_way(&run.evidence, &conversations(&run.evidence))
     }
 
@@ -205,23 +236,45 @@ mod tests {
     // the other side joins is none; phones that never heard each other do not belong together.
     #[test]
     fn one_way_audio_is_found() {
-        for (until_ms, found) in [(3_999, 0), (4_000, 1)] {
+        for (until_ms, found) in [(3_999, (0, 0)), (4_000, (0, 1)), (6_001, (1, 0))] {
             for deaf_side in [HeardBy::CallerOnly, HeardBy::AgentOnly] {
                 let mut run = Run::default();
                 let caller = run.caller("sales", 1_000, 9_000);
                 let leg = run.talk(caller, "ann", 2_000, 3_000, until_ms);
-                assert_eq!(deaf(&run), []);
+                assert_eq!(deaf(&run).all(), []);
                 if deaf_side == HeardBy::CallerOnly {
                     run.evidence.legs[leg].report.media.senders.clear();
                 } else {
                     run.evidence.callers[caller].report.media.senders.clear();
                 }
-                assert_eq!(deaf(&run).len(), found, "{until_ms} {deaf_side:?}");
+                assert_eq!(deaf(&run).counts(), found, "{until_ms} {deaf_side:?}");
             }
         }
         let mut run = Run::default();
         let caller = run.caller("sales", 1_000, 9_000);
         run.ring(caller, "ann", 2_000, 3_000);
         assert_eq!(conversations(&run.evidence), []);
+    }
+
+    // Goal: a voice that stays away is found on either side, although packets go on; after a hang-up it is not.
+    #[test]
+    fn a_voice_that_never_comes_back() {
+        for (caller_until_ms, agent_until_ms, found) in
+            [(20_000, 20_000, 1), (9_000, 20_000, 0), (20_000, 9_000, 0)]
+        {
+            for side in 0..2 {
+                let mut run = Run::default();
+                let caller = run.caller("sales", 1_000, caller_until_ms);
+                let leg = run.talk(caller, "ann", 2_000, 3_000, agent_until_ms);
+                let report = match side {
+                    0 => &mut run.evidence.callers[caller].report,
+                    _ => &mut run.evidence.legs[leg].report,
+                };
+                report.media.senders[0].last_us = RunTime::from_ms(5_000);
+                let talks = conversations(&run.evidence);
+                let problems = never_heard_again(&run.evidence, &talks, &Allowances::default());
+                assert_eq!(problems.len(), found, "{caller_until_ms} {agent_until_ms} {side}");
+            }
+        }
     }
 }

@@ -1,10 +1,11 @@
-//! What the checkers read: the phones' reports, who the agents are, and which faults were made.
+//! What the checkers read: the phones' reports, who the agents are, which faults were made, and the log's order.
 
 use std::{collections::BTreeSet, net::SocketAddr};
 
 use serde::{Deserialize, Serialize};
 use tandem_phone::{CallReport, CallState, EndCause, RunTime, SenderTag};
 
+use super::log::LogEvent;
 use crate::faults::Fault;
 
 /// A caller's side of one call.
@@ -12,6 +13,9 @@ use crate::faults::Fault;
 pub struct CallerLeg {
     /// Who calls: the same for everybody's second try.
     pub person: String,
+    /// The invented number that the call comes from, by which the log knows the person.
+    #[serde(default)]
+    pub number: String,
     /// Callers of one line have the same requirement and priority: first come, first served holds
     /// among them.
     pub line: String,
@@ -76,6 +80,12 @@ pub struct Evidence {
     /// The queues greet callers and tell them their place, and the phones know these prompts.
     #[serde(default)]
     pub is_announcing: bool,
+    /// What the log decided about callers. Whoever can ask the cluster adds it.
+    #[serde(default)]
+    pub log: Vec<LogEvent>,
+    /// The share of the run in which some thread of the machine waited for a processor, if that was measured.
+    #[serde(default)]
+    pub processor_wait_percent: Option<u64>,
     /// The end of the watch.
     pub ended_us: RunTime,
 }

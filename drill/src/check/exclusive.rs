@@ -3,10 +3,14 @@
 use serde::Serialize;
 use tandem_phone::{EndCause, RunTime};
 
-use super::{AgentLeg, Conversation, Evidence, Problem, evidence::taken_over_us};
+use super::{
+    AgentLeg, CallerLeg, Conversation, Evidence, Found, Problem,
+    evidence::{earliest, taken_over_us},
+    found::STALL_MS_MAX,
+};
 use crate::faults::FaultKind;
 
-/// How long a word takes to be carried out, milliseconds.
+/// The target for the time in which a node carries out what a phone has said.
 const TRAVELS_MS: u64 = 200;
 /// So long after a fault an answer may find that its node has nobody to tell, milliseconds.
 const IN_VAIN_MS: u64 = 10_000;
@@ -31,6 +35,8 @@ pub enum Cause {
     /// The first agent hung up in the moment in which the node of that leg was dead and no other
     /// had taken it over: nobody could hear it, and the caller was still there.
     FirstHungUpUnheard,
+    /// The same, but that moment was longer than its target.
+    FirstHungUpUnheardForLong,
 }
 
 /// Callers who were given to two agents, one after the other or at once.
@@ -54,9 +60,15 @@ pub fn delivered_again(evidence: &Evidence, conversations: &[Conversation]) -> V
                 } else {
                     let problem = Problem::DeliveredTwice { caller, agents, at_us };
                     let first = evidence.legs.get(one.leg);
-                    let unheard = first.is_some_and(|leg| hung_up_unheard(evidence, leg));
-                    let cause =
-                        if unheard { Cause::FirstHungUpUnheard } else { Cause::Unexplained };
+                    let cause = match first {
+                        Some(leg) if hung_up_unheard(evidence, leg, TRAVELS_MS) => {
+                            Cause::FirstHungUpUnheard
+                        }
+                        Some(leg) if hung_up_unheard(evidence, leg, STALL_MS_MAX) => {
+                            Cause::FirstHungUpUnheardForLong
+                        }
+                        _ => Cause::Unexplained,
+                    };
                     Again { problem, cause }
                 });
             }
@@ -65,18 +77,37 @@ pub fn delivered_again(evidence: &Evidence, conversations: &[Conversation]) -> V
     found
 }
 
+/// What is wrong or late in second deliveries.
+#[must_use]
+pub fn doubled(again: &[Again]) -> Found {
+    let mut found = Found::default();
+    for Again { problem, cause } in again {
+        match cause {
+            Cause::Unexplained => found.problems.push(problem.clone()),
+            Cause::FirstHungUpUnheard => {}
+            Cause::FirstHungUpUnheardForLong => {
+                let what = format!(
+                    "{problem}: a hang-up was lost with its node, more than {TRAVELS_MS} ms from the loss"
+                );
+                found.missed.push(Problem::Late { what });
+            }
+        }
+    }
+    found
+}
+
 /// The agent let go between the loss of the leg's node and its takeover.
-fn hung_up_unheard(evidence: &Evidence, leg: &AgentLeg) -> bool {
+fn hung_up_unheard(evidence: &Evidence, leg: &AgentLeg, travels_ms: u64) -> bool {
     let Some(let_go) = leg.report.let_go_us else { return false };
     let mut lost = evidence.faults.iter().filter(|fault| fault.kind.loses_node());
     lost.any(|fault| {
         let taken = taken_over_us(&leg.report, fault.sip, fault.made_us);
         leg.owner(fault.made_us) == fault.sip
             // What was sent just before the kill may not have been carried out either.
-            && let_go.plus_ms(TRAVELS_MS) >= fault.made_us
+            && let_go.plus_ms(travels_ms) >= fault.made_us
             && leg.report.answered_us.is_some_and(|answered| answered <= fault.made_us)
             && taken.is_none()
-            && fault.seen_us.is_none_or(|seen| let_go <= seen.plus_ms(TRAVELS_MS))
+            && fault.seen_us.is_none_or(|seen| let_go <= seen.plus_ms(travels_ms))
     })
 }
 
@@ -85,8 +116,8 @@ fn hung_up_unheard(evidence: &Evidence, leg: &AgentLeg) -> bool {
 /// An answer that its node could tell nobody, before it lost the leg, is no call: the agent hears nobody
 /// there, and whoever has the leg now cannot know of it.
 #[must_use]
-pub fn agents_with_two_calls(evidence: &Evidence) -> Vec<Problem> {
-    let mut problems = Vec::new();
+pub fn agents_with_two_calls(evidence: &Evidence) -> Found {
+    let mut found = Found::default();
     for (index, one) in evidence.legs.iter().enumerate() {
         for other in evidence.legs.iter().skip(index + 1) {
             if one.agent != other.agent {
@@ -95,18 +126,34 @@ pub fn agents_with_two_calls(evidence: &Evidence) -> Vec<Problem> {
             let is_first = one.report.answered_us <= other.report.answered_us;
             let first = if is_first { one } else { other };
             if let Some(at_us) = overlap(one, other)
-                && !answered_in_vain(evidence, first)
+                && !answered_in_vain(evidence, first, TRAVELS_MS)
                 && ![one, other].iter().any(|leg| is_left_over(evidence, leg, at_us))
             {
-                problems.push(Problem::AgentWithTwoCalls { agent: one.agent.clone(), at_us });
+                let what = Problem::AgentWithTwoCalls { agent: one.agent.clone(), at_us };
+                if answered_in_vain(evidence, first, STALL_MS_MAX)
+                    || is_ending(evidence, first, at_us)
+                {
+                    found.missed.push(what);
+                } else {
+                    found.problems.push(what);
+                }
             }
         }
     }
-    problems
+    found
+}
+
+/// One of the two had hung up, and the call ended soon: one node's new call has overtaken a slower node's BYE.
+fn is_ending(evidence: &Evidence, leg: &AgentLeg, at_us: RunTime) -> bool {
+    let mut callers = evidence.callers.iter();
+    let caller = callers.find(|caller| Some(caller.report.sender_tag) == leg.rings_for);
+    let hung_up = earliest(caller.and_then(CallerLeg::gone_us), leg.report.let_go_us);
+    hung_up.is_some_and(|hung_up| hung_up <= at_us)
+        && leg.report.ended_us.is_some_and(|ended| ended <= at_us.plus_ms(STALL_MS_MAX))
 }
 
 /// Answered while a fault of nodes or links worked, and nobody was ever heard.
-fn answered_in_vain(evidence: &Evidence, leg: &AgentLeg) -> bool {
+fn answered_in_vain(evidence: &Evidence, leg: &AgentLeg, travels_ms: u64) -> bool {
     let Some(answered) = leg.report.answered_us else { return false };
     let mut made = evidence.faults.iter().filter(|fault| {
         let cuts = matches!(fault.kind, FaultKind::CutLink | FaultKind::Impair);
@@ -114,7 +161,7 @@ fn answered_in_vain(evidence: &Evidence, leg: &AgentLeg) -> bool {
     });
     leg.report.media.senders.is_empty()
         && made.any(|fault| {
-            let worked_by = fault.made_us <= answered.plus_ms(TRAVELS_MS);
+            let worked_by = fault.made_us <= answered.plus_ms(travels_ms);
             worked_by && answered <= fault.made_us.plus_ms(IN_VAIN_MS)
         })
 }
@@ -163,10 +210,8 @@ mod tests {
     use super::super::{conversations, fixture::Run};
     use super::*;
 
-    fn twice(run: &Run) -> Vec<Problem> {
-        let again = delivered_again(&run.evidence, &conversations(&run.evidence));
-        let unexplained = again.into_iter().filter(|it| it.cause == Cause::Unexplained);
-        unexplained.map(|it| it.problem).collect()
+    fn twice(run: &Run) -> Found {
+        doubled(&delivered_again(&run.evidence, &conversations(&run.evidence)))
     }
 
     // Goal: an agent who hangs up while the node of that leg is dead explains a second delivery;
@@ -176,20 +221,22 @@ mod tests {
         let second = |let_go_ms: u64, site: u8, taken: Option<u64>| {
             let mut run = Run::default();
             let caller = run.caller("sales", 1_000, 19_000);
-            let leg = run.talk(caller, "ann", 2_000, 3_000, let_go_ms);
-            run.talk(caller, "bob", 8_000, 9_000, 19_000);
+            let leg = run.talk(caller, "ann", 1_200, 1_300, let_go_ms);
+            run.talk(caller, "bob", 10_000, 11_000, 19_000);
             run.fault(crate::faults::FaultKind::KillSite, site, 5_000);
             run.evidence.faults[0].seen_us = Some(RunTime::from_ms(6_100));
             if let Some(at_ms) = taken {
                 run.reinvite_agent(leg, 1, at_ms);
             }
-            twice(&run).len()
+            twice(&run).counts()
         };
-        assert_eq!(second(5_500, 0, None), 0);
-        assert_eq!(second(4_799, 0, None), 1, "long before");
-        assert_eq!(second(6_301, 0, None), 1, "long after");
-        assert_eq!(second(5_500, 1, None), 1, "another node's");
-        assert_eq!(second(5_500, 0, Some(5_400)), 1, "taken over");
+        assert_eq!(second(5_500, 0, None), (0, 0));
+        assert_eq!(second(4_799, 0, None), (0, 1), "before");
+        assert_eq!(second(6_301, 0, None), (0, 1), "after");
+        assert_eq!(second(1_999, 0, None), (1, 0), "long before");
+        assert_eq!(second(9_101, 0, None), (1, 0), "long after");
+        assert_eq!(second(5_500, 1, None), (1, 0), "another node's");
+        assert_eq!(second(5_500, 0, Some(5_400)), (1, 0), "taken over");
     }
 
     // Goal: one agent is fine; a second one after the first, and one while the first still talks,
@@ -199,11 +246,17 @@ mod tests {
         let mut run = Run::default();
         let caller = run.caller("sales", 1_000, 9_000);
         run.talk(caller, "ann", 2_000, 3_000, 5_000);
-        assert_eq!(twice(&run), []);
+        assert_eq!(twice(&run).problems, []);
         run.talk(caller, "bob", 5_100, 5_200, 9_000);
-        assert!(matches!(twice(&run)[..], [Problem::DeliveredTwice { .. }]), "{:?}", twice(&run));
+        assert!(
+            matches!(twice(&run).problems[..], [Problem::DeliveredTwice { .. }]),
+            "{:?}",
+            twice(&run).problems
+        );
         run.talk(caller, "cat", 3_900, 4_000, 4_500);
-        assert!(twice(&run).iter().any(|it| matches!(it, Problem::TwoAgentsAtOnce { .. })));
+        assert!(
+            twice(&run).problems.iter().any(|it| matches!(it, Problem::TwoAgentsAtOnce { .. }))
+        );
     }
 
     // Goal: calls of one agent one after the other are fine, also when the second rings before the
@@ -215,7 +268,7 @@ mod tests {
             let (a, b) = (run.caller("sales", 1_000, 9_000), run.caller("sales", 1_500, 9_000));
             run.talk(a, "ann", 2_000, 3_000, 5_000);
             run.talk(b, "ann", 4_000, answered_ms, 9_000);
-            assert_eq!(agents_with_two_calls(&run.evidence).len(), found, "{answered_ms}");
+            assert_eq!(agents_with_two_calls(&run.evidence).problems.len(), found, "{answered_ms}");
         }
     }
 
@@ -239,11 +292,19 @@ mod tests {
                 run.evidence.legs[first].report.media.senders.clear();
             }
             run.fault(FaultKind::CutLink, 2, fault_ms);
-            assert_eq!(agents_with_two_calls(&run.evidence).len(), found, "{fault_ms} {is_heard}");
+            assert_eq!(
+                agents_with_two_calls(&run.evidence).all().len(),
+                found,
+                "{fault_ms} {is_heard}"
+            );
             run.fault(FaultKind::DrainSite, 2, 3_000);
-            assert_eq!(agents_with_two_calls(&run.evidence).len(), found, "it cuts nobody off");
+            assert_eq!(
+                agents_with_two_calls(&run.evidence).all().len(),
+                found,
+                "it cuts nobody off"
+            );
             run.evidence.faults.clear();
-            assert_eq!(agents_with_two_calls(&run.evidence).len(), 1, "without a fault");
+            assert_eq!(agents_with_two_calls(&run.evidence).all().len(), 1, "without a fault");
         }
     }
 
@@ -267,7 +328,7 @@ mod tests {
             report.end = Some(EndCause::HungUpThere { reason: None });
             run.fault(FaultKind::Join, 2, repair_ms);
             assert_eq!(
-                agents_with_two_calls(&run.evidence).len(),
+                agents_with_two_calls(&run.evidence).all().len(),
                 found,
                 "{repair_ms} {heard_ms} {ended_ms}"
             );
@@ -288,5 +349,17 @@ mod tests {
         run.evidence.callers[caller].line = "sales".to_owned();
         run.evidence.agents.clear();
         assert_eq!(found(&run), 1);
+    }
+
+    // Goal: a BYE that a new call overtakes is late, and one that stays away is a problem.
+    #[test]
+    fn a_slow_bye() {
+        for (ended_ms, counts) in [(5_400, (0, 1)), (8_301, (1, 0))] {
+            let mut run = Run::default();
+            let (a, b) = (run.caller("sales", 1_000, 5_000), run.caller("sales", 1_500, 9_000));
+            run.talk(a, "ann", 2_000, 3_000, ended_ms);
+            run.talk(b, "ann", 5_100, 5_300, 9_000);
+            assert_eq!(agents_with_two_calls(&run.evidence).counts(), counts, "{ended_ms}");
+        }
     }
 }

@@ -42,6 +42,7 @@ impl Run {
         report.attempts = vec![Attempt { at_us: MS(at_ms), node: sip(0), outcome: None }];
         self.evidence.callers.push(CallerLeg {
             person: format!("person-{index}"),
+            number: format!("+44163296{index:04}"),
             line: line.to_owned(),
             site: "lon".to_owned(),
             left_us: None,

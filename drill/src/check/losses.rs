@@ -4,10 +4,11 @@ use serde::Serialize;
 use tandem_phone::{CallReport, RunTime};
 
 use super::{
-    Allowances, CallerLeg, Conversation, Evidence, Problem,
+    Allowances, CallerLeg, Conversation, Evidence, Found, Problem,
     audio::HeardGap,
     conversation::first_of,
     evidence::{earliest, taken_over_us},
+    found::{OVERDUE_MS_MAX, STALL_MS_MAX},
     kept::{Outcome, outcome},
     order::{Cause, Inversion},
 };
@@ -82,8 +83,8 @@ pub fn not_reinvited(
     evidence: &Evidence,
     conversations: &[Conversation],
     allowances: &Allowances,
-) -> Vec<Problem> {
-    let mut problems = Vec::new();
+) -> Found {
+    let mut found = Found::default();
     for fault in evidence.faults.iter().filter(|fault| fault.kind.loses_node()) {
         let talking = legs_of_talkers(evidence, conversations, fault);
         for leg in talking.chain(legs_of_waiters(evidence, conversations, fault)) {
@@ -91,17 +92,33 @@ pub fn not_reinvited(
             let deadline = at.plus_ms(allowances.takeover_ms_max);
             let open =
                 leg.open_until.is_none_or(|until| until > deadline) && evidence.ended_us > deadline;
-            let taken = taken_over_us(leg.report, fault.sip, at);
-            if open && taken.is_none_or(|taken| taken > deadline) {
-                problems.push(Problem::NotReinvited {
-                    who: leg.report.phone.clone(),
-                    fault: fault.to_string(),
-                    after_ms: taken.map(|taken| taken.ms_since(at)),
-                });
+            if !open {
+                continue;
+            }
+            let after_ms =
+                reinvited_us(evidence, leg.report, fault).map(|taken| taken.ms_since(at));
+            let (who, fault) = (leg.report.phone.clone(), fault.to_string());
+            let what = Problem::NotReinvited { who, fault, after_ms };
+            let stayed_ms = leg.open_until.unwrap_or(evidence.ended_us).ms_since(at);
+            let target_ms = allowances.takeover_ms_max;
+            match after_ms {
+                Some(after_ms) => found.weigh(after_ms, target_ms, OVERDUE_MS_MAX, what),
+                None => found.weigh(stayed_ms, target_ms, STALL_MS_MAX, what),
             }
         }
     }
-    problems
+    found
+}
+
+/// When a leg of the lost node had an owner again. That must be another node, unless the nodes died together: then no
+/// survivor can take the leg, and its own node may when it is back.
+fn reinvited_us(evidence: &Evidence, report: &CallReport, fault: &Fault) -> Option<RunTime> {
+    let mut lost = evidence.faults.iter().filter(|other| other.kind.loses_node());
+    if !lost.any(|other| other.sip != fault.sip && other.made_us == fault.made_us) {
+        return taken_over_us(report, fault.sip, fault.made_us);
+    }
+    let accepted = report.modifications.iter().filter(|change| change.code / 100 == 2);
+    accepted.map(|change| change.at_us).find(|at| *at > fault.made_us)
 }
 
 fn loss(
@@ -151,7 +168,7 @@ fn count_callers(
         let outcome = outcome(evidence, conversations, index);
         let held = outcome != Outcome::Lost;
         if caller.owner(at) == Some(loss.fault.sip) && loss.fault.kind.loses_node() {
-            let moved = taken_over_us(&caller.report, loss.fault.sip, at).is_some();
+            let moved = reinvited_us(evidence, &caller.report, &loss.fault).is_some();
             // Who leaves before their turn comes needs no re-INVITE.
             let deadline = at.plus_ms(allowances.takeover_ms_max);
             let left = caller.gone_us().is_some_and(|gone| gone <= deadline);
@@ -204,7 +221,7 @@ fn count_second_call(
 fn count_reinvites(loss: &mut Loss, evidence: &Evidence, conversations: &[Conversation]) {
     let at = loss.fault.made_us;
     for leg in legs_of_talkers(evidence, conversations, &loss.fault) {
-        let taken = taken_over_us(leg.report, loss.fault.sip, at);
+        let taken = reinvited_us(evidence, leg.report, &loss.fault);
         // People who hang up before their turn comes need none.
         if taken.is_some() || leg.open_until.is_none() {
             loss.reinvited.count(taken.is_some());
@@ -272,13 +289,13 @@ mod tests {
     fn judged(run: &Run) -> Vec<Loss> {
         let conversations = conversations(&run.evidence);
         let allowances = Allowances::default();
-        let inversions = order::inversions(&run.evidence, &conversations, &allowances);
+        let (inversions, _) = order::inversions(&run.evidence, &conversations, &allowances);
         losses(&run.evidence, &conversations, &inversions, &[], &allowances)
     }
 
     fn missing(run: &Run) -> usize {
         let conversations = conversations(&run.evidence);
-        not_reinvited(&run.evidence, &conversations, &Allowances::default()).len()
+        not_reinvited(&run.evidence, &conversations, &Allowances::default()).all().len()
     }
 
     // Goal: a talking caller of a killed node whose both legs are re-INVITEd is kept; without one
@@ -380,5 +397,36 @@ mod tests {
         run.fault(FaultKind::StartNode, 1, 5_000);
         let next: Vec<_> = judged(&run).iter().map(|loss| loss.next_delivery_ms).collect();
         assert_eq!(next, [None, Some(2_000)]);
+    }
+
+    // Goal: a late re-INVITE misses its target, and one that is overdue or never comes is a problem.
+    #[test]
+    fn late_or_never() {
+        for (at_ms, counts) in [(Some(15_001), (0, 1)), (Some(25_001), (1, 0)), (None, (1, 0))] {
+            let mut run = Run::default();
+            let caller = run.caller("sales", 1_000, 29_000);
+            run.fault(FaultKind::KillNode, 0, 5_000);
+            if let Some(at_ms) = at_ms {
+                run.reinvite_caller(caller, 1, at_ms);
+            }
+            let found = not_reinvited(&run.evidence, &[], &Allowances::default());
+            assert_eq!(found.counts(), counts, "{at_ms:?}");
+        }
+    }
+
+    // Goal: a restarted node's own re-INVITE counts only if the others had died with it.
+    #[test]
+    fn nodes_that_died_together() {
+        for (killed, is_reinvited, found) in [(3, true, 0), (3, false, 1), (1, true, 1)] {
+            let mut run = Run::default();
+            let caller = run.caller("sales", 1_000, 29_000);
+            for site in 0..killed {
+                run.fault(FaultKind::KillNode, site, 5_000);
+            }
+            if is_reinvited {
+                run.reinvite_caller(caller, 0, 9_000);
+            }
+            assert_eq!(missing(&run), found, "{killed} {is_reinvited}");
+        }
     }
 }

@@ -1,9 +1,9 @@
 //! Checkers: what callers and agents experienced, judged by pure functions.
 //!
 //! [`Evidence`] holds the phones' reports and the faults that were made; [`judge`] applies every
-//! checker and gives one [`Judgement`]. The checkers ask the cluster nothing: a cluster that is
-//! wrong about itself is found out. Each checker can be used alone, and each is tested with
-//! planted violations.
+//! checker and gives one [`Judgement`]. The phones are the witnesses, so a cluster that is wrong about
+//! itself is found out; its [`log`] only says in which order it decided. Order and counts make the verdict, and
+//! missed times are kept apart ([`found`]). Each checker can be used alone, and each is tested with planted violations.
 //!
 //! | question | checker |
 //! |---|---|
@@ -11,6 +11,7 @@
 //! | first come, first served? | [`order::inversions`] |
 //! | one caller, one agent, the right one? | [`exclusive`], [`delivery`] |
 //! | what did people hear? | [`audio::gaps`], [`audio::sequence_faults`], [`conversation::one_way`], [`conversation::strangers`] |
+//! | did every conversation come back? | [`conversation::never_heard_again`] |
 //! | did a phone ring for somebody who is gone? | [`ghosts::ghosts`] |
 //! | was every leg of a lost node taken over? | [`losses::not_reinvited`] |
 //! | did waiting callers hear the greeting and their place? | [`announcements`] |
@@ -24,8 +25,11 @@ pub mod delivery;
 mod evidence;
 pub mod exclusive;
 pub mod fixture;
+pub mod found;
 pub mod ghosts;
 pub mod kept;
+mod load;
+pub mod log;
 pub mod losses;
 pub mod order;
 mod problem;
@@ -36,6 +40,8 @@ pub use conversation::{Conversation, conversations};
 pub use evidence::{
     AgentFacts, AgentLeg, CallerLeg, Evidence, IgnoredInvite, is_open, taken_over_us,
 };
+pub use found::Found;
+pub use load::Load;
 pub use problem::Problem;
 
 use audio::HeardGap;
@@ -43,7 +49,7 @@ use kept::{Outcome, outcome};
 use losses::Loss;
 use order::{Cause, Inversion};
 
-/// What is allowed. The defaults fit a cluster on one machine with the laboratory's timing.
+/// The targets for times. The defaults fit a cluster on one quiet machine with the laboratory's timing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Allowances {
     /// Pauses up to this length are none, milliseconds: three packets.
@@ -93,8 +99,7 @@ impl Allowances {
     pub fn for_lease(lease_ms: u64, round_trip_ms: u64) -> Self {
         let relay_loss_gap_ms_max = lease_ms + 2 * round_trip_ms + 1_000;
         let at_once_ms_max = order::AT_ONCE_MS + round_trip_ms.saturating_sub(1);
-        // A moved leg reports its new relay first, so that takes two syncs, which a busy disk makes slow.
-        let confirmed_ms_max = 1_000 + 3 * round_trip_ms;
+        let confirmed_ms_max = order::AT_ONCE_MS + 3 * round_trip_ms;
         // The first pause of a conversation: an entry says that it begins, and the other relay hears of it.
         // Within a millisecond nothing is added.
         let usual = Self::default();
@@ -146,14 +151,18 @@ pub struct Judgement {
     pub inversions: Vec<Inversion>,
     /// Every pause.
     pub gaps: Vec<HeardGap>,
-    /// Everything that must not be.
+    /// Everything that must not be, on any machine.
     pub problems: Vec<Problem>,
-    /// What was allowed.
+    /// Everything that only took longer than its target.
+    pub missed: Vec<Problem>,
+    /// How busy the machine was.
+    pub load: Load,
+    /// The targets.
     pub allowances: Allowances,
 }
 
 impl Judgement {
-    /// True when nothing happened that must not.
+    /// True when nothing happened that must not. Missed targets do not count.
     #[must_use]
     pub fn is_clean(&self) -> bool {
         self.problems.is_empty()
@@ -164,36 +173,37 @@ impl Judgement {
 #[must_use]
 pub fn judge(evidence: &Evidence, allowances: &Allowances) -> Judgement {
     let conversations = conversations(evidence);
-    let inversions = order::inversions(evidence, &conversations, allowances);
+    let (inversions, out_of_order) = order::inversions(evidence, &conversations, allowances);
     let gaps = audio::gaps(evidence, &conversations, allowances);
     let losses = losses::losses(evidence, &conversations, &inversions, &gaps, allowances);
     let again = exclusive::delivered_again(evidence, &conversations);
-    let unexplained = again.iter().filter(|it| it.cause == exclusive::Cause::Unexplained);
     let outcomes: Vec<Outcome> = (0..evidence.callers.len())
         .map(|caller| outcome(evidence, &conversations, caller))
         .collect();
     let count = |wanted: &[Outcome]| outcomes.iter().filter(|it| wanted.contains(it)).count();
     let (told, mistold) = announcements::told(evidence).unzip();
-    let groups = [
+    let untimed = [
         kept::lost(evidence, &conversations),
         kept::cut(evidence, &conversations),
-        order::problems(evidence, &inversions),
-        unexplained.map(|it| it.problem.clone()).collect(),
-        exclusive::agents_with_two_calls(evidence),
         exclusive::skill_mismatches(evidence, &conversations),
         delivery::legs_with_two_callers(evidence, &conversations),
         delivery::served_twice(evidence, &conversations),
-        ghosts::ghosts(evidence, allowances),
-        audio::too_long(&gaps),
         audio::sequence_faults(evidence),
-        continuity::breaks(evidence, allowances.timestamp_off_ms_max),
-        conversation::one_way(evidence, &conversations),
-        conversation::late(evidence, &conversations),
+        conversation::never_heard_again(evidence, &conversations, allowances),
         conversation::strangers(evidence),
-        losses::not_reinvited(evidence, &conversations, allowances),
-        mistold.unwrap_or_default(),
     ];
-    let problems: Vec<Problem> = groups.into_iter().flatten().collect();
+    let mut found = Found { problems: untimed.concat(), missed: Vec::new() };
+    found.add(out_of_order);
+    found.add(exclusive::doubled(&again));
+    found.add(exclusive::agents_with_two_calls(evidence));
+    found.add(ghosts::ghosts(evidence, allowances));
+    found.add(audio::too_long(&gaps));
+    found.add(continuity::breaks(evidence, allowances.timestamp_off_ms_max));
+    found.add(conversation::one_way(evidence, &conversations));
+    found.add(conversation::late(evidence, &conversations));
+    found.add(losses::not_reinvited(evidence, &conversations, allowances));
+    found.add(mistold.unwrap_or_default());
+    let Found { problems, missed } = found;
     let of_kind = |is: fn(&Problem) -> bool| problems.iter().filter(|it| is(it)).count();
     let explained = inversions.iter().filter(|it| it.cause != Cause::Order).count();
     let short = gaps.iter().filter(|gap| gap.gap_ms_max <= allowances.gap_ms_max);
@@ -222,6 +232,8 @@ pub fn judge(evidence: &Evidence, allowances: &Allowances) -> Judgement {
         inversions,
         gaps,
         problems,
+        missed,
+        load: Load::of(evidence),
         allowances: *allowances,
     }
 }
@@ -265,12 +277,16 @@ mod tests {
     #[test]
     fn every_violation_reaches_the_verdict() {
         type Violate = fn(&mut Run);
-        let plant: [(&str, Violate); 5] = [
+        let plant: [(&str, Violate); 6] = [
             ("lost", |run| run.breaks(0, 4_000)),
             ("twice", |run| {
                 run.talk(0, "cat", 4_000, 4_500, 5_000);
             }),
-            ("gap", |run| run.gap(0, 3_500, 201, 0, tandem_phone::GapKind::Between)),
+            ("gap", |run| run.gap(0, 3_500, 5_500, 0, tandem_phone::GapKind::AtEnd)),
+            ("voice", |run| {
+                run.evidence.legs[0].report.media.senders[0].last_us =
+                    tandem_phone::RunTime::from_ms(3_500);
+            }),
             ("sequence", |run| run.source_fault(0)),
             ("reinvite", |run| {
                 run.stays(0);

@@ -7,7 +7,7 @@ use tandem_phone::RunTime;
 
 use super::conversation::HeardBy;
 
-/// Something that must not happen. Names are labels of phones and calls, never numbers.
+/// Something that must not happen, or that missed its target. Names are labels of phones and calls, never numbers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case", tag = "problem")]
 pub enum Problem {
@@ -162,6 +162,10 @@ pub enum Problem {
         /// When it was taken over after all; none if never.
         after_ms: Option<u64>,
     },
+    /// A conversation fell silent for one side, and stayed so although both were on the line.
+    NeverHeardAgain { who: String, other: String, at_us: RunTime },
+    /// Something took longer than its target, and no other variant says what.
+    Late { what: String },
 }
 
 impl fmt::Display for Problem {
@@ -200,7 +204,7 @@ impl fmt::Display for Problem {
             }
             Self::AudioGap { who, at_us, gap_ms, gap_ms_max } => {
                 let at = Seconds(*at_us);
-                write!(f, "{who} heard nothing for {gap_ms} ms at {at} (at most {gap_ms_max} ms)")
+                write!(f, "{who} heard nothing for {gap_ms} ms at {at} (target {gap_ms_max} ms)")
             }
             Self::SequenceFault { who, packets } => {
                 write!(f, "{who} received {packets} packets with a used sequence number")
@@ -208,7 +212,7 @@ impl fmt::Display for Problem {
             Self::LateVoice { caller, agent, after_ms, after_ms_max } => write!(
                 f,
                 "{caller} and {agent} heard each other {after_ms} ms after the answer or the last fault \
-                 (at most {after_ms_max} ms)"
+                 (target {after_ms_max} ms)"
             ),
             Self::HeardOneWay { caller, agent, heard } => {
                 let who = match heard {
@@ -240,6 +244,10 @@ impl fmt::Display for Problem {
             Self::ContactEndedTwice { contact } => {
                 write!(f, "contact {contact} ended in two ways")
             }
+            Self::NeverHeardAgain { who, other, at_us } => {
+                write!(f, "{who} never heard {other} again after {}", Seconds(*at_us))
+            }
+            Self::Late { what } => f.write_str(what),
             Self::Mistold { caller, what } => write!(f, "{caller} heard {what}"),
             Self::NotReinvited { who, fault, after_ms: None } => {
                 write!(f, "no other node took {who} over after '{fault}'")

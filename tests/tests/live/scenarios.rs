@@ -1,10 +1,10 @@
-//! The chaos scenarios as tests: the short set in every run, and three of the others, which the seed chooses.
+//! The chaos scenarios as tests: the short set, and three of the others, which take turns from commit to commit.
 
 use std::process::Command;
 
 use tandem_chaos::scenario::{self, Set};
 
-use crate::support::{Block, programs};
+use crate::support::{Block, built};
 
 fn names(set: Set) -> Vec<String> {
     let all = scenario::all().unwrap().into_iter();
@@ -14,7 +14,7 @@ fn names(set: Set) -> Vec<String> {
 fn holds(name: &str) {
     let dir = tempfile::Builder::new().prefix("tandem-scenario-").tempdir().unwrap();
     let block = Block::take();
-    let mut run = Command::new(programs().join("tandem-chaos"));
+    let mut run = Command::new(built().join("tandem-chaos"));
     run.args(["run", name, "--block", &block.number.to_string(), "--dir"]).arg(dir.path());
     let status = run.status().unwrap();
     assert!(status.success(), "{name} ended with {status}; see {}", dir.keep().display());
@@ -55,9 +55,9 @@ mod rotating {
     /// Scenarios of one kind stand together in the list, so each test takes one from another third of it.
     fn one_of_third(third: usize) {
         let mut names = names(Set::Long);
-        // These fill two cores in a debug build, so their pauses would measure the machine. Others have the same faults.
+        // These fill two cores in a debug build, so `cargo xtask bench pauses` runs them. Others have the same faults.
         names.retain(|name| !name.starts_with("full-"));
-        let first = usize::try_from(tandem_seed::seed() % names.len() as u64).unwrap();
+        let first = usize::try_from(tandem_seed::turn() % names.len() as u64).unwrap();
         holds(&names[(first + third * names.len() / 3) % names.len()]);
     }
 
