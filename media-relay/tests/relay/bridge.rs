@@ -141,8 +141,8 @@ async fn linked_bridge_is_whole() {
     assert!(total >= 400, "{total} of 500");
 }
 
-// Goal: at 1 % datagram loss and 40 ms round trip the fixed window does not starve: at most 2 % are lost
-// on the way, 90 % arrive (QUIC's usual controller delivered 19 % here), and M1 holds.
+// Goal: at 1 % datagram loss and 40 ms round trip the fixed window does not starve: at least 98 %
+// arrive (QUIC's usual controller delivered 19 % here), and M1 holds.
 #[tokio::test(flavor = "multi_thread")]
 async fn loss_does_not_starve_the_link() {
     let mut proxy = None;
@@ -180,10 +180,7 @@ async fn loss_does_not_starve_the_link() {
     let sent = calls * 2 * 400;
     println!("{heard} of {sent} packets arrived, {lost} QUIC packets were lost on purpose");
     assert!(lost > 20, "the proxy lost only {lost}: nothing was tested");
-    // A busy machine makes some packets too old to send. A starved link does that to most.
-    let dropped = pair.dropped().await;
-    assert!((heard + dropped) * 100 >= sent * 98, "{heard} of {sent}, and {dropped} dropped");
-    assert!(heard * 10 >= sent * 9, "{heard} of {sent}");
+    assert!(heard * 100 >= sent * 98, "{heard} of {sent}");
 }
 
 // Goal: what a caller hears changes from music to a beep to an agent and back, without a break in
