@@ -91,11 +91,12 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
     ("tandem-seed", &[], &[]),
     (
         "tandem-bench",
-        &["tandem-plot", "tandem-routing"],
+        &["tandem-routing"],
         // The node: its program with clients inside is one that a benchmark runs.
         &[
             "tandem-chaos",
             "tandem-phone",
+            "tandem-plot",
             "tandem-cluster",
             "tandem-common",
             "tandem-rtp",

@@ -102,7 +102,7 @@ mod tests {
     // Goal: a file belongs to the nearest package, also after it was deleted, and a page belongs to none.
     #[test]
     fn files_lead_to_their_packages() {
-        let paths = ["node/cli/src/gone/a.rs", "console/web/a.css", "docs/a.md", "node/Cargo.toml"];
+        let paths = ["node/cli/src/gone/a.rs", "console/web/a.css", "README.md", "node/Cargo.toml"];
         let packages = Vec::from_iter(change(&paths).packages());
         assert_eq!(packages, ["tandem-cli", "tandem-console", "tandem-node"]);
         assert!(!change(&paths).touches_all_packages());

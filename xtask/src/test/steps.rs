@@ -30,7 +30,13 @@ const NEXT: &str = "(test(/^upgrade::/) | test(=quorum::a_node_that_serves_no_ca
 /// The live tests that start the programs of the previous release.
 const PREVIOUS: &str = "test(/^released::neighbours::/)";
 /// The live tests that measure times and have targets for them.
-const WITH_TARGETS: &str = "test(/^scenarios::/)";
+const WITH_TARGETS: &str = "(test(/^(scenarios|losses|maintenance|keys|sipp|calls|oversize)::/) \
+    | test(/^(flows::(journeys|kills)|conversations::(recording_kills|supervisors))::/) \
+    | test(/^(partitions::(cuts|alone)|telemetry::(around|traces))::/) \
+    | test(=takes_calls::nodes_take_calls_on_a_busy_machine) \
+    | test(=console::the_console_outlives_its_node) \
+    | test(=documents::files_are_planned_applied_and_taken_back) \
+    | test(=events::feeds_are_equal_across_the_loss_of_the_leader))";
 /// The searches through random and damaged input that take the most processor time.
 const SEARCHES: &str = "(test(=damage::changed_bytes_and_cut_files_are_found_or_harmless) \
     | test(=power_loss::planted_mistakes_are_found) | test(=corpus_tests::mutation::mutants) \
