@@ -168,7 +168,7 @@ fn site_load(run: &Run<'_>, clock: Clock, site: &str, class: &str) -> String {
         &format!("Up to {} of {agents} agents talk.", peak(&points)),
         150.0,
         clock.axis(),
-        Axis::linear(&format!("{site}: agents talking, of {agents}"), (0.0, most)).round_ticks(2),
+        Axis::linear(&format!("{site}: agents talking, of {agents}"), (0.0, most)).round_ticks(3),
     );
     for (from, to) in lost_times(run, clock, site) {
         chart.shade((from, to), &format!("the node of {site} is dead"));
