@@ -6,6 +6,7 @@ mod arrows;
 mod commands;
 mod containers;
 mod cycles;
+mod defaults;
 mod dependencies;
 mod deploy;
 mod documents;

@@ -6,7 +6,7 @@ mod matrix;
 mod outside;
 mod people;
 mod programs;
-mod sign_on;
+pub(crate) mod sign_on;
 
 use std::{
     io::Write,

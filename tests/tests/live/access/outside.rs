@@ -41,7 +41,7 @@ pub(super) fn blocks(page: &str, language: &str) -> Vec<String> {
 }
 
 /// A program that writes into a file until it is dropped.
-pub(super) struct Running {
+pub(crate) struct Running {
     _child: Spawned,
     file: PathBuf,
 }

@@ -18,7 +18,7 @@ const HOSTS: [&str; 3] = ["lon.center.test", "fra.center.test", "mil.center.test
 /// It has signs that HTTP Basic must escape (RFC 6749 section 2.3.1).
 const SECRET: &str = "a secret: 100% +/=";
 
-async fn provider(lab: &Lab, issuer: &str) -> Running {
+pub(crate) async fn provider(lab: &Lab, issuer: &str) -> Running {
     let redirects = HOSTS.map(|host| format!("https://{host}:7443/sign-on/callback")).join(" ");
     let mut node = command(lab, "node");
     node.current_dir(installed("node")).args([

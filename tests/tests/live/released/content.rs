@@ -1,4 +1,4 @@
-//! The center whose data a released program leaves behind as samples: something in every table.
+//! The center of one node whose data a released program leaves behind as samples. `three_sites` fills the other tables.
 
 use std::{collections::BTreeMap, fs, net::SocketAddr, path::Path, sync::Arc};
 
@@ -32,8 +32,6 @@ pub(super) const KEY: &str = "released";
 /// Where the node's directory and its backup are in `store.tar.gz`.
 pub(super) const DATA: &str = "lon/data";
 pub(super) const BACKUP: &str = "lon/data-backups/backup";
-/// Tables without a row here: events are history, not state, and rows are converted behind an upgrade only.
-const EMPTY: [&str; 2] = ["Feed", "Conversion"];
 /// The agents whose phones register.
 const PHONES: [&str; 4] = ["amy", "bob", "dan", "gus"];
 /// Where the table numbers stand.
@@ -82,7 +80,7 @@ pub(super) fn agents(names: &[&str]) -> Vec<AgentSetup> {
     names.iter().map(agent).collect()
 }
 
-/// Writes all samples of a release.
+/// Writes these samples of a release.
 pub(super) async fn write(release: &Release) {
     let plan = |dir: &Path, block| sites(dir, release.programs(), block, 1);
     let mut lab = Lab::prepare_at(samples_block().await, plan);
@@ -108,9 +106,6 @@ pub(super) async fn write(release: &Release) {
     tar("--create", &release.file("store.tar.gz"), &dir, &what);
     let backup_tables = tables(&dir.join(BACKUP));
     let tables = tables(&dir.join(DATA));
-    for (table, number) in table_numbers().filter(|(table, _)| !EMPTY.contains(table)) {
-        assert!(tables.contains_key(&number), "{table} has no row: {tables:?}");
-    }
     let [data, backup] =
         [DATA, BACKUP].map(|store| reading::inspect(release.programs(), &dir.join(store)));
     lab.cluster.start_node(0).unwrap();
@@ -149,7 +144,7 @@ async fn die_at_work(lab: &mut Lab) {
 }
 
 /// Names and numbers of all tables.
-fn table_numbers() -> impl Iterator<Item = (&'static str, u8)> {
+pub(super) fn table_numbers() -> impl Iterator<Item = (&'static str, u8)> {
     let (_, from) = TABLES.split_once("pub enum TableTag {").unwrap();
     let lines = from.split_once("\n}").unwrap().0.lines();
     let table = |line: &'static str| {
@@ -286,7 +281,7 @@ async fn call_by_configured_trunk(lab: &Lab, world: &World) -> Call {
 }
 
 /// A caller chooses the voicemail from the menu, and hums: a tone compresses well.
-async fn leave_message(trunk: &Caller, caller: u32) {
+pub(super) async fn leave_message(trunk: &Caller, caller: u32) {
     let call = call(trunk, "8300", caller).await;
     call.send_audio(SentAudio::Tone { hz: 1_000 }).await.unwrap();
     presses_after(&call, 1_000, "2").await;

@@ -23,7 +23,8 @@ pub(super) fn examples(release: &Release) -> String {
         return String::new();
     }
     recorded(release, EXAMPLES, |_, page| {
-        let examples = section(page, "Example").filter(|line| line.starts_with("tandem "));
+        let page = page.split("\\\n").map(str::trim_start).collect::<String>();
+        let examples = section(&page, "Example").filter(|line| line.starts_with("tandem "));
         examples.map(|line| format!("{}\n", line.split("  ").next().unwrap())).collect()
     })
 }

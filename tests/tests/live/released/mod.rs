@@ -1,19 +1,23 @@
 //! What released programs stored is opened by today's, and those programs run beside today's in one cluster. The samples
 //! are in `tests/released`; docs/changing-later.md says how they are made.
 //!
-//! Clusters are started for the first and the newest release only, so that the run does not grow with each release.
+//! Most clusters are started for the first and the newest release only, so that the run does not grow with each release.
 //! `stored` and `parsing` check every release without a cluster.
 
 mod client;
 mod commands;
 mod content;
+mod figures;
 mod help;
+mod inheriting;
+mod merging;
 mod neighbours;
 mod opening;
 mod parsing;
 mod reading;
 mod script;
 mod stored;
+mod three_sites;
 
 use std::{
     fs,
@@ -22,9 +26,9 @@ use std::{
     time::Duration,
 };
 
-use crate::support::Block;
+use crate::support::{Block, programs};
 
-/// The samples' nodes have addresses in 127.99.0.0/16, which are part of their data. Only the tests in `opening` use them.
+/// The samples' nodes have addresses in 127.99.0.0/16, which are part of their data.
 const BLOCK: u8 = 99;
 /// How long a test waits for the others that use those addresses.
 const BLOCK_WAIT_S_MAX: u32 = 600;
@@ -94,6 +98,20 @@ impl Release {
 
     fn text(&self, name: &str) -> String {
         fs::read_to_string(self.file(name)).unwrap()
+    }
+
+    /// Extracts an archive of its nodes. Their certificates are renewed, because those of 0.3.0 and later expire.
+    fn unpack(&self, archive: &str, dir: &Path) {
+        tar("--extract", &self.file(archive), dir, &[]);
+        if self.number >= 3 {
+            let mut renew = Command::new(programs().join("tandem"));
+            let done = renew
+                .args(["cluster", "certs", "--renew", "--dir"])
+                .arg(dir.join("certs"))
+                .output()
+                .unwrap();
+            assert!(done.status.success(), "{done:?}");
+        }
     }
 
     /// Something that it accepted from its users: commands, options or files.

@@ -1,4 +1,4 @@
-//! The newest released program and today's in one cluster, under calls.
+//! The newest released program and today's in one cluster, under recorded calls.
 
 use std::{fs, path::PathBuf, process::Command, time::Duration};
 
@@ -19,7 +19,7 @@ use crate::{
     configuration::json,
     events::newest_snapshot,
     losses::losses_of,
-    support::{Center, Lab, Shift, programs},
+    support::{Center, Lab, QUEUE, Shift, programs, steady},
     upgrade::{changes, until_equal, version},
 };
 
@@ -63,14 +63,14 @@ impl Watch {
 
 /// A center on the released program, whose nodes keep little of their log: two callers talk, one waits.
 async fn center(old: &str) -> (Center, [Call; 2]) {
-    // When the released program is elected, it begins to count leases up to 200 ms later than today's.
-    let mut lab = Lab::prepare_with(Timing::QUICK);
+    let mut lab = Lab::prepare_with(steady(Timing::QUICK));
     lab.keep_little();
     for site in 0..3 {
         lab.cluster.install(site, old).unwrap();
     }
     lab.cluster.found().await.unwrap();
     let mut center = Center::start_in(lab, 2, AnswerPolicy::answer_after(100), Shift::Ready).await;
+    json(&center.lab, &[0], &["queue", "set", QUEUE, "--record", "always"]);
     let first = center.caller(0).await;
     center.until_talking(1).await;
     let second = center.caller(1).await;
@@ -109,6 +109,38 @@ async fn leaves(center: &Center, caller: &Call) {
     center.until_talking(talked + 1).await;
 }
 
+/// Everybody hangs up. Each caller has one recording, with both voices. Only those who have lost their relay, given by
+/// their order of calling, may have a gap.
+async fn all_are_recorded(center: &Center, lost_relay: &[usize]) {
+    let lab = &center.lab;
+    center.until_all_hear().await;
+    for (index, caller) in center.callers.iter().enumerate() {
+        if caller.report().await.unwrap().end.is_none() {
+            center.recorder.left(caller);
+            caller.hang_up().await.unwrap();
+        }
+        let number = format!("+44163296{index:04}");
+        let list =
+            || json(lab, &[0], &["recording", "list", "--caller", &number])["recordings"].clone();
+        let is_stored = async || Ok(list()[0]["state"] == "stored");
+        lab.cluster.until("the recording is stored", is_stored).await.unwrap();
+        let (listed, file) = (list(), lab.cluster.plan().dir.join("call.wav"));
+        assert_eq!(listed.as_array().unwrap().len(), 1, "{listed}");
+        let contact = listed[0]["contact"].as_str().unwrap();
+        let shown =
+            json(lab, &[0], &["recording", "export", contact, "--to", file.to_str().unwrap()]);
+        let has_gap = shown["marks"].as_array().unwrap().iter().any(|mark| mark["kind"] == "gap");
+        assert!(!has_gap || lost_relay.contains(&index), "caller {index}: {shown}");
+        for channel in ["1", "2"] {
+            let mut sox = Command::new("sox");
+            sox.arg("-D").arg(&file).args(["-t", "s16", "-", "remix", channel]);
+            let samples = sox.output().unwrap().stdout;
+            assert_eq!(samples.len() as u64, shown["length_ms"].as_u64().unwrap() * 16);
+            assert!(samples.iter().any(|byte| *byte != 0), "channel {channel} is silent: {shown}");
+        }
+    }
+}
+
 fn released() -> String {
     let program = Release::newest().programs().join("tandem");
     program.to_str().unwrap().to_owned()
@@ -120,7 +152,7 @@ fn backup(lab: &Lab, name: &str) -> PathBuf {
 }
 
 // Goal: a cluster of the released program becomes today's node by node, while people talk and wait, and loses its leader's
-// site half-way. Nobody is lost, and the nodes' states never differ. The machine version rises with the last node. The
+// site half-way. No caller and no recording is lost, and the nodes' states never differ. The machine version rises with the last node. The
 // released program reads a backup that today's wrote before that, and refuses a later one.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_released_cluster_is_upgraded() {
@@ -160,11 +192,12 @@ async fn a_released_cluster_is_upgraded() {
         Command::new(released()).args(["cluster", "inspect"]).arg(after).output().unwrap();
     let said = String::from_utf8_lossy(&refusal.stderr);
     assert!(!refusal.status.success() && said.contains("newer Tandem"), "{refusal:?}");
+    all_are_recorded(&center, &[1]).await;
     assert_eq!(center.end_clean().await.lost, 0);
 }
 
 // Goal: the same cluster goes back to the released program before the last node has today's, although the leader is killed.
-// Today's program leads meanwhile, and must not raise the machine version.
+// Today's program leads meanwhile, and must not raise the machine version. The released one plays what both recorded.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upgrade_is_taken_back() {
     let old = released();
@@ -180,5 +213,6 @@ async fn an_upgrade_is_taken_back() {
     center.restart(0).await;
     assert_eq!(version(&center.lab.cluster, 0).await, released_version);
     watch.end().await;
+    all_are_recorded(&center, &[]).await;
     assert_eq!(center.end_clean().await.lost, 0);
 }

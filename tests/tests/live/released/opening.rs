@@ -1,12 +1,7 @@
 //! Today's program runs a cluster on the samples of the first and of the newest release. Their callers' and agents' phones
 //! are gone. These tests need the samples' addresses, so they run one at a time.
 
-use std::{
-    fs,
-    net::SocketAddr,
-    path::Path,
-    time::{Duration, UNIX_EPOCH},
-};
+use std::{fs, net::SocketAddr, path::Path};
 
 use serde_json::Value;
 use tandem_chaos::{center, cluster::CLUSTER_PORT};
@@ -16,8 +11,9 @@ use tandem_phone::{AnswerPolicy, PhoneConfig, World, WorldOptions};
 use super::{
     Release,
     content::{self, KEY, agents, call, carrier, claim, contact_of, sites},
-    reading::{self, FILES, differences, recorded},
-    samples_block, tar,
+    figures,
+    reading::{self, FILES, LONG_AGO, differences, recorded},
+    samples_block,
 };
 use crate::{
     configuration::json,
@@ -26,12 +22,12 @@ use crate::{
 };
 
 /// The samples' cluster with today's program; nothing runs yet.
-async fn unpacked(release: &Release) -> Lab {
+pub(super) async fn unpacked(release: &Release) -> Lab {
     if release.is_to_be_written("backup.json") {
         content::write(release).await;
     }
     let lab = Lab::prepare_at(samples_block().await, |dir, block| {
-        tar("--extract", &release.file("store.tar.gz"), dir, &[]);
+        release.unpack("store.tar.gz", dir);
         sites(dir, &programs(), block, 2)
     });
     content::call_out(&lab);
@@ -39,7 +35,7 @@ async fn unpacked(release: &Release) -> Lab {
 }
 
 /// What a command prints.
-fn printed(lab: &Lab, node: usize, words: &[&str]) -> String {
+pub(super) fn printed(lab: &Lab, node: usize, words: &[&str]) -> String {
     let output = lab.tandem(&[node], words);
     assert!(output.status.success(), "{words:?}: {output:?}");
     String::from_utf8(output.stdout).unwrap()
@@ -62,21 +58,21 @@ fn has_the_history(lab: &Lab, node: usize, release: &Release) {
 /// Reports and the search show what the released program has counted and ended, also at the node that has joined.
 async fn has_figures_and_records(lab: &Lab, counted: &Value) {
     let offered = |stats: &Value| -> Vec<_> {
-        stats["queues"]
-            .as_array()
-            .unwrap()
-            .iter()
+        figures::sums(stats["queues"].as_array().unwrap())
+            .values()
             .map(|row| (row["queue"].clone(), row["offered"].clone()))
             .collect()
     };
     for node in 0..2 {
         let is_shown = async || {
-            let report = lab.tandem(&[node], &["stats", "--by", "all", "--output", "json"]);
+            let report = lab
+                .tandem(&[node], &["stats", "--by", "all", "--from", LONG_AGO, "--output", "json"]);
             Ok(serde_json::from_slice(&report.stdout)
                 .is_ok_and(|report| offered(&report) == offered(counted)))
         };
         lab.cluster.until("the old figures are in reports", is_shown).await.unwrap();
-        let found = json(lab, &[node], &["contact", "search", "--queue", "sales"]);
+        let found =
+            json(lab, &[node], &["contact", "search", "--queue", "sales", "--from", LONG_AGO]);
         assert!(
             found["records"].as_array().unwrap().iter().any(|row| row["billable_s"] != 0),
             "{found}"
@@ -159,18 +155,8 @@ async fn a_node_of_the_newest_release_goes_on() {
     node_goes_on(Release::newest()).await;
 }
 
-/// The samples' calls are placed in the minute before their node starts. If a quarter of an hour began then, or during
-/// the test, their figures would stand in two rows.
-async fn until_amid_a_quarter() {
-    const QUARTER_S: u64 = 900;
-    const MARGIN_S: u64 = 60;
-    let since_margin_s = (UNIX_EPOCH.elapsed().unwrap().as_secs() + MARGIN_S) % QUARTER_S;
-    tokio::time::sleep(Duration::from_secs((2 * MARGIN_S).saturating_sub(since_margin_s))).await;
-}
-
 async fn node_goes_on(release: Release) {
     let mut lab = unpacked(&release).await;
-    until_amid_a_quarter().await;
     let written = recorded(&release.file("node.json"));
     lab.cluster.start_node(0).unwrap();
     reading::until_settled(&lab).await;
@@ -189,7 +175,9 @@ async fn node_goes_on(release: Release) {
     json(&lab, &[0], &["queue", "put", "new", "--requirement", "german"]);
     has_the_right_time(&lab);
     for gone in [2, 3] {
-        json(&lab, &[0], &["contact", "end", &contact_of(&lab, gone).unwrap()]);
+        // The node gives them up by itself half a minute after its start, which must not fall between the readings.
+        let ended = contact_of(&lab, gone).map(|id| lab.tandem(&[0], &["contact", "end", &id]));
+        assert_eq!(contact_of(&lab, gone), None, "{ended:?}");
     }
     let before = reading::all(&lab);
     lab.cluster.stop_node(0).unwrap();

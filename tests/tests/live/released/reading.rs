@@ -5,7 +5,11 @@ use std::{fs, path::Path, process::Command};
 use md5::{Digest, Md5};
 use serde_json::{Map, Value};
 
+use super::figures;
 use crate::{configuration::json, support::Lab};
+
+/// A day before all samples, for commands that would otherwise look only at the last days.
+pub(super) const LONG_AGO: &str = "2026-01-01";
 
 /// The whole feed.
 pub(super) const EVENTS: &[&str] =
@@ -67,8 +71,6 @@ const MOMENTARY: &[&str] = &[
     "next_in_ms",
     "on_for_ms",
     "on_hold_ms",
-    // The cluster's time stands still while no node runs, so old intervals move on the clock.
-    "start_utc_ms",
     // A node that starts checks its trunks anew.
     "reached_by",
     "unreached_by",
@@ -101,7 +103,7 @@ pub(super) fn all(lab: &Lab) -> Value {
 }
 
 /// A command that saves audio, and the checksum of its file.
-fn checksum(lab: &Lab, words: &[&str]) -> (String, Value) {
+pub(super) fn checksum(lab: &Lab, words: &[&str]) -> (String, Value) {
     let file = lab.cluster.plan().dir.join("audio.wav");
     json(lab, &[0], &[words, &["--to", file.to_str().unwrap()]].concat());
     let sum = u128::from_be_bytes(Md5::digest(fs::read(file).unwrap()).into());
@@ -118,6 +120,13 @@ pub(super) async fn until_settled(lab: &Lab) {
     lab.cluster.until("the claims are in one queue", is_done).await.unwrap();
 }
 
+/// Waits until the recording of an ended call is complete.
+pub(super) async fn until_stored(lab: &Lab, contact: &str) {
+    let is_stored =
+        async || Ok(json(lab, &[0], &["recording", "show", contact])["state"] == "stored");
+    lab.cluster.until("the recording is stored", is_stored).await.unwrap();
+}
+
 /// What the `tandem` in this folder of programs finds in a backup, or in the directory of a node that does not run.
 pub(super) fn inspect(programs: &Path, dir: &Path) -> Value {
     let mut inspect = Command::new(programs.join("tandem"));
@@ -126,6 +135,9 @@ pub(super) fn inspect(programs: &Path, dir: &Path) -> Value {
     assert!(output.status.success(), "{inspect:?}: {output:?}");
     let mut held: Value = serde_json::from_slice(&output.stdout).unwrap();
     held.as_object_mut().unwrap().remove("directory");
+    if let Some(journal) = held["journal"].as_str() {
+        held["journal"] = Path::new(journal).strip_prefix(dir).unwrap().to_str().into();
+    }
     held
 }
 
@@ -148,45 +160,19 @@ pub(super) fn recorded(file: &Path) -> Value {
     serde_json::from_slice(&fs::read(file).unwrap()).unwrap()
 }
 
-/// Figures of what agents did: the quarters of an hour of sites and agents.
-fn is_of_agents(place: &str) -> bool {
-    place.starts_with("/stats") && (place.contains("/sites/") || place.contains("/agents/"))
-}
-
-fn is_time(key: &str) -> bool {
-    key.ends_with("_ms") && !key.starts_with("start") || key == "occupancy_ppm"
-}
-
 /// Where something that was recorded is missing or different. A later program may say more.
 pub(super) fn differences(place: &str, recorded: &Value, found: &Value) -> Vec<String> {
     match (recorded, found) {
         (Value::Object(recorded), Value::Object(found)) => recorded
             .iter()
             .filter(|(key, _)| !MOMENTARY.contains(&key.as_str()) && *key != CORRECTED)
-            // What agents do is counted up to the moment of reading.
-            .filter(|(key, _)| !(is_of_agents(place) && is_time(key)))
             .flat_map(|(key, value)| {
                 let found = found.get(key).unwrap_or(&Value::Null);
                 differences(&format!("{place}/{key}"), value, found)
             })
             .collect(),
-        // Once the machine version is raised, or a new interval begins, who has only been at work so far has a row too.
-        (Value::Array(rows), Value::Array(more))
-            if is_of_agents(&format!("{place}/")) && more.len() > rows.len() =>
-        {
-            let is_old = |row: &&Value| {
-                let is_same = |old: &Value| {
-                    ["site", "agent", "start_ms"].iter().all(|key| old[key] == row[key])
-                };
-                let has_counts =
-                    ["answered", "offers"].iter().any(|key| row[key].as_u64() > Some(0));
-                has_counts || rows.iter().any(is_same)
-            };
-            let old: Vec<Value> = more.iter().filter(is_old).cloned().collect();
-            match old.len() == rows.len() {
-                true => differences(place, recorded, &Value::Array(old)),
-                false => vec![format!("{place}: {recorded} was written, {found} is read")],
-            }
+        (Value::Array(recorded), Value::Array(found)) if figures::are_quarters(place) => {
+            figures::differences(place, recorded, found)
         }
         (Value::Array(recorded), Value::Array(found)) if recorded.len() == found.len() => {
             let pairs = recorded.iter().zip(found).enumerate();

@@ -51,7 +51,7 @@ impl Line<'_> {
         for letter in command.chars() {
             match letter {
                 '\'' => is_quoted = !is_quoted,
-                '<' | '>' if !is_quoted => break,
+                '<' | '>' | '|' if !is_quoted => break,
                 ' ' if !is_quoted => words.push(String::new()),
                 _ => words.last_mut().unwrap().push(letter),
             }

@@ -13,7 +13,7 @@ use super::{
     Release,
     content::{BACKUP, DATA, tables},
     reading::{differences, inspect, recorded},
-    tar,
+    tar, three_sites,
 };
 use crate::support::programs;
 
@@ -25,10 +25,10 @@ fn holds(dir: &Path, written: &Value) {
 }
 
 /// The exported files are read, and ask for no change of the configuration in the backup.
-fn exports_fit(release: &Release, backup: &Path) {
+fn exports_fit(release: &Release, backup: &Path, files: &[(&str, &str)]) {
     let machine = StoppedStore::<Replica>::open(backup).unwrap().take_machine().0.0;
     let state = machine.queue();
-    for (file, tenant) in [("center.toml", "default"), ("acme.toml", "acme")] {
+    for (file, tenant) in files.iter().copied() {
         let tenant = state.tenant_named(&tenant.parse().unwrap()).unwrap();
         let sources = [Source { name: file.to_owned(), text: release.text(file) }];
         let (prompts, now) = (Prompts::of(&machine, tenant), state.utc().unwrap_or_default());
@@ -50,6 +50,15 @@ fn every_release_is_opened() {
         if release.number > 1 {
             holds(&backup, &recorded(&release.file("backup.json")));
         }
-        exports_fit(&release, &backup);
+        exports_fit(&release, &backup, &[("center.toml", "default"), ("acme.toml", "acme")]);
+        if release.number >= three_sites::FIRST_FORMAT {
+            let dir = tempfile::tempdir().unwrap();
+            tar("--extract", &release.file(three_sites::ARCHIVE), dir.path(), &[]);
+            let written = recorded(&release.file(three_sites::FOUND));
+            for store in three_sites::STORES {
+                holds(&dir.path().join(store), &written["stores"][store]);
+            }
+            exports_fit(&release, &dir.path().join(BACKUP), &[(three_sites::EXPORT, "default")]);
+        }
     }
 }
