@@ -44,6 +44,16 @@ impl Failures {
         Self::parse(&text).ok_or_else(|| unusable("is damaged".to_owned()))
     }
 
+    /// Steps that did not run this time keep their failures, but only together with the seed that replays them.
+    pub(super) fn after(self, mut earlier: Self, ran: &FailedSteps) -> Self {
+        if self.seed != earlier.seed && !self.steps.is_empty() {
+            return self;
+        }
+        earlier.steps.retain(|name, _| !ran.contains_key(name));
+        earlier.steps.extend(self.steps);
+        earlier
+    }
+
     pub(super) fn write(&self, suite: &str) -> Result<(), Failure> {
         let path = path(suite)?;
         fs::write(&path, self.text())
@@ -80,6 +90,20 @@ impl Failures {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    // Goal: a failure is never kept with another seed than its own, with which `--failed` would pass.
+    #[test]
+    fn failures_keep_their_seed() {
+        let failed = |seed, names: &[&str]| Failures {
+            seed,
+            steps: names.iter().map(|name| ((*name).to_owned(), Vec::new())).collect(),
+        };
+        let after_doc =
+            |new: Failures| new.after(failed(7, &["explore"]), &failed(0, &["doc"]).steps);
+        assert_eq!(after_doc(failed(1, &[])), failed(7, &["explore"]));
+        assert_eq!(after_doc(failed(1, &["doc"])), failed(1, &["doc"]));
+        assert_eq!(after_doc(failed(7, &["doc"])), failed(7, &["doc", "explore"]));
+    }
 
     // Goal: the seed, failed tests and steps that failed as a whole are read back; a cut file is refused.
     #[test]

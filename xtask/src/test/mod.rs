@@ -70,11 +70,12 @@ pub(crate) fn run(suite: &Suite, consent: Consent, words: &[&str]) -> Result<(),
     leftovers::end_own()?;
     print!("{}", report::text(suite, &outcomes, began.elapsed()));
     let open = report::not_passed(&outcomes, &wanted);
-    // Steps that did not run this time keep their failures.
-    let mut kept = Failures::read(suite.name).map(|earlier| earlier.steps).unwrap_or_default();
-    kept.retain(|name, _| !wanted.contains_key(name));
-    kept.extend(open.clone());
-    Failures { seed: run.seed, steps: kept }.write(suite.name)?;
+    let failures = Failures { seed: run.seed, steps: open.clone() };
+    match Failures::read(suite.name) {
+        Ok(earlier) => failures.after(earlier, &wanted).write(suite.name)?,
+        // There has been no run yet, or its file is damaged.
+        Err(_) => failures.write(suite.name)?,
+    }
     if open.is_empty() {
         return Ok(());
     }

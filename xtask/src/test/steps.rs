@@ -21,7 +21,8 @@ const LIVE: &str = "binary_id(tandem-tests::live)";
 /// The product's tests, besides the live ones, that use sockets and timers. They would starve at idle priority.
 const REAL_TIME: &str = "(package(tandem-media-relay) | package(tandem-common) | package(tandem-chaos) \
     | package(tandem-node) & test(/^(cluster|edge|telemetry|incoming|relay|ticks|backups)::/) \
-    | binary_id(tandem-raft-store::store) & test(/^(cluster|crash|bounds)::/) | binary_id(tandem-lab))";
+    | binary_id(tandem-raft-store::store) & test(/^(cluster|crash|bounds)::/) \
+    | binary_id(tandem-lab) | package(tandem-drill) & test(/^record::/))";
 /// The tests that drive the laboratory and the test phone from outside.
 const TOOLS: &str = "(binary_id(tandem-lab::lab) | binary_id(tandem-phone::phone))";
 /// The live tests that start the program `tandem-next`.
@@ -208,8 +209,12 @@ fn planted_cargo(job: &Job<'_>, arguments: &[&str]) -> Result<Command, Failure> 
     Ok(command)
 }
 
+fn build_next(job: &Job<'_>) -> Done {
+    run::check(&mut planted_cargo(job, &["build", "--quiet", "--bin", "tandem-next"])?)
+}
+
 pub(super) fn next(job: &mut Job<'_>) -> Done {
-    run::check(&mut planted_cargo(job, &["build", "--quiet", "--bin", "tandem-next"])?)?;
+    build_next(job)?;
     run_live(job, NEXT)
 }
 
@@ -244,6 +249,16 @@ pub(super) fn live_with_targets(job: &mut Job<'_>) -> Done {
     // The tests print each figure beside its target.
     command.arg("--no-capture").args(&job.run.names);
     nextest::run(job, &mut command, &root(), &format!("{WITH_TARGETS} & not ({NEXT} | {PREVIOUS})"))
+}
+
+/// The previous and the next release exist only as debug builds, so today's is one too.
+pub(super) fn upgrades_with_targets(job: &mut Job<'_>) -> Done {
+    released::build_newest(&|command| job.prepare(command))?;
+    build_next(job)?;
+    let mut command = nextest::command(job, &live_tests(job)?)?;
+    command.arg("--no-capture").env("TANDEM_JUDGE_TIMES", "1").env_remove("TANDEM_PROGRAMS");
+    let filter = format!("{PREVIOUS} | test(=upgrade::a_cluster_is_upgraded_under_calls)");
+    nextest::run(job, &mut command, &root(), &filter)
 }
 
 /// Builds the product's programs, and runs one package's tests, or those that were named.

@@ -115,8 +115,9 @@ pub(crate) const CHECK: Suite = Suite {
             step("house", 120, steps::house, "the rules of the house"),
         ]),
         Stage::Lanes(&[
-            step("unit", 90, steps::unit_changed, "the tests of the changed packages").computing(),
+            step("unit", 90, steps::unit_changed, "the tests of the changed packages"),
             step("plans", 30, steps::plans, "the simulation's kept plans, and a few seeds")
+                .computing()
                 .only_if(|run| run.change.touches(&["crates/", "tests/sim/"])),
             step("live", 120, steps::live_named, "the live tests that you name")
                 .only_if(|run| !run.names.is_empty()),
@@ -236,7 +237,7 @@ const VERSIONS: &str = "crates/routing/src/versions.rs";
 /// `cargo xtask bench pauses`: the only run that a time can fail.
 pub(crate) const PAUSES: Suite = Suite {
     name: "pauses",
-    budget_minutes: 40,
+    budget_minutes: 45,
     options: &["TEST"],
     stages: &[
         Stage::Build(step(
@@ -259,6 +260,13 @@ pub(crate) const PAUSES: Suite = Suite {
                 steps::live_with_targets,
                 "the live tests that have targets, one at a time",
             ),
+            step(
+                "upgrades",
+                300,
+                steps::upgrades_with_targets,
+                "the pauses while a cluster is upgraded",
+            )
+            .only_if(|run| run.names.is_empty()),
         ]),
     ],
 };
