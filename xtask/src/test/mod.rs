@@ -68,7 +68,7 @@ pub(crate) fn run(suite: &Suite, consent: Consent, words: &[&str]) -> Result<(),
     let outcomes = run_stages(suite.stages, &run, &wanted);
     // A cargo that was broken off leaves its compilers running.
     leftovers::end_own()?;
-    print!("{}", report::text(suite, &outcomes, began.elapsed()));
+    report::show_and_keep(suite, &outcomes, began.elapsed())?;
     let open = report::not_passed(&outcomes, &wanted);
     let failures = Failures { seed: run.seed, steps: open.clone() };
     match Failures::read(suite.name) {

@@ -1,13 +1,13 @@
 //! The summary of a run: each step beside its budget, the slowest tests, what was left out, and what failed.
 
-use std::{cmp::Reverse, time::Duration};
+use std::{cmp::Reverse, fs, time::Duration};
 
 use super::{
     failures::{FailedSteps, TestId},
     nextest::{TestResult, Verdict},
     suites::{Step, Suite},
 };
-use crate::run::Failure;
+use crate::run::{self, Failure};
 
 const SLOWEST_SHOWN: usize = 10;
 
@@ -64,7 +64,20 @@ pub(super) fn not_passed(outcomes: &[Outcome], wanted: &FailedSteps) -> FailedSt
     open
 }
 
-pub(super) fn text(suite: &Suite, outcomes: &[Outcome], took: Duration) -> String {
+/// Prints the summary. The file is for a run whose output is gone, as that of a CI run that has passed may be.
+pub(super) fn show_and_keep(
+    suite: &Suite,
+    outcomes: &[Outcome],
+    took: Duration,
+) -> Result<(), Failure> {
+    let text = text(suite, outcomes, took);
+    print!("{text}");
+    let path = run::target_dir()?.join(format!("report-{}.txt", suite.name));
+    fs::write(&path, text)
+        .map_err(|error| Failure::new(format!("{} cannot be written: {error}", path.display())))
+}
+
+fn text(suite: &Suite, outcomes: &[Outcome], took: Duration) -> String {
     let mut tests: Vec<&TestResult> = outcomes.iter().flat_map(|outcome| &outcome.tests).collect();
     tests.sort_by_key(|test| Reverse(test.took));
     let slowest = tests.iter().take(SLOWEST_SHOWN);
