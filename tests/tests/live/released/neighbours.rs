@@ -81,7 +81,7 @@ async fn center(old: &str) -> (Center, [Call; 2]) {
 
 /// Restarts a node with another program. It misses more than the leader keeps, and is sent the state as that one has it.
 async fn becomes(center: &mut Center, site: usize, program: &str, leader: usize) {
-    leads(center, leader).await;
+    center.lab.lead_at(leader).await;
     center.stop(site).await;
     center.lab.cluster.install(site, program).unwrap();
     changes(&center.lab.cluster, leader, CHANGES).await;
@@ -91,11 +91,6 @@ async fn becomes(center: &mut Center, site: usize, program: &str, leader: usize)
     let before = sent();
     center.restart(site).await;
     assert_eq!(sent(), before + 1, "it was sent the log: this proves less");
-}
-
-async fn leads(center: &Center, site: usize) {
-    let id = center.lab.cluster.places()[site].id;
-    center.lab.cluster.api(site).unwrap().transfer_leader(id).await.unwrap();
 }
 
 /// Once living nodes look after all conversations, a caller leaves, and the next one gets the agent.
@@ -160,7 +155,7 @@ async fn a_released_cluster_is_upgraded() {
     let released_version = version(&center.lab.cluster, 0).await;
     let watch = Watch::start(&center.lab);
     becomes(&mut center, 0, TODAY, 2).await;
-    leads(&center, 1).await;
+    center.lab.lead_at(1).await;
     center.fault(FaultKind::KillSite, 1).await;
     leaves(&center, &talk[1]).await;
     center.lab.cluster.install(1, TODAY).unwrap();

@@ -188,13 +188,19 @@ impl Lab {
     /// Makes the node of this site the leader.
     pub(crate) async fn lead_at(&self, site: usize) {
         let cluster = &self.cluster;
-        if cluster.leader().await.unwrap() != site {
-            cluster.api(site).unwrap().transfer_leader(cluster.places()[site].id).await.unwrap();
-        }
-        cluster
-            .until("that site leads", async || Ok(cluster.leader().await? == site))
-            .await
-            .unwrap();
+        let leads = async || {
+            let before = cluster.leader().await?;
+            if before == site {
+                return Ok(true);
+            }
+            let transfer = cluster.api(site)?.transfer_leader(cluster.places()[site].id).await;
+            // A transfer is an election. A third node wins it if the chosen one stalls, and must then be asked in turn.
+            if cluster.leader().await? == before {
+                transfer?;
+            }
+            Ok(false)
+        };
+        cluster.until("that site leads", leads).await.unwrap();
     }
 
     /// Ends all processes in order.
