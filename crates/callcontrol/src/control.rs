@@ -219,7 +219,6 @@ impl CallControl {
     /// A phone that registers from elsewhere is reached there, also in the call that it is in.
     fn follow_phones(&mut self, now: Now) {
         for (agent, contact_uri, source) in std::mem::take(&mut self.core.moved_phones) {
-            self.core.repeat_bye(now, agent, &contact_uri, source);
             // It may have been invited at another port, that of its connection then.
             let is_its = |leg: &&Leg| {
                 leg.phone_of(agent).is_some_and(|invited| {
@@ -332,6 +331,7 @@ impl CallControl {
     fn close(&mut self, id: LegId) {
         if let Some(leg) = self.forget(id) {
             self.core.note(Note::LegOver { leg: leg.id });
+            self.core.await_phone(*leg);
         }
     }
 
@@ -592,13 +592,14 @@ impl Core {
     /// has then is told anew.
     fn correct_the_log(&mut self, leg: &mut Leg) {
         let wanted = leg.view.as_ref().is_some_and(|view| view.leg.phase == LegPhase::Active);
-        if !wanted || !leg.is_established() || leg.unheard().next().is_some() {
+        if !wanted || !leg.is_established() {
             return;
         }
         let control = leg.view.as_ref().map(|view| view.leg.control);
+        // This cannot wait for other facts, because they may bring no further view.
         if matches!(control, Some(Control::Silent { .. })) && !leg.sip.is_reported_silent {
             self.tell(leg, Fact::Confirmed);
-        } else if !record::is_current(leg) {
+        } else if leg.unheard().next().is_none() && !record::is_current(leg) {
             self.tell(leg, Fact::Report);
         }
     }

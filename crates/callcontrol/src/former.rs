@@ -100,7 +100,7 @@ impl Core {
         let relay = &self.former.undecided[at].relay.id;
         let may_be_used = match state {
             LegState::Answered(view) => view.leg.media().is_some_and(|it| it.relay == *relay),
-            LegState::Unanswered => true,
+            LegState::Unanswered { .. } => true,
             // A copy may have answered, if the node is just going alone again.
             LegState::Gone { epoch } => self.side == Side::Alone || self.epoch() != Some(*epoch),
         };

@@ -186,7 +186,10 @@ pub enum NoOutcome {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LegState {
     /// Its peer has not answered yet, is being told that the call is over, or may be talking at a site that is away.
-    Unanswered,
+    Unanswered {
+        /// The node that its peer knows, if the leg may go there.
+        home: Option<NodeId>,
+    },
     /// Its peer has answered.
     Answered(Box<LegView>),
     /// It has no row.
@@ -202,7 +205,7 @@ impl LegState {
     pub fn of(machine: &Machine, node: NodeId, leg: LegId) -> Self {
         let Some(view) = machine.view(leg) else {
             if machine.may_live_elsewhere(node, leg) {
-                return Self::Unanswered;
+                return Self::Unanswered { home: None };
             }
             let row = machine.nodes().get(&node);
             return Self::Gone { epoch: row.map(|row| row.epoch).unwrap_or_default() };
@@ -212,7 +215,8 @@ impl LegState {
                 Self::Answered(Box::new(view))
             }
             LegPhase::Inviting | LegPhase::Ending { from: EndingFrom::Inviting, .. } => {
-                Self::Unanswered
+                let home = if machine.may_go_home(&view.leg) { view.home } else { None };
+                Self::Unanswered { home: home.map(|home| home.node) }
             }
         }
     }

@@ -11,7 +11,7 @@ use std::{
 use tandem_cluster::{binding::PhoneTarget, command::Command, ids::AgentId};
 use tandem_sip::{
     message::{CallId, Method, NameAddr, Request, Response, Uri},
-    transaction::ClientTx,
+    transaction::{ClientTx, Hop},
 };
 
 use crate::{
@@ -34,7 +34,14 @@ use crate::{
 pub(crate) struct PhoneChecks {
     next_look: Option<Instant>,
     phones: BTreeMap<AgentId, Checked>,
-    asked: BTreeMap<ClientTx, AgentId>,
+    asked: BTreeMap<ClientTx, AskedPhone>,
+}
+
+#[derive(Debug, Clone)]
+struct AskedPhone {
+    agent: AgentId,
+    contact_uri: String,
+    hop: Hop,
 }
 
 impl PhoneChecks {
@@ -121,7 +128,8 @@ impl Core {
         let hop = self.hop(sip_transport(transport), peer, None);
         match self.sip.send_request(now.instant, options, &hop, NO_OWNER) {
             Ok(client_tx) => {
-                self.phone_checks.asked.insert(client_tx, agent);
+                let asked = AskedPhone { agent, contact_uri: phone.contact_uri.clone(), hop };
+                self.phone_checks.asked.insert(client_tx, asked);
                 if let Some(checked) = self.phone_checks.phones.get_mut(&agent) {
                     checked.state = Check::Asked(phone.source.clone());
                 }
@@ -140,7 +148,10 @@ impl Core {
         response: Option<&Response>,
     ) -> bool {
         let checks = &mut self.phone_checks;
-        let Some(agent) = checks.asked.get(&client_tx).copied() else { return false };
+        let Some(AskedPhone { agent, contact_uri, hop }) = checks.asked.get(&client_tx).cloned()
+        else {
+            return false;
+        };
         let status = response.map(|response| response.status);
         if status.is_some_and(|status| !status.is_final()) {
             return true;
@@ -155,6 +166,7 @@ impl Core {
         if status.is_some_and(|status| is_peers_own(status) && Settled::by(status) != Settled::Gone)
         {
             checked.state = Check::Over(now.instant);
+            self.repeat_bye(now, agent, &contact_uri, &hop);
             // Should this get lost, the phone stays in the list and is checked again.
             let (ticket, command) =
                 (self.ticket(TicketUse::Nothing), Command::DeviceAlive { agent });

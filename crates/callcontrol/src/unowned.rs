@@ -132,7 +132,7 @@ impl Core {
                     self.end_unowned(now, leg, call);
                 }
             }
-            LegState::Unanswered | LegState::Gone { .. } => {}
+            LegState::Unanswered { .. } | LegState::Gone { .. } => {}
         }
     }
 

@@ -154,7 +154,8 @@ pub enum Command {
     Announce { tenant: TenantId, prompt: Option<Name> },
     /// An owner whom the leg's peer does not answer gives the leg to the node that the peer knows.
     SendLegHome(LegFact<()>),
-    /// An agent's phone neither sends audio nor answers. [`Command::LegConfirmed`] says that it is back.
+    /// An agent's phone neither sends audio nor answers, or a caller cannot be heard. [`Command::LegConfirmed`] says that
+    /// they are back.
     LegSilent(LegFact<()>),
     /// A command of a person or a program, with its author.
     Attributed(Box<Attributed>),

@@ -120,7 +120,8 @@ pub enum Control {
         /// When the leg came into this state.
         since: ClusterTime,
     },
-    /// An agent's, whose phone neither sends audio nor answers. It may still come back.
+    /// An agent's, whose phone neither sends audio nor answers, or a caller's, whose relay has failed before their
+    /// agent could hear them. Either may still come back.
     Silent {
         /// When the leg came into this state.
         since: ClusterTime,

@@ -57,6 +57,8 @@ pub struct LegView {
     pub contested: Option<Contested>,
     /// Its audio passes a site that may serve alone, and it is not contested.
     pub may_be_kept_alone: bool,
+    /// True when its contact has been offered from a line.
+    pub was_offered: bool,
 }
 
 /// What the owner of a leg should make true.
@@ -149,6 +151,7 @@ impl Machine {
             sip,
             visit: self.visit_view(leg),
             oversight,
+            was_offered: self.queue.contacts().get(&leg.contact).is_some_and(|row| row.offers > 0),
             home: self.home_of(leg).map(Box::new),
             stay: self.stay_of(leg),
             length_max: self.length_left(leg),

@@ -5,7 +5,7 @@
 //! own version, so no `_SINCE` ever changes. `docs/changing-later.md` says how to add one.
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 18 } else { 17 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 19 } else { 18 };
 
 /// The highest machine version of each release, from 0.1.0 on.
 pub const RELEASED: [u16; 3] = [2, 6, 16];
@@ -102,3 +102,7 @@ pub const OTHER_SITES_SINCE: u16 = 16;
 
 /// A raise from below [`MESSAGES_SINCE`] lets queues and trunks inherit what they did before.
 pub const INHERITANCE_SINCE: u16 = 17;
+/// A caller whom a failed relay has kept from their agent returns to the line when the agent hangs up.
+pub const UNBRIDGED_SINCE: u16 = 18;
+/// A leg whose answer the log has not heard goes home too, so that a phone behind a NAT is hung up.
+pub const UNANSWERED_HOME_SINCE: u16 = 18;

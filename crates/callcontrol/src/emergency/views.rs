@@ -195,6 +195,7 @@ impl Core {
             length_max: None,
             contested: None,
             may_be_kept_alone: false,
+            was_offered: false,
         }
     }
 

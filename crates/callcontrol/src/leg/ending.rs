@@ -81,7 +81,7 @@ impl Core {
             // Report to the log at once, without waiting for the response to this BYE.
             self.send_in_dialog(now, leg, Method::Bye, RequestParts::default());
             if how == LegEnd::PeerSilent {
-                self.keep_bye(leg);
+                leg.keep_bye();
             }
             self.ended(leg, how);
         }
@@ -166,8 +166,8 @@ impl Core {
             if response.is_none() && self.lacks_lease_for(now, leg) {
                 return self.end_later(now, leg);
             }
-            if response.is_none() && matches!(leg.stage, Stage::Ending(Ending::Bye(_))) {
-                self.keep_bye(leg);
+            if response.is_none() {
+                leg.keep_bye();
             }
             self.ended(leg, LegEnd::Done);
         }

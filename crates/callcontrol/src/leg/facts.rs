@@ -51,7 +51,7 @@ pub(crate) enum Fact {
     GivenAway,
     /// The peer has not accepted this node, and the node that it knows should take the leg.
     SentHome,
-    /// An agent's phone neither sends audio nor answers.
+    /// An agent's phone neither sends audio nor answers, or a caller cannot be heard.
     Silent,
     /// An INVITE is about to go to a configured trunk.
     Dials,

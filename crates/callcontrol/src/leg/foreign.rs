@@ -8,6 +8,8 @@
 //!   say whether the CANCEL came in time, so the BYE is sent in any case, and may get a 481.
 //!
 //! We send no ACK, so that a phone which the BYE does not reach still hangs up by itself (section 13.3.1.4).
+//!
+//! Section 9.1 lets a CANCEL follow only a provisional response. That went to the lost node, so we cancel without it.
 
 use tandem_cluster::{command::LegEnd, ids::LegId, leg::Invitation, limits::CSEQ_BLOCK};
 use tandem_routing::name::Name;

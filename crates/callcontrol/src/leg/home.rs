@@ -74,9 +74,13 @@ impl Core {
     }
 
     pub(crate) fn home_found(&mut self, now: Now, leg: &mut Leg, state: &LegState) {
-        let LegState::Answered(view) = state else { return };
-        let is_elsewhere = view.home.as_ref().is_some_and(|home| home.node != self.settings.node);
-        if view.home.is_some() && !is_elsewhere && leg.sip.standing == Standing::NotAccepted {
+        let home = match state {
+            LegState::Answered(view) => view.home.as_ref().map(|home| home.node),
+            LegState::Unanswered { home } => *home,
+            LegState::Gone { .. } => None,
+        };
+        let is_elsewhere = home.is_some_and(|home| home != self.settings.node);
+        if home.is_some() && !is_elsewhere && leg.sip.standing == Standing::NotAccepted {
             // The peer refuses re-INVITEs, and has its leg where it wants it.
             leg.sip.standing = Standing::Known;
         }
@@ -179,8 +183,11 @@ impl CallControl {
 }
 
 fn may_go_home(leg: &Leg) -> bool {
-    let has_dialog = matches!(leg.stage, Stage::Established | Stage::Ending(Ending::Bye(_)));
-    has_dialog && leg.sip.standing != Standing::Known
+    match leg.stage {
+        Stage::Established | Stage::Ending(Ending::Bye(_)) => leg.sip.standing != Standing::Known,
+        Stage::Ending(Ending::Foreign { .. }) => leg.sip.standing == Standing::Unanswered,
+        _ => false,
+    }
 }
 
 /// Anybody can name a leg, but only its peer knows the Call-ID and both tags.

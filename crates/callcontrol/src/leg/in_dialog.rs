@@ -91,6 +91,9 @@ impl Core {
                 self.ended(leg, if is_agent { LegEnd::HeardNobody } else { LegEnd::PeerGone });
             }
             _ if leg.has_asked_for_transfer(now) => self.ended(leg, LegEnd::HeardNobody),
+            _ if matches!(leg.kind, Kind::Agent(_)) && !leg.is_internal() && leg.is_unbridged() => {
+                self.ended(leg, LegEnd::HeardNobody);
+            }
             _ => self.ended(leg, LegEnd::PeerHungUp),
         }
     }

@@ -3,7 +3,7 @@
 //! The leg's stage and goal determine the wanted session. Whenever that differs from what the relay last got,
 //! the relay gets an update. Each leg has at most one request in flight.
 
-use std::{net::SocketAddr, sync::Arc};
+use std::{collections::BTreeSet, net::SocketAddr, sync::Arc};
 
 use tandem_cluster::{
     command::LegEnd,
@@ -68,6 +68,7 @@ impl MediaSide {
             told: None,
             asking: None,
             failures: 0,
+            bridged: BTreeSet::new(),
             audio: AudioState::Silent { since: now.instant },
             refused: None,
             unanswered: None,
@@ -212,6 +213,7 @@ impl Core {
         if let Some(told) = &mut leg.media.told {
             told.local_port = leg.media.local.as_ref().map(|local| local.port);
         }
+        self.note_bridge(leg);
         if leg.awaits_new_socket() {
             self.set_timer(leg.id, TimerKind::NewSocket, now.instant + NEW_SOCKET_AWAITED);
         }
@@ -245,6 +247,7 @@ impl Core {
         leg.media.told = None;
         leg.media.failures += 1;
         leg.media.stream_is_silent(now);
+        self.report_if_unbridged(leg);
         let own = leg.media.relay.id == self.home_relay().id;
         // The caller has not been answered yet.
         if matches!(leg.stage, Stage::Allocating(_)) {

@@ -1,8 +1,12 @@
 //! A leg's media state: its session at a relay, and whether the peer's audio arrives.
 
-use std::time::{Duration, Instant};
+use std::{
+    collections::BTreeSet,
+    time::{Duration, Instant},
+};
 
 use tandem_cluster::{
+    ids::LegId,
     leg::{Codec, Endpoint, MediaDirection, StreamOrigin},
     node::RelayRecord,
 };
@@ -28,6 +32,8 @@ pub(crate) struct MediaSide {
     pub(crate) told: Option<SessionSpec>,
     pub(crate) asking: Option<Ticket>,
     pub(crate) failures: u32,
+    /// The partners that a relay has confirmed at any time in this call.
+    pub(crate) bridged: BTreeSet<LegId>,
     /// Whether the peer's audio arrives, as last reported by the relay.
     pub(crate) audio: AudioState,
     /// The source of audio that the relay refused while the peer was silent, until that is logged.

@@ -37,6 +37,7 @@ pub(crate) mod stream;
 pub(crate) mod successor;
 pub(crate) mod takeover;
 mod timer_kind;
+mod unbridged;
 pub(crate) mod visit;
 
 use std::{

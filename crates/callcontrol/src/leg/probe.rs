@@ -122,6 +122,10 @@ impl Core {
 
     /// Audio or a message has come from the peer, so a caller who hears music for its silence hears it again.
     pub(crate) fn phone_is_heard(&mut self, leg: &mut Leg) {
+        // Only its relay can say that such a caller is heard again.
+        if leg.is_unbridged() && leg.control_of_caller().is_some() {
+            return;
+        }
         if std::mem::take(&mut leg.sip.is_reported_silent) && leg.is_established() {
             self.tell(leg, Fact::Confirmed);
         }

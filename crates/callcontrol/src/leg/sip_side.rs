@@ -14,7 +14,7 @@ use tandem_sip::{
     transaction::{ClientTx, ConnectionId, Flow, ServerTx, is_behind_nat},
 };
 
-use super::{admission::leg_transport, home::Standing};
+use super::{admission::leg_transport, home::Standing, missed_bye::MissedBye};
 use crate::io::Now;
 
 /// Our 2xx to an INVITE, kept until the ACK arrives.
@@ -92,8 +92,9 @@ pub(crate) struct SipSide {
     pub(crate) probe: Option<PeerProbe>,
     /// When we sent the first probe that got neither a response nor audio.
     pub(crate) silent_since: Option<Instant>,
-    /// True from our report that the phone is silent until the phone is heard again.
+    /// True from our report that the peer is silent until it can be heard again.
     pub(crate) is_reported_silent: bool,
+    pub(crate) missed_bye: Option<Box<MissedBye>>,
     /// The peer has accepted a re-INVITE of this owner.
     pub(crate) has_accepted_us: bool,
     /// After a contest: until when missing audio may be due to a late re-INVITE of the other side.
@@ -181,6 +182,7 @@ impl SipSide {
             probe: None,
             silent_since: None,
             is_reported_silent: false,
+            missed_bye: None,
             has_accepted_us: false,
             late_offer_until: None,
             refused_since: None,

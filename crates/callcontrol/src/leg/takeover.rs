@@ -28,7 +28,7 @@ use tandem_sip::{
 use super::{
     AudioState, Cause, Kind, Leg, MediaSide, Reach, ReinviteReason, SipSide, Stage, Takeover,
     TakeoverStep, TimerKind, encryption::Encryption, facts::Fact, isolation::Stay, record,
-    reinvite::Settled, ring::phone_address,
+    reinvite::Settled, ring::phone_address, unbridged::partners,
 };
 use crate::{
     core::Core,
@@ -48,6 +48,7 @@ impl Core {
         leg.stage = Stage::Established;
         match leg.view.as_ref().map(|view| view.leg.phase.clone()) {
             Some(LegPhase::Inviting | LegPhase::Ending { from: EndingFrom::Inviting, .. }) => {
+                self.await_peer(now, leg);
                 self.cancel_foreign(now, leg);
             }
             Some(LegPhase::Ending { from: EndingFrom::Active, .. }) => {
@@ -159,6 +160,7 @@ impl Core {
             payload_type: record.payload_type,
             dtmf_payload_type: record.dtmf_payload_type,
             direction: record.direction,
+            bridged: partners(view),
             encryption: view
                 .leg
                 .dialog()

@@ -385,10 +385,11 @@ impl Registrar {
         }
         for (phone, watched) in plan.watch {
             let before = self.watch.get(&phone).map(|watched| watched.source);
-            if before != Some(watched.source)
-                && let Some(agent) = watched.seated
-            {
-                core.moved_phones.push((agent, phone.1.clone(), watched.source));
+            if let Some(agent) = watched.seated {
+                core.repeat_bye(now, agent, &phone.1, &core.hop_by(watched.source));
+                if before != Some(watched.source) {
+                    core.moved_phones.push((agent, phone.1.clone(), watched.source));
+                }
             }
             self.watch.add(phone, watched);
         }

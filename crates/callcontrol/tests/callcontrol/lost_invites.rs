@@ -245,6 +245,32 @@ fn a_death_at_each_step_of_other_calls() {
     }
 }
 
+// Goal: a phone that admits only its own node is hung up within seconds of that node's return.
+#[test]
+fn a_phone_behind_a_nat_is_hung_up_from_home() {
+    let case = Case {
+        called: Called::Agent,
+        cancelled: OnCancel::Obeys,
+        answers_after_ms: 300,
+        leader: 1,
+    };
+    let mut hung_up = 0;
+    for step_ms in case.steps_ms().into_iter().filter(|step_ms| *step_ms >= 300) {
+        let mut world = case.begin();
+        world.ua("amy").behind = Some(world.nodes[&2].udp);
+        world.run(step_ms);
+        world.crash_node(2, true);
+        world.run(1_000);
+        world.start_node(2);
+        world.run(SETTLED_WITHIN_MS);
+        if world.leg_of_call("amy", 0).is_none_or(|leg| leg.phase != LegPhase::Active) {
+            assert_eq!(world.see("amy").calls[0].state, State::Over, "at {step_ms} ms");
+            hung_up += 1;
+        }
+    }
+    assert!(hung_up > 0, "no death came before the answer was in the log");
+}
+
 // Goal: a phone whose tag no living node can learn has had no ACK, so it hangs up by itself.
 #[test]
 fn a_phone_that_keeps_its_tag_hangs_up() {

@@ -29,6 +29,7 @@ mod registrar;
 mod shapes;
 mod takeover;
 mod trunks;
+mod unbridged;
 mod unheard;
 
 use tandem_sim::world;

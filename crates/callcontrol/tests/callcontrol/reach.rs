@@ -257,6 +257,17 @@ fn music_for_the_caller_of_a_silent_phone() {
     all_over(&mut world);
 }
 
+// Goal: a UDP phone that was away for longer than a BYE is repeated is hung up when it is back.
+#[test]
+fn a_phone_that_has_missed_its_bye() {
+    let mut world = talking(7);
+    world.ua("amy").alive = false;
+    world.run(120_000);
+    assert!(world.see("amy").is_up() && world.connected() == 0);
+    world.ua("amy").alive = true;
+    world.expect(11_000, "the phone is told", |w| w.see("amy").calls[0].ended_by_peer);
+}
+
 /// Amy's phone is dead when carol calls.
 fn failed() -> World {
     let mut world = World::center(8, Net::clean());

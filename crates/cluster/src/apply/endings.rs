@@ -61,8 +61,10 @@ impl Machine {
         self.end_contact(contact, reason, events);
     }
 
-    /// An agent who hangs up ends the contact; a lost agent leg returns the caller to the queue. If the agent
-    /// hung up unnoticed (the phone no longer knows the call), neither agent nor phone is penalized. The
+    /// An agent who hangs up ends the contact, unless they could not hear the caller. A lost agent leg returns the
+    /// caller to the queue.
+    ///
+    /// If the agent hung up unnoticed (the phone no longer knows the call), neither agent nor phone is penalized. The
     /// caller may have hung up too, so we ask the caller's phone first.
     fn agent_gone(
         &mut self,
@@ -80,7 +82,11 @@ impl Machine {
         if !talks {
             return;
         }
+        let caller = self.callers_leg(contact).map(|leg| leg.control);
         match how {
+            LegEnd::PeerHungUp if matches!(caller, Some(Control::Silent { .. })) => {
+                self.requeue(contact, AgentPhone::Answers, events);
+            }
             LegEnd::PeerHungUp | LegEnd::Done => {
                 self.end_contact(contact, EndReason::AgentHungUp, events);
             }

@@ -3,9 +3,10 @@
 use tandem_routing::{
     AgentPhone,
     command::{Command as QueueCommand, DeclineCause, Enqueue, Event, OfferEnd},
-    entity::{Agent, Channel, Contact, DeviceState, EndReason, Unreached},
+    entity::{Agent, Channel, Contact, ContactState, DeviceState, EndReason, Unreached},
     name::{CallerNumber, Name},
     time::Millis,
+    versions::UNBRIDGED_SINCE,
 };
 
 use crate::{
@@ -265,7 +266,8 @@ impl Machine {
         Ok(Reply::Done)
     }
 
-    /// The caller hears music until the agent's phone is back or given up.
+    /// A silent agent's caller hears music until the phone is back or given up. A silent caller outlasts their agent's
+    /// hang-up.
     pub(crate) fn leg_silent(
         &mut self,
         proposer: Owner,
@@ -273,16 +275,28 @@ impl Machine {
         events: &mut Vec<Event>,
     ) -> Outcome {
         let leg = self.owned(proposer, fact)?;
-        if leg.role == LegRole::Caller {
+        if leg.role == LegRole::Caller && !self.may_be_unbridged(leg) {
             self.doubt_again(fact.leg, events);
             return Ok(Reply::Done);
         }
-        if !matches!((leg.role, &leg.phase), (LegRole::Agent { .. }, LegPhase::Active)) {
+        if !matches!(
+            (leg.role, &leg.phase),
+            (LegRole::Agent { .. } | LegRole::Caller, LegPhase::Active)
+        ) {
             return Err(Rejection::LegPhaseMustFit { leg: leg.id });
         }
         let since = self.queue.now();
         self.update_leg(fact.leg, |leg| leg.control = Control::Silent { since });
         Ok(Reply::Done)
+    }
+
+    /// False for a report that is out of date, and for a caller whose silence means that another side has them.
+    fn may_be_unbridged(&self, caller: &Leg) -> bool {
+        let contact = self.queue.contacts().get(&caller.contact);
+        self.header().machine_version >= UNBRIDGED_SINCE
+            && (&caller.phase, caller.control) == (&LegPhase::Active, Control::Held)
+            && self.contested(caller).is_none()
+            && contact.is_some_and(|row| matches!(row.state, ContactState::Connected { .. }))
     }
 
     fn take_report(

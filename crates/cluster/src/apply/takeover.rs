@@ -7,6 +7,7 @@ use tandem_routing::{
     command::Event,
     entity::{DeviceState, Unreached},
     name::Name,
+    versions::UNANSWERED_HOME_SINCE,
 };
 
 use crate::{
@@ -77,10 +78,7 @@ impl Machine {
         events: &mut Vec<Event>,
     ) -> Outcome {
         let leg = self.owned(proposer, fact)?.clone();
-        if !matches!(
-            leg.phase,
-            LegPhase::Active | LegPhase::Ending { from: EndingFrom::Active, .. }
-        ) {
+        if !self.may_go_home(&leg) {
             return Err(Rejection::LegPhaseMustFit { leg: leg.id });
         }
         let home = self.home_of(&leg).and_then(|home| self.nodes.get(&home.node));
@@ -88,6 +86,18 @@ impl Machine {
         let home = home.filter(|home| *home != proposer).ok_or(Rejection::AnotherNodeMustServe)?;
         self.hand_over(&leg, home, events);
         Ok(Reply::Done)
+    }
+
+    /// Whether the leg's phase lets its owner hand it to the node that its peer knows.
+    #[must_use]
+    pub fn may_go_home(&self, leg: &Leg) -> bool {
+        match leg.phase {
+            LegPhase::Active | LegPhase::Ending { from: EndingFrom::Active, .. } => true,
+            LegPhase::Ending { from: EndingFrom::Inviting, .. } => {
+                self.header().machine_version >= UNANSWERED_HOME_SINCE
+            }
+            LegPhase::Inviting => false,
+        }
     }
 
     pub(crate) fn site_of(&self, owner: Owner) -> SiteId {

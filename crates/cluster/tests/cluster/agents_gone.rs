@@ -13,6 +13,7 @@ use tandem_routing::{
     entity::{ContactState, DeviceState, EndReason, NotReadyReason, WorkState},
     limits::CONFIRM_HOLD_MS,
     time::Millis,
+    versions::UNBRIDGED_SINCE,
 };
 
 // Goal: an agent whose leg is lost for good gives the caller back to the queue, at the old place. One
@@ -45,6 +46,25 @@ fn a_caller_whose_agent_vanished_is_queued_again() {
         assert_ne!(agent, amy.id, "offered to another agent");
         assert_eq!(sim.machine.view(caller).unwrap().goal, Goal::Treat);
         assert_eq!((&amy.work, amy.device), (&after, DeviceState::Registered), "{how:?}");
+    }
+}
+
+// Goal: a caller whom their agent could not hear outlasts the hang-up, and is offered once their relay is back. Older
+// entries end the contact as they did.
+#[test]
+fn an_unbridged_caller_waits_for_their_relay() {
+    for version in [UNBRIDGED_SINCE - 1, UNBRIDGED_SINCE] {
+        let mut sim = Sim::of_programs(version);
+        let caller = sim.call(2);
+        sim.answer("amy").unwrap();
+        let amys = sim.agent_leg("amy").unwrap().id;
+        sim.propose(2, Command::LegSilent(sim.fact(caller, ()))).unwrap();
+        sim.propose(1, Command::LegEnded(sim.fact(amys, LegEnd::PeerHungUp))).unwrap();
+        let is_kept = version == UNBRIDGED_SINCE;
+        assert_eq!(sim.machine.queue().contacts().is_empty(), !is_kept);
+        assert!(sim.machine.queue().offers().is_empty());
+        answers(&mut sim, caller);
+        assert_eq!(sim.machine.queue().offers().is_empty(), !is_kept);
     }
 }
 
