@@ -2,7 +2,7 @@
 
 use std::{fs, path::PathBuf};
 
-use clap::{Parser, error::ErrorKind};
+use clap::{Command, CommandFactory, error::ErrorKind};
 use tandem_cli::Arguments;
 
 use super::files;
@@ -49,8 +49,8 @@ fn words(command: &str) -> Vec<String> {
 }
 
 /// What the program does not know of a command. That something is left out, or stands for a value, is a document's right.
-fn unknown(command: &str) -> Option<String> {
-    let error = Arguments::try_parse_from(words(command)).err()?;
+fn unknown(parser: &mut Command, command: &str) -> Option<String> {
+    let error = parser.try_get_matches_from_mut(words(command)).err()?;
     let unknown = [ErrorKind::InvalidSubcommand, ErrorKind::UnknownArgument];
     unknown.contains(&error.kind()).then(|| error.to_string())
 }
@@ -58,18 +58,21 @@ fn unknown(command: &str) -> Option<String> {
 // Goal: no document names a command or an option that the program does not have; a misspelt one would be found.
 #[test]
 fn commands_in_documents_exist() {
+    let mut parser = Arguments::command();
     let mut count = 0;
     let mut faults = Vec::new();
     for path in files("md") {
         for command in commands(&fs::read_to_string(&path).unwrap()) {
             count += 1;
-            faults.extend(unknown(&command).map(|fault| (path.clone(), command, fault)));
+            faults
+                .extend(unknown(&mut parser, &command).map(|fault| (path.clone(), command, fault)));
         }
     }
     assert_eq!(faults, Vec::<(PathBuf, String, String)>::new());
     assert!(count > 100, "{count} commands were read");
     let text = "a `tandem site drane lon` b\n```sh\ntandem queue put 'a b' --rink 5 # c\n```\n`tandem site drain`";
     let planted = commands(text);
-    let found: Vec<bool> = planted.iter().map(|command| unknown(command).is_some()).collect();
+    let found: Vec<bool> =
+        planted.iter().map(|command| unknown(&mut parser, command).is_some()).collect();
     assert_eq!(found, [true, true, false], "{planted:?}");
 }

@@ -89,10 +89,10 @@ fn tests_of_the_invariants_exist() {
     assert!(named.len() > 40, "{named:?}");
     let code: Vec<String> =
         files("rs").iter().map(|path| fs::read_to_string(path).unwrap()).collect();
+    let after_fn = code.iter().flat_map(|text| text.split("fn ").skip(1));
+    let defined: BTreeSet<&str> = after_fn.filter_map(|it| it.split(['(', '<']).next()).collect();
     for name in named {
-        let there = [format!("fn {name}("), format!("fn {name}<")];
-        let found = code.iter().any(|text| there.iter().any(|item| text.contains(item)));
-        assert!(found, "docs/invariants.md names {name}, which does not exist");
+        assert!(defined.contains(name), "docs/invariants.md names {name}, which does not exist");
     }
     let planted = "`a::b_c` `D_E` `f.rs` x_y `live` `g_h`: `w/v.rs::i_j`";
     assert_eq!(functions(planted), BTreeSet::from(["b_c", "g_h", "i_j"]));
