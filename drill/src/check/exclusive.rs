@@ -1,7 +1,7 @@
 //! One caller, one agent, and the right one.
 
 use serde::Serialize;
-use tandem_phone::{EndCause, RunTime};
+use tandem_phone::{CallReport, EndCause, RunTime};
 
 use super::{
     AgentLeg, CallerLeg, Conversation, Evidence, Found, Problem,
@@ -143,12 +143,11 @@ pub fn agents_with_two_calls(evidence: &Evidence) -> Found {
     found
 }
 
-/// One of the two had hung up, and the call ended soon: one node's new call has overtaken a slower node's BYE.
+/// The caller had hung up, and the call ended soon: one node's new call has overtaken a slower node's BYE.
 fn is_ending(evidence: &Evidence, leg: &AgentLeg, at_us: RunTime) -> bool {
     let mut callers = evidence.callers.iter();
     let caller = callers.find(|caller| Some(caller.report.sender_tag) == leg.rings_for);
-    let hung_up = earliest(caller.and_then(CallerLeg::gone_us), leg.report.let_go_us);
-    hung_up.is_some_and(|hung_up| hung_up <= at_us)
+    caller.and_then(CallerLeg::gone_us).is_some_and(|hung_up| hung_up <= at_us)
         && leg.report.ended_us.is_some_and(|ended| ended <= at_us.plus_ms(STALL_MS_MAX))
 }
 
@@ -180,12 +179,14 @@ fn is_left_over(evidence: &Evidence, leg: &AgentLeg, at_us: RunTime) -> bool {
         && leg.report.ended_us.is_some_and(|ended| ended <= at_us.plus_ms(REPEATED_WITHIN_MS))
 }
 
-/// When both were answered and neither was over.
+/// When both were answered and neither was over. For an agent who hangs up, the call is over at once, even if their BYE
+/// goes to a dead node and gets no answer (RFC 3261 section 15.1.1).
 fn overlap(one: &AgentLeg, other: &AgentLeg) -> Option<RunTime> {
     let (one, other) = (&one.report, &other.report);
     let at = one.answered_us?.max(other.answered_us?);
-    let open = |ended: Option<RunTime>| ended.is_none_or(|ended| ended > at);
-    (open(one.ended_us) && open(other.ended_us)).then_some(at)
+    let open =
+        |call: &CallReport| earliest(call.let_go_us, call.ended_us).is_none_or(|end| end > at);
+    (open(one) && open(other)).then_some(at)
 }
 
 /// Callers who reached an agent that does not meet the requirement.
@@ -349,6 +350,19 @@ mod tests {
         run.evidence.callers[caller].line = "sales".to_owned();
         run.evidence.agents.clear();
         assert_eq!(found(&run), 1);
+    }
+
+    // Goal: an agent who has hung up may answer the next call while their BYE is still unanswered, and not before.
+    #[test]
+    fn a_bye_to_a_dead_node() {
+        for (let_go_ms, counts) in [(5_300, (0, 0)), (5_301, (1, 0))] {
+            let mut run = Run::default();
+            let (a, b) = (run.caller("sales", 1_000, 40_000), run.caller("sales", 1_500, 9_000));
+            let first = run.talk(a, "ann", 2_000, 3_000, 37_000);
+            run.evidence.legs[first].report.let_go_us = Some(RunTime::from_ms(let_go_ms));
+            run.talk(b, "ann", 5_100, 5_300, 9_000);
+            assert_eq!(agents_with_two_calls(&run.evidence).counts(), counts, "{let_go_ms}");
+        }
     }
 
     // Goal: a BYE that a new call overtakes is late, and one that stays away is a problem.
