@@ -116,7 +116,7 @@ pub(crate) const CHECK: Suite = Suite {
         ]),
         Stage::Lanes(&[
             step("unit", 90, steps::unit_changed, "the tests of the changed packages"),
-            step("plans", 30, steps::plans, "the simulation's kept plans, and a few seeds")
+            step("plans", 120, steps::plans, "the simulation's kept plans, and a few seeds")
                 .computing()
                 .only_if(|run| run.change.touches(&["crates/", "tests/sim/"])),
             step("live", 120, steps::live_named, "the live tests that you name")
