@@ -19,7 +19,7 @@ use crate::{
     limits::AUDIO_BYTES_PER_S,
     node::{IdempotencyRow, Node},
     oversight::Oversight,
-    prompt::Sound,
+    prompt::Sound, phone::Seat, outgoing::InternalLeg, declared::{Indexed, Indexing, IndexingRows},
     recording::StoredMessage,
     trunk::TrunkLeg,
     visit::{Announcement, RecordedPart, Visit},
@@ -88,9 +88,45 @@ pub(crate) struct Index {
     pub(crate) keys_by_tenant: BTreeMap<TenantId, usize>,
 }
 
-impl Index {
-    /// An index of these legs. They come in the order of their ids, so that each tree is built at once.
-    pub(crate) fn of_legs(legs: &Table<Leg>) -> Self {
+/// Names the method that adds a row of each table. A table of a call also needs the one that removes it.
+macro_rules! indexed {
+    ($($row:ty: $add:ident $(, $remove:ident)?;)+) => {$(
+        impl Indexing<$row> for Indexed {
+            fn add_all(index: &mut Index, table: &Table<$row>) {
+                table.iter().for_each(|row| index.$add(row));
+            }
+        }
+        $(impl IndexingRows<$row> for Indexed {
+            fn add(index: &mut Index, row: &$row) {
+                index.$add(row);
+            }
+            fn remove(index: &mut Index, row: &$row) {
+                index.$remove(row);
+            }
+        })?
+    )+};
+}
+
+indexed! {
+    Announcement: add_announcement;
+    Binding: add_binding;
+    Conversation: add_conversation, remove_conversation;
+    IdempotencyRow: add_idempotency;
+    InternalLeg: add_internal_leg, remove_internal_leg;
+    Node: add_node;
+    Oversight: add_oversight, remove_oversight;
+    RecordedPart: add_recorded, remove_recorded;
+    Seat: add_seat;
+    Sound: add_sound;
+    StoredMessage: add_stored_message, remove_stored_message;
+    Token: add_token;
+    TrunkLeg: add_trunk_leg, remove_trunk_leg;
+    Visit: add_visit, remove_visit;
+}
+
+impl Indexing<Leg> for Indexed {
+    /// Legs come in the order of their ids, so each tree is built at once.
+    fn add_all(index: &mut Index, legs: &Table<Leg>) {
         let mut by_owner: BTreeMap<Owner, Vec<(Urgency, LegId)>> = BTreeMap::new();
         for leg in legs.iter() {
             by_owner.entry(leg.owner).or_default().push((Urgency::of(leg), leg.id));
@@ -102,18 +138,23 @@ impl Index {
             | LegRole::SecondCall { .. }
             | LegRole::Supervisor { .. } => None,
         };
-        Self {
-            legs_by_owner: by_owner
-                .into_iter()
-                .map(|(owner, legs)| (owner, legs.into_iter().collect()))
-                .collect(),
-            legs_by_contact: legs.iter().map(|leg| (leg.contact, leg.id)).collect(),
-            leg_by_offer: legs.iter().filter_map(offer).collect(),
-            expiries: legs.iter().filter_map(deserted).collect(),
-            ..Self::default()
-        }
+        index.legs_by_owner = by_owner.into_iter().map(|(owner, legs)| (owner, legs.into_iter().collect())).collect();
+        index.legs_by_contact = legs.iter().map(|leg| (leg.contact, leg.id)).collect();
+        index.leg_by_offer = legs.iter().filter_map(offer).collect();
+        index.expiries.extend(legs.iter().filter_map(deserted));
     }
+}
 
+impl IndexingRows<Leg> for Indexed {
+    fn add(index: &mut Index, row: &Leg) {
+        index.add_leg(row);
+    }
+    fn remove(index: &mut Index, row: &Leg) {
+        index.remove_leg(row);
+    }
+}
+
+impl Index {
     /// Legs of a contact, in id order.
     pub(crate) fn legs_of(&self, contact: ContactId) -> impl Iterator<Item = LegId> {
         let from = (contact, LegId::default());
@@ -290,6 +331,22 @@ impl Index {
         if let Some(calls @ 2..) = self.calls_by_trunk.remove(&row.trunk) {
             self.calls_by_trunk.insert(row.trunk.clone(), calls - 1);
         }
+    }
+
+    pub(crate) fn add_internal_leg(&mut self, row: &InternalLeg) {
+        self.internal_legs.insert((row.agent, row.leg));
+    }
+
+    fn remove_internal_leg(&mut self, row: &InternalLeg) {
+        self.internal_legs.remove(&(row.agent, row.leg));
+    }
+
+    fn add_seat(&mut self, row: &Seat) {
+        self.seats.insert((row.agent, row.phone));
+    }
+
+    fn add_sound(&mut self, row: &Sound) {
+        self.expiries.extend(Self::sound_expiry(row));
     }
 
     pub(crate) fn sound_expiry(row: &Sound) -> Option<(ClusterTime, Expiry)> {

@@ -48,6 +48,7 @@ pub mod visit;
 
 mod apply;
 mod conversion;
+mod declared;
 mod index;
 mod once;
 mod prompt_users;

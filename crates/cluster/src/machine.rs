@@ -17,7 +17,6 @@ use tandem_routing::{
     digest::Digest,
     state::State as Queue,
     table::{RowChange, Table, TableTag, row_key},
-    tables,
     time::{ClusterTime, UtcMillis},
     versions::FEED_SINCE,
 };
@@ -30,6 +29,7 @@ use crate::{
     configuration::ConfigurationVersion,
     conversation::Conversation,
     conversion::Conversion,
+    declared::machine_tables,
     drill::{Drill, DrillSchedule, StepReport, TestCalls},
     emergency::EmergencyCall,
     feed::{Draft, FeedHead},
@@ -128,72 +128,75 @@ impl fmt::Debug for Hooks {
     }
 }
 
-tables! {
+// `declared.rs` explains the answers.
+machine_tables! {
     /// The replicated machine as a value.
     #[derive(Debug, Default)]
     pub struct Machine {
         tables {
-            pub(crate) header: Header,
-            pub(crate) nodes: Node,
-            pub(crate) legs: Leg,
-            pub(crate) bindings: Binding,
-            pub(crate) credentials: Credential,
-            pub(crate) replies: ReplyRow,
-            pub(crate) idempotency: IdempotencyRow,
-            pub(crate) checkpoints: Checkpoint,
-            pub(crate) windows: Window,
-            pub(crate) configuration: ConfigurationVersion,
-            pub(crate) feed_head: FeedHead,
-            pub(crate) outbound_trunks: OutboundTrunk,
-            pub(crate) conversion: Conversion,
-            pub(crate) conversations: Conversation,
-            pub(crate) seats: Seat,
-            pub(crate) pins: Pin,
-            pub(crate) trunk_legs: TrunkLeg,
-            pub(crate) trunk_reports: TrunkReport,
-            pub(crate) trunk_passwords: TrunkPassword,
-            pub(crate) passed: Passed,
-            pub(crate) prompts: Prompt,
-            pub(crate) sounds: Sound,
-            pub(crate) sound_parts: Part,
-            pub(crate) visits: Visit,
-            pub(crate) recorded: RecordedPart,
-            pub(crate) announcements: Announcement,
-            pub(crate) visit_intervals: VisitInterval,
-            pub(crate) users: User,
-            pub(crate) tokens: Token,
-            pub(crate) provider: Provider,
-            pub(crate) allowed_hosts: AllowedHost,
-            pub(crate) webhooks: Webhook,
-            pub(crate) web_addresses: WebAddress,
-            pub(crate) version_authors: VersionAuthors,
-            pub(crate) open_quarter: OpenQuarter,
-            pub(crate) number_intervals: NumberInterval,
-            pub(crate) passages: Passage,
-            pub(crate) erasures: Erasure,
-            pub(crate) schedules: Schedule,
-            pub(crate) former_clocks: FormerClock,
-            pub(crate) drills: Drill,
-            pub(crate) step_reports: StepReport,
-            pub(crate) drill_schedules: DrillSchedule,
-            pub(crate) test_calls: TestCalls,
-            pub(crate) oversights: Oversight,
-            pub(crate) observers: Observer,
-            pub(crate) recordings: Recording,
-            pub(crate) recorded_days: RecordedDay,
-            pub(crate) unfit_stores: UnfitStore,
-            pub(crate) stored_messages: StoredMessage,
-            pub(crate) outgoing: Outgoing,
-            pub(crate) internal_legs: InternalLeg,
-            pub(crate) outside_legs: OutsideLeg,
-            pub(crate) usages: Usage,
-            pub(crate) outgoing_intervals: OutgoingInterval,
-            pub(crate) promises: Promise,
-            pub(crate) emergency_calls: EmergencyCall,
-            pub(crate) standbys: Standby,
-            pub(crate) away_agents: AwayAgent,
-            pub(crate) contests: Contest,
-            pub(crate) stint: Stint,
+            header: Header { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            nodes: Node { alone: Local, erasure: NoCaller, index: Indexed, call: None },
+            legs: Leg { alone: Merged, erasure: Passing, index: Indexed, call: Some(Apart, Left, Told) },
+            bindings: Binding { alone: Merged, erasure: NoCaller, index: Indexed, call: None },
+            credentials: Credential { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            replies: ReplyRow { alone: LeftOut, erasure: Passing, index: Plain, call: None },
+            idempotency: IdempotencyRow { alone: Local, erasure: Passing, index: Indexed, call: None },
+            checkpoints: Checkpoint { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
+            windows: Window { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            /// A version must stay whole, so that it can be rolled back to.
+            configuration: ConfigurationVersion { alone: Read, erasure: Kept, index: Plain, call: None },
+            feed_head: FeedHead { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            outbound_trunks: OutboundTrunk { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            conversion: Conversion { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
+            conversations: Conversation { alone: Merged, erasure: Passing, index: Indexed, call: Some(Whole, Removed, Told) },
+            seats: Seat { alone: Merged, erasure: NoCaller, index: Indexed, call: None },
+            pins: Pin { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            trunk_legs: TrunkLeg { alone: Merged, erasure: Passing, index: Indexed, call: Some(Whole, Left, Untold) },
+            trunk_reports: TrunkReport { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            trunk_passwords: TrunkPassword { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            passed: Passed { alone: Merged, erasure: Passing, index: Plain, call: Some(Whole, Left, Untold) },
+            prompts: Prompt { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            sounds: Sound { alone: Local, erasure: NoCaller, index: Indexed, call: None },
+            sound_parts: Part { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            visits: Visit { alone: Merged, erasure: Passing, index: Indexed, call: Some(Whole, Removed, Told) },
+            recorded: RecordedPart { alone: Merged, erasure: Passing, index: Indexed, call: Some(Apart, Removed, Untold) },
+            announcements: Announcement { alone: Read, erasure: NoCaller, index: Indexed, call: None },
+            visit_intervals: VisitInterval { alone: Added, erasure: NoCaller, index: Plain, call: None },
+            users: User { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            tokens: Token { alone: Merged, erasure: NoCaller, index: Indexed, call: None },
+            provider: Provider { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            allowed_hosts: AllowedHost { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            webhooks: Webhook { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            web_addresses: WebAddress { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            version_authors: VersionAuthors { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            open_quarter: OpenQuarter { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
+            number_intervals: NumberInterval { alone: Added, erasure: NoCaller, index: Plain, call: None },
+            passages: Passage { alone: Merged, erasure: Passing, index: Plain, call: Some(Whole, Removed, Untold) },
+            erasures: Erasure { alone: Read, erasure: Passing, index: Plain, call: None },
+            schedules: Schedule { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            former_clocks: FormerClock { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            drills: Drill { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            step_reports: StepReport { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
+            drill_schedules: DrillSchedule { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            test_calls: TestCalls { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            oversights: Oversight { alone: Merged, erasure: NoCaller, index: Indexed, call: Some(Whole, Left, Told) },
+            observers: Observer { alone: Merged, erasure: NoCaller, index: Plain, call: Some(Whole, Left, Told) },
+            recordings: Recording { alone: Merged, erasure: Passing, index: Plain, call: Some(Unless(Recording::is_ended), Removed, Told) },
+            recorded_days: RecordedDay { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            unfit_stores: UnfitStore { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            stored_messages: StoredMessage { alone: Merged, erasure: Passing, index: Indexed, call: Some(Whole, Removed, Untold) },
+            outgoing: Outgoing { alone: Merged, erasure: Passing, index: Plain, call: Some(Whole, Removed, Untold) },
+            internal_legs: InternalLeg { alone: Merged, erasure: NoCaller, index: Indexed, call: Some(Whole, Left, Untold) },
+            outside_legs: OutsideLeg { alone: Merged, erasure: Passing, index: Plain, call: Some(Whole, Left, Told) },
+            usages: Usage { alone: Merged, erasure: NoCaller, index: Plain, call: None },
+            outgoing_intervals: OutgoingInterval { alone: Added, erasure: NoCaller, index: Plain, call: None },
+            promises: Promise { alone: LeftOut, erasure: By(Self::erase_promises), index: Plain, call: None },
+            /// An erasure leaves the record of a call for help.
+            emergency_calls: EmergencyCall { alone: Read, erasure: Kept, index: Plain, call: None },
+            standbys: Standby { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            away_agents: AwayAgent { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
+            contests: Contest { alone: Merged, erasure: Passing, index: Plain, call: Some(Apart, Left, Told) },
+            stint: Stint { alone: Local, erasure: NoCaller, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,
@@ -511,15 +514,9 @@ impl Machine {
 
     /// Legs whose row, contact, or other side changed in this entry.
     fn changed_legs(&self) -> BTreeSet<LegId> {
-        let mut changed: BTreeSet<LegId> = self.legs.touched().copied().collect();
-        changed.extend(self.outside_legs.touched().map(|(_, leg)| *leg));
+        let mut changed = BTreeSet::new();
         let mut contacts: BTreeSet<_> = self.queue.touched_contacts().collect();
-        contacts.extend(self.conversations.touched());
-        contacts.extend(self.visits.touched());
-        contacts.extend(self.oversights.touched());
-        contacts.extend(self.observers.touched().map(|(contact, _)| contact));
-        contacts.extend(self.recordings.touched());
-        contacts.extend(self.contests.touched());
+        self.add_touched(&mut contacts, &mut changed);
         contacts.extend(changed.iter().filter_map(|id| self.legs.get(id)).map(|leg| leg.contact));
         for contact in contacts {
             changed.extend(self.index.legs_of(contact));
@@ -559,22 +556,7 @@ impl Machine {
     }
 
     pub(crate) fn rebuild(&mut self) {
-        let mut index = Index::of_legs(&self.legs);
-        self.nodes.iter().for_each(|node| index.add_node(node));
-        self.bindings.iter().for_each(|binding| index.add_binding(binding));
-        self.conversations.iter().for_each(|row| index.add_conversation(row));
-        index.seats.extend(self.seats.iter().map(|seat| (seat.agent, seat.phone)));
-        self.idempotency.iter().for_each(|row| index.add_idempotency(row));
-        index.expiries.extend(self.sounds.iter().filter_map(Index::sound_expiry));
-        self.trunk_legs.iter().for_each(|row| index.add_trunk_leg(row));
-        self.visits.iter().for_each(|row| index.add_visit(row));
-        self.announcements.iter().for_each(|row| index.add_announcement(row));
-        self.recorded.iter().for_each(|row| index.add_recorded(row));
-        self.tokens.iter().for_each(|row| index.add_token(row));
-        self.oversights.iter().for_each(|row| index.add_oversight(row));
-        self.stored_messages.iter().for_each(|row| index.add_stored_message(row));
-        index.internal_legs.extend(self.internal_legs.iter().map(|row| (row.agent, row.leg)));
-        self.index = index;
+        self.index = self.index_of_tables();
         self.name_those_apart();
     }
 

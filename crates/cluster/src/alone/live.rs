@@ -16,18 +16,12 @@ use crate::{
     batch::encoded_len,
     binding::Binding,
     command::Rejection,
-    conversation::Conversation,
-    history::record::Passage,
     ids::{AgentId, ContactId, LegId, Ordinal, SiteId},
     leg::{Control, EndCause, Leg, LegRole, Owner},
     machine::Machine,
-    outgoing::{InternalLeg, Outgoing, OutsideLeg},
-    oversight::{Observer, Oversight},
-    passed::Passed,
     phone::Seat,
-    recording::{Recording, StoredMessage},
-    trunk::TrunkLeg,
-    visit::{RecordedPart, Visit},
+    recording::Recording,
+    visit::RecordedPart,
 };
 
 /// A call takes about as long to apply as so many facts.
@@ -119,34 +113,16 @@ impl Machine {
                 rows = self.with_agent(rows, row);
             }
         }
-        for leg in self.legs_of(*id) {
-            rows.put([leg]);
-            rows.put(self.trunk_legs.get(&leg.id));
-            rows.put(self.internal_legs.get(&leg.id));
-            rows.put(self.outside_legs.get(&(leg.tenant, leg.id)));
-        }
-        rows.with(self.conversations.get(id))
-            .with(self.passed.get(id))
-            .with(self.visits.get(id))
-            .with(self.passages.get(id))
-            .with(self.oversights.get(id))
-            .with(self.observers_of(*id))
-            .with(self.recordings.get(id).filter(|row| !row.is_ended()))
-            .with(self.stored_messages.get(id))
-            .with(self.outgoing.get(id))
+        rows.put(self.legs_of(*id));
+        self.send_rows_of_call(*id, &mut rows);
+        rows
     }
 
     /// Forgets a contact that the other side has. Its legs stay, and its supervisors leave with theirs.
     pub(super) fn forget_call(&mut self, id: ContactId, events: &mut Vec<Event>) {
         self.close_conversation(id, events);
         self.queue.evict(id, events);
-        self.remove_visit(id);
-        self.take_recording(id);
-        self.passages.remove(&id);
-        self.outgoing.remove(&id);
-        if self.recordings.get(&id).is_some_and(|row| !row.is_ended()) {
-            self.recordings.remove(&id);
-        }
+        self.yield_rows_of_call(id);
     }
 
     /// Removes a leg that the other side has, and charges nobody for it.
@@ -394,7 +370,7 @@ impl Machine {
             (account.evidence, account.legs) = (Evidence::None, standing);
         }
         self.put_contest(account);
-        self.take_rows_of_call(id, rows)?;
+        self.take_rows_of_call(rows)?;
         if let Some(contact) = contact {
             self.take_contact(standby, contact, rows, events)?;
         }
@@ -524,35 +500,6 @@ impl Machine {
             }
         }
         stale
-    }
-
-    fn take_rows_of_call(&mut self, id: ContactId, rows: &Rows) -> Result<(), Rejection> {
-        rows.all::<TrunkLeg>()?.into_iter().for_each(|row| self.put_trunk_leg(row));
-        rows.all::<InternalLeg>()?.into_iter().for_each(|row| self.put_internal_leg(row));
-        rows.all::<OutsideLeg>()?.into_iter().for_each(|row| self.outside_legs.insert(row));
-        rows.all::<Passed>()?.into_iter().for_each(|row| self.passed.insert(row));
-        rows.all::<Visit>()?.into_iter().for_each(|row| self.put_visit(row));
-        rows.all::<Passage>()?.into_iter().for_each(|row| self.passages.insert(row));
-        rows.all::<Observer>()?.into_iter().for_each(|row| self.observers.insert(row));
-        rows.all::<Recording>()?.into_iter().for_each(|row| self.recordings.insert(row));
-        rows.all::<Outgoing>()?.into_iter().for_each(|row| self.outgoing.insert(row));
-        if let Some(row) = rows.one::<Conversation>()? {
-            self.index.add_conversation(&row);
-            self.conversations.insert(row);
-        }
-        if let Some(row) = rows.one::<StoredMessage>()? {
-            self.index.add_stored_message(&row);
-            self.stored_messages.insert(row);
-        }
-        if let Some(row) = rows.one::<Oversight>()? {
-            self.oversights
-                .get(&id)
-                .into_iter()
-                .for_each(|known| self.index.remove_oversight(known));
-            self.index.add_oversight(&row);
-            self.oversights.insert(row);
-        }
-        Ok(())
     }
 
     fn take_contact(

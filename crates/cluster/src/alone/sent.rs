@@ -26,7 +26,7 @@ impl Rows {
         Self { machine_version, rows: Vec::new() }
     }
 
-    pub(super) fn put<'a, R: Row + 'a>(&mut self, rows: impl IntoIterator<Item = &'a R>) {
+    pub(crate) fn put<'a, R: Row + 'a>(&mut self, rows: impl IntoIterator<Item = &'a R>) {
         let version = self.machine_version;
         self.rows
             .extend(rows.into_iter().map(|row| (R::TABLE as u8, encode_row_under(row, version))));
@@ -37,7 +37,7 @@ impl Rows {
         self
     }
 
-    pub(super) fn all<R: Row>(&self) -> Result<Vec<R>, Rejection> {
+    pub(crate) fn all<R: Row>(&self) -> Result<Vec<R>, Rejection> {
         let of_table = self.rows.iter().filter(|(table, _)| *table == R::TABLE as u8);
         let read: Result<_, _> = of_table.map(|(_, value)| decode_row(value)).collect();
         read.map_err(|_| Rejection::Malformed("a row of a lone site cannot be read".into()))

@@ -11,7 +11,7 @@ use tandem_routing::{
     entity::DeviceState,
     limits::CLUSTER_TIME_JUMP_MS_MAX,
     name::Name,
-    table::{Row, TableTag, table_byte},
+    state::State, table::{Alone, Row, table_byte},
     time::{ClusterTime, Millis, UtcMillis},
 };
 
@@ -40,24 +40,6 @@ const BEHIND_MS: u64 = 2_000;
 const STOOD_STILL_MS_MAX: u64 = 24 * 3_600_000;
 /// An agent whose caller is at another site is spared for so long, until their phone has been hung up.
 const SPARED: Millis = Millis(3_000);
-
-/// What the copy leaves to the cluster: figures so far, promises, plans, reports, and what is of the log itself.
-const LEFT_OUT: [TableTag; 14] = [
-    TableTag::QueueInterval,
-    TableTag::SiteInterval,
-    TableTag::AgentInterval,
-    TableTag::VisitInterval,
-    TableTag::NumberInterval,
-    TableTag::OutgoingInterval,
-    TableTag::OpenQuarter,
-    TableTag::Plan,
-    TableTag::Promise,
-    TableTag::StepReport,
-    TableTag::Reply,
-    TableTag::Checkpoint,
-    TableTag::AwayAgent,
-    TableTag::Conversion,
-];
 
 /// The one row that makes a machine a copy.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -137,9 +119,15 @@ impl Machine {
     /// The rows for [`Self::begin_stint`].
     #[must_use]
     pub fn rows_to_copy(&self) -> Vec<(Vec<u8>, Vec<u8>)> {
-        let is_left_out =
-            |key: &[u8]| LEFT_OUT.iter().any(|table| table_byte(key) == Some(*table as u8));
-        self.stored_rows().filter(|(key, _)| !is_left_out(key)).collect()
+        let is_copied = |key: &[u8]| Self::alone_rule(key).is_some_and(Alone::is_copied);
+        self.stored_rows().filter(|(key, _)| is_copied(key)).collect()
+    }
+
+    /// What a lone site does with the row that is stored under this key. `None` if it is in no table of the state.
+    #[must_use]
+    pub fn alone_rule(key: &[u8]) -> Option<Alone> {
+        let tag = table_byte(key)?;
+        State::declared_alone(tag).or(Self::declared_alone(tag))
     }
 
     /// Makes a copy that has only the calls and phones of this node's site. The journal begins with its
@@ -155,7 +143,7 @@ impl Machine {
         let mut copy = Self::load(group, rows.into_iter().map(Ok))?;
         let mut events = Vec::new();
         let (site, epoch) =
-            copy.nodes.get(&start.node).map(|row| (row.site, row.epoch)).unwrap_or_default();
+            copy.nodes.get(&start.node).map(|row| (row.site, row.epoch)).expect("a standby is a member");
         copy.queue.begin_entry(start.time);
         copy.queue.put_off_matching();
         let id = copy.standbys.get(&site).map(|row| row.first_at(copy.now())).unwrap_or_default();
@@ -480,7 +468,7 @@ impl Machine {
     }
 }
 
-/// True for what happens to calls and agents. A new command is refused alone until it is named here.
+/// True for what happens to calls and agents.
 fn can_be_merged(command: &Command) -> bool {
     match command {
         Command::Queue(command) => matches!(
@@ -533,6 +521,6 @@ fn can_be_merged(command: &Command) -> bool {
         | Command::ReportTrunk { .. }
         | Command::Converse { .. }
         | Command::Supervise { .. } => true,
-        _ => false,
+Command::Initialise { .. } | Command::AdmitNode(_) | Command::RegisterNode(_) | Command::NodeLost { .. } | Command::StopNode | Command::RemoveNode { .. } | Command::RaiseMachineVersion { .. } | Command::ReportDigest { .. } | Command::PutCredential { .. } | Command::ApplyConfiguration(_) | Command::SetOutboundTrunk { .. } | Command::SetDuty { .. } | Command::PutTrunkPassword { .. } | Command::Prompt(_) | Command::Announce { .. } | Command::Attributed(_) | Command::Schedule(_) | Command::Drill(_) | Command::Reseal(_) | Command::Recording(_) | Command::Merge(_) => false,
     }
 }

@@ -128,8 +128,8 @@ impl Machine {
             let what = "erasures that a node has not carried out yet".to_owned();
             return Err(Rejection::LimitReached { what, limit: ERASURES_MAX as u64 });
         }
-        spellings.iter().for_each(|caller| self.queue.forget_caller(tenant, caller));
-        self.cancel_promises(|row| row.tenant == tenant && spellings.contains(&row.number));
+        self.queue.erase_in_tables(tenant, spellings);
+        self.erase_in_tables(tenant, spellings);
         let (id, asked, spellings) =
             (self.queue.counters().ordinal, self.now(), spellings.to_vec());
         self.erasures.insert(Erasure { id, tenant, spellings, asked, done_at: BTreeSet::new() });

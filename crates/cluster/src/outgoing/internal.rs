@@ -51,7 +51,7 @@ impl Machine {
     }
 
     pub(crate) fn put_internal_leg(&mut self, row: InternalLeg) {
-        self.index.internal_legs.insert((row.agent, row.leg));
+        self.index.add_internal_leg(&row);
         self.internal_legs.insert(row);
     }
 

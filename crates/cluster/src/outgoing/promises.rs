@@ -149,6 +149,10 @@ impl Machine {
         }
     }
 
+    pub(crate) fn erase_promises(&mut self, tenant: TenantId, spellings: &[CallerNumber]) {
+        self.cancel_promises(|row| row.tenant == tenant && spellings.contains(&row.number));
+    }
+
     /// Returns how many there were.
     pub(crate) fn cancel_promises(&mut self, is_meant: impl Fn(&Promise) -> bool) -> usize {
         let rows: Vec<Promise> =

@@ -126,7 +126,10 @@ impl State {
         let list = self
             .of_tenant(exit.tenant, &center::DO_NOT_CALL)
             .and_then(|it| it.as_text()?.parse::<Name>().ok());
-        let needs_grant = matches!(exit.door, Door::Agent | Door::Transfer);
+        let needs_grant = match exit.door {
+Door::Agent | Door::Transfer => true,
+Door::Callback | Door::Flow => false,
+};
         if !text.starts_with('+') || text.starts_with("+0") {
             // No bar could recognise it.
             let bars = |it: &Holder<'_>| {

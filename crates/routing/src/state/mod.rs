@@ -37,27 +37,28 @@ tables! {
     pub struct State {
         tables {
             /// Written once an entry.
-            counters_row: Counters,
-            pub(crate) sites: Site,
-            pub(crate) skills: Skill,
-            pub(crate) queues: Queue,
-            pub(crate) numbers: Number,
-            pub(crate) agents: Agent,
-            pub(crate) contacts: Contact,
-            pub(crate) offers: Offer,
-            pub(crate) reservations: Reservation,
-            pub(crate) work: Work,
-            pub(crate) last_agents: LastAgent,
-            pub(crate) queue_intervals: QueueInterval,
-            pub(crate) site_intervals: SiteInterval,
-            pub(crate) plans: Plan,
-            pub(crate) agent_intervals: AgentInterval,
-            pub(crate) calendars: Calendar,
-            pub(crate) tenants: Tenant,
-            pub(crate) listed: ListedCaller,
-            pub(crate) extras: Extras,
-            pub(crate) phones: Phone,
-            pub(crate) colleagues: Colleague,
+            counters_row: Counters { alone: Local, erasure: NoCaller },
+            pub(crate) sites: Site { alone: Local, erasure: NoCaller },
+            pub(crate) skills: Skill { alone: Read, erasure: NoCaller },
+            pub(crate) queues: Queue { alone: Local, erasure: NoCaller },
+            pub(crate) numbers: Number { alone: Read, erasure: NoCaller },
+            pub(crate) agents: Agent { alone: Merged, erasure: NoCaller },
+            pub(crate) contacts: Contact { alone: Merged, erasure: Passing },
+            pub(crate) offers: Offer { alone: Merged, erasure: NoCaller },
+            pub(crate) reservations: Reservation { alone: Local, erasure: By(Self::erase_reservations) },
+            pub(crate) work: Work { alone: Local, erasure: NoCaller },
+            pub(crate) last_agents: LastAgent { alone: Local, erasure: By(Self::erase_last_agents) },
+            pub(crate) queue_intervals: QueueInterval { alone: Added, erasure: NoCaller },
+            pub(crate) site_intervals: SiteInterval { alone: Added, erasure: NoCaller },
+            pub(crate) plans: Plan { alone: LeftOut, erasure: NoCaller },
+            pub(crate) agent_intervals: AgentInterval { alone: Added, erasure: NoCaller },
+            pub(crate) calendars: Calendar { alone: Local, erasure: NoCaller },
+            pub(crate) tenants: Tenant { alone: Read, erasure: NoCaller },
+            /// An erasure must not take a caller off a do-not-call list.
+            pub(crate) listed: ListedCaller { alone: Read, erasure: Kept },
+            pub(crate) extras: Extras { alone: Read, erasure: NoCaller },
+            pub(crate) phones: Phone { alone: Read, erasure: NoCaller },
+            pub(crate) colleagues: Colleague { alone: Merged, erasure: NoCaller },
         }
         pub(crate) counters: Counters,
         /// As the last command left them: what an undo goes back to.
@@ -524,13 +525,23 @@ impl State {
         }
     }
 
-    /// Forgets the place that is kept for a caller, and whom they talked with, in all queues of a tenant.
-    pub fn forget_caller(&mut self, tenant: TenantId, caller: &CallerNumber) {
-        let queues = self.queues.iter().filter(|row| row.tenant == tenant);
-        for key in queues.map(|row| (row.id, caller.clone())).collect::<Vec<_>>() {
+    /// Forgets the places that are kept for a caller.
+    fn erase_reservations(&mut self, tenant: TenantId, spellings: &[CallerNumber]) {
+        for key in self.keys_of_caller(tenant, spellings) {
             self.remove_reservation(&key);
+        }
+    }
+
+    /// Forgets whom a caller has talked with.
+    fn erase_last_agents(&mut self, tenant: TenantId, spellings: &[CallerNumber]) {
+        for key in self.keys_of_caller(tenant, spellings) {
             self.remove_last_agent(&key);
         }
+    }
+
+    fn keys_of_caller(&self, tenant: TenantId, spellings: &[CallerNumber]) -> Vec<(QueueId, CallerNumber)> {
+        let queues = self.queues.iter().filter(|row| row.tenant == tenant);
+        queues.flat_map(|row| spellings.iter().map(|caller| (row.id, caller.clone()))).collect()
     }
 
     pub(crate) fn put_number(&mut self, number: Number) {

@@ -1,16 +1,61 @@
 //! The one list of a state's tables, from which everything follows that must reach all of them.
 
+use crate::{ids::TenantId, name::CallerNumber};
+
+/// What a site that serves alone, and its merge, do with a table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Alone {
+    /// The site gets the rows, and changes none. The simulation checks that.
+    Read,
+    /// The site gets the rows, and the merge brings its changes to the cluster.
+    Merged,
+    /// The site gets the rows, and changes them for itself. The merge drops those changes.
+    Local,
+    /// The site counts from zero, and the merge adds its sums to the cluster's.
+    Added,
+    /// The site does not get the rows, because only the cluster may act on them. The merge brings none.
+    LeftOut,
+}
+
+impl Alone {
+    #[must_use]
+    pub const fn is_copied(self) -> bool {
+        match self {
+            Self::Read | Self::Merged | Self::Local => true,
+            Self::Added | Self::LeftOut => false,
+        }
+    }
+}
+
+/// What erasing a caller does with a table of the state `S`.
+#[derive(Debug)]
+pub enum Erasing<S> {
+    /// The rows say nothing about a caller.
+    NoCaller,
+    /// The rows go when their call or their time is over. What the history keeps of them is erased there.
+    Passing,
+    /// The rows stay. A comment at the table says why.
+    Kept,
+    /// This function removes the caller, given all spellings of their number.
+    By(fn(&mut S, TenantId, &[CallerNumber])),
+}
+
 /// Declares a struct of tables and other fields, with the methods that go through all its tables.
 ///
-/// The line `name: Row` declares the field `name: Table<Row>`. That is enough for the table to be committed, undone,
-/// written, converted and loaded. The tables must be listed in the order of their numbers
+/// The line `name: Row { alone: …, erasure: … }` declares the field `name: Table<Row>`, with its answers of [`Alone`] and
+/// [`Erasing`]. That is enough for the table to be committed, undone, written, converted, loaded and copied.
+///
+/// The tables must be listed in the order of their numbers
 /// ([`TableTag`](crate::table::TableTag)), because every program must convert rows in the same order.
 #[macro_export]
 macro_rules! tables {
     (
         $(#[$attribute:meta])*
         pub struct $state:ident {
-            tables { $($(#[$table_doc:meta])* $table_vis:vis $table:ident: $row:ty,)+ }
+            tables {$(
+                $(#[$table_doc:meta])*
+                $table_vis:vis $table:ident: $row:ty { alone: $alone:ident, erasure: $erasure:ident $(($eraser:path))? },
+            )+}
             $($(#[$field_doc:meta])* $field_vis:vis $field:ident: $type:ty,)*
         }
     ) => {
@@ -23,8 +68,9 @@ macro_rules! tables {
         const _: () = {
             use $crate::{
                 digest::Digest,
-                ids::GroupId,
-                table::{Pass, Row, RowChange, RowError},
+                ids::{GroupId, TenantId},
+                name::CallerNumber,
+                table::{Alone, Erasing, Pass, Row, RowChange, RowError},
             };
 
             let numbers = [$(<$row>::TABLE as u8),+];
@@ -35,6 +81,24 @@ macro_rules! tables {
             }
 
             impl $state {
+                /// What a lone site does with the table of this number, if it is one of these.
+                #[must_use]
+                pub const fn declared_alone(tag: u8) -> Option<Alone> {
+                    $(if tag == <$row>::TABLE as u8 {
+                        return Some(Alone::$alone);
+                    })+
+                    None
+                }
+
+                /// Removes a caller from these tables, as each has declared.
+                pub fn erase_in_tables(&mut self, tenant: TenantId, spellings: &[CallerNumber]) {
+                    for erasing in [$(Erasing::<Self>::$erasure $(($eraser))?),+] {
+                        if let Erasing::By(erase) = erasing {
+                            erase(self, tenant, spellings);
+                        }
+                    }
+                }
+
                 pub(crate) fn commit_tables(&mut self) {
                     $(self.$table.commit();)+
                 }

@@ -21,6 +21,7 @@ use crate::{
 
 pub use crate::versions::MACHINE_VERSION;
 pub use convert::{Pass, Place};
+pub use list::{Alone, Erasing};
 pub use row::{
     Row, RowChange, RowError, TableTag, Was, decode_row, encode_row, encode_row_under, row_key,
     table_byte,
