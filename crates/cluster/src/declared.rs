@@ -85,14 +85,22 @@ impl<R> IndexingRows<R> for Plain {
 
 /// The key of a row that belongs to a call.
 pub(crate) trait CallKey: Sized {
-    fn rows_of<'a, R: Row<Key = Self>>(call: ContactId, table: &'a Table<R>, machine: &Machine) -> Vec<&'a R>;
+    fn rows_of<'a, R: Row<Key = Self>>(
+        call: ContactId,
+        table: &'a Table<R>,
+        machine: &Machine,
+    ) -> Vec<&'a R>;
 
     /// Adds the contact or the leg that the key names.
     fn add_to(&self, contacts: &mut BTreeSet<ContactId>, legs: &mut BTreeSet<LegId>);
 }
 
 impl CallKey for ContactId {
-    fn rows_of<'a, R: Row<Key = Self>>(call: ContactId, table: &'a Table<R>, _: &Machine) -> Vec<&'a R> {
+    fn rows_of<'a, R: Row<Key = Self>>(
+        call: ContactId,
+        table: &'a Table<R>,
+        _: &Machine,
+    ) -> Vec<&'a R> {
         table.get(&call).into_iter().collect()
     }
 
@@ -102,7 +110,11 @@ impl CallKey for ContactId {
 }
 
 impl<Part: Default> CallKey for (ContactId, Part) {
-    fn rows_of<'a, R: Row<Key = Self>>(call: ContactId, table: &'a Table<R>, _: &Machine) -> Vec<&'a R> {
+    fn rows_of<'a, R: Row<Key = Self>>(
+        call: ContactId,
+        table: &'a Table<R>,
+        _: &Machine,
+    ) -> Vec<&'a R> {
         table.iter_from(&(call, Part::default())).take_while(|row| row.key().0 == call).collect()
     }
 
@@ -112,7 +124,11 @@ impl<Part: Default> CallKey for (ContactId, Part) {
 }
 
 impl CallKey for LegId {
-    fn rows_of<'a, R: Row<Key = Self>>(call: ContactId, table: &'a Table<R>, machine: &Machine) -> Vec<&'a R> {
+    fn rows_of<'a, R: Row<Key = Self>>(
+        call: ContactId,
+        table: &'a Table<R>,
+        machine: &Machine,
+    ) -> Vec<&'a R> {
         machine.legs_of(call).filter_map(|leg| table.get(&leg.id)).collect()
     }
 
@@ -122,7 +138,11 @@ impl CallKey for LegId {
 }
 
 impl CallKey for (TenantId, LegId) {
-    fn rows_of<'a, R: Row<Key = Self>>(call: ContactId, table: &'a Table<R>, machine: &Machine) -> Vec<&'a R> {
+    fn rows_of<'a, R: Row<Key = Self>>(
+        call: ContactId,
+        table: &'a Table<R>,
+        machine: &Machine,
+    ) -> Vec<&'a R> {
         machine.legs_of(call).filter_map(|leg| table.get(&(leg.tenant, leg.id))).collect()
     }
 

@@ -14,12 +14,15 @@ use crate::{
     access::{Author, Token, TokenDigest},
     binding::Binding,
     conversation::{Conversation, Party, Stage},
+    declared::{Indexed, Indexing, IndexingRows},
     ids::{AgentId, ContactId, LegId, NodeId, OfferNumber, PhoneId, TenantId},
     leg::{Control, Leg, LegPhase, LegRole, Owner, Transport},
     limits::AUDIO_BYTES_PER_S,
     node::{IdempotencyRow, Node},
+    outgoing::InternalLeg,
     oversight::Oversight,
-    prompt::Sound, phone::Seat, outgoing::InternalLeg, declared::{Indexed, Indexing, IndexingRows},
+    phone::Seat,
+    prompt::Sound,
     recording::StoredMessage,
     trunk::TrunkLeg,
     visit::{Announcement, RecordedPart, Visit},
@@ -138,7 +141,8 @@ impl Indexing<Leg> for Indexed {
             | LegRole::SecondCall { .. }
             | LegRole::Supervisor { .. } => None,
         };
-        index.legs_by_owner = by_owner.into_iter().map(|(owner, legs)| (owner, legs.into_iter().collect())).collect();
+        index.legs_by_owner =
+            by_owner.into_iter().map(|(owner, legs)| (owner, legs.into_iter().collect())).collect();
         index.legs_by_contact = legs.iter().map(|leg| (leg.contact, leg.id)).collect();
         index.leg_by_offer = legs.iter().filter_map(offer).collect();
         index.expiries.extend(legs.iter().filter_map(deserted));

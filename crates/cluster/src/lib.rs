@@ -22,6 +22,7 @@ pub mod figures;
 pub mod hearing;
 pub mod history;
 pub mod ids;
+pub mod leader;
 pub mod leg;
 pub mod limits;
 pub mod loading;

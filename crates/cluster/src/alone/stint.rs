@@ -11,7 +11,8 @@ use tandem_routing::{
     entity::DeviceState,
     limits::CLUSTER_TIME_JUMP_MS_MAX,
     name::Name,
-    state::State, table::{Alone, Row, table_byte},
+    state::State,
+    table::{Alone, Row, table_byte},
     time::{ClusterTime, Millis, UtcMillis},
 };
 
@@ -142,8 +143,11 @@ impl Machine {
     ) -> Result<Self, LoadError<Infallible>> {
         let mut copy = Self::load(group, rows.into_iter().map(Ok))?;
         let mut events = Vec::new();
-        let (site, epoch) =
-            copy.nodes.get(&start.node).map(|row| (row.site, row.epoch)).expect("a standby is a member");
+        let (site, epoch) = copy
+            .nodes
+            .get(&start.node)
+            .map(|row| (row.site, row.epoch))
+            .expect("a standby is a member");
         copy.queue.begin_entry(start.time);
         copy.queue.put_off_matching();
         let id = copy.standbys.get(&site).map(|row| row.first_at(copy.now())).unwrap_or_default();
@@ -521,6 +525,26 @@ fn can_be_merged(command: &Command) -> bool {
         | Command::ReportTrunk { .. }
         | Command::Converse { .. }
         | Command::Supervise { .. } => true,
-Command::Initialise { .. } | Command::AdmitNode(_) | Command::RegisterNode(_) | Command::NodeLost { .. } | Command::StopNode | Command::RemoveNode { .. } | Command::RaiseMachineVersion { .. } | Command::ReportDigest { .. } | Command::PutCredential { .. } | Command::ApplyConfiguration(_) | Command::SetOutboundTrunk { .. } | Command::SetDuty { .. } | Command::PutTrunkPassword { .. } | Command::Prompt(_) | Command::Announce { .. } | Command::Attributed(_) | Command::Schedule(_) | Command::Drill(_) | Command::Reseal(_) | Command::Recording(_) | Command::Merge(_) => false,
+        Command::Initialise { .. }
+        | Command::AdmitNode(_)
+        | Command::RegisterNode(_)
+        | Command::NodeLost { .. }
+        | Command::StopNode
+        | Command::RemoveNode { .. }
+        | Command::RaiseMachineVersion { .. }
+        | Command::ReportDigest { .. }
+        | Command::PutCredential { .. }
+        | Command::ApplyConfiguration(_)
+        | Command::SetOutboundTrunk { .. }
+        | Command::SetDuty { .. }
+        | Command::PutTrunkPassword { .. }
+        | Command::Prompt(_)
+        | Command::Announce { .. }
+        | Command::Attributed(_)
+        | Command::Schedule(_)
+        | Command::Drill(_)
+        | Command::Reseal(_)
+        | Command::Recording(_)
+        | Command::Merge(_) => false,
     }
 }

@@ -259,10 +259,7 @@ impl Serving {
         self.core.view(|Replica(machine), _| {
             let wait =
                 machine.next_deadline().map_or(LOOK_EVERY, |at| at.since(now).min(LOOK_EVERY));
-            let is_due = wait == Millis(0) || machine.has_figures_due(now);
-            let due = [(is_due, Command::ExpireDue), (machine.has_work(), Command::ContinueWork)];
-            let due: Vec<_> =
-                due.into_iter().filter_map(|(is_due, command)| is_due.then_some(command)).collect();
+            let due: Vec<_> = machine.due_at(now).map(Command::from).collect();
             let wait = Duration::from_millis(if due.is_empty() { wait.0 } else { 0 });
             (due, wait)
         })

@@ -12,8 +12,8 @@ use openraft::{
     type_config::async_runtime::watch::WatchReceiver,
 };
 use tandem_cluster::{
-    command::{Batch, Command, Envelope, Evidence, Room},
-    ids::{Epoch, GroupId, NodeId},
+    command::{Batch, Envelope, Room},
+    ids::{GroupId, NodeId},
 };
 use tandem_raft_store::{EntryData, StoreHandle, TypeConfig};
 use tokio::{
@@ -213,9 +213,11 @@ impl EntryWriter {
             groups.into_iter().map(|group| (group.envelopes, group.reply)).unzip();
         let counts: Vec<usize> = envelopes.iter().map(Vec::len).collect();
         let mut envelopes: Vec<Envelope> = envelopes.into_iter().flatten().collect();
-        envelopes.iter_mut().for_each(|envelope| {
-            withdraw(&mut envelope.command, |node, epoch| self.lease_table.gave_up(node, epoch));
-        });
+        for envelope in &mut envelopes {
+            if let Some(node) = self.lease_table.lock().withdraw(&mut envelope.command) {
+                tracing::info!(%node, "an earlier leader's report of an expired lease is ignored");
+            }
+        }
         let batch = Batch {
             // Use the version in force, not this program's: an older follower must be able to apply the entry.
             machine_version: self.store.read(|replica, _| replica.0.header().machine_version),
@@ -244,18 +246,6 @@ impl EntryWriter {
             answer(replies, result, &counts);
             drop(permit);
         });
-    }
-}
-
-/// Neutralises a report of an expired lease unless this leader made it. A previous leader's report can arrive late,
-/// after the lease was renewed. The command stays, with epoch 0, so that its sequence number is used up; otherwise it
-/// would be retried for ever.
-fn withdraw(command: &mut Command, gave_up: impl Fn(NodeId, Epoch) -> bool) {
-    if let Command::NodeLost { node, epoch, evidence: Evidence::LeaseExpired } = command
-        && !gave_up(*node, *epoch)
-    {
-        tracing::info!(%node, %epoch, "an earlier leader's report of an expired lease is ignored");
-        *epoch = Epoch(0);
     }
 }
 
@@ -370,24 +360,5 @@ mod tests {
         });
         others_write(&waiting).await;
         assert!(waiting.len() < WAITING_MAX);
-    }
-
-    // Goal: a report of a lost node is neutralised only if it rests on a lease that this leader did not give up.
-    #[test]
-    fn whose_verdict_counts() {
-        let lost = |epoch, evidence| Command::NodeLost { node: NodeId(2), epoch, evidence };
-        for (evidence, gave_up, counts) in [
-            (Evidence::LeaseExpired, true, true),
-            (Evidence::LeaseExpired, false, false),
-            (Evidence::Witness, false, true),
-        ] {
-            let mut command = lost(Epoch(4), evidence);
-            withdraw(&mut command, |node, epoch| {
-                assert_eq!((node, epoch), (NodeId(2), Epoch(4)));
-                gave_up
-            });
-            let epoch = if counts { Epoch(4) } else { Epoch(0) };
-            assert_eq!(command, lost(epoch, evidence), "{evidence:?} {gave_up}");
-        }
     }
 }

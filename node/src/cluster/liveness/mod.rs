@@ -8,7 +8,6 @@ mod epoch;
 mod health;
 mod intake;
 mod lease;
-mod lease_table;
 mod progress;
 
 pub(super) use self::progress::{Progress, ProgressWatch};
@@ -18,6 +17,8 @@ pub use self::{
     health::{DiskSpace, Health, HealthReports},
     intake::Intake,
     lease::LeaseWatch,
-    lease_table::{LeaseDecision, LeaseTable},
     progress::ProgressCounter,
 };
+
+/// The other nodes' leases, which the leader's loop shares with the tasks that renew them and write entries.
+pub type LeaseTable = std::sync::Arc<parking_lot::Mutex<tandem_cluster::leader::Leases>>;

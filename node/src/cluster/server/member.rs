@@ -328,7 +328,7 @@ impl Membership {
             raft.clone(),
             Arc::clone(&clock),
             store,
-            lease_table.clone(),
+            Arc::clone(&lease_table),
             silence_max,
             round_trips.clone(),
         );

@@ -4,7 +4,6 @@
 
 mod calendars;
 pub(crate) mod health_check;
-mod interruptions;
 pub(super) mod leader;
 pub(crate) mod outbound_trunk;
 pub(super) mod raft_exit;

@@ -9,6 +9,7 @@ use std::{
 use tandem_cluster::{
     command::{Command, RegisterNode, Rejection, Reply},
     ids::{BootId, Epoch, NodeId},
+    leader::{BEHIND_MS, LeaseDecision},
     leg::{Endpoint, Transport},
     machine::MACHINE_VERSION,
     node::{NodeState, RelayRecord, SipEndpoint},
@@ -18,11 +19,10 @@ use tandem_proto::cluster::v1::LeaseRequest;
 use tandem_routing::versions::ENCRYPTION_SINCE;
 use tokio::{sync::watch, task::JoinHandle};
 
-use super::leader::BEHIND_MS;
 use crate::{
     cluster::{
         consensus::{Core, ReadError},
-        liveness::{Health, LEG_IDS, LeaseDecision, Moment, Progress, ProgressWatch, Registration},
+        liveness::{Health, LEG_IDS, Moment, Progress, ProgressWatch, Registration},
         members::leadership,
         replica::{Replica, system_utc},
     },
@@ -402,7 +402,7 @@ pub(crate) async fn lease(core: &Core, node: NodeId, epoch: Epoch, may_wait: boo
 }
 
 async fn grant(core: &Core, node: NodeId, epoch: Epoch, may_wait: bool) -> Renewal {
-    core.lease_table.asks(node, epoch);
+    core.lease_table.lock().asks(node, epoch, Instant::now());
     let proofs = if may_wait { &core.renewals } else { &core.quorum };
     let Some(index) = proofs.prove().await else { return Renewal::Unanswered };
     // Use a state at least as new as the proof, so that an epoch that a committed entry ended is never extended.
@@ -413,10 +413,14 @@ async fn grant(core: &Core, node: NodeId, epoch: Epoch, may_wait: bool) -> Renew
     });
     match current {
         None => Renewal::Unanswered,
-        Some(Some((of, true))) if of == epoch => match core.lease_table.renew(node, epoch) {
-            LeaseDecision::Given => Renewal::Granted(Duration::from_millis(core.config.lease_ms)),
-            LeaseDecision::GivenUp => Renewal::Unanswered,
-        },
+        Some(Some((of, true))) if of == epoch => {
+            match core.lease_table.lock().renew(node, epoch, Instant::now()) {
+                LeaseDecision::Given => {
+                    Renewal::Granted(Duration::from_millis(core.config.lease_ms))
+                }
+                LeaseDecision::GivenUp => Renewal::Unanswered,
+            }
+        }
         Some(Some((of, _))) if of < epoch => Renewal::Unanswered,
         Some(_) => Renewal::Refused,
     }

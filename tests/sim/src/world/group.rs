@@ -1,26 +1,22 @@
 //! The nodes as a Raft group under an adversary: elections, replication, lost and repeated proposals,
 //! answers that never come. What Raft forbids, [`crate::raft::Group`] refuses; everything else may
 //! happen, by chance.
-//!
-//! The leader keeps three rules about leases, each found by a run of this simulation:
-//! it gives no lease before an entry of its own term is committed, none to a life that it has given up,
-//! and it takes no predecessor's word that a lease ran out.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
 
 use tandem_callcontrol::io::NoOutcome;
 use tandem_cluster::{
-    command::{Command, Envelope, Evidence, Outcome, decode_outcome},
+    command::{Command, Envelope, Outcome, decode_outcome},
     ids::{Epoch, NodeId},
-    machine::MACHINE_VERSION,
+    leader::{Clocks, Due, Interruptions, Leader, LeaseDecision, Leases, QuorumContact},
 };
 use tandem_routing::time::{ClusterTime, Millis};
 
 use super::{
-    Beat, Ev, Proposal, ProposalKey, Replied, World, checks,
+    Beat, Ev, LEASE, LEASE_MARGIN, Proposal, ProposalKey, Replied, World, checks,
     leader::key_of,
     log::Log,
-    node::{Asker, Waiting},
+    node::{Asker, Waiting, utc},
 };
 use crate::raft::Group;
 
@@ -37,8 +33,9 @@ pub(super) struct Consensus {
     inbox: Vec<Proposal>,
     /// ClusterTime and the leader's clock at its last stamp.
     stamp: (ClusterTime, u64),
-    /// Lives that this leader has given up: they get no lease from it, however late they come.
-    given_up: BTreeSet<(u64, Epoch)>,
+    pub(super) leases: Leases,
+    /// What the leader has for its own work, from its first look on.
+    office: Option<(Leader, Interruptions)>,
     /// When the group will vote, if it hears nothing of its leader.
     election: Option<u64>,
 }
@@ -76,7 +73,8 @@ impl World {
             adversary,
             inbox: Vec::new(),
             stamp,
-            given_up: BTreeSet::new(),
+            leases: Leases::default(),
+            office: None,
             election: None,
         });
     }
@@ -179,9 +177,6 @@ impl World {
         }
         let Some(consensus) = &mut self.consensus else { return };
         if consensus.group.leader() == Some(to) {
-            if outdated(&proposal.envelope.command, &consensus.given_up) {
-                return;
-            }
             let term = consensus.group.term();
             consensus.inbox.push(*proposal);
             if consensus.inbox.len() == 1 {
@@ -207,7 +202,10 @@ impl World {
             return;
         }
         let count = consensus.inbox.len().min(BATCH_MAX);
-        let proposals: Vec<Proposal> = consensus.inbox.drain(..count).collect();
+        let mut proposals: Vec<Proposal> = consensus.inbox.drain(..count).collect();
+        for proposal in &mut proposals {
+            consensus.leases.withdraw(&mut proposal.envelope.command);
+        }
         let (time, since) = consensus.stamp;
         let time = time + Millis(local.saturating_sub(since));
         consensus.stamp = (time, local.max(since));
@@ -274,13 +272,6 @@ impl World {
         let index = self.log.index;
         self.trace.committed(index, self.log.machine.digest().0);
         self.committed(&applied);
-        let local = self.local(leader);
-        for proposal in &entry.proposals {
-            if let Command::RegisterNode(register) = &proposal.envelope.command {
-                // A life that begins was heard of.
-                self.heard.insert(register.node.0, local);
-            }
-        }
         let lost = self.consensus.as_ref().map_or(0, |c| c.adversary.answers_lost);
         for (proposal, outcome) in entry.proposals.into_iter().zip(applied.outcomes.iter()) {
             let outcome = decode_outcome(outcome).expect("our own outcome decodes");
@@ -368,11 +359,10 @@ impl World {
         let settled = self.consensus.as_ref().filter(|known| known.group.is_settled());
         let Some(consensus) = settled else { return };
         let Some(leader) = consensus.group.leader() else { return };
-        let over = consensus.given_up.contains(&(node, epoch));
         if !self.has_quorum(leader) || !self.both_ways(leader, node) {
             return;
         }
-        if over || !self.is_current(node, epoch) {
+        if !self.is_current(node, epoch) {
             return self.refuse_lease(node, process, epoch);
         }
         let local = self.local(leader);
@@ -383,14 +373,18 @@ impl World {
         {
             *stamp = (theirs, local);
         }
-        self.heard.insert(node, local);
-        self.grant_lease(node, process, epoch, sent);
+        let now = self.instant_of(local);
+        let decision = self
+            .consensus
+            .as_mut()
+            .map(|consensus| consensus.leases.renew(NodeId(node), epoch, now));
+        if decision == Some(LeaseDecision::Given) {
+            self.grant_lease(node, process, epoch, sent);
+        }
     }
 
-    /// Whoever leads proposes that a life is over. A host that saw its node die says so again until it is
-    /// written; a lease that ran out is judged anew by whoever leads next.
+    /// A host that saw its node die says so until the leader has proposed it.
     pub(super) fn witnessed(&mut self, node: u64, epoch: Epoch, command: Command) {
-        let witness = matches!(command, Command::NodeLost { evidence: Evidence::Witness, .. });
         let leader = self.leader().filter(|leader| self.has_quorum(*leader));
         let process = leader.and_then(|leader| self.nodes[&leader].process.as_ref());
         let process = process.map(|process| process.number);
@@ -400,7 +394,7 @@ impl World {
             }
             _ => false,
         };
-        if !proposed && witness && self.is_current(node, epoch) {
+        if !proposed && self.is_current(node, epoch) {
             self.at(200, Ev::Lost { node, epoch });
         }
     }
@@ -408,6 +402,7 @@ impl World {
     /// What the group does by itself every while.
     pub(super) fn lead(&mut self) {
         self.vote_when_due();
+        self.propose_what_is_due();
         let Some(leader) = self.leader().filter(|leader| self.has_quorum(*leader)) else { return };
         self.replicate();
         for node in self.circle(leader) {
@@ -416,41 +411,40 @@ impl World {
                 self.tell_of_log(node);
             }
         }
-        let local = self.local(leader);
-        for (node, epoch) in self.silent(local) {
-            if let Some(consensus) = &mut self.consensus {
-                consensus.given_up.insert((node, epoch));
-            }
-            self.declare_lost(node, epoch, Evidence::LeaseExpired);
-            // Said once; said again if the saying was lost.
-            self.heard.insert(node, local);
-        }
-        self.propose_what_is_due(leader, local);
     }
 
-    fn propose_what_is_due(&mut self, leader: u64, local: u64) {
-        let Some(running) = self.nodes[&leader].process.as_ref() else { return };
-        let busy = running.proposed.values().any(|waiting| {
-            matches!(
-                waiting.envelope.command,
-                Command::ExpireDue | Command::ContinueWork | Command::RaiseMachineVersion { .. }
-            )
-        });
-        let (process, machine) = (running.number, &running.replica.machine);
-        let Some(consensus) = self.consensus.as_ref().filter(|_| !busy) else { return };
-        let (time, since) = consensus.stamp;
-        let now = time + Millis(local.saturating_sub(since));
-        let command = if machine.has_work() {
-            Command::ContinueWork
-        } else if machine.next_deadline().is_some_and(|at| at <= now) {
-            Command::ExpireDue
-        } else if machine.header().machine_version < MACHINE_VERSION && self.now >= self.upgrade_at
-        {
-            Command::RaiseMachineVersion { to: MACHINE_VERSION }
+    /// Steps the leader's own work, as `node/src/cluster/tasks/leader.rs` does.
+    fn propose_what_is_due(&mut self) -> Option<()> {
+        let node = self.leader().filter(|leader| self.is_awake(*leader))?;
+        let local = self.local(node);
+        let now = self.instant_of(local);
+        let quorum = if self.has_quorum(node) {
+            QuorumContact::Hears
         } else {
-            return;
+            QuorumContact::SilentFor(Duration::ZERO)
         };
-        self.propose_as(leader, process, Asker::Shell, command, 2_000);
+        let running = self.nodes[&node].process.as_ref()?;
+        let Consensus { stamp, leases, office, .. } = self.consensus.as_mut()?;
+        let time = stamp.0 + Millis(local.saturating_sub(stamp.1));
+        let mut clocks = Clocks { now, missed: <_>::default(), time, utc: Some(utc(self.now)) };
+        let (leader, interruptions) = office.get_or_insert_with(|| {
+            let silence_max = Duration::from_millis(LEASE + LEASE_MARGIN);
+            let interruptions = Interruptions::begin(Duration::from_millis(LEASE / 2), now);
+            (Leader::take_office(NodeId(node), silence_max, clocks, leases), interruptions)
+        });
+        interruptions.turn(now, quorum);
+        clocks.missed = interruptions.missed(now);
+        if running.proposed.values().any(|waiting| waiting.asker == Asker::Leader) {
+            return None;
+        }
+        let process = running.number;
+        for due in leader.look(clocks, &running.replica.machine, leases) {
+            // All simulated nodes run this program from the start.
+            if due != Due::MachineVersion || self.now >= self.upgrade_at {
+                self.propose_as(node, process, Asker::Leader, due.into(), 2_000);
+            }
+        }
+        Some(())
     }
 
     // --- elections ----------------------------------------------------------------------------------
@@ -489,15 +483,12 @@ impl World {
 
     /// A new leader: the tail that it lacks is lost, and everybody gets a full lease.
     fn take_office(&mut self, winner: u64) {
-        let local = self.local(winner);
+        let (local, own_time) = (self.local(winner), self.cluster_time(winner));
         let Some(consensus) = &mut self.consensus else { return };
         consensus.group.elect(winner);
-        consensus.given_up.clear();
-        let latest = consensus.stamp.0;
+        consensus.office = None;
+        let latest = consensus.stamp.0.max(own_time);
         consensus.stamp = (latest.max(self.log.machine.now()), local);
-        for heard in self.heard.values_mut() {
-            *heard = local;
-        }
         self.trace.led(winner);
         self.replicate();
     }
@@ -541,16 +532,6 @@ impl World {
             known.outcome = Some(outcome);
         }
     }
-}
-
-/// A leader's judgement that a lease ran out is worth nothing under the next leader, who may have renewed
-/// that lease meanwhile.
-fn outdated(command: &Command, given_up: &BTreeSet<(u64, Epoch)>) -> bool {
-    matches!(
-        command,
-        Command::NodeLost { node, epoch, evidence: Evidence::LeaseExpired }
-            if !given_up.contains(&(node.0, *epoch))
-    )
 }
 
 /// What an application asked for.

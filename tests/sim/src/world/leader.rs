@@ -122,6 +122,7 @@ impl World {
             }
             Asker::Api(operation) => self.answered(operation, Ok(outcome)),
             Asker::Shell => self.shell_heard(node, outcome, index),
+            Asker::Leader => {}
         }
     }
 
@@ -167,7 +168,7 @@ impl World {
                 self.input(node, process, NodeInput::Plain(input));
             }
             Asker::Api(operation) => self.answered(operation, Err(why)),
-            Asker::Shell => {}
+            Asker::Shell | Asker::Leader => {}
         }
     }
 
@@ -292,7 +293,7 @@ impl World {
     }
 
     /// Lives of which the leader heard nothing for too long, by its own clock.
-    pub(super) fn silent(&self, leader_now: u64) -> VecDeque<(u64, Epoch)> {
+    fn silent(&self, leader_now: u64) -> VecDeque<(u64, Epoch)> {
         let silent = |node: u64| {
             let heard = self.heard.get(&node).copied().unwrap_or(0);
             leader_now > heard + LEASE + LEASE_MARGIN

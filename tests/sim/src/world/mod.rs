@@ -328,7 +328,7 @@ pub struct World {
     pub operations: Vec<group::Operation>,
     /// What happened, counted and digested.
     pub trace: trace::Trace,
-    /// When the leader last heard of a life, by its own clock.
+    /// When a log that never fails last heard of each node.
     heard: BTreeMap<u64, u64>,
     /// Proposals that wait for a quorum.
     stuck: VecDeque<Box<Proposal>>,

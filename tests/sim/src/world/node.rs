@@ -132,6 +132,8 @@ pub enum Asker {
     Api(usize),
     /// The shell itself: nobody waits for the outcome.
     Shell,
+    /// The leader's loop, which looks again when the outcome has come.
+    Leader,
 }
 
 impl Node {

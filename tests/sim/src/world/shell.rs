@@ -104,13 +104,15 @@ impl World {
         self.look_at_clock(node);
     }
 
-    /// A node's clock jumps ahead; a leader notices such a tick and counts nothing that it heard before.
+    /// A node's clock jumps ahead; a leader notices such a tick, and does not count it against leases.
     pub fn jump(&mut self, node: u64, ms: u64) {
         let now = self.now;
         self.node_mut(node).clock.jump(now, ms);
-        if self.leader() == Some(node) {
-            let local = self.local(node);
-            self.heard.values_mut().for_each(|heard| *heard = local);
+        let local = self.instant_of(self.local(node));
+        if self.leader() == Some(node)
+            && let Some(consensus) = &mut self.consensus
+        {
+            consensus.leases.excuse(Duration::from_millis(ms), local);
         }
         self.look_at_clock(node);
     }

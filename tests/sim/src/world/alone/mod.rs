@@ -254,10 +254,7 @@ impl World {
     pub(super) fn decide_alone(&mut self, node: u64) -> Option<()> {
         let (now, time, is_awake) = (self.now, self.cluster_time(node), self.is_awake(node));
         let lone = self.lone_mut(node).filter(|lone| is_awake && !lone.merge.has_closed())?;
-        let is_due = lone.copy.next_deadline().is_some_and(|at| at <= time);
-        let own = [(is_due, Command::ExpireDue), (lone.copy.has_work(), Command::ContinueWork)];
-        let own =
-            own.into_iter().filter(|(is_due, _)| *is_due).map(|(_, it)| (Asker::Shell, it, now));
+        let own = lone.copy.due_at(time).map(|due| (Asker::Shell, due.into(), now));
         let ask = |(asker, command, since)| {
             (asker, Asked { command, idempotency: None, age: Millis(now - since) })
         };
@@ -276,7 +273,7 @@ impl World {
             match asker {
                 Asker::Control(ticket) => self.tell(node, Input::Proposed { ticket, result }),
                 Asker::Api(operation) => self.answered(operation, result),
-                Asker::Shell => {}
+                Asker::Shell | Asker::Leader => {}
             }
         }
         if !shows_first {

@@ -3,20 +3,11 @@
 //! The leader cannot know what other nodes did in such a time, so it must not count that time against their leases or
 //! against deadlines. A separate task watches this, because the leader's loop may itself be waiting for the quorum.
 
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
-
-use parking_lot::Mutex;
-
-use crate::ticks;
-
-const TURN_EVERY: Duration = Duration::from_millis(100);
+use std::time::{Duration, Instant};
 
 /// Whether a quorum answers this leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum QuorumContact {
+pub enum QuorumContact {
     Hears,
     /// No answer for this long; zero if this node does not lead.
     SilentFor(Duration),
@@ -24,7 +15,7 @@ pub(super) enum QuorumContact {
 
 /// The interruptions of a leader so far.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) struct Missed {
+pub struct Missed {
     /// When the last interruption ended; the present while it lasts.
     pub(super) until: Option<Instant>,
     /// Their total duration.
@@ -33,70 +24,48 @@ pub(super) struct Missed {
 
 /// Remembers interruptions.
 #[derive(Debug)]
-pub(super) struct Interruptions {
+pub struct Interruptions {
     /// A tick that comes later than this means that the process was paused.
     pause: Duration,
-    seen: Mutex<Seen>,
-}
-
-#[derive(Debug)]
-struct Seen {
     turn: Instant,
     quorum: QuorumContact,
     missed: Missed,
 }
 
 impl Interruptions {
-    /// Starts the watching task; it ends when the result is dropped.
-    pub(super) fn watch(
-        pause: Duration,
-        quorum: impl Fn() -> QuorumContact + Send + 'static,
-    ) -> Arc<Self> {
-        let watched = Arc::new(Self::begin(pause, Instant::now()));
-        let seen = Arc::downgrade(&watched);
-        tokio::spawn(async move {
-            let mut turns = ticks::every(TURN_EVERY);
-            loop {
-                turns.tick().await;
-                let Some(seen) = seen.upgrade() else { return };
-                seen.turn(Instant::now(), quorum());
-            }
-        });
-        watched
+    #[must_use]
+    pub fn begin(pause: Duration, now: Instant) -> Self {
+        Self { pause, turn: now, quorum: QuorumContact::Hears, missed: Missed::default() }
     }
 
-    fn begin(pause: Duration, now: Instant) -> Self {
-        let seen = Seen { turn: now, quorum: QuorumContact::Hears, missed: Missed::default() };
-        Self { pause, seen: Mutex::new(seen) }
-    }
-
-    fn turn(&self, now: Instant, quorum: QuorumContact) {
+    /// To be called several times within the shortest pause.
+    pub fn turn(&mut self, now: Instant, quorum: QuorumContact) {
         let mut missed = self.missed(now);
-        let mut seen = self.seen.lock();
         if let QuorumContact::SilentFor(silence) = quorum {
-            let since_turn = now.saturating_duration_since(seen.turn);
+            let since_turn = now.saturating_duration_since(self.turn);
             missed.until = Some(now);
             // A new interruption began when the quorum last answered.
-            missed.time = match seen.quorum {
-                QuorumContact::Hears => seen.missed.time + silence.max(since_turn),
-                QuorumContact::SilentFor(_) => seen.missed.time + since_turn,
+            missed.time = match self.quorum {
+                QuorumContact::Hears => self.missed.time + silence.max(since_turn),
+                QuorumContact::SilentFor(_) => self.missed.time + since_turn,
             };
         }
-        *seen = Seen { turn: now, quorum, missed };
+        *self = Self { turn: now, quorum, missed, ..*self };
     }
 
     /// The interruptions until now, including a pause that the watching task has not noticed yet.
-    pub(super) fn missed(&self, now: Instant) -> Missed {
-        let seen = self.seen.lock();
-        let since_turn = now.saturating_duration_since(seen.turn);
+    #[must_use]
+    pub fn missed(&self, now: Instant) -> Missed {
+        let since_turn = now.saturating_duration_since(self.turn);
         if since_turn <= self.pause {
-            return seen.missed;
+            return self.missed;
         }
-        Missed { until: Some(now), time: seen.missed.time + since_turn }
+        Missed { until: Some(now), time: self.missed.time + since_turn }
     }
 }
 
 #[cfg(test)]
+#[expect(clippy::disallowed_methods, reason = "an Instant has no other beginning")]
 mod tests {
     use super::*;
 
@@ -107,7 +76,7 @@ mod tests {
         let (start, ms) = (Instant::now(), Duration::from_millis);
         let at = |after| start + ms(after);
         let missed = |until, time| Missed { until: Some(at(until)), time: ms(time) };
-        let watched = Interruptions::begin(ms(1_000), start);
+        let mut watched = Interruptions::begin(ms(1_000), start);
         for turn in 1..50 {
             watched.turn(at(turn * 100), QuorumContact::Hears);
             assert_eq!(watched.missed(at(turn * 100 + 90)), Missed::default());
