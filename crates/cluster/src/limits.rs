@@ -351,3 +351,6 @@ pub const STINTS_KEPT: usize = 8;
 /// How far the cluster's time may be behind a lone site's when it takes its calls in, in milliseconds.
 /// At the limit: the merge waits.
 pub const CLOCKS_APART_MS_MAX: u64 = 2_000;
+/// Time for one step of a merge, in milliseconds.
+/// At the limit: the site goes on alone, and tries again later.
+pub const MERGE_STEP_MS_MAX: u64 = 3_000;

@@ -2,10 +2,11 @@
 //!
 //! `standby` has the majority's side: which node may serve alone, and what follows when its site is away. `stint` has
 //! that node's copy of the machine, and `pace` says when it begins and merges. `contest` has the calls that both sides
-//! know. The merge brings what is `past`, and then what is `live`.
+//! know. The `merge` brings what is `past`, and then what is `live`.
 
 mod contest;
 mod live;
+mod merge;
 mod pace;
 mod past;
 mod sent;
@@ -21,6 +22,7 @@ pub(crate) use self::contest::Proof;
 pub use self::{
     contest::{Contest, Contested, Evidence, Step},
     live::Part,
+    merge::{Merge, MergeOrder},
     pace::{Link, Pace},
     past::{Figure, Past, Sums, fact_key},
     sent::Rows,

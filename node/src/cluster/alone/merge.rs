@@ -1,86 +1,89 @@
-//! Brings a stint to the cluster: its facts whenever there is a link, and the rest once that link is steady.
+//! Carries out the orders of `tandem_cluster::alone::Merge` on the journal, the copy and the log.
 
-use std::{
-    ops::ControlFlow,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{ops::ControlFlow, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use tandem_cluster::{
-    alone::{MergeCommand, Pace, Past, fact_key},
-    command::Reply,
-    ids::{Epoch, Ordinal},
-    limits::CLOCKS_APART_MS_MAX,
+    alone::{Link, Merge, MergeCommand, MergeOrder, Pace, Past, fact_key},
+    limits::MERGE_STEP_MS_MAX,
 };
-use tandem_routing::time::{ClusterTime, Millis};
+use tandem_routing::time::Millis;
+use tokio::time::Instant;
 
 use super::{
-    LOOK_EVERY, STEP_WITHIN,
+    STEP_WITHIN,
     stint::{Serving, aside, failed},
 };
 use crate::{cluster::consensus::Then, exit::Exit};
 
-/// While the copy is open nobody waits for its facts, so they leave the log and the link to other decisions most of the time.
-const STEP_EVERY: Duration = Duration::from_millis(60);
-
-/// Why a merge does not go on now.
-#[derive(Debug, thiserror::Error)]
-enum Setback {
-    #[error("{0}")]
-    Passes(String),
-    #[error(transparent)]
-    Ends(#[from] Exit),
-}
+const COPY_FREE_WITHIN: Duration = Duration::from_millis(500);
 
 impl Serving {
     /// Returns when the cluster has everything, and the copy and the journal are gone.
     pub(super) async fn keep_merging(&self, pace: &Mutex<Pace>) -> Result<(), Exit> {
-        let mut taken = 0;
+        let mut merge = Merge::default();
+        let mut ordered = Instant::now();
+        // While the copy is closed, this has the turn and the time of the closing.
+        let mut closed = None;
         loop {
-            tokio::time::sleep(LOOK_EVERY).await;
-            let (Some(epoch), true) = (self.core.proposer.epoch(), self.core.lease.is_held())
-            else {
-                continue;
-            };
-            match self.try_merge(epoch, pace, &mut taken).await {
-                Ok(true) => return Ok(()),
-                Ok(false) => {}
-                Err(Setback::Ends(exit)) => return Err(exit),
-                Err(Setback::Passes(why)) => {
+            let order = self.next_order(&mut merge, pace)?;
+            let before = std::mem::replace(&mut ordered, Instant::now());
+            match order {
+                MergeOrder::Rest(time) => {
+                    tokio::time::sleep_until(before + Duration::from_millis(time.0)).await;
+                    ordered = Instant::now();
+                }
+                MergeOrder::SendFacts { stint, first } => {
+                    let facts = self.read_facts(first).await?;
+                    self.send(&mut merge, MergeCommand::Past { stint, first, facts }).await;
+                }
+                MergeOrder::Close => {
+                    closed = Some((self.turn.lock().await, Instant::now()));
+                    merge.closed(self.close().await?);
+                }
+                MergeOrder::Send(step) => self.send(&mut merge, step).await,
+                MergeOrder::CatchUp => {
+                    if let Err(error) = self.core.linearize().await {
+                        set_back(&mut merge, error);
+                    }
+                }
+                MergeOrder::Reopen => {
                     tracing::warn!(
-                        why,
                         "the merge has broken off: this node goes on alone, and tries again"
                     );
-                    tokio::time::sleep(STEP_WITHIN).await;
+                    self.reopen().await?;
+                    closed = None;
+                }
+                MergeOrder::Finish => {
+                    self.finish().await?;
+                    tracing::info!(
+                        facts = merge.taken(),
+                        closed_ms = closed.as_ref().map(|(_, since)| since.elapsed().as_millis()),
+                        "this site has merged, and serves with the cluster again"
+                    );
+                    return Ok(());
                 }
             }
         }
     }
 
-    async fn try_merge(
-        &self,
-        epoch: Epoch,
-        pace: &Mutex<Pace>,
-        taken: &mut u64,
-    ) -> Result<bool, Setback> {
-        let (stint, facts, now) = self.progress()?;
-        let is_steady = pace.lock().is_steady();
-        if *taken >= facts && !is_steady {
-            return Ok(false);
-        }
-        let cluster_now = self.send_facts(epoch, (stint, facts), taken, STEP_EVERY).await?;
-        // The cluster's time has stood still if it had no leader. It catches up with this node's, which leases tell it.
-        if !is_steady || cluster_now + Millis(CLOCKS_APART_MS_MAX) < now {
-            return Ok(false);
-        }
-        let (_turn, began, time) = (self.turn.lock().await, Instant::now(), self.core.clock.now());
+    fn next_order(&self, merge: &mut Merge, pace: &Mutex<Pace>) -> Result<MergeOrder, Exit> {
+        // A write to the journal may hang with this lock, and the task that notices that is this one.
+        let Some(copy) = self.core.alone.copy.try_read_for(COPY_FREE_WITHIN) else {
+            return Ok(MergeOrder::Rest(Millis(MERGE_STEP_MS_MAX)));
+        };
+        let copy = copy.as_ref().ok_or_else(|| failed("its copy is gone"))?;
+        let link = if self.core.lease.is_held() { Link::Leased } else { Link::Silent };
+        Ok(merge.next(&copy.replica.0, self.core.proposer.epoch(), link, &mut pace.lock()))
+    }
+
+    async fn close(&self) -> Result<Vec<MergeCommand>, Exit> {
+        let (core, time) = (Arc::clone(&self.core), self.core.clock.now());
         self.apply(move |machine| machine.close_copy(time)).await?;
-        if let Err(setback) = self.send_rest(epoch, taken).await {
-            pace.lock().breaks_off();
-            self.reopen().await?;
-            return Err(setback);
-        }
+        aside(move || Ok(core.view(|replica, _| replica.0.live_steps()))).await
+    }
+
+    async fn finish(&self) -> Result<(), Exit> {
         let (core, journal) = (Arc::clone(&self.core), Arc::clone(&self.journal));
         let copy = aside(move || {
             journal.remove().map_err(failed)?;
@@ -93,43 +96,7 @@ impl Serving {
         .await?;
         // Freeing a large copy takes a while, and calls do not wait for that.
         tokio::task::spawn_blocking(move || drop(copy));
-        tracing::info!(
-            facts = *taken,
-            closed_ms = began.elapsed().as_millis(),
-            "this site has merged, and serves with the cluster again"
-        );
-        Ok(true)
-    }
-
-    /// The stint, its facts and its time.
-    fn progress(&self) -> Result<(Ordinal, u64, ClusterTime), Exit> {
-        let seen = self.core.view(|replica, _| {
-            replica.0.stint().map(|stint| (stint.id, stint.facts, replica.0.now()))
-        });
-        seen.ok_or_else(|| failed("its copy is gone"))
-    }
-
-    /// Sends at least one step, and returns the cluster's time.
-    async fn send_facts(
-        &self,
-        epoch: Epoch,
-        (stint, count): (Ordinal, u64),
-        taken: &mut u64,
-        every: Duration,
-    ) -> Result<ClusterTime, Setback> {
-        loop {
-            let next_step = tokio::time::Instant::now() + every;
-            let (first, facts) = (*taken, self.read_facts(*taken).await?);
-            let reply = self.send(epoch, MergeCommand::Past { stint, first, facts }).await?;
-            let Reply::Merged { facts, now } = reply else {
-                return Err(Setback::Passes(format!("an unexpected reply of the log: {reply:?}")));
-            };
-            *taken = facts;
-            if facts >= count {
-                return Ok(now);
-            }
-            tokio::time::sleep_until(next_step).await;
-        }
+        Ok(())
     }
 
     async fn read_facts(&self, first: u64) -> Result<Vec<Past>, Exit> {
@@ -154,26 +121,16 @@ impl Serving {
         .await
     }
 
-    async fn send_rest(&self, epoch: Epoch, taken: &mut u64) -> Result<(), Setback> {
-        let (stint, facts, _) = self.progress()?;
-        self.send_facts(epoch, (stint, facts), taken, Duration::ZERO).await?;
-        let core = Arc::clone(&self.core);
-        for step in aside(move || Ok(core.view(|replica, _| replica.0.live_steps()))).await? {
-            self.send(epoch, step).await?;
-        }
-        // Call control goes on with this node's replica, which must have its legs.
-        self.core.linearize().await.map_err(|error| Setback::Passes(error.to_string()))
-    }
-
-    /// All steps go under one epoch, because its end makes the cluster take over the legs that it has got.
-    async fn send(&self, epoch: Epoch, step: MergeCommand) -> Result<Reply, Setback> {
-        if self.core.proposer.epoch() != Some(epoch) {
-            return Err(Setback::Passes("this node's epoch has ended".into()));
-        }
+    async fn send(&self, merge: &mut Merge, step: MergeCommand) {
         match self.core.proposer.propose(step.into(), None, STEP_WITHIN, Then::Forget).await {
-            Ok(Ok(reply)) => Ok(reply),
-            Ok(Err(rejection)) => Err(Setback::Passes(rejection.to_string())),
-            Err(error) => Err(Setback::Passes(error.to_string())),
+            Ok(Ok(reply)) => merge.replied(&reply),
+            Ok(Err(rejection)) => set_back(merge, rejection),
+            Err(error) => set_back(merge, error),
         }
     }
+}
+
+fn set_back(merge: &mut Merge, why: impl std::fmt::Display) {
+    tracing::warn!(%why, "a step of the merge has failed: this node tries again");
+    merge.failed();
 }

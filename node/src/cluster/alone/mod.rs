@@ -13,7 +13,10 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use tandem_cluster::alone::{Link, MergeCommand, Pace};
+use tandem_cluster::{
+    alone::{Link, MergeCommand, Pace},
+    limits::MERGE_STEP_MS_MAX,
+};
 use tandem_raft_store::Journal;
 
 pub(crate) use self::stint::Stint;
@@ -29,9 +32,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 const LOOK_SELDOM: Duration = Duration::from_millis(400);
 /// For how long an answer of the majority counts.
 const ANSWER_COUNTS_FOR: Duration = Duration::from_secs(1);
-/// Time for one step of a merge.
-/// At the limit: the site goes on alone, and tries again later.
-const STEP_WITHIN: Duration = Duration::from_secs(3);
+const STEP_WITHIN: Duration = Duration::from_millis(MERGE_STEP_MS_MAX);
 
 const BEGIN_AGAIN_AFTER: Duration = Duration::from_secs(10);
 
@@ -66,7 +67,6 @@ pub(crate) async fn keep(
                 }
             };
             stint.run(&pace).await?;
-            pace.lock().has_merged();
             has_served = true;
         }
     };

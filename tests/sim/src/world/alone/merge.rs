@@ -1,18 +1,14 @@
-//! A standby brings its stint to the cluster, one step after the other.
-
-use std::collections::VecDeque;
+//! Carries out the orders of `tandem_cluster::alone::Merge`, as `node/src/cluster/alone/merge.rs` does.
 
 use serde::{Deserialize, Serialize};
 use tandem_callcontrol::io::{Input, Side};
 use tandem_cluster::{
-    alone::{MergeCommand, Past, fact_key},
-    command::Reply,
-    ids::Epoch,
-    limits::CLOCKS_APART_MS_MAX,
+    alone::{Link, MergeCommand, MergeOrder, Past, fact_key},
+    ids::Ordinal,
+    limits::MERGE_STEP_MS_MAX,
 };
-use tandem_routing::time::{ClusterTime, Millis};
 
-use super::{STEP_WITHIN_MS, judge};
+use super::judge;
 use crate::world::World;
 
 /// Far fewer than a node sends, so that a short stint takes several steps too.
@@ -26,90 +22,54 @@ pub enum Blow {
     Restarts,
 }
 
-/// How far a merge is.
-#[derive(Debug, Default)]
-pub(super) struct Merge {
-    stage: Stage,
-    /// The facts that the cluster has.
-    taken: u64,
-    /// The operation of the step that is under way.
-    sent: Option<usize>,
-    /// When the next try may begin, in ms.
-    rests_until: u64,
-}
-
-#[derive(Debug, Default)]
-enum Stage {
-    #[default]
-    Open,
-    /// The last facts go, under this epoch.
-    Closed(Epoch),
-    Live(Epoch, VecDeque<MergeCommand>),
-    /// The node's replica must reach this entry before this time, in ms.
-    CatchingUp {
-        epoch: Epoch,
-        index: u64,
-        until: u64,
-    },
-}
-
-impl Merge {
-    pub(super) const fn has_closed(&self) -> bool {
-        !matches!(self.stage, Stage::Open)
-    }
+/// What must happen before the next order.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Awaited {
+    Time { at_ms: u64 },
+    Outcome { operation: usize },
+    Replica { index: u64, until_ms: u64 },
 }
 
 impl World {
-    pub(super) fn merge_on(&mut self, node: u64) -> Option<()> {
-        let reply = match self.lone(node)?.merge.sent {
-            Some(operation) => match self.operations[operation].outcome.clone()? {
-                Ok(Ok(reply)) => Some(reply),
-                _ => return self.break_off(node),
-            },
-            None => None,
-        };
-        let (now, index, has_lease) = (self.now, self.log.index, self.has_lease(node));
-        let process = self.process_mut(node)?;
-        let (is_steady, current, applied) =
-            (process.pace.is_steady(), process.epoch, process.replica.applied);
+    pub(super) fn merge_on(&mut self, node: u64, link: Link) -> Option<()> {
+        let now = self.now;
+        let process = self.nodes.get_mut(&node)?.process.as_mut()?;
         let lone = process.lone.as_mut()?;
-        let (merge, facts) = (&mut lone.merge, lone.copy.stint()?.facts);
-        merge.sent = None;
-        let mut cluster_time = None;
-        if let Some(Reply::Merged { facts, now }) = reply {
-            (merge.taken, cluster_time) = (facts, Some(now));
-        }
-        let has_all = merge.taken >= facts;
-        let is_near = |time: ClusterTime| time + Millis(CLOCKS_APART_MS_MAX) >= lone.copy.now();
-        match &mut merge.stage {
-            Stage::Open if !has_lease || now < merge.rests_until || has_all && !is_steady => None,
-            Stage::Open if has_all && cluster_time.is_some_and(is_near) => {
-                merge.stage = Stage::Closed(current?);
-                self.close_copy(node)
-            }
-            Stage::Open => self.send_facts(node),
-            Stage::Closed(epoch) | Stage::Live(epoch, _) | Stage::CatchingUp { epoch, .. }
-                if current != Some(*epoch) =>
-            {
-                self.break_off(node)
-            }
-            Stage::Closed(_) if !has_all => self.send_facts(node),
-            Stage::Closed(epoch) => {
-                merge.stage = Stage::Live(*epoch, lone.copy.live_steps().into());
-                None
-            }
-            Stage::Live(epoch, steps) => match steps.pop_front() {
-                Some(step) => self.send_step(node, step),
-                None => {
-                    merge.stage =
-                        Stage::CatchingUp { epoch: *epoch, index, until: now + STEP_WITHIN_MS };
-                    None
+        match lone.awaited {
+            Some(Awaited::Time { at_ms }) if now < at_ms => return None,
+            Some(Awaited::Outcome { operation }) => {
+                match self.operations[operation].outcome.as_ref()? {
+                    Ok(Ok(reply)) => lone.merge.replied(reply),
+                    Ok(Err(_)) | Err(_) => lone.merge.failed(),
                 }
-            },
-            Stage::CatchingUp { index, .. } if applied >= *index => self.end_stint(node),
-            Stage::CatchingUp { until, .. } if now >= *until => self.break_off(node),
-            Stage::CatchingUp { .. } => None,
+            }
+            Some(Awaited::Replica { index, until_ms }) if process.replica.applied < index => {
+                if now < until_ms {
+                    return None;
+                }
+                lone.merge.failed();
+            }
+            Some(Awaited::Time { .. } | Awaited::Replica { .. }) | None => {}
         }
+        lone.awaited = None;
+        match lone.merge.next(&lone.copy, process.epoch, link, &mut process.pace) {
+            MergeOrder::Rest(time) => lone.awaited = Some(Awaited::Time { at_ms: now + time.0 }),
+            MergeOrder::SendFacts { stint, first } => self.send_facts(node, stint, first)?,
+            MergeOrder::Close => self.close_copy(node)?,
+            MergeOrder::Send(step) => self.send_step(node, step)?,
+            MergeOrder::CatchUp => {
+                lone.awaited = Some(Awaited::Replica {
+                    index: self.log.index,
+                    until_ms: now + MERGE_STEP_MS_MAX,
+                });
+            }
+            MergeOrder::Reopen => {
+                self.checks.alone.reached.insert("broken-off");
+                self.open_copy(node, true)?;
+            }
+            MergeOrder::Finish => self.end_stint(node)?,
+        }
+        Some(())
     }
 
     fn close_copy(&mut self, node: u64) -> Option<()> {
@@ -120,14 +80,16 @@ impl World {
         if let Some((after_ms, blow)) = self.blow_for_merge.take() {
             self.at(after_ms, crate::world::Ev::MergeIsStruck { node, blow });
         }
-        self.send_facts(node)
+        let lone = self.lone_mut(node)?;
+        lone.merge.closed(lone.copy.live_steps());
+        Some(())
     }
 
     pub(in crate::world) fn strike_merge(&mut self, node: u64, blow: Blow) {
         match blow {
             Blow::CutOff => {
                 self.isolated.insert(node);
-                self.at(2 * STEP_WITHIN_MS, crate::world::Ev::LinkIsBack { node });
+                self.at(2 * MERGE_STEP_MS_MAX, crate::world::Ev::LinkIsBack { node });
             }
             Blow::Restarts => {
                 self.crash_node(node, false);
@@ -136,9 +98,7 @@ impl World {
         }
     }
 
-    fn send_facts(&mut self, node: u64) -> Option<()> {
-        let lone = self.lone(node)?;
-        let (stint, first) = (lone.copy.stint()?.id, lone.merge.taken);
+    fn send_facts(&mut self, node: u64, stint: Ordinal, first: u64) -> Option<()> {
         let facts =
             self.nodes[&node].journal.as_ref()?.range(fact_key(first)..).take(FACTS_PER_STEP);
         let facts =
@@ -147,20 +107,8 @@ impl World {
     }
 
     fn send_step(&mut self, node: u64, step: MergeCommand) -> Option<()> {
-        self.lone_mut(node)?.merge.sent = self.ask_cluster(node, step.into(), STEP_WITHIN_MS);
-        Some(())
-    }
-
-    fn break_off(&mut self, node: u64) -> Option<()> {
-        let rests_until = self.now + STEP_WITHIN_MS;
-        let merge = &mut self.lone_mut(node)?.merge;
-        let before =
-            std::mem::replace(merge, Merge { taken: merge.taken, rests_until, ..Merge::default() });
-        if before.has_closed() {
-            self.checks.alone.reached.insert("broken-off");
-            self.process_mut(node)?.pace.breaks_off();
-            self.open_copy(node, true);
-        }
+        let operation = self.ask_cluster(node, step.into(), MERGE_STEP_MS_MAX)?;
+        self.lone_mut(node)?.awaited = Some(Awaited::Outcome { operation });
         Some(())
     }
 
@@ -168,7 +116,6 @@ impl World {
         self.node_mut(node).journal = None;
         self.checks.alone.merged(node);
         let process = self.process_mut(node)?;
-        process.pace.has_merged();
         process.has_served = true;
         let (lone, grant, lease, number) =
             (process.lone.take()?, process.grant?, process.lease, process.number);
@@ -177,7 +124,7 @@ impl World {
             self.tell(node, Input::Lease { epoch, until });
         }
         for (asker, command, _) in lone.waiting {
-            self.propose_as(node, number, asker, command, STEP_WITHIN_MS);
+            self.propose_as(node, number, asker, command, MERGE_STEP_MS_MAX);
         }
         Some(())
     }

@@ -8,15 +8,16 @@ use std::{collections::BTreeMap, convert::Infallible};
 
 use tandem_callcontrol::io::{Grant, Input, Side};
 use tandem_cluster::{
-    alone::{Asked, Link, MergeCommand, Start, fact_key},
+    alone::{Asked, Link, Merge, MergeCommand, Start, fact_key},
     command::{Command, Reply, decode_outcome},
     ids::NodeId,
+    limits::MERGE_STEP_MS_MAX,
     machine::{Applied, Effect, Machine},
 };
 use tandem_routing::time::{ClusterTime, Millis};
 
+use self::merge::Awaited;
 pub use self::merge::Blow;
-use self::merge::Merge;
 use super::{
     Ev, NodeInput, World,
     log::GROUP,
@@ -25,8 +26,6 @@ use super::{
 
 const LEG_IDS: u32 = 2_000;
 const LEASE_ALONE_MS: u64 = 5_000;
-/// Time for one step of a merge.
-const STEP_WITHIN_MS: u64 = 3_000;
 
 /// The rows of a copy, and behind them its facts. All of it is synced.
 pub type Journal = BTreeMap<Vec<u8>, Vec<u8>>;
@@ -39,6 +38,7 @@ pub struct Lone {
     /// Commands for the copy's next entry, each with the time at which it came.
     waiting: Vec<(Asker, Command, u64)>,
     merge: Merge,
+    awaited: Option<Awaited>,
 }
 
 impl Lone {
@@ -108,7 +108,7 @@ impl World {
         if process.lone.is_some() {
             self.renew_own_lease(node);
             self.decide_alone(node);
-            return self.merge_on(node);
+            return self.merge_on(node, link);
         }
         process.has_served |= link == Link::Leased;
         let machine = &process.replica.machine;
@@ -124,7 +124,7 @@ impl World {
                 number,
                 Asker::Shell,
                 MergeCommand::Back(None).into(),
-                STEP_WITHIN_MS,
+                MERGE_STEP_MS_MAX,
             );
         }
         Some(())
@@ -160,8 +160,13 @@ impl World {
 
     fn serve_from(&mut self, node: u64, copy: Machine, has_served: bool) -> Option<()> {
         let opened = (copy.now(), self.local(node));
-        self.process_mut(node)?.lone =
-            Some(Lone { copy, opened, waiting: Vec::new(), merge: Merge::default() });
+        self.process_mut(node)?.lone = Some(Lone {
+            copy,
+            opened,
+            waiting: Vec::new(),
+            merge: Merge::default(),
+            awaited: None,
+        });
         self.open_copy(node, has_served)
     }
 
