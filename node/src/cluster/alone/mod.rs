@@ -101,12 +101,12 @@ async fn follow_link(core: &Core, pace: &Mutex<Pace>, answered: &Mutex<Option<In
     }
 }
 
-/// A node may lack its lease only because it is catching up. It is not cut off then.
+/// A node may lack its lease only because it is catching up. It is not cut off then, unless no leader reaches it.
 async fn ask_majority(core: &Core, answered: &Mutex<Option<Instant>>) {
     let mut ticks = ticks::every(LOOK_SELDOM);
     loop {
         ticks.tick().await;
-        if core.may_serve() || !is_standby(core) {
+        if core.may_serve() || !is_standby(core) || core.hears_no_leader() {
             continue;
         }
         if core.read_index_in_time().await != Err(ReadError::NoQuorum) {

@@ -165,6 +165,13 @@ impl Core {
         *self.leader_heard.lock() = Instant::now();
     }
 
+    /// True for a follower to which no leader has sent anything for a whole lease. It may still reach the leader, as
+    /// behind a firewall that admits no connection, but it learns of no decision.
+    #[must_use]
+    pub(crate) fn hears_no_leader(&self) -> bool {
+        !self.raft.is_leader() && self.leader_silent_ms() > self.config.lease_ms
+    }
+
     /// How far this machine's clock is ahead of the cluster's; `None` before the cluster has one.
     #[must_use]
     pub fn clock_offset_ms(&self) -> Option<i64> {

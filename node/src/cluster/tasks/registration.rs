@@ -275,6 +275,7 @@ async fn renew_until_ended(
     let mut applying = ProgressWatch::default();
     let mut leaving: Option<JoinHandle<()>> = None;
     let registered_at = Instant::now();
+    let mut heard_leader = true;
     loop {
         tokio::select! {
             _ = renewals.tick() => {
@@ -300,6 +301,13 @@ async fn renew_until_ended(
                     }
                     continue;
                 }
+                if core.hears_no_leader() {
+                    if std::mem::take(&mut heard_leader) {
+                        tracing::warn!("no leader reaches this node: the lease is left to run out");
+                    }
+                    continue;
+                }
+                heard_leader = true;
                 let (core, refused) = (Arc::clone(core), Arc::clone(&refused_tx));
                 let told = Arc::clone(&told_tx);
                 // Not awaited: a lost answer must not delay the next request.
