@@ -324,9 +324,9 @@ impl Machine {
         (0..leaps).for_each(|_| self.leap(leg, Leap::MAJORITY));
     }
 
-    /// Drops the majority's contests from a new copy. A replica that has heard of its own site's absence has the numbers that
+    /// Takes the majority's contests out of a new copy. A replica that has heard of its own site's absence has the numbers that
     /// the majority has leapt to, and the site must ask with lower ones.
-    pub(super) fn leave_contests(&mut self, site: SiteId) {
+    pub(super) fn leave_contests(&mut self, site: SiteId) -> Vec<Contest> {
         let own = self.contests.iter().filter(|row| row.site == site);
         let is_majoritys =
             |id: &LegId| self.legs.get(id).is_some_and(|leg| self.site_of(leg.owner) != site);
@@ -339,8 +339,19 @@ impl Machine {
                 }
             });
         }
+        let left = self.contests.iter().cloned().collect();
         self.contests.clear();
         self.name_those_apart();
+        left
+    }
+
+    /// Begins the copy's account of a contact with what the majority had withheld of it. That has happened on both sides,
+    /// and the merge counts only one side's account.
+    pub(super) fn inherit_account(&mut self, majoritys: Contest) {
+        self.contests.update(&majoritys.contact, |row| {
+            row.talks = majoritys.talks;
+            row.withheld = majoritys.withheld.into_iter().map(|(_, fact)| (0, fact)).collect();
+        });
     }
 
     fn leap(&mut self, leg: LegId, by: Leap) {

@@ -153,7 +153,7 @@ impl Machine {
         let id = copy.standbys.get(&site).map(|row| row.first_at(copy.now())).unwrap_or_default();
         copy.queue.number_from(id);
         copy.standbys.clear();
-        copy.leave_contests(site);
+        let contested = copy.leave_contests(site);
         let owner = Owner { node: start.node, epoch };
         copy.stint.insert(Stint {
             id,
@@ -173,6 +173,7 @@ impl Machine {
         copy.contest_all(site, |copy, contact| {
             if copy.has_caller_at(site, contact) { Evidence::None } else { Evidence::Foreign }
         });
+        contested.into_iter().for_each(|row| copy.inherit_account(row));
         copy.seal_refounded();
         Ok(copy)
     }
