@@ -23,7 +23,7 @@ use tandem_routing::{
 
 use crate::{
     access::{AllowedHost, Provider, Token, User, VersionAuthors, WebAddress, Webhook},
-    alone::{AwayAgent, Contest, Standby, Stint},
+    alone::{AwayAgent, Contest, EarlierBinding, Standby, Stint},
     binding::{Binding, Credential},
     command::{Batch, BatchError, Command, EncodedOutcomes, Envelope, Outcome, Rejection},
     configuration::ConfigurationVersion,
@@ -155,12 +155,12 @@ machine_tables! {
             trunk_reports: TrunkReport { alone: Local, erasure: NoCaller, index: Plain, call: None },
             trunk_passwords: TrunkPassword { alone: Read, erasure: NoCaller, index: Plain, call: None },
             passed: Passed { alone: Merged, erasure: Passing, index: Plain, call: Some(Whole, Left, Untold) },
-            prompts: Prompt { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            prompts: Prompt { alone: Local, erasure: NoCaller, index: Plain, call: None },
             sounds: Sound { alone: Local, erasure: NoCaller, index: Indexed, call: None },
             sound_parts: Part { alone: Local, erasure: NoCaller, index: Plain, call: None },
             visits: Visit { alone: Merged, erasure: Passing, index: Indexed, call: Some(Whole, Removed, Told) },
             recorded: RecordedPart { alone: Merged, erasure: Passing, index: Indexed, call: Some(Apart, Removed, Untold) },
-            announcements: Announcement { alone: Read, erasure: NoCaller, index: Indexed, call: None },
+            announcements: Announcement { alone: Local, erasure: NoCaller, index: Indexed, call: None },
             visit_intervals: VisitInterval { alone: Added, erasure: NoCaller, index: Plain, call: None },
             users: User { alone: Read, erasure: NoCaller, index: Plain, call: None },
             tokens: Token { alone: Merged, erasure: NoCaller, index: Indexed, call: None },
@@ -197,6 +197,7 @@ machine_tables! {
             away_agents: AwayAgent { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
             contests: Contest { alone: Merged, erasure: Passing, index: Plain, call: Some(Apart, Left, Told) },
             stint: Stint { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            earlier_bindings: EarlierBinding { alone: Local, erasure: NoCaller, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,

@@ -5,7 +5,7 @@
 //! own version, so no `_SINCE` ever changes. `docs/changing-later.md` says how to add one.
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 19 } else { 18 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 20 } else { 19 };
 
 /// The highest machine version of each release, from 0.1.0 on.
 pub const RELEASED: [u16; 3] = [2, 6, 16];
@@ -106,3 +106,9 @@ pub const INHERITANCE_SINCE: u16 = 17;
 pub const UNBRIDGED_SINCE: u16 = 18;
 /// A leg whose answer the log has not heard goes home too, so that a phone behind a NAT is hung up.
 pub const UNANSWERED_HOME_SINCE: u16 = 18;
+/// A site's registration of a phone is kept when the phone registers at another site too.
+pub const EARLIER_BINDINGS_SINCE: u16 = 19;
+/// The first step of a merge makes its site count as away, if the cluster had not noticed that it is alone.
+pub const UNNOTICED_STINT_SINCE: u16 = 19;
+/// A merge keeps the flows, recordings, supervisors and outgoing calls of both sides in order.
+pub const MERGED_FEATURES_SINCE: u16 = 19;

@@ -39,11 +39,10 @@ impl Choices {
         while !core.store.read(|replica, _| {
             let machine = &replica.0;
             cursor.each(&Look::begin(), machine.queue().agents(), |agent| {
-                if let Some(newest) = machine.bindings_of(agent.id).first()
-                    && let Some(node) = machine.nodes().get(&newest.target.edge.node)
-                {
-                    registered_at.insert(agent.id, node.site);
-                }
+                let sites = machine.queue().sites().iter().map(|site| site.id);
+                let has_phone =
+                    |site: &SiteId| machine.bindings_granted_by(*site, agent.id).next().is_some();
+                registered_at.insert(agent.id, sites.filter(has_phone).collect());
             })
         }) {
             tokio::task::yield_now().await;
@@ -57,13 +56,13 @@ impl Choices {
         Ok(background::runtime().spawn_blocking(count).await?)
     }
 
-    fn of_agents(state: &State, registered_at: &BTreeMap<AgentId, SiteId>) -> Self {
+    fn of_agents(state: &State, registered_at: &BTreeMap<AgentId, Vec<SiteId>>) -> Self {
         let (newcomers, mut choices) = (Newcomers::of(state), Self::default());
         let mut staffed = BTreeSet::new();
         for agent in state.agents().iter().filter(|agent| agent.tenant != TenantId::TESTS) {
             let serves = |queue: &QueueId| newcomers.may_come_to(state, agent, *queue);
             let queues: Vec<QueueId> = agent.queues.iter().copied().filter(serves).collect();
-            if let Some(site) = registered_at.get(&agent.id) {
+            for site in registered_at.get(&agent.id).into_iter().flatten() {
                 let staff = choices.staff.entry(*site).or_default();
                 staff.agents += 1;
                 staff.queues.extend(queues.iter().copied());

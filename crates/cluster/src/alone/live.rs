@@ -226,7 +226,7 @@ impl Machine {
         }
     }
 
-    /// The site's word counts, unless the agent's phone has registered elsewhere since.
+    /// The site's word counts, unless the agent has gone on to work elsewhere.
     fn take_free_agent(
         &mut self,
         standby: Owner,
@@ -235,7 +235,11 @@ impl Machine {
     ) -> Result<(), Rejection> {
         let Some(theirs) = rows.one::<Agent>()? else { return Ok(()) };
         let is_there = match self.last_edge_of(theirs.id) {
-            Some(edge) => edge.node == standby.node || self.was_cut_off(edge, standby),
+            Some(edge) => {
+                edge.node == standby.node
+                    || self.was_cut_off(edge, standby)
+                    || self.has_worked_at(self.site_of(standby), &theirs)
+            }
             None => theirs.login == LoginState::LoggedOut,
         };
         let Some(ours) = self

@@ -9,6 +9,7 @@ mod live;
 mod merge;
 mod pace;
 mod past;
+mod phones;
 mod sent;
 mod standby;
 mod stint;
@@ -25,6 +26,7 @@ pub use self::{
     merge::{Merge, MergeOrder},
     pace::{Link, Pace},
     past::{Figure, Past, Sums, fact_key},
+    phones::EarlierBinding,
     sent::Rows,
     standby::{Absence, AwayAgent, Merged, Standby},
     stint::{Asked, Stage, Start, Stint},

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use tandem_routing::{
     Listening,
     command::{Command as QueueCommand, Event},
-    entity::DeviceState,
     limits::CLUSTER_TIME_JUMP_MS_MAX,
     name::Name,
     state::State,
@@ -228,25 +227,6 @@ impl Machine {
     pub(super) fn live_ids(&self) -> BTreeSet<(ContactId, TenantId)> {
         let contacts = self.queue.contacts().iter().map(|row| (row.id, row.tenant));
         contacts.chain(self.legs.iter().map(|leg| (leg.contact, leg.tenant))).collect()
-    }
-
-    fn keep_own_phones(&mut self, site: SiteId, events: &mut Vec<Event>) {
-        let agents = self.queue.agents().iter().map(|row| row.id);
-        let is_foreign =
-            |agent: &_| self.last_edge_of(*agent).is_none_or(|edge| self.site_of(edge) != site);
-        for agent in agents.filter(is_foreign).collect::<Vec<_>>() {
-            self.leave_agent(agent, site, events);
-            self.queue.set_device(agent, DeviceState::Unregistered, events);
-        }
-        let is_foreign = |row: &&Binding| {
-            self.site_of(row.target.edge) != site
-                || self.agent_at(row.phone).is_some_and(|agent| self.queue.is_away(agent.id))
-        };
-        for (phone, uri) in
-            self.bindings.iter().filter(is_foreign).map(Row::key).collect::<Vec<_>>()
-        {
-            self.remove_binding_row(phone, &uri, events);
-        }
     }
 
     /// The site gets its share of what is left of today's minutes, and trusts credentials only for a while.

@@ -54,6 +54,7 @@ impl Machine {
     }
 
     pub(crate) fn put_binding_row(&mut self, row: Binding) {
+        self.keep_earlier_binding(&row);
         if let Some(before) = self.bindings.get(&(row.phone, row.target.contact_uri.clone())) {
             self.index.remove_binding(before);
         }
@@ -120,6 +121,7 @@ impl Machine {
     ) {
         if let Some(row) = self.bindings.remove(&(phone, uri.to_owned())) {
             self.index.remove_binding(row);
+            self.forget_earlier_bindings(phone, uri);
         }
         if let Some(agent) = self.unreachable_at(phone) {
             self.queue.set_device(agent, DeviceState::Unregistered, events);

@@ -165,6 +165,7 @@ pub enum TableTag {
     Contest = 99,
     /// Rows of a lone site's copy, never of the cluster's state.
     Stint = 100,
+    EarlierBinding = 101,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

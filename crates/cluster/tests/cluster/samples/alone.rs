@@ -5,12 +5,13 @@ use std::fmt::Debug;
 use serde::{Serialize, de::DeserializeOwned};
 use tandem_cluster::{
     alone::{
-        Absence, AwayAgent, Closing, Contest, Evidence, Figure, MergeCommand, Merged, Part, Past,
-        Rows, Stage, Standby, Step, Stint, Sums,
+        Absence, AwayAgent, Closing, Contest, EarlierBinding, Evidence, Figure, MergeCommand,
+        Merged, Part, Past, Rows, Stage, Standby, Step, Stint, Sums,
     },
+    binding::{Binding, PhoneTarget},
     command::{Command, Rejection, Reply},
     ids::{AgentId, ContactId, Epoch, LegId, NodeId, Ordinal, SiteId},
-    leg::Owner,
+    leg::{Owner, Transport},
 };
 use tandem_routing::time::{ClusterTime, Millis, UtcMillis};
 
@@ -109,6 +110,22 @@ fn lone_sites_keep_their_encoding() {
         withheld: vec![(2, minutes)],
     };
     let owner = Owner { node: NodeId(1), epoch: Epoch(4) };
+    let target = PhoneTarget {
+        contact_uri: "sip:amy@192.0.2.7".into(),
+        transport: Transport::Udp,
+        source: "192.0.2.7:5060".into(),
+        edge: owner,
+    };
+    let binding = Binding {
+        tenant,
+        phone: agent.into(),
+        target,
+        call_id: "a".into(),
+        cseq: 5,
+        written: at,
+        expires: ClusterTime(10),
+    };
+    check("earlier_binding_since_19", &EarlierBinding { site, binding });
     let stint = Stint {
         id: stint,
         site,

@@ -1,0 +1,125 @@
+//! Which phones a lone site has: all whose registration it has granted, also if they have registered elsewhere since.
+
+use serde::{Deserialize, Serialize};
+use tandem_routing::{
+    command::Event,
+    entity::{Agent, DeviceState, NotReadyReason, WorkState},
+    table::Row,
+    versions::EARLIER_BINDINGS_SINCE,
+};
+
+use crate::{
+    binding::Binding,
+    ids::{AgentId, PhoneId, SiteId},
+    machine::Machine,
+    rows::rows,
+};
+
+/// A site's registration of a phone, after another site has registered the same Contact. It goes with that Contact.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EarlierBinding {
+    pub site: SiteId,
+    pub binding: Binding,
+}
+
+rows! {
+    EarlierBinding by ((PhoneId, String), SiteId):
+        |row| (row.binding.tenant, (row.binding.key(), row.site)),
+        |((phone, uri), site)| phone.0.to_be_bytes().into_iter().chain(site.0.to_be_bytes()).chain(uri.bytes());
+}
+
+impl Machine {
+    /// Keeps the binding that `new` is about to replace, if another site has granted it.
+    pub(crate) fn keep_earlier_binding(&mut self, new: &Binding) {
+        let Some(binding) = self.bindings.get(&new.key()) else { return };
+        let (site, new_site) = (self.site_of(binding.target.edge), self.site_of(new.target.edge));
+        if site != new_site && self.header().machine_version >= EARLIER_BINDINGS_SINCE {
+            self.earlier_bindings.insert(EarlierBinding { site, binding: binding.clone() });
+            self.earlier_bindings.remove(&(new.key(), new_site));
+        }
+    }
+
+    pub(crate) fn forget_earlier_bindings(&mut self, phone: PhoneId, uri: &str) {
+        let first = ((phone, uri.to_owned()), SiteId(0));
+        let keys = self.earlier_bindings.iter_from(&first).map(Row::key);
+        for key in keys.take_while(|key| key.0 == first.0).collect::<Vec<_>>() {
+            self.earlier_bindings.remove(&key);
+        }
+    }
+
+    /// The registrations of an agent's phones that this site would use alone.
+    pub fn bindings_granted_by(
+        &self,
+        site: SiteId,
+        agent: AgentId,
+    ) -> impl Iterator<Item = &Binding> {
+        self.bindings_of(agent)
+            .into_iter()
+            .filter_map(move |binding| self.granted_by(site, binding))
+    }
+
+    fn granted_by<'a>(&'a self, site: SiteId, latest: &'a Binding) -> Option<&'a Binding> {
+        if self.site_of(latest.target.edge) == site {
+            return Some(latest);
+        }
+        let earlier = &self.earlier_bindings.get(&(latest.key(), site))?.binding;
+        (earlier.expires > self.now()).then_some(earlier)
+    }
+
+    /// Leaves a new copy only the phones of its site, and their agents.
+    pub(super) fn keep_own_phones(&mut self, site: SiteId, events: &mut Vec<Event>) {
+        let agents = self.queue.agents().iter().map(|row| row.id);
+        let is_foreign = |agent: &AgentId| self.bindings_granted_by(site, *agent).next().is_none();
+        for agent in agents.filter(is_foreign).collect::<Vec<_>>() {
+            self.leave_agent(agent, site, events);
+            self.queue.set_device(agent, DeviceState::Unregistered, events);
+        }
+        let foreign = self.bindings.iter().filter(|row| self.site_of(row.target.edge) != site);
+        let foreign = foreign.map(|row| (row.key(), self.granted_by(site, row).cloned()));
+        for ((phone, uri), own) in foreign.collect::<Vec<_>>() {
+            match own {
+                Some(own) => self.put_binding_row(own),
+                None => self.remove_binding_row(phone, &uri, events),
+            }
+        }
+        // The majority may have left some of these agents to another site.
+        let own = self.queue.agents().iter().filter(|row| !self.queue.is_away(row.id));
+        let left = own.filter(|row| {
+            row.device != DeviceState::Registered && self.was_registered_elsewhere(row.id, site)
+        });
+        for agent in left.map(|row| row.id).collect::<Vec<_>>() {
+            self.regain_agent(agent, events);
+        }
+    }
+
+    fn was_registered_elsewhere(&self, agent: AgentId, site: SiteId) -> bool {
+        let mut others = self.queue.sites().iter().filter(|other| other.id != site);
+        others.any(|other| self.bindings_granted_by(other.id, agent).next().is_some())
+    }
+
+    /// True when an agent whose phone is registered at both sides has worked at the site: it has reached them, and the
+    /// majority has not heard from them since.
+    pub(super) fn has_worked_at(&self, site: SiteId, theirs: &Agent) -> bool {
+        let Some((ours, absence)) = self.queue.agents().get(&theirs.id).zip(self.absence_of(site))
+        else {
+            return false;
+        };
+        self.header().machine_version >= EARLIER_BINDINGS_SINCE
+            && !has_missed_an_offer(theirs)
+            && (ours.work_since <= absence.since || has_missed_an_offer(ours))
+    }
+}
+
+fn has_missed_an_offer(agent: &Agent) -> bool {
+    let (WorkState::NotReady(why) | WorkState::Paused { why, .. }) = &agent.work else {
+        return false;
+    };
+    match why {
+        NotReadyReason::Unspecified | NotReadyReason::Code(_) => false,
+        NotReadyReason::Rona
+        | NotReadyReason::Declined
+        | NotReadyReason::DeviceBusy
+        | NotReadyReason::DeviceFailed
+        | NotReadyReason::NodeFailed => true,
+    }
+}
