@@ -6,6 +6,18 @@ use crate::events::clock;
 
 /// The lines for a node's status. There are none while the cluster is whole.
 pub(super) fn lines(status: &StatusReply) -> Vec<String> {
+    let mut lines = sides(status);
+    let site = &status.site_awaiting_order;
+    if !site.is_empty() {
+        lines.push(format!(
+            "Site {site} serves no caller: it was stopped, drained or closed before the cut."
+        ));
+        lines.push(format!("  `tandem site serve-alone {site}` lets this node serve them now."));
+    }
+    lines
+}
+
+fn sides(status: &StatusReply) -> Vec<String> {
     let as_of = status.as_of.unwrap_or_default();
     let Some(alone) = as_of.alone else {
         return status.away_sites.iter().flat_map(away).collect();

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use tandem_proto::api::v1::{
-    ListSitesReply, ListSitesRequest, SetSiteCapRequest, SetSiteStateRequest, SetSiteWeightRequest,
-    Site, SiteChangedReply, preview_change_request::Change,
+    ListSitesReply, ListSitesRequest, ServeAloneRequest, SetSiteCapRequest, SetSiteStateRequest,
+    SetSiteWeightRequest, Site, SiteChangedReply, preview_change_request::Change,
 };
 use tandem_routing::settings::SiteEntry;
 
@@ -61,6 +61,16 @@ enum Command {
     Close {
         /// Name of the site.
         site: String,
+    },
+    /// Tell a standby that is cut off to serve its site alone now, also if it was stopped in order,
+    /// or the site is drained or closed. Send this to the standby.
+    #[command(after_help = "Example:\n  tandem site serve-alone lon --node 192.0.2.10:7200")]
+    ServeAlone {
+        /// Name of the site. It must have --when-cut-off serve.
+        site: String,
+        /// Do not ask.
+        #[arg(long)]
+        yes: bool,
     },
     /// Limit how many contacts a site's agents have at once, ringing or talking. While the site is
     /// at its cap, other sites serve the callers who prefer it.
@@ -120,6 +130,19 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             Command::Drain { site, wait: true } => {
                 set_state(&session, form, site.clone(), "draining").await?;
                 until_drained(&session, &site).await
+            }
+            Command::ServeAlone { site, yes } => {
+                if !yes {
+                    output::say(&format!(
+                        "{site} will take callers alone. Other sites may ring the same agents until the link is back."
+                    ));
+                    output::confirm()?;
+                }
+                let request = ServeAloneRequest { site };
+                let reply = session.change(&request, SitesClient::serve_alone).await?;
+                output::print(form, &reply, |_| {
+                    format!("{} serves alone, and merges when the link is back", request.site)
+                })
             }
             Command::Cap { site, contacts_max: Cap(contacts_max) } => {
                 let request =

@@ -17,7 +17,7 @@ mod stint;
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
-use tandem_routing::command::Event;
+use tandem_routing::{command::Event, versions::UNNOTICED_STINT_SINCE};
 
 pub(crate) use self::contest::Proof;
 pub use self::{
@@ -84,6 +84,13 @@ impl Machine {
         match command {
             MergeCommand::Past { stint, first, facts } => {
                 let mut merged = self.merged(site, *stint)?;
+                // A standby that had stopped in order was not missed, and an operator may have told it to serve.
+                if self.absence_of(site).is_none_or(|absence| !absence.is_standby_out)
+                    && self.standby_of(site) == Some(proposer.node)
+                    && self.header().machine_version >= UNNOTICED_STINT_SINCE
+                {
+                    self.begin_absence(site, true);
+                }
                 if merged.facts == *first {
                     facts.iter().try_for_each(|fact| self.take_past(site, fact))?;
                     merged.facts += facts.len() as u64;

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use tandem_routing::{
     Listening,
     command::{Command as QueueCommand, Event},
+    entity::SiteState,
     limits::CLUSTER_TIME_JUMP_MS_MAX,
     name::Name,
     state::State,
@@ -109,10 +110,15 @@ impl Machine {
     /// True when the log has named this node as its site's standby, and would count the site as away without it.
     #[must_use]
     pub fn may_go_alone(&self, node: NodeId) -> bool {
+        let is_missed = |row: &Node| matches!(row.state, NodeState::Up | NodeState::Lost { .. });
+        self.is_standby(node) && self.nodes.get(&node).is_some_and(is_missed)
+    }
+
+    /// True when an operator may tell this node to serve alone, also after it has stopped in order.
+    #[must_use]
+    pub fn is_standby(&self, node: NodeId) -> bool {
         self.nodes.get(&node).is_some_and(|row| {
-            self.standby_of(row.site) == Some(node)
-                && row.verdict == Verdict::Trusted
-                && matches!(row.state, NodeState::Up | NodeState::Lost { .. })
+            self.standby_of(row.site) == Some(node) && row.verdict == Verdict::Trusted
         })
     }
 
@@ -311,6 +317,17 @@ impl Machine {
         });
         opened.changes.splice(..0, changes);
         opened
+    }
+
+    /// Opens a drained or closed site in its copy. The cluster's word on it counts again after the merge.
+    pub fn open_own_site(&mut self, time: ClusterTime) -> Applied {
+        self.entry_alone(time, |copy, stint, events| {
+            let site =
+                copy.queue.sites().get(&stint.site).expect("a standby has a site").name.clone();
+            let opened = copy
+                .run_queue(&QueueCommand::SetSiteState { site, state: SiteState::Open }, events);
+            debug_assert!(opened.is_ok(), "any site can be opened");
+        })
     }
 
     fn become_only_node(&mut self, start: Start) -> Owner {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use tandem_cluster::audit::Thing;
 use tandem_proto::api::v1::{
     self as api, ListSitesReply, ListSitesRequest, SetSiteCapRequest, SetSiteStateRequest,
     SetSiteWeightRequest, SiteChangedReply,
@@ -19,6 +20,7 @@ use crate::{
         paging::{Cursor, Look},
         read::View,
     },
+    cluster::alone::order::{self, OrderError},
     rpc::sites_server::Sites,
 };
 
@@ -40,6 +42,22 @@ impl Sites for Api {
         let asked = request.into_inner();
         let command = state_command(&asked)?;
         self.change(command, asked.idempotency_key).await.map(changed)
+    }
+
+    async fn serve_alone(
+        &self,
+        request: Request<api::ServeAloneRequest>,
+    ) -> Result<Response<api::ServeAloneReply>, Status> {
+        let site = name("site", &request.into_inner().site)?;
+        order::serve_now(&*self.core()?, &site).await.map_err(|error| match error {
+            OrderError::NoSuchSite(_) => Status::not_found(error.to_string()),
+            OrderError::NotBegun => Status::unavailable(error.to_string()),
+            OrderError::NoStandby(_)
+            | OrderError::OtherNode { .. }
+            | OrderError::MajorityAnswers(_) => Status::failed_precondition(error.to_string()),
+        })?;
+        self.note_done(Thing::named("site", site, [("serves", "alone".into())]));
+        Ok(Response::new(api::ServeAloneReply {}))
     }
 
     async fn set_weight(

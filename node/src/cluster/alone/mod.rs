@@ -4,6 +4,7 @@
 //! both to the cluster. The rules are in `tandem_cluster::alone`.
 
 mod merge;
+pub(crate) mod order;
 mod stint;
 
 use std::{
@@ -117,11 +118,19 @@ async fn ask_majority(core: &Core, answered: &Mutex<Option<Instant>>) {
 
 /// Waits until this node must serve alone. Meanwhile it ends every absence of its site, because it has nothing to merge.
 async fn until_cut_off(core: &Core, pace: &Mutex<Pace>, has_served: &mut bool) {
+    let mut awaiting = None;
     loop {
-        let is_cut_off = pace.lock().is_cut_off() && !core.lease.is_held();
+        let is_cut_off = pace.lock().is_cut_off();
+        let is_ordered = core.alone.is_ordered()
+            && core.store.read(|replica, _| replica.0.is_standby(core.member.node));
+        let is_due = is_ordered || is_cut_off && is_standby(core);
         // A drill that plays the loss of this site must not be answered from it.
-        if is_cut_off && is_standby(core) && !core.peers.cut.ignores_sip() {
+        if is_due && !core.lease.is_held() && !core.peers.cut.ignores_sip() {
             return;
+        }
+        let before = std::mem::replace(&mut awaiting, order::site_awaiting_order(core));
+        if let (None, Some(site)) = (before, &awaiting) {
+            tracing::warn!(%site, "this standby was stopped in order: without a majority it waits for `tandem site serve-alone`");
         }
         *has_served |= core.lease.is_held();
         if core.lease.is_held()

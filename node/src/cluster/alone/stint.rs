@@ -273,6 +273,12 @@ impl Serving {
                 .await
                 .ok();
             let _turn = self.turn.lock().await;
+            if self.core.alone.is_ordered()
+                && super::order::site_awaiting_order(&self.core).is_some()
+            {
+                let now = self.core.clock.now();
+                self.apply(move |machine| machine.open_own_site(now)).await?;
+            }
             // Nobody would act on the outcome of one whose caller has stopped waiting.
             batch.retain(|request| !request.reply.is_closed());
             let (mut asked, replies): (Vec<_>, Vec<_>) = batch

@@ -22,6 +22,8 @@ pub struct Alone {
     pub(crate) journal: Mutex<Option<Arc<Journal>>>,
     /// Changes each time that the copy opens. The node's epoch in the cluster must end then.
     pub(crate) opened: watch::Sender<()>,
+    /// Until when an operator waits for this node to serve alone.
+    pub(crate) ordered_until: Mutex<Option<Instant>>,
 }
 
 #[derive(Debug)]
@@ -53,6 +55,10 @@ impl Alone {
     #[must_use]
     pub fn is_serving(&self) -> bool {
         self.requests.lock().is_some()
+    }
+
+    pub(crate) fn is_ordered(&self) -> bool {
+        self.ordered_until.lock().is_some_and(|until| Instant::now() < until)
     }
 
     /// This node's epoch in the copy.
