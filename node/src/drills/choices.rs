@@ -8,7 +8,12 @@ use tandem_cluster::{
     node::Node,
 };
 use tandem_proto::api::v1::CutOffChoice;
-use tandem_routing::{entity::Site, reach::Newcomers, state::State};
+use tandem_routing::{
+    entity::Site,
+    reach::Newcomers,
+    settings::{Kind, Value, center::KEEP_CONVERSATIONS_MS},
+    state::State,
+};
 
 use super::readiness::{Survey, listed};
 use crate::{
@@ -29,6 +34,8 @@ struct Staff {
 pub(crate) struct Choices {
     standbys: BTreeMap<SiteId, NodeId>,
     staff: BTreeMap<SiteId, Staff>,
+    /// The sites that keep their conversations.
+    keeping: BTreeSet<SiteId>,
     /// The queues that have an agent anywhere.
     queues: BTreeMap<QueueId, String>,
 }
@@ -78,6 +85,12 @@ impl Choices {
             };
             choices.queues.insert(queue.id, name);
         }
+        let keeps = |site: &&Site| {
+            let keeps_ms =
+                state.extra(Kind::Site, TenantId::CLUSTER, &site.name, &KEEP_CONVERSATIONS_MS);
+            keeps_ms.and_then(Value::as_whole) > Some(0)
+        };
+        choices.keeping = state.sites().iter().filter(keeps).map(|site| site.id).collect();
         choices
     }
 
@@ -109,13 +122,18 @@ impl Choices {
         } else {
             "It has no trunk, so no carrier would reach it."
         };
+        let unkept = if self.keeping.contains(&site.id) {
+            ""
+        } else {
+            " Without --keep-conversations, they take its talking callers away, if the carrier reaches them too."
+        };
         let refuse = format!(
             "Cut off, {name} answers new callers with 503, and their carrier must try another site. Other sites may ring \
              {agents} registered there."
         );
         let serve = format!(
             "{server} serves alone, with {agents} registered at {name}.{queues} {trunk} While {name} is cut off or lost, \
-             other sites ring its agents only after their phones have registered elsewhere."
+             other sites ring its agents only after their phones have registered elsewhere.{unkept}"
         );
         let choice =
             |choice: &str, is_set, text| CutOffChoice { choice: choice.into(), is_set, text };

@@ -9,7 +9,7 @@ use tandem_routing::{
     name::Name,
     preview::Consequences,
     requirement::{NamedRequirement, Requirement},
-    settings::{Entry, Kind, QueueEntry, Value, center, trunk},
+    settings::{Entry, Kind, QueueEntry, Value, Values, center, trunk},
     state::State,
     trunk::Trunk,
 };
@@ -73,12 +73,28 @@ pub(super) fn of(
     }
     warnings
         .extend(without_emergency_trunk(target).map(|message| Problem { place: None, message }));
+    let unkept =
+        target.sites.iter().filter_map(|(site, row)| unkept_conversations(site, &row.extras));
+    warnings.extend(unkept.map(|message| Problem { place: None, message }));
     if plan.after.is_none() {
         let message = "this configuration is too large to be kept in the history: `tandem config rollback` cannot \
             return to it, so keep your files";
         warnings.push(Problem { place: None, message: message.to_owned() });
     }
     warnings
+}
+
+/// A site that serves alone, though the majority may take its talking callers away.
+#[must_use]
+pub fn unkept_conversations(site: &Name, settings: &Values) -> Option<String> {
+    let serves = settings.get(center::WHEN_CUT_OFF.key).and_then(Value::as_text) == Some("serve");
+    let keeps_ms = settings.get(center::KEEP_CONVERSATIONS_MS.key).and_then(Value::as_whole);
+    (serves && keeps_ms.unwrap_or(0) == 0).then(|| {
+        format!(
+            "when {site} is cut off, other sites take its talking callers from their agents, if the carrier reaches \
+             those sites too; `tandem site set {site} --keep-conversations 900` leaves the conversations there"
+        )
+    })
 }
 
 /// The sites from which agents can call out, though their emergency calls would find no trunk.

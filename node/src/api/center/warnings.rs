@@ -47,6 +47,12 @@ impl Api {
             let changes = spec.as_ref().zip(outcome.as_ref()).and_then(|(spec, outcome)| {
                 Some(settings::differences(spec.kind, outcome.before.as_ref()?, &outcome.after))
             });
+            let unkept = spec.as_ref().zip(outcome.as_ref()).and_then(|(spec, outcome)| {
+                let warning = |settings| warnings::unkept_conversations(&spec.name, settings);
+                // Only the change that brings it about is held up.
+                let is_new = outcome.before.as_ref().and_then(warning).is_none();
+                if is_new { warning(&outcome.after) } else { None }
+            });
             let plain = match &command {
                 Command::ChangeSettings { .. } => outcome.map(|it| it.commands).unwrap_or_default(),
                 other => vec![other.clone()],
@@ -55,7 +61,8 @@ impl Api {
             let twins = plain.iter().flat_map(|command| self.other_spellings(view, command));
             let vain =
                 plain.iter().filter_map(|command| warnings::vain_callbacks(command, can_call_out));
-            let (warnings, changes) = (twins.chain(vain).collect(), changes.unwrap_or_default());
+            let (warnings, changes) =
+                (twins.chain(vain).chain(unkept).collect(), changes.unwrap_or_default());
             let may_strand = !plain.iter().all(|command| strands_nobody(state, command));
             let preview = api::ChangePreview { warnings, changes, ..<_>::default() };
             Ok((view.tenant, may_strand.then(|| state.rows()), preview))
