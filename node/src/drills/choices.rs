@@ -47,8 +47,7 @@ impl Choices {
             let machine = &replica.0;
             cursor.each(&Look::begin(), machine.queue().agents(), |agent| {
                 let sites = machine.queue().sites().iter().map(|site| site.id);
-                let has_phone =
-                    |site: &SiteId| machine.bindings_granted_by(*site, agent.id).next().is_some();
+                let has_phone = |site: &SiteId| machine.has_phone_at(*site, agent);
                 registered_at.insert(agent.id, sites.filter(has_phone).collect());
             })
         }) {

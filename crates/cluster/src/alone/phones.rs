@@ -1,4 +1,4 @@
-//! Which phones a lone site has: all whose registration it has granted, also if they have registered elsewhere since.
+//! Which phones a lone site has: those that registered there last, and its own agents' that are still registered there.
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
@@ -47,15 +47,21 @@ impl Machine {
         }
     }
 
-    /// The registrations of an agent's phones that this site would use alone.
-    pub fn bindings_granted_by(
-        &self,
-        site: SiteId,
-        agent: AgentId,
-    ) -> impl Iterator<Item = &Binding> {
-        self.bindings_of(agent)
-            .into_iter()
-            .filter_map(move |binding| self.granted_by(site, binding))
+    /// True when this site would ring an agent alone. An earlier registration counts only for the site's own agents:
+    /// another site's have it as their second registrar, and a cut parts them from it.
+    #[must_use]
+    pub fn has_phone_at(&self, site: SiteId, agent: &Agent) -> bool {
+        if agent.site == site {
+            self.bindings_of(agent.id)
+                .into_iter()
+                .any(|binding| self.granted_by(site, binding).is_some())
+        } else {
+            self.has_registered_last_at(site, agent.id)
+        }
+    }
+
+    fn has_registered_last_at(&self, site: SiteId, agent: AgentId) -> bool {
+        self.last_edge_of(agent).is_some_and(|edge| self.site_of(edge) == site)
     }
 
     fn granted_by<'a>(&'a self, site: SiteId, latest: &'a Binding) -> Option<&'a Binding> {
@@ -68,33 +74,29 @@ impl Machine {
 
     /// Leaves a new copy only the phones of its site, and their agents.
     pub(super) fn keep_own_phones(&mut self, site: SiteId, events: &mut Vec<Event>) {
-        let agents = self.queue.agents().iter().map(|row| row.id);
-        let is_foreign = |agent: &AgentId| self.bindings_granted_by(site, *agent).next().is_none();
-        for agent in agents.filter(is_foreign).collect::<Vec<_>>() {
-            self.leave_agent(agent, site, events);
-            self.queue.set_device(agent, DeviceState::Unregistered, events);
+        let moved =
+            self.queue.agents().iter().filter(|row| !self.has_registered_last_at(site, row.id));
+        let moved: Vec<_> = moved.map(|row| (row.id, self.has_phone_at(site, row))).collect();
+        for (agent, _) in moved.iter().filter(|(_, is_here)| !is_here) {
+            self.leave_agent(*agent, site, events);
+            self.queue.set_device(*agent, DeviceState::Unregistered, events);
         }
-        let foreign = self.bindings.iter().filter(|row| self.site_of(row.target.edge) != site);
-        let foreign = foreign.map(|row| (row.key(), self.granted_by(site, row).cloned()));
-        for ((phone, uri), own) in foreign.collect::<Vec<_>>() {
+        let changed = self.bindings.iter().filter_map(|row| {
+            let is_foreign =
+                self.agent_at(row.phone).is_some_and(|agent| self.queue.is_away(agent.id));
+            let own = if is_foreign { None } else { self.granted_by(site, row) };
+            (own != Some(row)).then(|| (row.key(), own.cloned()))
+        });
+        for ((phone, uri), own) in changed.collect::<Vec<_>>() {
             match own {
                 Some(own) => self.put_binding_row(own),
                 None => self.remove_binding_row(phone, &uri, events),
             }
         }
-        // The majority may have left some of these agents to another site.
-        let own = self.queue.agents().iter().filter(|row| !self.queue.is_away(row.id));
-        let left = own.filter(|row| {
-            row.device != DeviceState::Registered && self.was_registered_elsewhere(row.id, site)
-        });
-        for agent in left.map(|row| row.id).collect::<Vec<_>>() {
-            self.regain_agent(agent, events);
+        // The majority may have left these agents to another site.
+        for (agent, _) in moved.iter().filter(|(_, is_here)| *is_here) {
+            self.regain_agent(*agent, events);
         }
-    }
-
-    fn was_registered_elsewhere(&self, agent: AgentId, site: SiteId) -> bool {
-        let mut others = self.queue.sites().iter().filter(|other| other.id != site);
-        others.any(|other| self.bindings_granted_by(other.id, agent).next().is_some())
     }
 
     /// True when an agent whose phone is registered at both sides has worked at the site: it has reached them, and the
