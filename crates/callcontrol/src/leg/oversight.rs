@@ -96,12 +96,13 @@ impl Core {
     }
 
     /// Call this when the relay has the wanted session. Until the caller has accepted a new relay's socket, their audio
-    /// may still go to the old one, which knows of no pause.
+    /// may still go to the old one, which knows of no pause. The same holds for a contested caller who is not heard here.
     pub(crate) fn report_pause(&mut self, leg: &mut Leg) {
         let Some(since) = leg.oversight_view().and_then(|view| view.unconfirmed_pause) else {
             return;
         };
         if !leg.is_between_relays(&self.removals)
+            && !leg.awaits_audio()
             && leg.oversight.reported_pause.replace(since) != Some(since)
         {
             self.tell(leg, Fact::Paused(since));
