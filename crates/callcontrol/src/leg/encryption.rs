@@ -109,6 +109,11 @@ impl Encryption {
         Some(if is_opportunistic { Protection::OpportunisticSrtp } else { Protection::Srtp })
     }
 
+    /// True when the keys have gone with an earlier owner and its relay. Nobody is heard until the peer accepts an offer.
+    pub(super) fn lacks_keys(&self) -> bool {
+        self.on.as_ref().is_some_and(|on| on.theirs.is_none())
+    }
+
     fn suite(&self) -> Option<Suite> {
         Some(self.on.as_ref()?.theirs.as_ref()?.suite)
     }

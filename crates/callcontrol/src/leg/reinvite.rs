@@ -267,10 +267,10 @@ impl Core {
         }
     }
 
-    /// The peer refused, and the call stays unchanged. We retry if its audio now goes to a dead socket. We
-    /// also retry a refused refresh, because the peer's session timer keeps running.
+    /// The peer refused, and the call stays unchanged. We retry if its audio now goes to a dead socket, or
+    /// cannot be decrypted. We also retry a refused refresh, because the peer's session timer keeps running.
     fn refused(&mut self, now: Now, leg: &mut Leg, why: ReinviteReason) {
-        if leg.has_moved() {
+        if leg.has_moved() || leg.media.encryption.lacks_keys() {
             return self.reinvite_later(now, leg, ReinviteReason::NewMedia, REINVITE_AGAIN);
         }
         if let (ReinviteReason::Refresh, Some(timer)) = (why, leg.sip.timer) {
@@ -285,7 +285,7 @@ impl Core {
     /// The peer refused a takeover, so we cannot be sure which socket it uses. We ask again if its audio goes
     /// to a dead socket or does not arrive.
     pub(crate) fn takeover_refused(&mut self, now: Now, leg: &mut Leg) {
-        if leg.has_moved() {
+        if leg.has_moved() || leg.media.encryption.lacks_keys() {
             self.reinvite_later(now, leg, ReinviteReason::NewMedia, REINVITE_AGAIN);
         } else {
             leg.sip.stated = None;
