@@ -281,6 +281,9 @@ impl Driver {
             self.feed(Input::Lease { epoch, until: Instant::now() + LEASE_ALONE });
         } else if let Some(lease) = lease::current(Moment::now(), &self.core.lease) {
             self.feed(lease);
+        } else if self.core.lease.is_given_up() {
+            // Call control drops its lease at once, as after a sleep.
+            self.feed(Input::Slept);
         }
     }
 

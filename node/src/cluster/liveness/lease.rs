@@ -5,7 +5,13 @@
 //! node (a paused machine resumes late), so every SIP send checks [`Lease::is_valid`] first, and resources also refuse
 //! lower epochs.
 
-use std::time::{Duration, Instant};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::SeqCst},
+    },
+    time::{Duration, Instant},
+};
 
 use tandem_cluster::ids::Epoch;
 use tokio::sync::watch;
@@ -55,11 +61,12 @@ impl Lease {
 #[derive(Debug, Clone)]
 pub struct LeaseWatch {
     lease: watch::Sender<Option<Lease>>,
+    is_given_up: Arc<AtomicBool>,
 }
 
 impl Default for LeaseWatch {
     fn default() -> Self {
-        Self { lease: watch::Sender::new(None) }
+        Self { lease: watch::Sender::new(None), is_given_up: Arc::default() }
     }
 }
 
@@ -86,12 +93,22 @@ impl LeaseWatch {
     pub fn renewed(&self, epoch: Epoch, sent: Moment, length: Duration) {
         let renewed = Lease { epoch, sent, length };
         self.lease.send_if_modified(|lease| {
-            let newer = lease.is_none_or(|lease| renewed.replaces(&lease));
+            let newer = !self.is_given_up() && lease.is_none_or(|lease| renewed.replaces(&lease));
             if newer {
                 *lease = Some(renewed);
             }
             newer
         });
+    }
+
+    /// Drops the lease for good, because the node stops.
+    pub(crate) fn give_up(&self) {
+        self.is_given_up.store(true, SeqCst);
+        self.ended();
+    }
+
+    pub(crate) fn is_given_up(&self) -> bool {
+        self.is_given_up.load(SeqCst)
     }
 
     /// Drops the lease because its epoch has ended.
@@ -142,5 +159,8 @@ mod tests {
         assert_eq!(until(woken(450)), Some(start + Duration::from_millis(1_400)), "asked since");
         watch.ended();
         assert_eq!(watch.current(), None);
+        watch.give_up();
+        watch.renewed(Epoch(3), woken(500), length);
+        assert_eq!(watch.current(), None, "a node that stops takes no late grant");
     }
 }

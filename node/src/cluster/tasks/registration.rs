@@ -108,6 +108,8 @@ pub(crate) async fn stop(core: &Core) {
     if tokio::time::timeout(HAND_OVER_WITHIN, leadership::leave(core)).await.is_err() {
         tracing::warn!("leadership was not taken over in time");
     }
+    // Other nodes get the legs with that entry, and may act for them before this one has applied it (S2).
+    core.lease.give_up();
     match core.propose(Command::StopNode, STOP_WITHIN).await {
         Ok(Ok(_)) => {
             // A standby that does not know of its own stop would serve alone after its next start.
