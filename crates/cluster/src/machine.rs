@@ -175,7 +175,7 @@ machine_tables! {
             erasures: Erasure { alone: Read, erasure: Passing, index: Plain, call: None },
             schedules: Schedule { alone: Read, erasure: NoCaller, index: Plain, call: None },
             former_clocks: FormerClock { alone: Local, erasure: NoCaller, index: Plain, call: None },
-            drills: Drill { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            drills: Drill { alone: Local, erasure: NoCaller, index: Plain, call: None },
             step_reports: StepReport { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
             drill_schedules: DrillSchedule { alone: Read, erasure: NoCaller, index: Plain, call: None },
             test_calls: TestCalls { alone: Read, erasure: NoCaller, index: Plain, call: None },
@@ -275,6 +275,12 @@ impl Machine {
     #[must_use]
     pub fn conversations(&self) -> &Table<Conversation> {
         &self.conversations
+    }
+
+    /// The legs that pass a configured trunk.
+    #[must_use]
+    pub fn trunk_legs(&self) -> &Table<TrunkLeg> {
+        &self.trunk_legs
     }
 
     /// All bindings.

@@ -8,7 +8,7 @@ use tandem_routing::{
     name::Name,
     table::Table,
     time::ClusterTime,
-    versions::OTHER_SITES_SINCE,
+    versions::{MERGED_FEATURES_SINCE, OTHER_SITES_SINCE},
 };
 
 use super::{Absence, Figure, Past, Sums};
@@ -143,6 +143,13 @@ impl Machine {
 
     pub(super) fn minds_other_sites(&self) -> bool {
         self.header().machine_version >= OTHER_SITES_SINCE
+    }
+
+    /// True when the running command has brought this call from a lone site. Its legs are new only to this side.
+    pub(crate) fn is_being_merged(&self, contact: ContactId) -> bool {
+        self.header().machine_version >= MERGED_FEATURES_SINCE
+            && self.contests.get(&contact).is_some_and(|row| row.step == Step::Merged)
+            && self.contests.changed().any(|(id, _)| *id == contact)
     }
 
     pub(crate) fn contested(&self, leg: &Leg) -> Option<Contested> {

@@ -7,6 +7,7 @@ use tandem_routing::{
     entity::{Agent, Colleague, Contact, EndReason, LoginState, Offer, QueueInterval, WorkState},
     name::Name,
     table::Row,
+    versions::MERGED_FEATURES_SINCE,
 };
 
 use super::{
@@ -359,6 +360,9 @@ impl Machine {
             |event| !matches!(event, Event::ContactRequeued { contact, .. } if *contact == id),
         );
         self.forget_call(id, events);
+        if caller.is_none() && self.header().machine_version >= MERGED_FEATURES_SINCE {
+            self.end_later_contacts(&theirs, events);
+        }
         let standing = legs.iter().filter(|leg| leg.stands()).map(|leg| leg.id).collect();
         let stale =
             self.replace_legs((standby, merged.stint), (&theirs, ours.as_ref()), legs, events);
@@ -387,6 +391,30 @@ impl Machine {
             self.hand_over(&leg, standby, events);
         }
         Ok(())
+    }
+
+    /// Ends what a flow has made of a caller here, under another id, while the site had them. Otherwise a caller who has hung
+    /// up there would stay in line.
+    fn end_later_contacts(&mut self, theirs: &Contest, events: &mut Vec<Event>) {
+        if theirs.evidence == Evidence::None {
+            return;
+        }
+        let is_unheard = |leg: &&Leg| {
+            leg.role == LegRole::Caller
+                && self
+                    .contests
+                    .get(&leg.contact)
+                    .is_some_and(|row| row.earlier.is_some() && row.evidence == Evidence::None)
+        };
+        let later = theirs.legs.iter().filter_map(|leg| self.legs.get(leg)).filter(is_unheard);
+        for (leg, contact) in later.map(|leg| (leg.id, leg.contact)).collect::<Vec<_>>() {
+            self.drop_leg(leg);
+            self.close_conversation(contact, events);
+            self.end_legs(contact, EndCause::PeerLost);
+            if self.queue.contacts().contains(&contact) {
+                self.end_contact(contact, EndReason::LegLost, events);
+            }
+        }
     }
 
     /// What the majority says of a contact; `None` if it has neither the contact nor an account of it.

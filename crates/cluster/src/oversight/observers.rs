@@ -230,7 +230,7 @@ impl Machine {
             let is_new =
                 before.is_some_and(|(_, row)| row.is_none_or(|row| row.phase != LegPhase::Active));
             match self.legs.get(&observer.leg).map(|leg| &leg.phase) {
-                Some(LegPhase::Active) if is_new => {
+                Some(LegPhase::Active) if is_new && !self.is_being_merged(id) => {
                     let beeps = self.queue.tells_agents(observer.tenant);
                     self.update_oversight(id, |row| {
                         (row.help, row.cue) = (None, row.cue.wrapping_add(beeps.into()))
