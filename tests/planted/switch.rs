@@ -27,6 +27,7 @@ pub enum Room {
     Oversight,
     Calling,
     Alone,
+    Merge,
 }
 
 /// Switches the bug off when dropped.

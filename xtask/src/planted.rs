@@ -21,7 +21,7 @@ use crate::{
 
 const FOLDER: &str = "tests/planted";
 /// The variants of `Room` in `switch.rs`. Each has a `.bugs` file of the same name in lower case.
-const ROOMS: [&str; 14] = [
+const ROOMS: [&str; 15] = [
     "Routing",
     "Rules",
     "Cluster",
@@ -36,6 +36,7 @@ const ROOMS: [&str; 14] = [
     "Oversight",
     "Calling",
     "Alone",
+    "Merge",
 ];
 /// The sources that receive the switch.
 const HOST: &str = "crates/routing/src";

@@ -33,10 +33,14 @@ pub fn first_catch(planted: Planted, runs_max: u64) -> Option<Catch> {
         Room::Oversight => oversight::FIRST_SEED,
         Room::Calling => calling::FIRST_SEED,
         Room::Alone => crate::plan::alone::FIRST_SEED,
+        Room::Merge => crate::plan::swarm::FIRST_SEED,
         _ => 0,
     };
-    (0..runs_max).find_map(|run| {
-        let report = run_planted(&Plan::from_seed(first + run), planted);
+    let can_show =
+        |plan: &Plan| planted.room() != Room::Merge || !plan.features.serve_alone.is_empty();
+    let plans = (first..).map(Plan::from_seed).filter(can_show);
+    (0..runs_max).zip(plans).find_map(|(run, plan)| {
+        let report = run_planted(&plan, planted);
         (!report.is_clean()).then_some(Catch { runs: run + 1, report })
     })
 }

@@ -3,8 +3,9 @@
 
 use tandem_sim::plan::{
     Plan, Report, alone, calling, conversations, drills, encryption, flows, oversight, run, shrink,
-    trunks,
+    swarm, trunks,
 };
+use tandem_sim::world::pairs::{Feature, pairs_of};
 
 /// Seeds that every test run plays.
 const SEEDS: u64 = 200;
@@ -125,8 +126,26 @@ fn seeds_with_outgoing_calls() {
 #[test]
 fn seeds_with_lone_sites() {
     let reached = play(alone::FIRST_SEED + first_seed(), SEEDS / 4).overseen;
-    for what in ["all-alone", "broken-off", "claimed", "connected", "merged", "resumed"] {
+    for what in ["all-alone", "broken-off", "claimed", "connected", "merged", "ordered", "resumed"]
+    {
         assert!(reached.contains(what), "no run has reached {what}: {reached:?}");
+    }
+}
+
+// Goal: nothing breaks when each seed draws each feature by itself; and every two features do meet.
+#[test]
+fn seeds_with_all_features() {
+    let met = play(swarm::FIRST_SEED + first_seed(), SEEDS * 3 / 4).pairs;
+    let unmet: Vec<_> = pairs_of(&Feature::ALL.into()).filter(|pair| !met.contains(pair)).collect();
+    assert_eq!(unmet, []);
+}
+
+// Goal: the faults that these seeds have found between two features do not come back.
+#[test]
+fn seeds_that_found_faults() {
+    let (ghost_of_a_flow, keys_after_a_refusal, help_in_a_merge) = (792, 956, 1_755);
+    for seed in [ghost_of_a_flow, keys_after_a_refusal, help_in_a_merge] {
+        play(swarm::FIRST_SEED + seed, 1);
     }
 }
 
@@ -143,6 +162,7 @@ fn a_few_seeds_of_each_kind() {
         oversight::FIRST_SEED,
         calling::FIRST_SEED,
         alone::FIRST_SEED,
+        swarm::FIRST_SEED,
     ] {
         play(kind + first_seed(), 2);
     }
@@ -160,6 +180,7 @@ fn play(first: u64, count: u64) -> Report {
             report.state
         );
         sums.transfers += report.transfers;
+        sums.pairs.extend(report.pairs);
         sums.blows.extend(report.blows);
         sums.overseen.extend(report.overseen);
         sums.encrypted.0 += report.encrypted.0;

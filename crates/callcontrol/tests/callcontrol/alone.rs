@@ -1,11 +1,21 @@
-//! A site serves alone with a call from before, whose caller does not always send audio.
+//! A site serves alone, with the calls and phones that it had before.
 
-use tandem_cluster::alone::Evidence;
-use tandem_routing::settings::{Kind, Value};
+use tandem_cluster::{alone::Evidence, command::Command, conversation::AgentRequest};
+use tandem_routing::{
+    command::Command as QueueCommand,
+    entity::LoginState,
+    settings::{Kind, Value},
+};
 
 use crate::{
     takeover::all_over,
-    world::{World, center::NUMBER, net::Net, ua::Respond},
+    world::{
+        World,
+        center::NUMBER,
+        log::{TENANT, name},
+        net::Net,
+        ua::Respond,
+    },
 };
 
 const SESSION_S: u32 = 90;
@@ -167,4 +177,46 @@ fn sessions_at_another_site_wait_for_the_merge() {
     world.ua("carol").hang_up();
     merge(&mut world);
     all_over(&mut world);
+}
+
+// Goal: a lone site rings a phone that has registered at a second site since, and what the agent does there is merged.
+#[test]
+fn a_phone_with_a_second_registrar() {
+    let mut world = World::center(1, Net::clean());
+    world.set(Kind::Site, "lon", "when_cut_off", Value::from("serve"));
+    world.add_caller("carol", 1);
+    world.add_agent("amy", 1);
+    world.run(1_000);
+    world.bind_phone("amy", 2);
+    world.run(1_000);
+    world.isolated.insert(1);
+    world.expect(20_000, "node 1 serves alone", |w| w.lone(1).is_some());
+    world.ua("carol").invite(NUMBER);
+    world.expect(10_000, "they talk", |w| w.see("amy").is_up() && w.see("carol").is_up());
+    world.ua("carol").hang_up();
+    world.ask(
+        1,
+        Command::Queue(QueueCommand::LogOut { tenant: TENANT, agent: name("amy") }),
+        1_000,
+    );
+    world.run(30_000);
+    world.heal();
+    world.expect(60_000, "the site has merged", |w| w.lone(1).is_none());
+    let amy = world.log.machine.queue().agent_named(TENANT, &name("amy")).unwrap();
+    assert_eq!(amy.login, LoginState::LoggedOut);
+}
+
+// Goal: a lone site confirms a pause only when it hears the caller. Until then the majority may be recording them.
+#[test]
+fn a_pause_waits_for_the_caller() {
+    let mut world = left_alone(1, false);
+    let contact = world.caller_leg("carol").unwrap().contact;
+    let is_confirmed = |w: &World| {
+        w.lone(1).unwrap().copy.oversights().get(&contact).unwrap().pause.unwrap().is_confirmed
+    };
+    world.ask(1, Command::Converse { contact, ask: AgentRequest::PauseRecording }, 1_000);
+    world.run(2_000);
+    assert!(!is_confirmed(&world));
+    world.ua("carol").plan.sends = true;
+    world.expect(NOTICED_MS, "the pause is confirmed", is_confirmed);
 }

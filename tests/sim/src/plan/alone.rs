@@ -27,6 +27,10 @@ pub enum Deed {
     Registers { agent: usize, node: u64 },
     /// The next merge is struck so long after its copy has closed.
     StrikesMerge { after_ms: u64, blow: Blow },
+    /// A node is stopped in order.
+    Stops { node: u64 },
+    /// An operator tells a standby to serve alone now.
+    ServeNow { node: u64 },
 }
 
 pub(super) fn build(world: &mut World, features: &Features) {
@@ -44,23 +48,30 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
     if chance.per_mille(300) {
         plan = super::conversations::add_to(plan);
     }
+    plan.features.encrypted =
+        chance.per_mille(150) && !plan.features.behind_nat && !plan.features.conversations;
+    let faults_per_mille = pick(&mut chance, &[0, 300, 1_000]);
+    plan.steps.retain(|step| !step.action.is_fault() || chance.per_mille(faults_per_mille));
+    plan.steps.truncate(STEPS_MAX);
+    cut_off(plan, &mut chance, 1)
+}
+
+/// Cuts sites off during stretches of a plan. `density` is about the number of its steps for each plain one.
+pub(super) fn cut_off(mut plan: Plan, chance: &mut Chance, density: usize) -> Plan {
     plan.features.need_last_release();
     plan.features.serve_alone =
         (1..=NODES).filter(|node| *node == 1 || chance.per_mille(700)).collect();
-    plan.features.encrypted =
-        chance.per_mille(150) && !plan.features.behind_nat && !plan.features.conversations;
-    let (faults_per_mille, cuts_relays) =
-        (pick(&mut chance, &[0, 300, 1_000]), chance.per_mille(700));
-    let mut plain = std::mem::take(&mut plan.steps);
-    plain.retain(|step| !step.action.is_fault() || chance.per_mille(faults_per_mille));
-    plain.truncate(STEPS_MAX);
-    let mut plain = plain.into_iter();
+    let cuts_relays = chance.per_mille(700);
+    let mut plain = std::mem::take(&mut plan.steps).into_iter();
     while plain.len() > 0 {
         let (before, during) = (chance.between(3, 12) as usize, chance.between(3, 20) as usize);
-        plan.steps.extend(plain.by_ref().take(before));
-        let within =
-            plain.by_ref().take(during).filter(|step| step.action != Action::Heal).collect();
-        let steps = partition(&mut chance, within).into_iter();
+        plan.steps.extend(plain.by_ref().take(before * density));
+        let within = plain
+            .by_ref()
+            .take(during * density)
+            .filter(|step| step.action != Action::Heal)
+            .collect();
+        let steps = partition(chance, within).into_iter();
         plan.steps.extend(
             steps.flat_map(|step| if cuts_relays { with_its_relay(step) } else { vec![step] }),
         );
@@ -72,12 +83,18 @@ fn partition(chance: &mut Chance, mut within: Vec<Step>) -> Vec<Step> {
     let lone = pick(chance, &[1, 1, 2, 3]);
     let all = || 1..=NODES;
     let at_once = |action| Step { after: 0, action };
-    let mut steps: Vec<Step> = match chance.below(5) {
+    let mut steps: Vec<Step> = match chance.below(6) {
         0 => all()
             .filter(|node| *node != lone)
             .map(|node| at_once(Action::PowerLoss { node }))
             .collect(),
         1 => all().map(|node| at_once(Action::Isolate { node })).collect(),
+        2 => vec![
+            at_once(Action::Alone { deed: Deed::Stops { node: lone } }),
+            at_once(Action::Isolate { node: lone }),
+            Step { after: chance.below(8_000), action: Action::Start { node: lone } },
+            Step { after: 2_000, action: Action::Alone { deed: Deed::ServeNow { node: lone } } },
+        ],
         _ => vec![at_once(Action::Isolate { node: lone })],
     };
     let mut insert = |chance: &mut Chance, actions: Vec<Action>| {
@@ -122,6 +139,8 @@ pub(super) fn perform(world: &mut World, deed: &Deed) -> Option<()> {
             let put = settle::registration(world, agent)?;
             world.ask(node, put, PATIENCE).map(drop)
         }
+        Deed::Stops { node } => world.is_awake(node).then(|| world.stop_node(node)),
+        Deed::ServeNow { node } => world.serve_alone_now(node),
         Deed::StrikesMerge { after_ms, blow } => {
             world.blow_for_merge = Some((after_ms, blow));
             Some(())

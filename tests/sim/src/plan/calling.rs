@@ -16,6 +16,7 @@ use crate::world::{
     agents::{OUTSIDE, OUTSIDE_NUMBER},
     calling::{BARRED_NUMBER, EMERGENCY_NUMBER},
     center::NUMBER,
+    emergency,
     log::{TENANT, name},
     net::Chance,
     ua::Reaction,
@@ -69,7 +70,7 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
 }
 
 /// A call is hardest to keep while it is set up, so faults follow closely.
-fn deeds(chance: &mut Chance) -> Vec<Step> {
+pub(super) fn deeds(chance: &mut Chance) -> Vec<Step> {
     let agent = chance.below(AGENTS.len() as u64) as usize;
     let colleague = conversations::number_of(chance.below(AGENTS.len() as u64) as usize);
     let number = pick(
@@ -121,7 +122,12 @@ fn deeds(chance: &mut Chance) -> Vec<Step> {
 pub(super) fn perform(world: &mut World, deed: &Deed) -> Option<()> {
     match deed {
         Deed::Calls { agent, number, node: None } => {
-            world.dial(AGENTS.get(*agent)?, number).map(drop)
+            let who = AGENTS.get(*agent)?;
+            let call = world.dial(who, number)?;
+            if number == EMERGENCY_NUMBER {
+                emergency::dialled(world, who, call);
+            }
+            Some(())
         }
         Deed::Calls { agent, number, node: Some(node) } => {
             let target = Target::Dialled {

@@ -49,24 +49,10 @@ pub(super) fn number_of(agent: usize) -> String {
 /// Puts agents' wishes between the steps of an ordinary plan.
 pub(super) fn add_to(mut plan: Plan) -> Plan {
     let mut chance = Chance::new(!plan.seed);
-    (plan.features.agents, plan.features.conversations) = (AGENTS.len(), true);
-    // With more callers than that, no colleague would be free.
-    plan.features.callers = plan.features.callers.min(3);
-    plan.features.need_last_release();
-    let names_others =
-        |step: &Step| step.action.people().iter().any(|who| super::CALLERS[3..].contains(who));
-    for step in std::mem::take(&mut plan.steps).into_iter().filter(|step| !names_others(step)) {
+    equip(&mut plan);
+    for step in std::mem::take(&mut plan.steps) {
         plan.steps.push(step);
-        for _ in 0..chance.below(3) {
-            let (which, wish) = (chance.below(4), wish(&mut chance));
-            let by =
-                [Means::Command(1 + chance.below(NODES)), Means::Keys, Means::Info, Means::Phone];
-            let by = by[chance.below(4) as usize];
-            plan.steps.push(Step {
-                after: chance.below(2_500),
-                action: Action::Wish { which, wish, by },
-            });
-        }
+        plan.steps.extend(wishes(&mut chance));
     }
     // The relays are judged when all has settled, so many plans should end with three parties.
     if plan.seed.is_multiple_of(2) {
@@ -77,6 +63,28 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
         }));
     }
     plan
+}
+
+/// Gives a plan agents who can dial, and an outside party.
+pub(super) fn equip(plan: &mut Plan) {
+    (plan.features.agents, plan.features.conversations) = (AGENTS.len(), true);
+    // With more callers than that, no colleague would be free.
+    plan.features.callers = plan.features.callers.min(3);
+    plan.features.need_last_release();
+    let names_others =
+        |step: &Step| step.action.people().iter().any(|who| super::CALLERS[3..].contains(who));
+    plan.steps.retain(|step| !names_others(step));
+}
+
+pub(super) fn wishes(chance: &mut Chance) -> Vec<Step> {
+    let count = chance.below(3);
+    let step = |_| {
+        let (which, wish) = (chance.below(4), wish(chance));
+        let by = [Means::Command(1 + chance.below(NODES)), Means::Keys, Means::Info, Means::Phone];
+        let by = by[chance.below(4) as usize];
+        Step { after: chance.below(2_500), action: Action::Wish { which, wish, by } }
+    };
+    (0..count).map(step).collect()
 }
 
 fn wish(chance: &mut Chance) -> Wish {
@@ -99,8 +107,9 @@ fn wish(chance: &mut Chance) -> Wish {
 
 /// One of the agents who have a caller acts; false when there is none.
 pub(super) fn perform(world: &mut World, which: u64, wish: &Wish, by: Means) -> bool {
-    let machine = &world.log.machine;
-    let talking = machine.legs().iter().filter_map(|leg| {
+    let legs =
+        world.sides().flat_map(|machine| machine.legs().iter().map(move |leg| (machine, leg)));
+    let talking = legs.filter_map(|(machine, leg)| {
         let LegRole::Agent { agent, .. } = leg.role else { return None };
         let state = machine.queue().contacts().get(&leg.contact)?.state;
         let talks =

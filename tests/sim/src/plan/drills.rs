@@ -28,21 +28,25 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
     let mut chance = Chance::new(plan.seed.rotate_left(31));
     for (at, step) in std::mem::take(&mut plan.steps).into_iter().enumerate() {
         if at == 0 || chance.per_mille(150) {
-            let blow = (pick(&mut chance, &PHASES), pick(&mut chance, &BLOWS));
-            let action = Action::Drill {
-                kind: pick(&mut chance, &Kind::ALL),
-                site: 1 + chance.below(NODES),
-                hold_ms: chance.between(1_000, HOLD_MS_MAX),
-                blow: chance.per_mille(800).then_some(blow),
-                node: 1 + chance.below(NODES),
-            };
-            plan.steps.push(Step { after: 1_000, action });
+            plan.steps.push(drill(&mut chance));
         }
         if !matches!(step.action, Action::Site { .. }) {
             plan.steps.push(step);
         }
     }
     plan
+}
+
+pub(super) fn drill(chance: &mut Chance) -> Step {
+    let blow = (pick(chance, &PHASES), pick(chance, &BLOWS));
+    let action = Action::Drill {
+        kind: pick(chance, &Kind::ALL),
+        site: 1 + chance.below(NODES),
+        hold_ms: chance.between(1_000, HOLD_MS_MAX),
+        blow: chance.per_mille(800).then_some(blow),
+        node: 1 + chance.below(NODES),
+    };
+    Step { after: 1_000, action }
 }
 
 /// Asks a node to begin a drill, unless one runs.

@@ -176,32 +176,41 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
         action: Action::Call { who: (*who).to_owned(), number: NUMBER.to_owned(), node },
     });
     for step in std::mem::replace(&mut plan.steps, first.collect()) {
-        if chance.per_mille(120) {
-            plan.steps.extend(call_that_is_struck(&mut chance, callers));
-        }
-        for _ in 0..chance.below(3) {
-            let (node, after) = (1 + chance.below(NODES), chance.below(1_500));
-            let who = pick(&mut chance, callers).to_owned();
-            let action = match chance.below(40) {
-                0..=5 => Action::Call { who, number: NUMBER.to_owned(), node },
-                6 | 7 => Action::HangUp { who },
-                8 if is_maintained => {
-                    Action::RelayStop { relay: node, back_after: chance.between(10, 6_000) }
-                }
-                9 if is_maintained => {
-                    plan.steps.push(Step {
-                        after,
-                        action: Action::Drain { node, drains: true, by: node },
-                    });
-                    Action::Drain { node, drains: false, by: node }
-                }
-                _ => Action::Flow { what: happening(&mut chance) },
-            };
-            plan.steps.push(Step { after, action });
-        }
+        plan.steps.extend(
+            deeds(&mut chance, callers)
+                .into_iter()
+                .filter(|step| is_maintained || !is_maintenance(step)),
+        );
         plan.steps.push(step);
     }
     plan
+}
+
+const fn is_maintenance(step: &Step) -> bool {
+    matches!(step.action, Action::RelayStop { .. } | Action::Drain { .. })
+}
+
+pub(super) fn deeds(chance: &mut Chance, callers: &[&str]) -> Vec<Step> {
+    let mut steps = Vec::new();
+    if chance.per_mille(120) {
+        steps.extend(call_that_is_struck(chance, callers));
+    }
+    for _ in 0..chance.below(3) {
+        let (node, after) = (1 + chance.below(NODES), chance.below(1_500));
+        let who = pick(chance, callers).to_owned();
+        let action = match chance.below(40) {
+            0..=5 => Action::Call { who, number: NUMBER.to_owned(), node },
+            6 | 7 => Action::HangUp { who },
+            8 => Action::RelayStop { relay: node, back_after: chance.between(10, 6_000) },
+            9 => {
+                steps.push(Step { after, action: Action::Drain { node, drains: true, by: node } });
+                Action::Drain { node, drains: false, by: node }
+            }
+            _ => Action::Flow { what: happening(chance) },
+        };
+        steps.push(Step { after, action });
+    }
+    steps
 }
 
 /// Faults at random times seldom find somebody amid their digits.

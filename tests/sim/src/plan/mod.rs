@@ -15,6 +15,7 @@ mod perform;
 pub mod run;
 mod settle;
 pub mod shrink;
+pub mod swarm;
 pub mod trunks;
 
 use serde::{Deserialize, Serialize};
@@ -65,7 +66,8 @@ impl Plan {
             encryption::FIRST_SEED..oversight::FIRST_SEED => encryption::add_to(plan),
             oversight::FIRST_SEED..calling::FIRST_SEED => oversight::add_to(plan),
             calling::FIRST_SEED..alone::FIRST_SEED => calling::add_to(plan),
-            alone::FIRST_SEED.. => alone::add_to(plan),
+            alone::FIRST_SEED..swarm::FIRST_SEED => alone::add_to(plan),
+            swarm::FIRST_SEED.. => swarm::add_to(plan),
         }
     }
 

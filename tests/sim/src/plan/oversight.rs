@@ -105,7 +105,7 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
 }
 
 /// Deeds in one conversation. A pause is hardest to keep while its call moves, so those two come together.
-fn deeds(chance: &mut Chance) -> Vec<Step> {
+pub(super) fn deeds(chance: &mut Chance) -> Vec<Step> {
     let (which, node, back_after) =
         (chance.below(4), 1 + chance.below(NODES), chance.between(10, 4_000));
     let by = chance.per_mille(500).then_some(node);
@@ -207,10 +207,11 @@ pub(super) fn pauses_work(world: &mut World) -> bool {
 
 /// A contact that talks, and its agent's place in [`AGENTS`].
 fn conversation(world: &World, which: u64) -> Option<(ContactId, usize)> {
-    let talking = world.log.machine.queue().contacts().iter().filter_map(|contact| {
-        let ContactState::Connected { agent, .. } = contact.state else { return None };
-        Some((contact.id, AGENTS.iter().position(|who| world.agent_id(who) == agent)?))
-    });
+    let talking =
+        world.sides().flat_map(|side| side.queue().contacts().iter()).filter_map(|contact| {
+            let ContactState::Connected { agent, .. } = contact.state else { return None };
+            Some((contact.id, AGENTS.iter().position(|who| world.agent_id(who) == agent)?))
+        });
     let talking: Vec<_> = talking.collect();
     talking.get(which as usize % talking.len().max(1)).copied()
 }
@@ -233,7 +234,8 @@ fn supervise(
     ask: SupervisorRequest,
     node: Option<u64>,
 ) -> Option<()> {
-    let there = world.log.machine.observers_of(contact).next().map(|row| row.agent);
+    let there =
+        world.sides().flat_map(|side| side.observers_of(contact)).next().map(|row| row.agent);
     let there = AGENTS.into_iter().find(|who| Some(world.agent_id(who)) == there);
     match (node, there) {
         (Some(node), _) => {

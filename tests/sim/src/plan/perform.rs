@@ -14,7 +14,7 @@ use crate::world::{
     World,
     log::{TENANT, name},
     relay_of,
-    ua::{OnCancel, Plan as PhonePlan, Reaction, Respond},
+    ua::{Body, OnCancel, Plan as PhonePlan, Reaction, Respond},
 };
 
 /// Applications wait so long for an answer, in ms.
@@ -148,9 +148,10 @@ fn call(world: &mut World, who: &str, number: &str, node: u64) -> bool {
         return false;
     }
     let udp = world.nodes[&node].udp;
+    let data = world.carrier.as_ref().map(|_| ("User-to-User", "56a3;encoding=hex".to_owned()));
     let ua = world.ua(who);
     (ua.proxy, ua.behind) = (udp, ua.behind.and(Some(udp)));
-    ua.invite(number);
+    ua.invite_with(number, data.as_slice(), Body::Sdp);
     true
 }
 

@@ -25,6 +25,7 @@ use crate::world::{
     drills::Blow,
     log::{TENANT, name},
     net::Net,
+    pairs::Feature,
     ua::Call,
 };
 
@@ -58,6 +59,9 @@ pub struct Report {
     /// What has happened to recorded, supervised and outgoing calls, and to lone sites.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub overseen: BTreeSet<&'static str>,
+    /// The features that have met in one call or one fault.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub pairs: BTreeSet<(Feature, Feature)>,
     /// Virtual time, in ms.
     pub virtual_ms: u64,
     /// Of everything that happened, in order.
@@ -125,6 +129,9 @@ fn play(world: &mut World, plan: &Plan) {
         }
         let done = perform::perform(world, &step.action);
         world.trace.acted(done, step.action.is_fault());
+        if done && step.action.is_fault() {
+            world.checks.meetings.fault_strikes();
+        }
     }
     if settle::settle(world, &plan.features) {
         close_books(world, plan);
@@ -150,6 +157,7 @@ fn report(seed: u64, world: &World) -> Report {
         blows: world.drills.dealt.clone(),
         overseen: &(&world.checks.oversight.reached | &world.checks.calling.reached)
             | &world.checks.alone.reached,
+        pairs: world.checks.meetings.pairs(),
         virtual_ms: at,
         digest: trace.digest(),
         state: if violations.is_empty() { String::new() } else { world.describe() },
@@ -168,6 +176,7 @@ fn build(seed: u64, features: &Features) -> World {
     }
     .with_queue();
     world.on_violation = OnViolation::Record;
+    world.stores_voicemail = features.stores_voicemail;
     world.put_queue(QueueSpec {
         wrap_up: Millis(features.wrap_up_ms),
         ring: Millis(features.ring_ms),
@@ -245,7 +254,7 @@ fn close_books(world: &mut World, plan: &Plan) {
         count_contacts(world, plan, answered);
     } else {
         let mut wrong = judge::history(world, answered as usize);
-        if !plan.features.conversations {
+        if !plan.features.conversations && !plan.features.flows {
             wrong.extend(judge::figures(world));
         }
         world.checks.violations.extend(wrong);

@@ -240,6 +240,10 @@ fn serve(world: &mut World, features: &Features) -> bool {
                 .chain(in_steps.map(|it| format!("{} is {:?}", it.contact, it.state)))
                 .collect::<Vec<_>>()
         };
+        if features.calling && (features.flows || features.carrier.is_some()) {
+            // Callbacks and the trunk's test need room under the limit of outside calls.
+            world.ua(OUTSIDE).hang_up();
+        }
         if !hear_messages(world) || !world.checks.violations.is_empty() {
             return false;
         }
@@ -306,7 +310,7 @@ fn end_all(world: &mut World, features: &Features) -> bool {
         // Calls between agents have no caller who could end them.
         AGENTS.iter().for_each(|agent| world.ua(agent).hang_up());
     }
-    if features.flows || features.calling {
+    if features.flows || features.calling || features.carrier.is_some() {
         // It stands for the callers who were called back, too.
         world.ua(OUTSIDE).hang_up();
     }

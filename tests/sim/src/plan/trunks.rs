@@ -39,13 +39,24 @@ const OVER_WITHIN: u64 = 900_000;
 
 /// Adds a carrier, and calls that go out through it, to a plan with flows.
 pub(super) fn add_to(plan: Plan) -> Plan {
-    use {Proxy::*, Registrar::*};
     let mut plan = flows::add_to(plan);
     let mut chance = Chance::new(plan.seed.rotate_left(29));
-    plan.features.carrier = Some(Manners {
-        registrar: pick(&mut chance, &[Plain, AllowsOne, Rewrites, Slow, Stumbles]),
+    plan.features.carrier = Some(manners(&mut chance));
+    for step in std::mem::take(&mut plan.steps) {
+        if chance.per_mille(100) {
+            plan.steps.push(forwarded_call(&mut chance, &CALLERS[..plan.features.callers]));
+        }
+        plan.steps.push(step);
+    }
+    plan
+}
+
+pub(super) fn manners(chance: &mut Chance) -> Manners {
+    use {Proxy::*, Registrar::*};
+    Manners {
+        registrar: pick(chance, &[Plain, AllowsOne, Rewrites, Slow, Stumbles]),
         calls: pick(
-            &mut chance,
+            chance,
             &[
                 Challenges,
                 WantsLongerSession,
@@ -56,17 +67,13 @@ pub(super) fn add_to(plan: Plan) -> Plan {
                 AnswersEarly,
             ],
         ),
-    });
-    for step in std::mem::take(&mut plan.steps) {
-        if chance.per_mille(100) {
-            let who = pick(&mut chance, &CALLERS[..plan.features.callers]).to_owned();
-            let action =
-                Action::Call { who, number: FORWARDED.to_owned(), node: 1 + chance.below(NODES) };
-            plan.steps.push(Step { after: chance.below(500), action });
-        }
-        plan.steps.push(step);
     }
-    plan
+}
+
+pub(super) fn forwarded_call(chance: &mut Chance, callers: &[&str]) -> Step {
+    let who = pick(chance, callers).to_owned();
+    let action = Action::Call { who, number: FORWARDED.to_owned(), node: 1 + chance.below(NODES) };
+    Step { after: chance.below(500), action }
 }
 
 pub(super) fn build(world: &mut World, manners: Manners) {

@@ -156,7 +156,7 @@ impl World {
     /// The caller's leg of the call that this user agent has.
     pub fn caller_leg(&self, caller: &str) -> Option<&Leg> {
         let call = self.see(caller).calls.last()?;
-        self.log.machine.legs().iter().find(|leg| {
+        self.sides().flat_map(|side| side.legs().iter()).find(|leg| {
             leg.dialog().is_some_and(|dialog| dialog.call_id == call.call_id)
                 && leg.role == LegRole::Caller
         })

@@ -19,6 +19,7 @@
 //! | recordings lack nothing (V1) and have nothing of a pause (V2); supervisors are heard as they chose | [`oversight`] |
 //! | no barred number is called (S4), no call is dialled twice, limits hold | [`calling`] |
 //! | no caller is served by both sides of a partition (I1), and a merge counts each contact once (I2) | [`super::alone::judge`] |
+//! | an emergency call needs neither log nor lease (S5) | [`super::emergency`] |
 //! | all is released when all is over | [`at_rest`] |
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,6 +65,9 @@ pub struct Checks {
     pub calling: calling::Judge,
     /// The judges of sites that serve alone.
     pub alone: super::alone::judge::Judge,
+    pub(super) emergencies: Vec<super::emergency::Dialled>,
+    /// Which features have met.
+    pub meetings: super::pairs::Meetings,
     /// What broke, in the words of its check.
     pub violations: Vec<String>,
     /// Until when each life may originate.
@@ -191,6 +195,9 @@ fn judge_request(
         wrong.extend(leg.and_then(|leg| super::alone::judge::sent_alone(world, leg, &method)));
     }
     wrong.extend(calling::sent(msg));
+    if !again && calling::is_of_an_emergency(world, msg) {
+        super::emergency::sent(world, node, msg);
+    }
     if method == "ACK"
         || again
         || world.lone(node).is_some()

@@ -1,9 +1,15 @@
 //! Call flows in the world: their settings, callers who type, the program that is asked, and what a caller has heard.
 
-use std::collections::BTreeMap;
+use std::{cmp::Ordering, collections::BTreeMap};
 
-use tandem_callcontrol::io::{Input, Secrets, Ticket};
-use tandem_cluster::{command::Command, ids::LegId, playing::Question, visit::Visit};
+use tandem_callcontrol::io::{Input, NoOutcome, Secrets, Ticket};
+use tandem_cluster::{
+    command::{Command, Outcome, Reply},
+    ids::LegId,
+    playing::Question,
+    recording::StoredPart,
+    visit::{Visit, VisitEvent},
+};
 use tandem_flow::{
     first_set,
     play::{Piece, SoundId},
@@ -159,6 +165,23 @@ impl World {
         self.checks.visits.pressed(leg, key, reached);
     }
 
+    /// Takes a voicemail's audio out of a command. Returns the command's result if it must not be proposed.
+    pub(super) fn store_voicemail(
+        &self,
+        node: u64,
+        command: &mut Command,
+    ) -> Option<Result<Outcome, NoOutcome>> {
+        let Command::LegVisits(report) = command else { return None };
+        let VisitEvent::Recorded(audio) = &report.fact.news else { return None };
+        let part = self.nodes[&node].process.as_ref()?.machine().next_message_part(report.leg)?;
+        report.fact.news = VisitEvent::Stored(StoredPart::of(audio));
+        match report.fact.so_far.reports.cmp(&part.report) {
+            Ordering::Less => Some(Ok(Ok(Reply::Done))),
+            Ordering::Greater => Some(Err(NoOutcome::NotDone)),
+            Ordering::Equal => None,
+        }
+    }
+
     /// A node asks the program, and gives up after the question's time.
     pub(super) fn ask_program(
         &mut self,
@@ -176,7 +199,8 @@ impl World {
 
     /// The visit of a caller who is on the line.
     pub fn visit_of(&self, caller: &str) -> Option<&Visit> {
-        self.log.machine.visits().get(&self.caller_leg(caller)?.contact)
+        let contact = self.caller_leg(caller)?.contact;
+        self.sides().find_map(|side| side.visits().get(&contact))
     }
 
     /// The sounds of all playings that began for a leg, in order, with spaces between them. See [`sound_name`].

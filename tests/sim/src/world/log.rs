@@ -7,6 +7,7 @@ use std::{
 };
 
 use tandem_cluster::{
+    alone::MergeCommand,
     binding::PhoneTarget,
     command::{
         AdmitNode, Batch, Command, Envelope, LegFact, Outcome, PutBinding, RegisterNode,
@@ -47,6 +48,8 @@ pub struct Log {
     pub reports: Vec<LegFact<VisitReport>>,
     /// True when that entry has a step of a merge.
     pub merges: bool,
+    /// The node whose calls the last entry has brought, if it has done nothing else.
+    pub calls_of: Option<u64>,
     /// Entries from the first one, and the digest of the machine behind each (R7).
     entries: Vec<(Option<Rc<[u8]>>, Digest)>,
     /// Next sequence of each life.
@@ -64,6 +67,7 @@ impl Log {
             index: 0,
             reports: Vec::new(),
             merges: false,
+            calls_of: None,
             entries: Vec::new(),
             sequences: BTreeMap::new(),
             pending: BTreeMap::new(),
@@ -95,6 +99,14 @@ impl Log {
         };
         self.reports = envelopes.iter().filter_map(report).collect();
         self.merges = envelopes.iter().any(|it| matches!(it.command, Command::Merge(_)));
+        self.calls_of = match &envelopes[..] {
+            [Envelope { node, command: Command::Merge(step), .. }]
+                if matches!(**step, MergeCommand::Live { .. }) =>
+            {
+                Some(node.0)
+            }
+            _ => None,
+        };
         let machine_version = MACHINE_VERSION;
         let batch = Batch { machine_version, group: GROUP, time, envelopes };
         let bytes: Rc<[u8]> = batch.encode().expect("a batch encodes").into();

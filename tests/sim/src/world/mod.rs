@@ -13,6 +13,7 @@ pub mod checks;
 pub mod clock;
 pub mod conversations;
 pub mod drills;
+pub mod emergency;
 pub mod flows;
 mod follow;
 pub mod group;
@@ -22,6 +23,7 @@ mod media;
 pub mod net;
 pub mod node;
 pub mod oversight;
+pub mod pairs;
 pub mod playing;
 pub mod relays;
 pub mod replica;
@@ -306,6 +308,8 @@ pub struct World {
     pub drills: drills::Drills,
     /// What is to befall the next merge, so many ms after its copy has closed.
     pub blow_for_merge: Option<(u64, alone::Blow)>,
+    /// Voicemail goes to stores that never fail, and the log gets only its length.
+    pub stores_voicemail: bool,
     /// What flows ask.
     pub program: flows::Program,
     /// Relays, in the order of their nodes.
@@ -388,6 +392,7 @@ impl World {
             names: BTreeMap::new(),
             drills: drills::Drills::default(),
             blow_for_merge: None,
+            stores_voicemail: false,
             program: flows::Program::default(),
             relays: Vec::new(),
             checks: Checks::default(),
@@ -601,6 +606,7 @@ impl World {
             Ev::Media => {
                 self.media_tick();
                 visits::in_time(self);
+                pairs::look(self);
             }
             Ev::Key { ua, call, key } => self.key_is_pressed(ua, call, key),
             Ev::Playing { relay, leg } => self.play_on(relay, leg),
@@ -612,6 +618,7 @@ impl World {
                 self.play_drills();
                 self.play_alone();
                 oversight::at_any_time(self);
+                emergency::at_any_time(self);
             }
         }
     }

@@ -73,6 +73,8 @@ pub struct Process {
     pub epoch: Option<Epoch>,
     /// True while it stands still.
     pub frozen: bool,
+    /// True once it has given its lease up, to stop in order.
+    pub is_stopping: bool,
     /// What waits at the door of a frozen one.
     pub waiting: VecDeque<NodeInput>,
     /// Its copy of the replicated machine.
@@ -195,6 +197,7 @@ impl Process {
             control: CallControl::new(settings, prng),
             epoch: None,
             frozen: false,
+            is_stopping: false,
             waiting: VecDeque::new(),
             replica,
             granted: None,
@@ -222,7 +225,7 @@ impl Process {
             NodeInput::Plain(input) => vec![input],
             NodeInput::Timeout => vec![Input::Timeout],
             NodeInput::Lease { epoch, until, sleeps } => {
-                let counts = sleeps == self.sleeps;
+                let counts = sleeps == self.sleeps && !self.is_stopping;
                 self.lease = self.lease.max(counts.then_some((epoch, until)));
                 (counts && self.lone.is_none())
                     .then_some(Input::Lease { epoch, until })

@@ -13,15 +13,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use tandem_callcontrol::io::{OversightSpec, Peer, Source};
 use tandem_cluster::{
     conversation::Stage,
-    ids::{ContactId, LegId},
+    ids::{ContactId, LegId, Ordinal},
     leg::{Leg, LegPhase, LegRole, MediaDirection},
     machine::Machine,
+    outgoing::CallKind,
     oversight::{Mode, Observer, Oversight},
     recording::Recording,
     visit::{Visit, VisitState},
 };
 use tandem_flow::trail::Mark;
-use tandem_routing::entity::{Channel, ContactState, NotReadyReason, WorkState};
+use tandem_routing::{
+    entity::{Channel, ContactState, NotReadyReason, WorkState},
+    time::ClusterTime,
+};
 
 use super::{
     World,
@@ -40,6 +44,12 @@ pub struct Judge {
     pub records_all: bool,
     /// Each supervisor's leg, with the mode in which most people could hear it so far.
     widest: BTreeMap<LegId, Mode>,
+    /// The supervisors who have taken their call over. The other side of a cut may not know that.
+    agents: BTreeSet<LegId>,
+    /// The pauses of each lone site and of the cluster, by their calls and beginnings.
+    pauses: BTreeMap<Option<Ordinal>, BTreeSet<(ContactId, ClusterTime)>>,
+    /// Those that a side has ended. The other side may not know that.
+    resumed: BTreeSet<(ContactId, ClusterTime)>,
     /// What the run has reached, so that a test can tell that the judges had work.
     pub reached: BTreeSet<&'static str>,
 }
@@ -84,14 +94,29 @@ impl Judge {
     /// What holds after every entry of the log.
     pub(super) fn after_entry(&mut self, machine: &Machine) -> Vec<String> {
         let mut wrong = self.recordings(machine);
-        for Observer { leg, mode, .. } in observers(machine) {
+        let pauses: BTreeSet<_> = machine
+            .oversights()
+            .iter()
+            .filter_map(|row| Some((row.contact, row.pause?.since)))
+            .collect();
+        let before = self
+            .pauses
+            .insert(machine.stint().map(|stint| stint.id), pauses.clone())
+            .unwrap_or_default();
+        self.resumed.extend(before.difference(&pauses));
+        for Observer { leg, mode, .. } in
+            observers(machine).filter(|row| !self.agents.contains(&row.leg))
+        {
             let widest = self.widest.entry(*leg).or_insert(*mode);
             if *widest != Mode::Join && *mode != Mode::Listen {
                 *widest = *mode;
             }
         }
         for leg in machine.legs().iter().filter(|leg| matches!(leg.role, LegRole::Agent { .. })) {
-            self.reached.extend(self.widest.remove(&leg.id).map(|_| "take-over"));
+            if self.widest.remove(&leg.id).is_some() {
+                self.agents.insert(leg.id);
+                self.reached.insert("take-over");
+            }
         }
         for agent in machine.queue().agents().iter() {
             if let WorkState::Paused { why: NotReadyReason::Code(code), .. } = &agent.work
@@ -109,7 +134,9 @@ impl Judge {
         for contact in machine.queue().contacts().iter().filter(|row| row.channel == Channel::Voice)
         {
             let (id, is_recorded) = (contact.id, running(machine, contact.id).is_some());
-            let talks = matches!(contact.state, ContactState::Connected { .. });
+            let talks = matches!(contact.state, ContactState::Connected { .. })
+                // Calls between agents are never recorded.
+                && machine.outgoing().get(&id).is_none_or(|row| row.about.kind != CallKind::Internal);
             if has_declined(machine, id) {
                 self.reached.insert("declined");
                 wrong.extend(is_recorded.then(|| format!("declined: {id} is recorded")));
@@ -189,8 +216,9 @@ pub(super) fn at_any_time(world: &mut World) {
     for from in places(world) {
         let Some(mode) = widest.get(&from.leg()) else { continue };
         for to in places(world).filter(|to| from.reaches(*to)) {
-            let is_caller =
-                machine.legs().get(&to.leg()).is_some_and(|leg| leg.role == LegRole::Caller);
+            let is_caller = world.sides().any(|side| {
+                side.legs().get(&to.leg()).is_some_and(|leg| leg.role == LegRole::Caller)
+            });
             match (mode, is_caller) {
                 (Mode::Listen, _) | (Mode::Whisper, true) => {
                     wrong.push(format!(
@@ -204,21 +232,35 @@ pub(super) fn at_any_time(world: &mut World) {
             }
         }
     }
-    for row in machine.oversights().iter().filter(|row| row.pause.is_some_and(|it| it.is_confirmed))
-    {
-        reached.push("pause");
-        wrong.extend(in_a_pause(world, row));
+    let is_paused = |row: &&Oversight| {
+        row.pause.is_some_and(|pause| {
+            pause.is_confirmed
+                && !world.checks.oversight.resumed.contains(&(row.contact, pause.since))
+        })
+    };
+    for side in world.sides() {
+        for row in side.oversights().iter().filter(is_paused) {
+            reached.push("pause");
+            wrong.extend(in_a_pause(world, side, row));
+        }
     }
     reached.extend(machine.oversights().iter().any(|row| row.collects).then_some("collect"));
     world.checks.violations.append(&mut wrong);
     world.checks.oversight.reached.extend(reached);
 }
 
-fn in_a_pause(world: &World, Oversight { contact, .. }: &Oversight) -> Option<String> {
-    let (machine, caller) = (&world.log.machine, callers_leg(&world.log.machine, *contact)?.id);
+fn in_a_pause(
+    world: &World,
+    machine: &Machine,
+    Oversight { contact, .. }: &Oversight,
+) -> Option<String> {
+    let caller = callers_leg(machine, *contact)?.id;
     places(world).filter(|place| place.leg() == caller).find_map(|own| {
-        let is_supervised =
-            places(world).any(|to| is_supervisors(machine, to.leg()) && own.reaches(to));
+        let is_supervised = places(world).any(|to| {
+            is_supervisors(machine, to.leg())
+                && !world.checks.oversight.agents.contains(&to.leg())
+                && own.reaches(to)
+        });
         let hears_others =
             places(world).any(|from| from.reaches(own) && from.hears_its_phone(world));
         let is_stored = running(machine, *contact)

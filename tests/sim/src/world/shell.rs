@@ -45,6 +45,20 @@ impl World {
         self.kill_node(node, witness, how);
     }
 
+    /// A node tells the log that it stops, and ends when it has applied that, or has waited long enough.
+    pub fn stop_node(&mut self, node: u64) {
+        const STOP_WITHIN_MS: u64 = 2_000;
+        let Some(process) = self.node_mut(node).process.as_mut() else { return };
+        process.is_stopping = true;
+        let number = process.number;
+        self.input(node, number, NodeInput::Plain(Input::Slept));
+        self.ask_cluster(node, Command::StopNode, STOP_WITHIN_MS);
+        self.run_until(STOP_WITHIN_MS, |world| {
+            world.nodes[&node].process.as_ref().is_none_or(|process| process.epoch.is_none())
+        });
+        self.crash_node(node, false);
+    }
+
     /// A node's host loses power: nobody attests it, and what was not synced is gone.
     pub fn cut_power(&mut self, node: u64) {
         self.kill_node(node, false, Death::Power);
@@ -281,9 +295,14 @@ impl World {
         node: u64,
         process: u64,
         ticket: tandem_callcontrol::io::Ticket,
-        command: Command,
+        mut command: Command,
         within: Duration,
     ) -> Option<Input> {
+        if self.stores_voicemail
+            && let Some(result) = self.store_voicemail(node, &mut command)
+        {
+            return Some(Input::Proposed { ticket, result });
+        }
         let command = self.ask_copy(node, Asker::Control(ticket), command)?;
         let within = u64::try_from(within.as_millis()).unwrap_or(u64::MAX);
         if self.propose_as(node, process, Asker::Control(ticket), command, within).is_some() {

@@ -180,6 +180,16 @@ fn differences(place: &str, recorded: &Value, found: &Value, compare: Compare) -
                 None => vec![format!("{place}/{key} is missing")],
             })
             .collect(),
+        // `whoami` also lists the calls that the API has gained.
+        (Value::Array(calls), Value::Array(found), _)
+            if place.ends_with("/calls") && calls.iter().all(Value::is_string) =>
+        {
+            calls
+                .iter()
+                .filter(|call| !found.contains(call))
+                .map(|call| format!("{place} lacks {call}"))
+                .collect()
+        }
         (Value::Array(rows), Value::Array(found), Compare::Values) if rows.len() == found.len() => {
             let pairs = rows.iter().zip(found);
             pairs.flat_map(|(row, found)| differences(place, row, found, compare)).collect()

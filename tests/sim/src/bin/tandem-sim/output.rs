@@ -1,9 +1,9 @@
 //! What many runs came to, for people and for programs.
 
-use std::{io, io::Write, time::Duration};
+use std::{collections::BTreeMap, io, io::Write, time::Duration};
 
 use serde::Serialize;
-use tandem_sim::plan::Report;
+use tandem_sim::{plan::Report, world::pairs::Feature};
 
 use super::Format;
 
@@ -27,6 +27,8 @@ pub(super) struct Totals {
     /// Sum of the runs' digests: the order in which threads finish does not matter.
     pub(super) digest: u64,
     pub(super) failures: Vec<Report>,
+    /// In how many runs two features have met.
+    pairs: BTreeMap<Feature, BTreeMap<Feature, u64>>,
     #[serde(skip)]
     virtual_ms: u64,
 }
@@ -42,6 +44,9 @@ impl Totals {
         self.conversations += report.conversations;
         self.virtual_ms += report.virtual_ms;
         self.digest = self.digest.wrapping_add(report.digest);
+        for (one, other) in &report.pairs {
+            *self.pairs.entry(*one).or_default().entry(*other).or_default() += 1;
+        }
         if !report.is_clean() {
             self.failed += 1;
             let (seed, what) = (report.seed, report.violations.join("; "));
@@ -86,7 +91,20 @@ impl Totals {
         writeln!(out, "virtual time   {} s", self.virtual_s)?;
         writeln!(out, "took           {:.1} s", self.seconds)?;
         writeln!(out, "events/s       {:.0}", self.events_per_second)?;
-        writeln!(out, "digest         {:016x}", self.digest)
+        writeln!(out, "digest         {:016x}", self.digest)?;
+        self.print_pairs(&mut out)
+    }
+
+    fn print_pairs(&self, out: &mut impl Write) -> io::Result<()> {
+        writeln!(out, "\nRuns in which two features met in one call or one fault:")?;
+        for (at, other) in Feature::ALL.iter().enumerate() {
+            for one in &Feature::ALL[..at] {
+                let runs = self.pairs.get(one).and_then(|met| met.get(other));
+                write!(out, "{:<7}", runs.unwrap_or(&0))?;
+            }
+            writeln!(out, "{other:?}")?;
+        }
+        Ok(())
     }
 }
 

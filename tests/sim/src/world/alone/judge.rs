@@ -21,7 +21,8 @@ use tandem_routing::{
     time::ClusterTime,
 };
 
-use crate::world::{World, text::Sdp, ua::State};
+use super::tables;
+use crate::world::{World, conversations, text::Sdp, ua::State};
 
 /// For how long a side may go on offering a caller whose audio has left it, in ms. It takes a relay two seconds to say so,
 /// and a node may stand still meanwhile.
@@ -46,6 +47,8 @@ pub struct Judge {
     copies: BTreeMap<u64, (crate::judge::Judge, Digest)>,
     /// The side that has begun each contact: a node, or else the cluster.
     begun: BTreeMap<ContactId, Option<u64>>,
+    /// Callers who have had their id in a flow. Each side that has them may put them into a queue.
+    in_flows: BTreeSet<ContactId>,
     /// When the contacts that only a copy has had came.
     arrivals: BTreeMap<ContactId, ClusterTime>,
     history: BTreeMap<ContactId, EndedContact>,
@@ -71,15 +74,23 @@ impl Judge {
         self.copies.remove(&node);
     }
 
-    fn note_begun(&mut self, side: Option<u64>, events: &[Event]) -> Vec<String> {
+    fn note_begun(
+        &mut self,
+        side: Option<u64>,
+        machine: &Machine,
+        events: &[Event],
+    ) -> Vec<String> {
         let mut wrong = Vec::new();
         for event in events {
             if let Event::ContactEnqueued(id) | Event::ContactPlaced(id) = event
                 && *self.begun.entry(*id).or_insert(side) != side
+                && !self.in_flows.contains(id)
             {
                 wrong.push(format!("I2: two sides have given out the id {id}"));
             }
         }
+        let visits = machine.visits().iter().map(|visit| visit.contact);
+        self.in_flows.extend(visits.filter(|id| !machine.queue().contacts().contains(id)));
         wrong
     }
 }
@@ -98,8 +109,13 @@ pub(super) fn at_any_time(world: &mut World) {
 pub(super) fn after_lone_entry(world: &mut World, node: u64, kind: Kind, applied: &Applied) {
     let Some(copy) = world.nodes[&node].process.as_ref().map(|it| it.machine()) else { return };
     let mut wrong = offers_to_others(world, copy, &applied.events);
+    wrong.extend(tables::changed_alone(applied));
+    wrong.extend(conversations::after_entry(copy, true));
+    wrong.extend(world.checks.oversight.after_entry(copy));
+    wrong.extend(world.checks.calling.after_entry(copy));
+    wrong.extend(world.checks.visits.after_lone_entry(copy));
     let judge = &mut world.checks.alone;
-    wrong.extend(judge.note_begun(Some(node), &applied.events));
+    wrong.extend(judge.note_begun(Some(node), copy, &applied.events));
     for effect in &applied.effects {
         if let Effect::Bug { message, .. } = effect {
             wrong.push(format!("the copy panicked: {message}"));
@@ -137,9 +153,12 @@ pub(in crate::world) fn after_entry(world: &mut World, applied: &Applied) {
         return;
     }
     let mut wrong = offers_to_others(world, machine, &applied.events);
+    wrong.extend(
+        world.log.calls_of.into_iter().flat_map(|node| tables::merged(world, node, applied)),
+    );
     wrong.extend(rings_at_a_lone_site(world, &applied.events));
     let judge = &mut world.checks.alone;
-    wrong.extend(judge.note_begun(None, &applied.events));
+    wrong.extend(judge.note_begun(None, machine, &applied.events));
     for row in
         applied.history.iter().filter(|row| row.key.get(2) == Some(&(TableTag::Contact as u8)))
     {
@@ -152,7 +171,9 @@ pub(in crate::world) fn after_entry(world: &mut World, applied: &Applied) {
         {
             judge.revived.push(ended);
         }
-        if judge.arrivals.remove(&contact.id).is_some_and(|arrival| arrival != contact.arrival) {
+        if judge.arrivals.remove(&contact.id).is_some_and(|arrival| arrival != contact.arrival)
+            && !applied.events.contains(&Event::ContactEnqueued(contact.id))
+        {
             wrong.push(format!("R11: {} has lost its place in the merge", contact.id));
         }
     }
@@ -216,9 +237,7 @@ fn other_sides_socket(world: &World, leg: &Leg) -> Option<SocketAddr> {
     let mut calls = world.uas.iter().flat_map(|ua| &ua.calls);
     let call = calls.find(|call| call.call_id == dialog.call_id && call.state == State::Up)?;
     let goes_to = call.peer_sdp.as_ref()?.socket();
-    let copies = world.nodes.keys().filter_map(|node| Some(&world.lone(*node)?.copy));
-    let mut theirs =
-        copies.chain([&world.log.machine]).filter_map(|side| socket_of(side.legs().get(&leg.id)?));
+    let mut theirs = world.sides().filter_map(|side| socket_of(side.legs().get(&leg.id)?));
     let last = world.checks.alone.pointed.get(&(call.call_id.clone(), ours));
     let is_long_gone = last.is_none_or(|at| at + NOTICED_WITHIN_MS < world.now);
     // A relay has one session for a leg, so another port of the same relay is only our own former one.
@@ -266,10 +285,17 @@ pub fn unmerged(world: &World) -> Vec<String> {
 /// I2 for the history, when all contacts are over.
 #[must_use]
 pub fn history(world: &World, answered_calls: usize) -> Vec<String> {
-    let Judge { begun, history, .. } = &world.checks.alone;
-    let lacking = begun.keys().filter(|id| !history.contains_key(id));
+    let Judge { begun, history, in_flows, .. } = &world.checks.alone;
+    // The side that has had the caller may have kept them out of the queue that the other has put them into.
+    let has_visit = |id| world.checks.visits.ended.iter().any(|row| row.visit.contact == id);
+    let lacking = begun
+        .keys()
+        .filter(|id| !(history.contains_key(id) || in_flows.contains(id) && has_visit(**id)));
     let mut wrong: Vec<_> = lacking.map(|id| format!("I2: {id} is not in the history")).collect();
-    if answered_calls > history.len() {
+    // A caller who leaves a flow has had no contact.
+    let visits =
+        world.checks.visits.ended.iter().filter(|row| !history.contains_key(&row.visit.contact));
+    if answered_calls > history.len() + visits.count() {
         wrong.push(format!(
             "I2: {answered_calls} callers were answered, and the history has {}",
             history.len()

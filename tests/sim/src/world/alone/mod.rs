@@ -3,6 +3,7 @@
 
 pub mod judge;
 mod merge;
+mod tables;
 
 use std::{collections::BTreeMap, convert::Infallible};
 
@@ -64,6 +65,12 @@ impl World {
     #[must_use]
     pub fn lone(&self, node: u64) -> Option<&Lone> {
         self.nodes.get(&node)?.process.as_ref()?.lone.as_ref()
+    }
+
+    /// The machines that decide: the copies of lone sites, and then the cluster's.
+    pub fn sides(&self) -> impl Iterator<Item = &Machine> {
+        let copies = self.nodes.keys().filter_map(|node| Some(&self.lone(*node)?.copy));
+        copies.chain([&self.log.machine])
     }
 
     fn lone_mut(&mut self, node: u64) -> Option<&mut Lone> {
@@ -128,6 +135,24 @@ impl World {
             );
         }
         Some(())
+    }
+
+    /// An operator tells a standby to serve alone now. `None` if it does not begin a stint.
+    pub fn serve_alone_now(&mut self, node: u64) -> Option<()> {
+        let process = self.nodes.get(&node)?.process.as_ref().filter(|process| !process.frozen)?;
+        if process.lone.is_some()
+            || self.has_lease(node)
+            || !process.replica.machine.is_standby(NodeId(node))
+        {
+            return None;
+        }
+        self.checks.alone.reached.insert("ordered");
+        // The operator accepts that both sides ring the site's agents.
+        self.checks
+            .alone
+            .moved
+            .extend(process.replica.machine.queue().agents().iter().map(|agent| agent.id));
+        self.begin_stint(node)
     }
 
     fn start_of(&self, node: u64, has_served: bool) -> Start {

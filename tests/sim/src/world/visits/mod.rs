@@ -14,7 +14,10 @@
 
 mod keys;
 
-use std::{collections::BTreeMap, convert::Infallible};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    convert::Infallible,
+};
 
 use tandem_cluster::{
     conversation::Stage,
@@ -60,6 +63,8 @@ pub struct Visits {
     pub secret_digits: &'static str,
     lines: BTreeMap<LegId, Line>,
     keys: BTreeMap<LegId, Keys>,
+    /// The callers whom a lone site has had. The log has not seen all their keys and playings.
+    served_alone: BTreeSet<LegId>,
 }
 
 /// A caller with a visit, as of the last entry.
@@ -89,6 +94,19 @@ pub fn is_in_step(visit: &Visit) -> bool {
 }
 
 impl Visits {
+    /// What holds after every entry of a lone site's copy.
+    pub(super) fn after_lone_entry(&mut self, copy: &Machine) -> Vec<String> {
+        let mut wrong = Vec::new();
+        for leg in copy.legs().iter().filter(|leg| leg.role == LegRole::Caller) {
+            self.served_alone.insert(leg.id);
+            let visit = copy.visits().get(&leg.contact).filter(|visit| visit.leg == leg.id);
+            let Some(visit) = visit.filter(|_| leg.phase == LegPhase::Active) else { continue };
+            wrong.extend(lost(copy, leg, Some(visit), Some(visit)));
+            wrong.extend(deadline(copy, visit).into_iter().chain(anew(visit)));
+        }
+        wrong
+    }
+
     pub(super) fn pressed(&mut self, leg: LegId, key: char, reached: Option<Reached>) {
         // Right behind a secret step, any digit may be taken for one of its own.
         let is_behind_secret = self.lines.get(&leg).is_some_and(|it| it.visit.may_type_secret);
@@ -111,8 +129,16 @@ pub(super) fn after_entry(world: &mut World, applied: &Applied) {
     }
     let mut before = std::mem::take(&mut seen.lines);
     for leg in machine.legs().iter().filter(|leg| leg.role == LegRole::Caller) {
-        let was = before.remove(&leg.id);
+        let mut was = before.remove(&leg.id);
         let visit = machine.visits().get(&leg.contact).filter(|it| it.leg == leg.id);
+        if world.log.merges && seen.served_alone.contains(&leg.id) {
+            // The visit may be the site's from now on.
+            was = visit.filter(|_| leg.phase == LegPhase::Active).map(|visit| Line {
+                visit: visit.clone(),
+                place_told: None,
+                well_since: world.now,
+            });
+        }
         wrong.extend(lost(machine, leg, was.as_ref().map(|it| &it.visit), visit));
         let Some(visit) = visit.filter(|_| leg.phase == LegPhase::Active) else { continue };
         let mut line =
@@ -120,7 +146,9 @@ pub(super) fn after_entry(world: &mut World, applied: &Applied) {
         let taken = world.log.reports.iter().filter(|it| it.leg == leg.id).map(|it| &it.fact);
         let mut taken =
             taken.filter(|it| it.so_far == visit.heard && line.visit.heard != it.so_far);
-        if let Some(keys) = seen.keys.get_mut(&leg.id) {
+        if let Some(keys) = seen.keys.get_mut(&leg.id)
+            && !seen.served_alone.contains(&leg.id)
+        {
             let relay = leg.media().map(|media| media.relay);
             let at = world.relays.iter().position(|it| Some(&it.record.id) == relay.as_ref());
             let session =
@@ -246,6 +274,11 @@ fn is_well(world: &World, id: LegId) -> bool {
         && (world.consensus.is_none() || world.leader().is_some())
         && world.nodes.keys().filter(|node| world.is_awake(**node)).count() >= 2
         && world.cuts.is_empty()
+        && world
+            .nodes
+            .keys()
+            .all(|other| world.reaches(node, *other) && world.reaches(*other, node))
+        && world.sides().all(|side| !side.is_alone() || !side.legs().contains(&id))
         && world.isolated.is_empty()
         && world.log_slow == 0
         && world.is_awake(node)
@@ -257,7 +290,8 @@ fn is_well(world: &World, id: LegId) -> bool {
 pub(super) fn begins(world: &World, leg: LegId, began: &super::playing::Began) -> Option<String> {
     let last = world.playings_of(leg).pop().filter(|it| it.session == began.session)?;
     let (was, is) = (last.play.serial, began.play.serial);
-    (is <= was).then(|| format!("playing: {leg} hears {is} after {was}"))
+    (is <= was && !world.checks.visits.served_alone.contains(&leg))
+        .then(|| format!("playing: {leg} hears {is} after {was}"))
 }
 
 /// Every sample of a part is its number, so the audio shows which parts it has.
@@ -269,6 +303,9 @@ fn message(world: &World, ended: &EndedVisit) -> Option<String> {
             .as_ref()
             .map(|_| format!("message: {contact} left none, and has one"));
     };
+    if world.stores_voicemail && ended.message.as_ref().is_some_and(|audio| audio.0.is_empty()) {
+        return None;
+    }
     let Some(audio) = ended.message.as_ref().filter(|audio| audio.length_ms() == length.0) else {
         return Some(format!("message: {contact} left {length}, and has {:?}", ended.message));
     };

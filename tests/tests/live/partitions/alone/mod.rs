@@ -393,3 +393,46 @@ async fn all_sites_alone() {
     check_digests(&center).await;
     center.close().await;
 }
+
+// Goal: a standby that was stopped in order at a closed site serves on an operator's order, and only then. The status names
+// that order, and the calls are merged.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_operator_says_serve_alone() {
+    let mut center = open_serving(&[LON], &[("amy", LON, "english")]).await;
+    let order = |center: &Center, node, site| {
+        said(&center.lab.tandem(&[node], &["site", "serve-alone", site, "--yes"]))
+    };
+    for (node, site, why) in [
+        (LON, "lon", "a majority answers"),
+        (FRA, "lon", "only lon"),
+        (FRA, "fra", "no standby"),
+        (LON, "oslo", "no site"),
+    ] {
+        let refusal = order(&center, node, site);
+        assert!(refusal.contains(why), "{refusal}");
+    }
+    let warned =
+        said(&center.lab.tandem(&[MIL], &["site", "set", "mil", "--when-cut-off", "serve"]));
+    assert!(warned.contains("--keep-conversations"), "{warned}");
+    center.run("site close lon");
+    center.lab.cluster.stop_site(LON).await.unwrap();
+    border(&center, LON, LinkState::Down);
+    center.lab.cluster.start_node(LON).unwrap();
+    let names_it = async || {
+        Ok(said(&center.lab.tandem(&[LON], &["cluster", "status"]))
+            .contains("site serve-alone lon"))
+    };
+    center.until_shows("the status names the order", true, names_it).await;
+    assert_eq!(stint(&center, LON).await.unwrap(), None);
+
+    let done = order(&center, LON, "lon");
+    assert!(done.contains("lon serves alone"), "{done}");
+    ready(&center, LON, "amy");
+    let caller = first_call(&mut center, LON, "english").await;
+    let talk = answers(&center, "amy", &caller).await;
+    border(&center, LON, LinkState::Up);
+    until_merged(&center, &ALL).await;
+    hang_up(&talk).await;
+    check_books(&center, &ALL).await;
+    center.close().await;
+}

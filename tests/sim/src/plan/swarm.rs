@@ -1,0 +1,109 @@
+//! Plans that draw each feature by itself, so that every two of them meet (swarm testing, Groce and others, ISSTA 2012).
+
+use super::{
+    AGENTS, Action, CALLERS, Plan, Step, alone, calling, conversations, drills, flows,
+    generate::pick,
+    oversight::{self, Rules},
+    trunks,
+};
+use crate::world::{calling::EMERGENCY_NUMBER, net::Chance, pairs::Feature};
+
+/// Seeds from here on give such plans.
+pub const FIRST_SEED: u64 = 800_000_000_000;
+
+/// Of the plain plan, to which each feature adds about as many.
+const STEPS_MAX: usize = 30;
+
+pub(super) fn add_to(mut plan: Plan) -> Plan {
+    let mut chance = Chance::new(plan.seed.rotate_left(23));
+    let drawn: Vec<Feature> = Feature::ALL.into_iter().filter(|_| chance.per_mille(500)).collect();
+    plan.steps.truncate(STEPS_MAX);
+    drawn.iter().for_each(|feature| prepare(*feature, &mut plan, &mut chance));
+    let (callers, plain) = (&CALLERS[..plan.features.callers], std::mem::take(&mut plan.steps));
+    let (plain_count, faults_per_mille) = (plain.len().max(1), pick(&mut chance, &[0, 300, 1_000]));
+    for step in plain {
+        plan.steps.push(step);
+        for feature in &drawn {
+            let mut steps = deeds(*feature, &mut chance, callers);
+            steps.retain(|step| {
+                *feature == Feature::Drill
+                    || !step.action.is_fault()
+                    || chance.per_mille(faults_per_mille)
+            });
+            plan.steps.append(&mut steps);
+        }
+    }
+    if drawn.contains(&Feature::LoneSite) {
+        let density = plan.steps.len().div_ceil(plain_count);
+        return alone::cut_off(plan, &mut chance, density);
+    }
+    plan
+}
+
+/// Gives the plan's world what a feature needs.
+fn prepare(feature: Feature, plan: &mut Plan, chance: &mut Chance) {
+    match feature {
+        Feature::Flow => {
+            plan.features.flows = true;
+            plan.features.stores_voicemail = chance.per_mille(500);
+            plan.features.need_last_release();
+        }
+        Feature::Encryption => {
+            plan.features.encrypted = true;
+            plan.features.need_last_release();
+        }
+        Feature::Transfer => conversations::equip(plan),
+        Feature::Trunk => {
+            conversations::equip(plan);
+            plan.features.carrier = Some(trunks::manners(chance));
+        }
+        Feature::Recording => {
+            conversations::equip(plan);
+            plan.features.recording = Some(Rules {
+                on_request: chance.per_mille(200),
+                has_notice: chance.per_mille(400),
+            });
+        }
+        Feature::Supervisor => {
+            conversations::equip(plan);
+            plan.features.recording.get_or_insert(Rules { on_request: true, has_notice: false });
+        }
+        Feature::Outgoing | Feature::Emergency => {
+            conversations::equip(plan);
+            plan.features.calling = true;
+        }
+        // A site that is still drained at the end must be a drill's.
+        Feature::Drill => plan.steps.retain(|step| !matches!(step.action, Action::Site { .. })),
+        // Sites are cut off last, and the plain plan has drawn the other two.
+        Feature::LoneSite | Feature::Upgrade | Feature::OneWayCut => {}
+    }
+}
+
+/// What a feature adds behind one plain step.
+fn deeds(feature: Feature, chance: &mut Chance, callers: &[&str]) -> Vec<Step> {
+    match feature {
+        Feature::Flow => flows::deeds(chance, callers),
+        Feature::Transfer if chance.per_mille(500) => conversations::wishes(chance),
+        Feature::Trunk if chance.per_mille(100) => vec![trunks::forwarded_call(chance, callers)],
+        Feature::Recording | Feature::Supervisor => {
+            let supervises = |step: &Step| {
+                matches!(
+                    step.action,
+                    Action::Oversee { deed: oversight::Deed::Supervise { .. }, .. }
+                )
+            };
+            let mut steps = oversight::deeds(chance);
+            steps.retain(|step| supervises(step) == (feature == Feature::Supervisor));
+            steps
+        }
+        Feature::Outgoing if chance.per_mille(300) => calling::deeds(chance),
+        Feature::Emergency if chance.per_mille(80) => {
+            let agent = chance.below(AGENTS.len() as u64) as usize;
+            let deed =
+                calling::Deed::Calls { agent, number: EMERGENCY_NUMBER.to_owned(), node: None };
+            vec![Step { after: chance.below(500), action: Action::Dial { deed } }]
+        }
+        Feature::Drill if chance.per_mille(150) => vec![drills::drill(chance)],
+        _ => Vec::new(),
+    }
+}

@@ -1,0 +1,86 @@
+//! Judges what a lone site and its merge do with the tables. It reads stored rows, so it knows a new table without being told.
+
+use std::collections::BTreeMap;
+
+use tandem_cluster::{
+    alone::Step,
+    ids::ContactId,
+    machine::{Applied, Machine},
+};
+use tandem_routing::{
+    entity::contact_bytes,
+    table::{Alone, TableTag, table_byte},
+};
+
+use crate::world::World;
+
+/// The merge gives these rows the cluster's numbers and owners.
+const REWRITTEN: [TableTag; 4] =
+    [TableTag::Leg, TableTag::Contest, TableTag::Contact, TableTag::Work];
+/// Group, table and tenant.
+const KEY_HEAD_BYTES: usize = 7;
+
+/// A copy changes no table that is declared as only read, because the merge would drop that.
+pub(super) fn changed_alone(applied: &Applied) -> Option<String> {
+    let row =
+        applied.changes.iter().find(|row| Machine::alone_rule(&row.key) == Some(Alone::Read))?;
+    Some(format!("tables: table {} is changed, and declared as read", table_byte(&row.key)?))
+}
+
+/// A call that has come through a merge with all its parties has the rows that it had at the site.
+pub(super) fn merged(world: &World, node: u64, applied: &Applied) -> Vec<String> {
+    let Some(lone) = world.lone(node).filter(|lone| lone.merge.has_closed()) else {
+        return Vec::new();
+    };
+    let (copy, cluster) = (&lone.copy, &world.log.machine);
+    let parties = |side: &Machine, call| {
+        let legs: Vec<_> =
+            side.legs_of(call).map(|leg| (leg.id, leg.phase.clone(), leg.owner.node)).collect();
+        (legs, side.queue().contacts().get(&call).map(|row| row.state))
+    };
+    let has_just_come = |call: &ContactId| {
+        applied.changes.iter().any(|row| {
+            table_byte(&row.key) == Some(TableTag::Contest as u8)
+                && row.key.ends_with(&contact_bytes(*call))
+        })
+    };
+    let calls =
+        cluster.contests().iter().filter(|row| row.step == Step::Merged).map(|row| row.contact);
+    let mut wrong = Vec::new();
+    for call in
+        calls.filter(has_just_come).filter(|call| parties(copy, *call) == parties(cluster, *call))
+    {
+        let ours = rows_of(cluster, call);
+        for (key, value) in rows_of(copy, call) {
+            let table = key[2];
+            // The cluster names other keepers, and takes an ended recording with the facts.
+            let is_kept = match copy.recordings().get(&call) {
+                Some(theirs) if table == TableTag::Recording as u8 => {
+                    theirs.is_ended()
+                        || cluster
+                            .recordings()
+                            .get(&call)
+                            .is_some_and(|row| row.about == theirs.about)
+                }
+                // The audio may follow in the next step, and the judge of messages would notice its loss.
+                _ if table == TableTag::RecordedPart as u8 => true,
+                _ => ours.get(&key) == Some(&value),
+            };
+            wrong.extend((!is_kept).then(|| {
+                format!("tables: the merge has not kept the row of {call} in table {table}")
+            }));
+        }
+    }
+    wrong
+}
+
+/// The rows whose keys name this call, or one of its legs.
+fn rows_of(side: &Machine, call: ContactId) -> BTreeMap<Vec<u8>, Vec<u8>> {
+    let legs: Vec<_> = side.legs_of(call).map(|leg| leg.id.ordinal.0.to_be_bytes()).collect();
+    let is_of_call = |key: &[u8]| {
+        let id = &key[KEY_HEAD_BYTES..];
+        (id.starts_with(&contact_bytes(call)) || legs.iter().any(|leg| id.ends_with(leg)))
+            && REWRITTEN.iter().all(|table| table_byte(key) != Some(*table as u8))
+    };
+    side.rows_to_copy().into_iter().filter(|(key, _)| is_of_call(key)).collect()
+}

@@ -1,0 +1,130 @@
+//! Notes which features have met: in one call, or by being in use when one fault struck.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+use tandem_cluster::{
+    conversation::Stage,
+    ids::ContactId,
+    leg::{Leg, LegRole, Transport},
+    machine::Machine,
+};
+
+use super::World;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Feature {
+    Flow,
+    Trunk,
+    Transfer,
+    Encryption,
+    Recording,
+    Supervisor,
+    Outgoing,
+    Emergency,
+    Drill,
+    LoneSite,
+    Upgrade,
+    OneWayCut,
+}
+
+impl Feature {
+    pub const ALL: [Self; 12] = [
+        Self::Flow,
+        Self::Trunk,
+        Self::Transfer,
+        Self::Encryption,
+        Self::Recording,
+        Self::Supervisor,
+        Self::Outgoing,
+        Self::Emergency,
+        Self::Drill,
+        Self::LoneSite,
+        Self::Upgrade,
+        Self::OneWayCut,
+    ];
+}
+
+/// Every two of these features, the lower one first.
+pub fn pairs_of(features: &BTreeSet<Feature>) -> impl Iterator<Item = (Feature, Feature)> {
+    features.iter().flat_map(|one| features.range(one..).skip(1).map(move |other| (*one, *other)))
+}
+
+#[derive(Debug, Default)]
+pub struct Meetings {
+    /// What each call has had so far.
+    calls: BTreeMap<ContactId, BTreeSet<Feature>>,
+    /// What was in use at the last look.
+    in_use: BTreeSet<Feature>,
+    in_faults: BTreeSet<(Feature, Feature)>,
+    machine_version: Option<u16>,
+}
+
+impl Meetings {
+    pub fn fault_strikes(&mut self) {
+        self.in_faults.extend(pairs_of(&self.in_use));
+    }
+
+    #[must_use]
+    pub fn pairs(&self) -> BTreeSet<(Feature, Feature)> {
+        self.calls.values().flat_map(pairs_of).chain(self.in_faults.iter().copied()).collect()
+    }
+}
+
+fn those(features: impl IntoIterator<Item = (Feature, bool)>) -> BTreeSet<Feature> {
+    features.into_iter().filter_map(|(feature, is_used)| is_used.then_some(feature)).collect()
+}
+
+pub(super) fn look(world: &mut World) {
+    let mut meetings = std::mem::take(&mut world.checks.meetings);
+    let version = world.log.machine.header().machine_version;
+    // These befall every call that is there.
+    let of_all = those([
+        (
+            Feature::Drill,
+            world.log.machine.running_drill().is_some_and(|(_, turn)| turn.fault.is_some()),
+        ),
+        (
+            Feature::Upgrade,
+            meetings.machine_version.replace(version).is_some_and(|before| before != version),
+        ),
+        (Feature::OneWayCut, !world.cuts.is_empty()),
+    ]);
+    meetings.in_use.clone_from(&of_all);
+    for side in world.sides() {
+        for leg in side.legs().iter() {
+            let own = of_leg(side, leg);
+            meetings.calls.entry(leg.contact).or_default().extend(own.union(&of_all));
+            meetings.in_use.extend(own);
+        }
+    }
+    for node in super::emergency::nodes_with_calls(world) {
+        let own =
+            those([(Feature::Emergency, true), (Feature::LoneSite, world.lone(node).is_some())]);
+        meetings.in_faults.extend(pairs_of(&(&own | &of_all)));
+        meetings.in_use.extend(own);
+    }
+    world.checks.meetings = meetings;
+}
+
+fn of_leg(side: &Machine, leg: &Leg) -> BTreeSet<Feature> {
+    let call = &leg.contact;
+    let has_third = |stage: &Stage| matches!(stage, Stage::Third(_));
+    those([
+        (Feature::Flow, side.visits().get(call).is_some_and(|visit| visit.in_flow_since.is_some())),
+        (Feature::Trunk, side.trunk_legs().contains(&leg.id)),
+        (
+            Feature::Transfer,
+            side.conversations().get(call).is_some_and(|row| has_third(&row.stage)),
+        ),
+        (
+            Feature::Encryption,
+            leg.dialog().is_some_and(|dialog| dialog.transport == Transport::Tls),
+        ),
+        (Feature::Recording, side.recordings().contains(call)),
+        (Feature::Supervisor, matches!(leg.role, LegRole::Supervisor { .. })),
+        (Feature::Outgoing, side.outgoing().contains(call)),
+        (Feature::LoneSite, side.is_alone()),
+    ])
+}
