@@ -31,7 +31,7 @@ pub(crate) enum Sent<R> {
 #[derive(PartialEq, Eq)]
 pub(crate) enum Yielded {
     Removed,
-    /// They go with the legs, which may still have to be hung up.
+    /// They go with the legs, which may still have to be hung up, or by the rules of `alone/live.rs`.
     Left,
 }
 

@@ -159,7 +159,7 @@ machine_tables! {
             sounds: Sound { alone: Local, erasure: NoCaller, index: Indexed, call: None },
             sound_parts: Part { alone: Local, erasure: NoCaller, index: Plain, call: None },
             visits: Visit { alone: Merged, erasure: Passing, index: Indexed, call: Some(Whole, Removed, Told) },
-            recorded: RecordedPart { alone: Merged, erasure: Passing, index: Indexed, call: Some(Apart, Removed, Untold) },
+            recorded: RecordedPart { alone: Merged, erasure: Passing, index: Indexed, call: Some(Apart, Left, Untold) },
             announcements: Announcement { alone: Local, erasure: NoCaller, index: Indexed, call: None },
             visit_intervals: VisitInterval { alone: Added, erasure: NoCaller, index: Plain, call: None },
             users: User { alone: Read, erasure: NoCaller, index: Plain, call: None },

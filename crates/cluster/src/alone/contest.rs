@@ -346,7 +346,8 @@ impl Machine {
                 }
             });
         }
-        let left = self.contests.iter().cloned().collect();
+        // The majority is about to count the others.
+        let left = self.contests.iter().filter(|row| self.is_running(row)).cloned().collect();
         self.contests.clear();
         self.name_those_apart();
         left

@@ -123,6 +123,7 @@ impl Machine {
     pub(super) fn forget_call(&mut self, id: ContactId, events: &mut Vec<Event>) {
         self.close_conversation(id, events);
         self.queue.evict(id, events);
+        self.take_recording(id);
         self.yield_rows_of_call(id);
     }
 

@@ -106,9 +106,13 @@ impl Machine {
         else {
             return false;
         };
+        // An absence that only the merge has begun does not tell when the cut was.
+        let merged = self.standbys.get(&site).and_then(|row| row.merged.last());
+        let is_unchanged = ours.work_since <= absence.since
+            && merged.is_some_and(|merged| absence.since < merged.began);
         self.header().machine_version >= EARLIER_BINDINGS_SINCE
             && !has_missed_an_offer(theirs)
-            && (ours.work_since <= absence.since || has_missed_an_offer(ours))
+            && (is_unchanged || has_missed_an_offer(ours))
     }
 }
 

@@ -157,8 +157,8 @@ impl Machine {
         copy.queue.put_off_matching();
         let id = copy.standbys.get(&site).map(|row| row.first_at(copy.now())).unwrap_or_default();
         copy.queue.number_from(id);
-        copy.standbys.clear();
         let contested = copy.leave_contests(site);
+        copy.standbys.clear();
         let owner = Owner { node: start.node, epoch };
         copy.stint.insert(Stint {
             id,

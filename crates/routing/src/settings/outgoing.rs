@@ -127,9 +127,9 @@ impl State {
             .of_tenant(exit.tenant, &center::DO_NOT_CALL)
             .and_then(|it| it.as_text()?.parse::<Name>().ok());
         let needs_grant = match exit.door {
-Door::Agent | Door::Transfer => true,
-Door::Callback | Door::Flow => false,
-};
+            Door::Agent | Door::Transfer => true,
+            Door::Callback | Door::Flow => false,
+        };
         if !text.starts_with('+') || text.starts_with("+0") {
             // No bar could recognise it.
             let bars = |it: &Holder<'_>| {

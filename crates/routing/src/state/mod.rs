@@ -539,7 +539,11 @@ impl State {
         }
     }
 
-    fn keys_of_caller(&self, tenant: TenantId, spellings: &[CallerNumber]) -> Vec<(QueueId, CallerNumber)> {
+    fn keys_of_caller(
+        &self,
+        tenant: TenantId,
+        spellings: &[CallerNumber],
+    ) -> Vec<(QueueId, CallerNumber)> {
         let queues = self.queues.iter().filter(|row| row.tenant == tenant);
         queues.flat_map(|row| spellings.iter().map(|caller| (row.id, caller.clone()))).collect()
     }
