@@ -24,7 +24,7 @@ export interface JoinReply { node: number; name: string; voters: number; site: s
 export interface SetRoleRequest { node: number; role: ("ROLE_VOTER" | "ROLE_LEARNER"); }
 export interface SetRoleReply { node: number; voters: number; }
 export interface StatusRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); }
-export interface StatusReply { cluster: string; as_of?: AsOf; term: number; last_log_index: number; digest: string; nodes: Node[]; totals?: QueueTotals; version: string; machine_version: number; quorum?: Quorum; elections?: Elections; clock_offset_ms: number; away_sites: AwaySite[]; }
+export interface StatusReply { cluster: string; as_of?: AsOf; term: number; last_log_index: number; digest: string; nodes: Node[]; totals?: QueueTotals; version: string; machine_version: number; quorum?: Quorum; elections?: Elections; clock_offset_ms: number; away_sites: AwaySite[]; site_awaiting_order: string; }
 export interface Elections { min_ms: number; max_ms: number; farthest_us: number; }
 export interface Quorum { voters: number; majority: number; up: number; spare: number; regions_needed: string[]; cut_off: boolean; changing: boolean; }
 export interface Node { id: number; name: string; site: string; region: string; life: string; epoch: number; role: string; matched: number; cluster_address: string; api_address: string; sip: string[]; relay: string; legs: number; fitness?: Fitness; round_trip_us: number; supports: number; copy?: Copy; takes_calls: string; takes_calls_why: string; state: string; }
@@ -61,6 +61,8 @@ export interface ListSitesRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSIST
 export interface ListSitesReply { as_of?: AsOf; sites: Site[]; }
 export interface Site { name: string; region: string; state: string; weight: number; agents_logged_in: number; agents_ready: number; talking: number; ringing: number; waiting: number; callers: number; nodes: string[]; contacts_max?: number; standby: string; }
 export interface SetSiteCapRequest { site: string; contacts_max?: number; idempotency_key: string; }
+export interface ServeAloneRequest { site: string; }
+export interface ServeAloneReply { }
 export interface SetSiteStateRequest { site: string; state: string; idempotency_key: string; }
 export interface SetSiteWeightRequest { site: string; weight: number; idempotency_key: string; }
 export interface SiteChangedReply { moved: number; more_follow: boolean; }
@@ -510,6 +512,7 @@ export interface Calls {
   "SignOn.Set": [SetSignOnRequest, SignOnChangedReply];
   "SignOn.Show": [ShowSignOnRequest, ShowSignOnReply];
   "Sites.List": [ListSitesRequest, ListSitesReply];
+  "Sites.ServeAlone": [ServeAloneRequest, ServeAloneReply];
   "Sites.SetCap": [SetSiteCapRequest, SiteChangedReply];
   "Sites.SetState": [SetSiteStateRequest, SiteChangedReply];
   "Sites.SetWeight": [SetSiteWeightRequest, SiteChangedReply];

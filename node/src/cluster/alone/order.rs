@@ -9,9 +9,9 @@ use tandem_routing::{
     versions::UNNOTICED_STINT_SINCE,
 };
 
-use super::LOOK_EVERY;
 use crate::cluster::consensus::{Core, ReadError};
 
+const LOOK_EVERY: Duration = Duration::from_millis(100);
 const BEGINS_WITHIN: Duration = Duration::from_secs(10);
 
 /// Why a node does not serve alone on an operator's order.
