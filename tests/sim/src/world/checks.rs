@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tandem_callcontrol::io::{Load, Note, Peer, Source};
 use tandem_cluster::{
     alone::Evidence,
-    command::{Envelope, Outcome, Rejection},
+    command::{self, Command, Envelope, Outcome, Rejection},
     conversation::Stage,
     ids::{AgentId, Epoch, LegEpoch, LegId, NodeId},
     leg::{Control, Leg, LegPhase, LegRole, MediaDirection, Owner},
@@ -263,6 +263,16 @@ pub fn outcome(world: &mut World, envelope: &Envelope, outcome: &Outcome) {
         return;
     }
     world.checks.violations.extend(world.checks.consulting.judge(&world.log.machine, envelope));
+    if let Command::NodeLost { node, epoch, evidence: command::Evidence::LeaseExpired } =
+        envelope.command
+        && world.nodes[&node.0]
+            .process
+            .as_ref()
+            .is_some_and(|process| process.epoch == Some(epoch) && !process.frozen)
+        && world.has_lease(node.0)
+    {
+        world.wrong(format!("S2: {node} is given up while it holds its lease"));
+    }
     let key = (envelope.node, envelope.epoch, envelope.sequence);
     let refused = |outcome: &Outcome| {
         matches!(

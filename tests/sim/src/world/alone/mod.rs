@@ -96,7 +96,7 @@ impl World {
         }
     }
 
-    fn has_lease(&self, node: u64) -> bool {
+    pub(super) fn has_lease(&self, node: u64) -> bool {
         let process = self.nodes[&node].process.as_ref();
         let lease = process.and_then(|it| it.lease.filter(|(epoch, _)| it.epoch == Some(*epoch)));
         lease.is_some_and(|(_, until)| self.instant_of(self.local(node)) < until)
