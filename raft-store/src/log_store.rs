@@ -127,10 +127,7 @@ impl RaftLogReader<TypeConfig> for LogReader {
         end: u64,
     ) -> Result<Vec<Entry>, io::Error> {
         let limit = ReadLimit { bytes: REPLICATION_READ_BYTES };
-        let entries = self.access.read(start..end, limit).await?;
-        // openraft may purge while a failed stream still reads, and would send later entries as if they began at `start`.
-        let is_purged = entries.first().is_some_and(|first| first.log_id.index != start);
-        Ok(if is_purged { Vec::new() } else { entries })
+        Ok(self.access.read(start..end, limit).await?)
     }
 
     /// Reads ahead in bounded pieces, so that applying a long range needs little memory.

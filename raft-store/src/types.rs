@@ -41,17 +41,17 @@ pub type LogId = openraft::LogId<LeaderId>;
 /// A vote: for which leader, and whether a quorum granted it.
 pub type Vote = openraft::Vote<LeaderId>;
 /// What an entry carries: nothing, commands, or a membership.
-pub type Payload = openraft::EntryPayload<EntryData, NodeId, NodeRecord>;
+pub type Payload = openraft::EntryPayload<EntryData, Membership>;
 /// A log entry.
 pub type Entry = openraft::Entry<LeaderId, Payload>;
 /// Voters and learners.
 pub type Membership = openraft::Membership<NodeId, NodeRecord>;
 /// A membership with the position of the entry that set it.
-pub type StoredMembership = openraft::StoredMembership<LeaderId, NodeId, NodeRecord>;
+pub type StoredMembership = openraft::StoredMembership<LeaderId, Membership>;
 /// Position and membership of a snapshot.
-pub type SnapshotMeta = openraft::SnapshotMeta<LeaderId, NodeId, NodeRecord>;
+pub type SnapshotMeta = openraft::SnapshotMeta<LeaderId, Membership>;
 /// A snapshot: its position and the handle to its file.
-pub type Snapshot = openraft::Snapshot<LeaderId, NodeId, NodeRecord, SnapshotFile>;
+pub type Snapshot = openraft::Snapshot<LeaderId, Membership, SnapshotFile>;
 /// openraft's callback that says that an append reached the disk.
 pub(crate) type IoFlushed = openraft::storage::IOFlushed<TypeConfig>;
 

@@ -144,8 +144,7 @@ async fn check(store: &mut TestStore, model: &Model, dice: &mut Dice, what: &str
     let limited = reader.limited_get_log_entries(from, to).await.expect("readable");
     let expected = model.range(from, to);
     assert!(limited[..] == expected[..limited.len()], "{what}: limited {from}..{to}");
-    let has_start = expected.first().is_some_and(|first| first.log_id.index == from);
-    assert_eq!(!limited.is_empty(), has_start, "{what}: limited {from}..{to}");
+    assert_eq!(limited.is_empty(), expected.is_empty(), "{what}: limited {from}..{to}");
     use futures_util::StreamExt;
     let stream: Vec<_> = reader.entries_stream(from..to).await.collect().await;
     let streamed: Vec<Entry> = stream.into_iter().map(|entry| entry.expect("readable")).collect();

@@ -131,8 +131,7 @@ fn ms(time: Duration) -> u64 {
     u64::try_from(time.as_micros().div_ceil(1_000)).unwrap_or(u64::MAX)
 }
 
-/// How long a heartbeat's answer may take: the longest time that openraft allows below the shortest election timeout,
-/// given its own tick of a fifth.
+/// How long a heartbeat's answer may take before openraft reports it as late. It must be below the election timeout.
 pub(crate) const fn heartbeat_answer_ms(election_min_ms: u64) -> u64 {
     election_min_ms * 3 / 4
 }

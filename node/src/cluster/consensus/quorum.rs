@@ -1,27 +1,18 @@
 //! Proves that this node leads and has a quorum. One proof serves every caller that asked before it began.
 //!
-//! openraft's own proof (ReadIndex, Ongaro's thesis section 6.4) is not enough. It matches replies to pipelined appends
-//! by log position (`InflightAppendQueue::drain_acked` of 0.10.0-alpha.37), so a reply from before a freeze also counts
-//! for an empty append sent after it. A leader that had been replaced then served stale reads. This module therefore
-//! asks the voters whether they have voted for a later leader. That alone is proof, so openraft's lease is enough to
-//! get the commit index; without a lease openraft asks the others at the same time.
+//! A read uses openraft's proof (ReadIndex, Ongaro's thesis section 6.4), which sends heartbeats of its own. The renewal
+//! of a lease waits for the regular ones.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
     time::{Duration, Instant},
 };
 
-use futures_util::{StreamExt, stream::FuturesUnordered};
-use openraft::{
-    ReadPolicy,
-    network::{RPCOption, RaftNetworkFactory, RaftNetworkV2},
-    raft::VoteRequest,
-};
+use openraft::ReadPolicy;
 use tandem_cluster::ids::NodeId;
-use tandem_raft_store::{LogId, Membership, NodeRecord, TypeConfig, Vote};
+use tandem_raft_store::{Membership, Vote};
 use tokio::{
-    sync::{Semaphore, mpsc, oneshot},
+    sync::{mpsc, oneshot},
     time::sleep_until,
 };
 
@@ -32,8 +23,6 @@ use crate::cluster::{
 
 /// Callers that may wait for one proof.
 const WAITING_MAX: usize = 4_096;
-/// Unanswered questions to one voter at a time. HTTP/2 tolerates 20 cancelled calls when a frozen voter resumes.
-const OPEN_MAX: usize = 8;
 
 /// Asks for proofs.
 #[derive(Debug, Clone)]
@@ -44,9 +33,9 @@ pub struct Quorum {
 impl Quorum {
     /// Starts the task that proves; `within` bounds one proof.
     #[must_use]
-    pub fn start(raft: Raft, network: Network, within: Duration) -> Self {
+    pub fn start(raft: Raft, within: Duration) -> Self {
         let (ask, asked) = mpsc::channel(WAITING_MAX);
-        tokio::spawn(run(raft, network, within, asked));
+        tokio::spawn(run(raft, within, asked));
         Self { ask }
     }
 
@@ -70,17 +59,18 @@ impl Quorum {
 
 async fn run(
     raft: Raft,
-    network: Network,
     within: Duration,
     mut asked: mpsc::Receiver<oneshot::Sender<Option<u64>>>,
 ) {
-    let mut voters = Voters { network, within, open: BTreeMap::new() };
     while let Some(first) = asked.recv().await {
         let mut waiting = vec![first];
         while let Ok(next) = asked.try_recv() {
             waiting.push(next);
         }
-        let index = tokio::time::timeout(within, proof(&raft, &mut voters)).await.ok().flatten();
+        let index = tokio::time::timeout(within, read_index(&raft, ReadPolicy::ReadIndex))
+            .await
+            .ok()
+            .flatten();
         for answer in waiting {
             // The caller may have stopped waiting.
             answer.send(index).ok();
@@ -156,7 +146,6 @@ fn proven_until(
 /// This node as a leader.
 struct Leadership {
     vote: Vote,
-    last: Option<LogId>,
     members: Membership,
 }
 
@@ -164,7 +153,6 @@ struct Leadership {
 async fn leadership(raft: &Raft, this: NodeId) -> Option<Leadership> {
     let state = raft_state::read(raft, |state| Leadership {
         vote: *state.vote_ref(),
-        last: state.log_ids.last().copied(),
         members: state.membership_state.effective().membership().clone(),
     });
     let leadership = state.await?;
@@ -172,84 +160,17 @@ async fn leadership(raft: &Raft, this: NodeId) -> Option<Leadership> {
     (vote.committed && vote.leader_id.node_id == this.0).then_some(leadership)
 }
 
-async fn proof(raft: &Raft, voters: &mut Voters) -> Option<u64> {
-    // Read this node's vote first. openraft detects a new leader from before it is asked, and the voters detect a later
-    // one.
-    let Leadership { vote, last, members } = leadership(raft, voters.network.this()).await?;
-    let (read, promised) = tokio::join!(
-        last_committed(raft),
-        voters.have_promised_nothing_later(VoteRequest::new(vote, last), &members)
-    );
-    read.filter(|_| promised)
-}
-
 /// The index that a read must wait for, if this node leads.
+async fn read_index(raft: &Raft, policy: ReadPolicy) -> Option<u64> {
+    let (read, _applied) = raft.get_read_log_id(policy).await.ok()?;
+    Some(read.log_id().index)
+}
+
+/// The same for a leader that has its proof already. It asks the others only if openraft has no lease.
 async fn last_committed(raft: &Raft) -> Option<u64> {
-    for policy in [ReadPolicy::LeaseRead, ReadPolicy::ReadIndex] {
-        if let Ok((read, _applied)) = raft.get_read_log_id(policy).await {
-            return Some(read.log_id().index);
-        }
-    }
-    None
-}
-
-/// Asks the voters.
-struct Voters {
-    network: Network,
-    within: Duration,
-    /// Limits the unanswered questions to each voter.
-    open: BTreeMap<u64, Arc<Semaphore>>,
-}
-
-impl Voters {
-    /// Whether a majority, asked now, has not voted for a later leader. If so, none was elected before the question. A
-    /// pre-vote shows this without changing the voter's state.
-    async fn have_promised_nothing_later(
-        &mut self,
-        question: VoteRequest<TypeConfig>,
-        members: &Membership,
-    ) -> bool {
-        let voters = members.get_joint_config();
-        let this = self.network.this().0;
-        let is_asked = |id: &u64| *id != this && voters.iter().any(|set| set.contains(id));
-        self.open.retain(|id, _| is_asked(id));
-        let mut answers = FuturesUnordered::new();
-        for (id, record) in members.nodes().filter(|(id, _)| is_asked(id)) {
-            answers.push(self.ask(*id, record, question.clone()));
-        }
-        let mut with_us = BTreeSet::from([this]);
-        while !is_majority(voters, &with_us) {
-            match answers.next().await {
-                Some(Some((id, promised))) if promised <= question.vote => {
-                    with_us.insert(id);
-                }
-                Some(_) => {}
-                None => return false,
-            }
-        }
-        true
-    }
-
-    /// Asks one voter. The request is not cancelled once a majority has answered: HTTP/2 closes a connection with many
-    /// cancelled calls, and heartbeats use this connection.
-    fn ask(
-        &mut self,
-        id: u64,
-        record: &NodeRecord,
-        question: VoteRequest<TypeConfig>,
-    ) -> impl Future<Output = Option<(u64, Vote)>> + use<> {
-        let open = self.open.entry(id).or_insert_with(|| Arc::new(Semaphore::new(OPEN_MAX)));
-        let (open, record, within) = (Arc::clone(open), record.clone(), self.within);
-        let mut network = self.network.clone();
-        async move {
-            let turn = open.acquire_owned().await.ok()?;
-            let asking = tokio::spawn(async move {
-                let _turn = turn;
-                let mut client = network.new_heartbeat_client(id, &record).await;
-                client.pre_vote(question, RPCOption::new(within)).await
-            });
-            Some((id, asking.await.ok()?.ok()?.vote))
-        }
+    match read_index(raft, ReadPolicy::LeaseRead).await {
+        Some(index) => Some(index),
+        None => read_index(raft, ReadPolicy::ReadIndex).await,
     }
 }
 

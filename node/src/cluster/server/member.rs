@@ -35,7 +35,7 @@ use crate::{
         replica::{Clock, Observed, Observer, Raft, Replica, WallClocks},
         storage::{history, retention, scrub, snapshots},
         tasks::{
-            health_check, leader, raft_exit, raft_timers, registration, round_trip_probe, schedules,
+            health_check, heartbeats, leader, raft_exit, registration, round_trip_probe, schedules,
         },
         transport::{
             Claim, Member, Network, Peers, RoundTrips, SnapshotTransfers, set_back, wrong_disk,
@@ -339,12 +339,12 @@ impl Membership {
             opened.handle.clone(),
             self.peers.clone(),
         );
-        let renewals = Quorum::of_heartbeats(raft.clone(), network.clone(), stall);
+        let renewals = Quorum::of_heartbeats(raft.clone(), network, stall);
         Ok(Arc::new(Core {
             trunk_tests: crate::trunk_tests::TrunkTests::default(),
             member,
             renewals,
-            quorum: Quorum::start(raft.clone(), network, stall),
+            quorum: Quorum::start(raft.clone(), stall),
             config: timing,
             raft,
             store: opened.handle,
@@ -374,7 +374,7 @@ impl Membership {
         let core = || Arc::clone(core);
         let kept_for = self.config.node.history_kept_for();
         self.run_vital("the clock", keep_clock(core()));
-        self.run_vital("the heartbeat", raft_timers::run(core()));
+        self.run_vital("the heartbeat", heartbeats::run(core()));
         self.run_vital("the leader's task", leader::run(core()));
         tokio::spawn(tell_leaders(core()));
         self.run_vital("the snapshot task", snapshots::keep(core()));
@@ -475,13 +475,12 @@ fn raft_config(
     openraft::Config {
         cluster_name: "tandem".into(),
         heartbeat_interval: heartbeat_answer_ms(elections.min_ms),
-        // `raft_timers` sends the heartbeats.
+        // `heartbeats` sends the heartbeats.
         enable_heartbeat: false,
         election_timeout_min: elections.min_ms,
         election_timeout_max: elections.max_ms,
         enable_pre_vote: Some(true),
-        // A restored leader skips the election and takes its applied index as committed, so its reads could miss
-        // acknowledged entries until the next commit. An election's first entry commits them.
+        // A former leader would stand for election at once and without a pre-vote, which could depose its successor.
         enable_leader_restore: Some(false),
         max_payload_entries: 1_024,
         // `storage::snapshots` decides when.

@@ -15,7 +15,7 @@ use crate::{
     cluster::{
         consensus::Core,
         storage::history,
-        transport::{Claim, acknowledged, codec, wrong_disk},
+        transport::{Claim, acknowledged, codec, raft_state, wrong_disk},
     },
     exit::Exit,
     rpc::raft_server::Raft,
@@ -79,6 +79,11 @@ pub(super) fn check_caller<T>(
     require_name(request, Role::Node, known.name())
 }
 
+async fn own_vote(core: &Core) -> Result<tandem_raft_store::Vote, Status> {
+    let vote = raft_state::read(&core.raft, |state| *state.vote_ref()).await;
+    vote.ok_or_else(|| internal("Raft has stopped"))
+}
+
 fn internal(error: impl std::fmt::Display) -> Status {
     Status::unavailable(format!("this node cannot take part in Raft now: {error}"))
 }
@@ -106,7 +111,7 @@ impl Raft for RaftService {
             })
         });
         let output = core.raft.stream_append(input).map(|reply| match reply {
-            Ok(reply) => Ok(codec::stream_reply_to_wire(reply)),
+            Ok(reply) => Ok(codec::append_reply_to_wire(reply)),
             Err(fatal) => Err(internal(fatal)),
         });
         Ok(Response::new(Box::pin(output)))
@@ -128,7 +133,7 @@ impl Raft for RaftService {
         request: Request<wire::VoteRequest>,
     ) -> Result<Response<wire::VoteReply>, Status> {
         let core = self.core(&request)?;
-        let vote = codec::vote_from_wire(&request.into_inner())?;
+        let vote = codec::vote_from_wire(&request.into_inner(), own_vote(&core).await?)?;
         let reply = core.raft.vote(vote).await.map_err(internal)?;
         Ok(Response::new(codec::vote_reply_to_wire(&reply)))
     }
@@ -138,7 +143,7 @@ impl Raft for RaftService {
         request: Request<wire::VoteRequest>,
     ) -> Result<Response<wire::VoteReply>, Status> {
         let core = self.core(&request)?;
-        let vote = codec::vote_from_wire(&request.into_inner())?;
+        let vote = codec::vote_from_wire(&request.into_inner(), own_vote(&core).await?)?;
         let reply = core.raft.pre_vote(vote).await.map_err(internal)?;
         Ok(Response::new(codec::vote_reply_to_wire(&reply)))
     }

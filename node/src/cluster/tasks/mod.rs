@@ -4,10 +4,10 @@
 
 mod calendars;
 pub(crate) mod health_check;
+pub(super) mod heartbeats;
 pub(super) mod leader;
 pub(crate) mod outbound_trunk;
 pub(super) mod raft_exit;
-pub(super) mod raft_timers;
 pub(crate) mod registration;
 pub(super) mod round_trip_probe;
 pub(super) mod schedules;

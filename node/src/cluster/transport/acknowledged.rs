@@ -7,10 +7,9 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
 use parking_lot::Mutex;
 use tandem_cluster::ids::NodeId;
-use tandem_raft_store::{TypeConfig, Vote};
+use tandem_raft_store::Vote;
 use tonic::{
     Status,
     metadata::{BinaryMetadataValue, MetadataMap},
@@ -56,23 +55,6 @@ impl Acknowledged {
         }
     }
 
-    /// Records what the reply to one append acknowledges.
-    pub(super) fn note_reply(
-        &self,
-        node: NodeId,
-        request: &Sent,
-        reply: &AppendEntriesResponse<TypeConfig>,
-    ) {
-        let index = match reply {
-            AppendEntriesResponse::Success => request.last,
-            AppendEntriesResponse::PartialSuccess(matching) => matching.map(|id| id.index),
-            AppendEntriesResponse::Conflict | AppendEntriesResponse::HigherVote(_) => None,
-        };
-        if let Some(index) = index {
-            self.note(node, &request.vote, index);
-        }
-    }
-
     /// Adds the position that `node` has acknowledged to the metadata of a call.
     pub(super) fn tell(&self, node: NodeId, metadata: &mut MetadataMap) {
         if let Some(position) = self.position(node) {
@@ -86,20 +68,6 @@ impl Acknowledged {
         let latest = self.0.lock();
         let Leadership { vote, indexes } = latest.as_ref()?;
         indexes.get(&node).map(|&index| Position { vote: *vote, index })
-    }
-}
-
-/// The parts of an append that are needed to interpret its reply.
-#[derive(Debug)]
-pub(super) struct Sent {
-    vote: Vote,
-    last: Option<u64>,
-}
-
-impl Sent {
-    pub(super) fn of(request: &AppendEntriesRequest<TypeConfig>) -> Self {
-        let last = request.entries.last().map(|entry| entry.log_id);
-        Self { vote: request.vote, last: last.or(request.prev_log_id).map(|id| id.index) }
     }
 }
 
@@ -196,20 +164,6 @@ mod tests {
         note(position(4, 95));
         assert_eq!(told(&acknowledged, 2), Some(position(5, 60)));
         assert_eq!(told(&acknowledged, 3), None);
-    }
-
-    // Goal: a success means the last entry sent, or the one before the first when none was.
-    #[test]
-    fn what_an_answer_acknowledges() {
-        let acknowledged = Acknowledged::default();
-        let vote = Vote::new_committed(4, 1);
-        let sent = |last| Sent { vote, last };
-        let index = || acknowledged.position(NodeId(2)).map(|position| position.index);
-        acknowledged.note_reply(NodeId(2), &sent(Some(9)), &AppendEntriesResponse::Conflict);
-        acknowledged.note_reply(NodeId(2), &sent(None), &AppendEntriesResponse::Success);
-        assert_eq!(index(), None);
-        acknowledged.note_reply(NodeId(2), &sent(Some(9)), &AppendEntriesResponse::Success);
-        assert_eq!(index(), Some(9));
     }
 
     // Goal: a malformed position is an error.

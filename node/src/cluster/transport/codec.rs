@@ -5,8 +5,8 @@
 
 use bytes::Bytes;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, StreamAppendError, TransferLeaderError,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, TransferLeaderError, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use tandem_proto::cluster::v1 as wire;
 use tandem_raft_store::{
@@ -18,8 +18,6 @@ use tandem_raft_store::{
     },
 };
 use tonic::Status;
-
-type StreamResult = Result<Option<LogId>, StreamAppendError<TypeConfig>>;
 
 /// A message that does not decode: the peer is broken or newer.
 pub(crate) fn malformed(error: impl std::fmt::Display) -> Status {
@@ -69,7 +67,7 @@ pub(crate) fn append_from_wire(
     Ok(request)
 }
 
-/// Refuses what two races in openraft 0.10.0-alpha.37 can send (ADR 1). The leader then begins a new stream.
+/// Refuses what two races can make a leader of release 0.3.0 send (ADR 1). The leader then begins a new stream.
 fn check_append(request: &AppendEntriesRequest<TypeConfig>) -> Result<(), &'static str> {
     // A follower that believed it could apply an entry of this leader that the later one has replaced.
     if request.leader_commit.is_some_and(|commit| commit.leader_id > request.vote.leader_id) {
@@ -83,56 +81,30 @@ fn check_append(request: &AppendEntriesRequest<TypeConfig>) -> Result<(), &'stat
     Ok(())
 }
 
-pub(crate) fn append_reply_to_wire(reply: AppendEntriesResponse<TypeConfig>) -> wire::AppendReply {
+/// A conflict travels without its hint, so the leader searches for the last common entry.
+pub(crate) fn append_reply_to_wire(reply: AppendResult<TypeConfig>) -> wire::AppendReply {
     use wire::append_reply::Result as Wire;
     let result = match reply {
-        AppendEntriesResponse::Success => Wire::Accepted(wire::Accepted {}),
-        AppendEntriesResponse::PartialSuccess(matching) => {
-            Wire::Matching(log_id_bytes(matching.as_ref()))
+        Ok(matching) => Wire::Matching(log_id_bytes(matching.as_ref())),
+        Err(AppendError::Conflict { log_id: expected, hint: _ }) => {
+            Wire::Conflict(wire::Conflict { expected: log_id_bytes(Some(&expected)) })
         }
-        AppendEntriesResponse::Conflict => {
-            Wire::Conflict(wire::Conflict { expected: Bytes::new() })
-        }
-        AppendEntriesResponse::HigherVote(vote) => Wire::HigherVote(vote_bytes(&vote)),
+        Err(AppendError::HigherVote(vote)) => Wire::HigherVote(vote_bytes(&vote)),
     };
     wire::AppendReply { result: Some(result) }
 }
 
 pub(super) fn append_reply_from_wire(
     reply: wire::AppendReply,
-) -> Result<AppendEntriesResponse<TypeConfig>, Status> {
-    use wire::append_reply::Result as Wire;
-    Ok(match reply.result.ok_or_else(|| malformed("an append reply without a result"))? {
-        Wire::Accepted(_) => AppendEntriesResponse::Success,
-        Wire::Matching(matching) => {
-            AppendEntriesResponse::PartialSuccess(log_id(&matching).map_err(malformed)?)
-        }
-        Wire::Conflict(_) => AppendEntriesResponse::Conflict,
-        Wire::HigherVote(bytes) => AppendEntriesResponse::HigherVote(vote(&bytes)?),
-    })
-}
-
-pub(crate) fn stream_reply_to_wire(reply: StreamResult) -> wire::AppendReply {
-    use wire::append_reply::Result as Wire;
-    let result = match reply {
-        Ok(matching) => Wire::Matching(log_id_bytes(matching.as_ref())),
-        Err(StreamAppendError::Conflict(expected)) => {
-            Wire::Conflict(wire::Conflict { expected: log_id_bytes(Some(&expected)) })
-        }
-        Err(StreamAppendError::HigherVote(vote)) => Wire::HigherVote(vote_bytes(&vote)),
-    };
-    wire::AppendReply { result: Some(result) }
-}
-
-pub(super) fn stream_reply_from_wire(reply: wire::AppendReply) -> Result<StreamResult, Status> {
+) -> Result<AppendResult<TypeConfig>, Status> {
     use wire::append_reply::Result as Wire;
     Ok(match reply.result.ok_or_else(|| malformed("an append reply without a result"))? {
         Wire::Matching(matching) => Ok(log_id(&matching).map_err(malformed)?),
         Wire::Conflict(conflict) => {
             let expected = decode_log_id(&conflict.expected).map_err(malformed)?;
-            Err(StreamAppendError::Conflict(expected))
+            Err(AppendError::Conflict { log_id: expected, hint: None })
         }
-        Wire::HigherVote(bytes) => Err(StreamAppendError::HigherVote(vote(&bytes)?)),
+        Wire::HigherVote(bytes) => Err(AppendError::HigherVote(vote(&bytes)?)),
         Wire::Accepted(_) => return Err(malformed("a reply of the other kind of append")),
     })
 }
@@ -141,16 +113,22 @@ pub(super) fn vote_to_wire(request: &VoteRequest<TypeConfig>) -> wire::VoteReque
     wire::VoteRequest {
         vote: vote_bytes(&request.vote),
         last_log: log_id_bytes(request.last_log_id.as_ref()),
-        leadership_transfer: request.leadership_transfer,
+        leadership_transfer: request.leadership_transfer_from.is_some(),
     }
 }
 
+/// The wire does not name the leader that has handed over. It led in the term before the candidate's, so the transfer counts
+/// if `own_vote` is of that term. A request that was delayed cannot depose a later leader.
 pub(crate) fn vote_from_wire(
     request: &wire::VoteRequest,
+    own_vote: Vote,
 ) -> Result<VoteRequest<TypeConfig>, Status> {
     let last_log = log_id(&request.last_log).map_err(malformed)?;
-    let mut read = VoteRequest::new(vote(&request.vote)?, last_log);
-    read.leadership_transfer = request.leadership_transfer;
+    let mut read = VoteRequest::<TypeConfig>::new(vote(&request.vote)?, last_log);
+    let is_next_term = own_vote.leader_id.term.checked_add(1) == Some(read.vote.leader_id.term);
+    if request.leadership_transfer && is_next_term {
+        read.leadership_transfer_from = Some(own_vote);
+    }
     Ok(read)
 }
 
@@ -233,15 +211,17 @@ mod tests {
         for reply in [
             Ok(None),
             Ok(Some(id)),
-            Err(StreamAppendError::Conflict(id)),
-            Err(StreamAppendError::HigherVote(vote)),
+            Err(AppendError::Conflict { log_id: id, hint: None }),
+            Err(AppendError::HigherVote(vote)),
         ] {
-            let read = stream_reply_from_wire(stream_reply_to_wire(reply.clone())).unwrap();
+            let read = append_reply_from_wire(append_reply_to_wire(reply.clone())).unwrap();
             assert_eq!(read, reply);
         }
-        assert!(stream_reply_from_wire(wire::AppendReply { result: None }).is_err());
-        let other = append_reply_to_wire(AppendEntriesResponse::Success);
-        assert!(stream_reply_from_wire(other).is_err());
+        assert!(append_reply_from_wire(wire::AppendReply { result: None }).is_err());
+        let other = wire::AppendReply {
+            result: Some(wire::append_reply::Result::Accepted(wire::Accepted {})),
+        };
+        assert!(append_reply_from_wire(other).is_err());
     }
 
     // Goal: a request with a later leader's commit, or with a gap before or among its entries, never reaches Raft.
@@ -287,8 +267,12 @@ mod tests {
         assert!(append_from_wire(damaged).is_err());
 
         let mut ask = VoteRequest::<TypeConfig>::new(Vote::new(9, 3), Some(position(3, 1, 5)));
-        ask.leadership_transfer = true;
-        assert_eq!(vote_from_wire(&vote_to_wire(&ask)).unwrap(), ask);
+        let leader = Vote::new_committed(8, 1);
+        assert_eq!(vote_from_wire(&vote_to_wire(&ask), leader).unwrap(), ask);
+        ask.leadership_transfer_from = Some(leader);
+        assert_eq!(vote_from_wire(&vote_to_wire(&ask), leader).unwrap(), ask);
+        let late = vote_from_wire(&vote_to_wire(&ask), Vote::new_committed(9, 2)).unwrap();
+        assert_eq!(late.leadership_transfer_from, None);
         let answer = VoteResponse::<TypeConfig>::new(Vote::new(9, 3), None, true);
         assert_eq!(vote_reply_from_wire(&vote_reply_to_wire(&answer)).unwrap(), answer);
     }

@@ -17,10 +17,12 @@ use futures_util::{Stream, StreamExt, stream};
 use openraft::{
     base::{BoxFuture, BoxStream},
     errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable},
-    network::{Backoff, RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2},
+    network::{
+        Backoff, RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential,
+    },
     raft::{
-        AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
-        TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+        AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
+        TransferLeaderResponse, VoteRequest, VoteResponse,
     },
 };
 use parking_lot::Mutex;
@@ -34,7 +36,7 @@ use tandem_raft_store::{
 use tonic::{Code, Request, Status, transport::Channel};
 
 use super::{
-    acknowledged::{Acknowledged, Sent},
+    acknowledged::Acknowledged,
     codec,
     heartbeat_stream::{HeartbeatAnswers, HeartbeatStream},
     identity::Member,
@@ -179,13 +181,17 @@ impl Connection {
         match tokio::time::timeout(option.soft_ttl(), call).await {
             Ok(Ok(response)) => Ok(response.into_inner()),
             Ok(Err(status)) => Err(failed(&status)),
-            Err(_) => Err(RPCError::Timeout(Timeout {
-                action,
-                id: self.member.node.0,
-                target: self.target.0,
-                timeout: option.soft_ttl(),
-            })),
+            Err(_) => Err(self.timed_out(action, option.soft_ttl())),
         }
+    }
+
+    fn timed_out(&self, action: RPCTypes, timeout: Duration) -> RPCError<TypeConfig> {
+        RPCError::Timeout(Timeout {
+            action,
+            id: self.member.node.0,
+            target: self.target.0,
+            timeout,
+        })
     }
 
     /// How a peer voted, or would vote.
@@ -216,15 +222,11 @@ impl RaftNetworkV2<TypeConfig> for Connection {
         &mut self,
         rpc: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
-        let sent = Sent::of(&rpc);
-        let request = self.append_request(codec::append_to_wire(&rpc));
-        let mut client = self.client()?;
-        let call = client.append_once(request);
-        let reply = self.call(RPCTypes::AppendEntries, &option, call).await?;
-        let reply = codec::append_reply_from_wire(reply).map_err(|status| failed(&status))?;
-        self.acknowledged.note_reply(self.target, &sent, &reply);
-        Ok(reply)
+    ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
+        // openraft sends the next heartbeat only when this one has returned, and never gives one up.
+        let within = self.stall.max(option.hard_ttl());
+        let reply = tokio::time::timeout(within, self.heartbeat(rpc)).await;
+        reply.map_err(|_| self.timed_out(RPCTypes::AppendEntries, within))?
     }
 
     fn stream_append<'s, S>(
@@ -234,7 +236,7 @@ impl RaftNetworkV2<TypeConfig> for Connection {
     ) -> BoxFuture<
         's,
         Result<
-            BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>,
+            BoxStream<'s, Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>>,
             RPCError<TypeConfig>,
         >,
     >
@@ -242,11 +244,9 @@ impl RaftNetworkV2<TypeConfig> for Connection {
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
     {
         if self.purpose == Purpose::Heartbeat {
-            return Box::pin(self.heartbeat(input));
+            return stream_append_sequential(self, input, option);
         }
         Box::pin(async move {
-            // openraft's back-off happens inside this stream. Take the first request before opening the call, or a node
-            // that is down is retried without any pause.
             let mut input = input;
             let Some(first) = input.next().await else {
                 let nothing: BoxStream<'s, _> = Box::pin(stream::empty());
@@ -330,12 +330,8 @@ impl RaftNetworkV2<TypeConfig> for Connection {
 }
 
 impl Connection {
-    /// Sends the one heartbeat of `input`; openraft limits its time, by dropping this.
-    async fn heartbeat<'s>(
-        &'s mut self,
-        mut input: impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
-    ) -> Result<BoxStream<'s, Reply>, RPCError<TypeConfig>> {
-        let Some(request) = input.next().await else { return Ok(Box::pin(stream::empty())) };
+    /// Sends one request in the long-lived call for heartbeats.
+    async fn heartbeat(&mut self, request: AppendEntriesRequest<TypeConfig>) -> Reply {
         let message = codec::append_to_wire(&request);
         let sent = Instant::now();
         // Take the stream out: if this future is dropped, the pending reply must not answer the next heartbeat.
@@ -353,14 +349,14 @@ impl Connection {
                 .map_err(|status| failed(&status))?,
         };
         self.heartbeats = Some(heartbeats);
-        let reply = codec::stream_reply_from_wire(reply).map_err(|status| failed(&status))?;
+        let reply = codec::append_reply_from_wire(reply).map_err(|status| failed(&status))?;
         if let Ok(matching) = &reply {
             self.answered.note(self.target, request.vote, sent);
             if let Some(matching) = matching {
                 self.acknowledged.note(self.target, &request.vote, matching.index);
             }
         }
-        Ok(Box::pin(stream::iter([Ok(reply)])))
+        Ok(reply)
     }
 }
 
@@ -374,7 +370,7 @@ struct Replies {
     note: Box<dyn Fn(u64) + Send>,
 }
 
-type Reply = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
+type Reply = Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>;
 
 impl Replies {
     /// The next reply; after an error the stream is over.
@@ -387,7 +383,7 @@ impl Replies {
             match tokio::time::timeout(within, state.replies.message()).await {
                 Ok(Ok(Some(reply))) => {
                     state.sent.lock().pop_front();
-                    return match codec::stream_reply_from_wire(reply) {
+                    return match codec::append_reply_from_wire(reply) {
                         Ok(reply) => {
                             if let Ok(Some(matching)) = &reply {
                                 (state.note)(matching.index);

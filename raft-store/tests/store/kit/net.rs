@@ -15,8 +15,8 @@ use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, Raft};
 use parking_lot::Mutex;
@@ -164,10 +164,6 @@ impl Client {
 }
 
 /// Ends a task of a stream when openraft drops the stream of answers.
-///
-/// This is not only tidy: while openraft's stream of requests waits for the next entry it holds a
-/// lock that openraft takes before it opens the next stream. A transport that keeps polling the old
-/// requests after its answers were dropped stops replication to that node for good.
 struct EndOnDrop(tokio::task::JoinHandle<()>);
 
 impl Drop for EndOnDrop {
@@ -201,7 +197,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         &mut self,
         rpc: AppendEntriesRequest<TypeConfig>,
         _option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
+    ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
         self.ask(async move |raft: TestRaft| raft.append_entries(rpc).await).await
     }
 
@@ -212,7 +208,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
     ) -> BoxFuture<
         's,
         Result<
-            BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>,
+            BoxStream<'s, Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>>,
             RPCError<TypeConfig>,
         >,
     >
