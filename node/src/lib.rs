@@ -24,6 +24,7 @@ pub mod phones;
 pub mod prompts;
 pub mod recording_folder;
 pub mod recordings;
+mod refusals;
 pub mod relay;
 pub mod run;
 mod supervisor;
@@ -36,3 +37,6 @@ mod web;
 
 pub use tandem_documents::{calendar, center_config, lines};
 pub use tandem_rpc as rpc;
+
+/// The release with its commit. The program's `main` sets it, so that a commit does not compile this package again.
+pub static VERSION: std::sync::OnceLock<&str> = std::sync::OnceLock::new();

@@ -43,7 +43,7 @@ use crate::{
     incoming::{incoming, visitors},
     keys,
     node_config::{self, Config, DigestAlgorithm, SipConfig, StartRelay, TrunkIdentity},
-    outbound, recordings, relay,
+    outbound, recordings, refusals, relay,
     rpc::{
         attestation_server::AttestationServer, drill_peer_server::DrillPeerServer,
         keeper_server::KeeperServer, peer_server::PeerServer, raft_server::RaftServer,
@@ -145,12 +145,12 @@ where
     let web = web::Server::bind(&config)?;
 
     let peers = Peers::new(tls.clone());
-    let suffered = drills::Suffered::resume(&config, &peers);
+    let fault = drills::SavedFault::resume(&config, &peers);
     relay::start(Arc::clone(&config), file, &peers).await?;
     let membership = Membership::begin(Arc::clone(&config), peers).await?;
     let failed = watch::Sender::new(None);
     let recordings = recordings::Store::start(Arc::clone(&membership), key.clone());
-    let drills = Drills::start(Arc::clone(&membership), key, suffered);
+    let drills = Drills::start(Arc::clone(&membership), key, fault);
     serve_peers(&membership, &drills, &recordings, &tls, cluster, &failed);
     let gate =
         Gate::start(Arc::clone(&membership), drills, Arc::clone(&recordings), &settings, outbound);
@@ -226,6 +226,7 @@ async fn serve_calls(
     let trunk = config.sip.trunk.iter().find_map(|trunk| trunk.calls_to);
     tokio::spawn(outbound_trunk::keep(Arc::clone(&core), trunk, membership.registrations()));
     tokio::spawn(web_address::keep(Arc::clone(&core), config.web.origin()));
+    tokio::spawn(refusals::keep(Arc::clone(&core), Arc::clone(&config)));
     let witness = relay::keep_witness(Arc::clone(&core), config, membership.registrations());
     tokio::spawn(witness);
     let driver = Driver::new(core, recordings, reports, settings, sockets);

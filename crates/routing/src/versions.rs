@@ -110,5 +110,11 @@ pub const UNANSWERED_HOME_SINCE: u16 = 18;
 pub const EARLIER_BINDINGS_SINCE: u16 = 19;
 /// The first step of a merge makes its site count as away, if the cluster had not noticed that it is alone.
 pub const UNNOTICED_STINT_SINCE: u16 = 19;
+/// Another node of a site takes the place of a standby that is down.
+pub const SUCCESSION_SINCE: u16 = 19;
 /// A merge keeps the flows, recordings, supervisors and outgoing calls of both sides in order.
 pub const MERGED_FEATURES_SINCE: u16 = 19;
+/// Setting the clock ends the running interval. A new leader sets it in its first entry, and recordings count the outage.
+pub const OUTAGES_SINCE: u16 = 19;
+/// Nodes report the calls that they have answered with 503.
+pub const REFUSALS_SINCE: u16 = 19;

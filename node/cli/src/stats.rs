@@ -44,7 +44,7 @@ pub(super) struct Arguments {
     /// Show all agents, and no queues or sites.
     #[arg(long, conflicts_with_all = ["queue", "agent"])]
     agents: bool,
-    /// Show only sites, with what their agents did.
+    /// Show only sites, with what their agents did and the calls that they answered with 503.
     #[arg(long, conflicts_with_all = ["queue", "agent", "agents"])]
     sites: bool,
     /// Show called numbers instead of queues. A contact counts there once, when it ends.
@@ -472,6 +472,7 @@ fn text(reply: &IntervalsReply, called: &str, by: Option<By>) -> String {
                 duration(row.talk_ms),
                 duration(row.wrap_up_ms),
                 duration(row.available_ms),
+                row.refused_unavailable.to_string(),
             ]
         });
         let head = [
@@ -483,6 +484,7 @@ fn text(reply: &IntervalsReply, called: &str, by: Option<By>) -> String {
             "talk",
             "wrap-up",
             "ready",
+            "refused",
         ];
         tables.push(output::table(head, sites));
     }

@@ -68,7 +68,7 @@ pub(super) fn queue_cells(row: &QueueInterval) -> [String; 28] {
     ]
 }
 
-pub(super) const SITE_COLUMNS: [&str; 10] = [
+pub(super) const SITE_COLUMNS: [&str; 11] = [
     "began",
     "site",
     "answered",
@@ -79,9 +79,10 @@ pub(super) const SITE_COLUMNS: [&str; 10] = [
     "ringing_s",
     "ready_s",
     "not_ready_s",
+    "refused_unavailable",
 ];
 
-pub(super) fn site_cells(row: &SiteInterval) -> [String; 10] {
+pub(super) fn site_cells(row: &SiteInterval) -> [String; 11] {
     [
         cell_of_time(row.start_utc_ms),
         or_removed(&row.site),
@@ -93,6 +94,7 @@ pub(super) fn site_cells(row: &SiteInterval) -> [String; 10] {
         seconds(Some(row.ringing_ms)),
         seconds(Some(row.available_ms)),
         seconds(Some(row.not_ready_ms)),
+        row.refused_unavailable.to_string(),
     ]
 }
 

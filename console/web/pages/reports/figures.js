@@ -48,6 +48,7 @@ export const OF_OUTGOING = [
 ];
 
 export const MISSED = figure("missed", "missed");
+export const REFUSED = figure("refused_unavailable", "refused");
 
 /** @param {Field} field */
 export const shown = (field) => (field.endsWith("_ppm") ? percent : field.endsWith("_ms") ? duration : count);

@@ -11,7 +11,7 @@ import { may } from "../../lib/session.js";
 import { figure, table } from "../../lib/table.js";
 import { card, empty, facts, html, loaded, notice, page } from "../../lib/ui.js";
 import { t } from "../../texts.js";
-import { exported, MISSED, nameOf, OF_CONTACTS, OF_OUTGOING, OF_STAFF, shown } from "./figures.js";
+import { exported, MISSED, nameOf, OF_CONTACTS, OF_OUTGOING, OF_STAFF, REFUSED, shown } from "./figures.js";
 
 /** @import { Request } from "../../lib/api.js" */
 /** @import { Column } from "../../lib/table.js" */
@@ -177,7 +177,7 @@ export function ReportsPage() {
     const figures = isOutgoing
       ? OF_OUTGOING
       : isOfStaff
-        ? [...OF_STAFF, ...(subject === "agent" ? [MISSED] : [])]
+        ? [...OF_STAFF, subject === "agent" ? MISSED : REFUSED]
         : OF_CONTACTS;
     const periodOf = periodNames(by, days <= 1);
     /** @type {Column<Row>} */

@@ -59,7 +59,8 @@ impl Grain {
     }
 }
 
-/// The sums of one queue, site, agent or number. They are stored as the rows of the state are, in their first version.
+/// The sums of one queue, site, agent or number. They are stored as the rows of the state are, in their first version. A number may
+/// be appended.
 pub trait Sums: Default + PartialEq + Serialize + DeserializeOwned {
     fn add(&mut self, other: &Self);
 }
@@ -198,5 +199,7 @@ fn unpack(packed: &[u8], plain: &mut Vec<u8>) -> Option<()> {
         }
         plain.extend(word);
     }
+    // A field that was appended to the sums after this entry was written reads as zero.
+    plain.push(0);
     Some(())
 }

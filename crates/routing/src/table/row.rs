@@ -166,6 +166,11 @@ pub enum TableTag {
     /// Rows of a lone site's copy, never of the cluster's state.
     Stint = 100,
     EarlierBinding = 101,
+    RefusedCalls = 102,
+    FormerStandby = 103,
+    ContestOrigin = 104,
+    /// Rows of a lone site's copy, never of the cluster's state.
+    HourBefore = 105,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

@@ -5,13 +5,16 @@
 use std::{collections::BTreeMap, ops::ControlFlow, ops::Range};
 
 use tandem_cluster::{
-    figures::block::{self, Grain, Place, Subject, Sums},
+    figures::{
+        block::{self, Grain, Place, Subject, Sums},
+        refusals::{SiteSums, Tally},
+    },
     ids::{Ordinal, TenantId},
     outgoing::OutgoingSums,
 };
 use tandem_raft_store::{Order, Row, StoreError};
 use tandem_routing::{
-    entity::{AgentInterval, QueueInterval, SiteInterval},
+    entity::{AgentInterval, QueueInterval},
     time::{ClusterTime, UtcMillis},
 };
 
@@ -75,7 +78,8 @@ pub(crate) fn first_period(
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Written {
     InTime,
-    ByMerge,
+    /// By a merge, or by a report of refused calls.
+    Later,
 }
 
 fn has_quarter(
@@ -86,9 +90,9 @@ fn has_quarter(
 ) -> Result<bool, StoreError> {
     let ([from, to], mut is_found) = (keys(subject, Grain::Quarter, day..day + DAY_MS), false);
     store.history_scan((&from, &to), Order::Rising, |key, _| {
-        // A merge puts further bytes between the place and the number of the part.
+        // Blocks that are added later have further bytes in their keys.
         let is_longer = key.len() > from.len() + size_of::<u16>();
-        is_found = wanted == if is_longer { Written::ByMerge } else { Written::InTime };
+        is_found = wanted == if is_longer { Written::Later } else { Written::InTime };
         if is_found { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     })?;
     Ok(is_found)
@@ -106,7 +110,7 @@ pub(crate) fn has_only_hours(
     Ok(is_old && !has_quarter(store, subject, day, Written::InTime)?)
 }
 
-/// The work of one node, which is due once a day, and when a merge has added figures.
+/// The work of one node, which is due once a day, and when figures were added to a past day.
 #[derive(Debug)]
 pub(super) struct Keeper {
     kept_days: u64,
@@ -114,11 +118,13 @@ pub(super) struct Keeper {
     done_on: Option<u64>,
     /// The standbys' `late_figures` at that time.
     late_done: Vec<(Ordinal, UtcMillis)>,
+    /// The refused calls of past days at that time, by rising id.
+    refused_done: Vec<Tally>,
 }
 
 impl Keeper {
     pub(super) fn new(kept_days: u64) -> Self {
-        Self { kept_days, done_on: None, late_done: Vec::new() }
+        Self { kept_days, done_on: None, late_done: Vec::new(), refused_done: Vec::new() }
     }
 
     pub(super) async fn run(&mut self, store: &Store) -> Result<(), StoreError> {
@@ -130,7 +136,14 @@ impl Keeper {
             replica.0.standbys().iter().filter_map(|standby| standby.late_figures).collect()
         });
         let changed = late.iter().filter(|late| !self.late_done.contains(late));
-        let late_from = changed.map(|(_, earliest)| earliest.0).min().unwrap_or(u64::MAX);
+        let refused: Vec<Tally> = store.read(|replica, _| {
+            let tallies = replica.0.refused_calls().iter().map(|row| row.tally);
+            tallies.filter(|tally| tally.quarter.0 < today).collect()
+        });
+        let risen = refused.iter().filter(|tally| self.refused_done.binary_search(tally).is_err());
+        let quarters =
+            changed.map(|(_, earliest)| earliest.0).chain(risen.map(|tally| tally.quarter.0));
+        let late_from = quarters.min().unwrap_or(u64::MAX);
         let is_due = self.done_on != Some(today) || late_from < today;
         if !is_due || history::gap(store).await?.is_some() {
             return Ok(());
@@ -156,12 +169,13 @@ impl Keeper {
             }
         }
         (self.done_on, self.late_done) = (Some(today), late);
+        self.refused_done = refused;
         tracing::info!(before_utc_ms = today, "the figures of past days are added up");
         Ok(())
     }
 }
 
-/// The first day in this time that has quarters, and the sums that it lacks. Merges may have added to the quarters
+/// The first day in this time that has quarters, and the sums that it lacks. Figures may have been added to the quarters
 /// from `late_from` on.
 fn next_day(
     store: &Store,
@@ -178,13 +192,13 @@ fn next_day(
     let is_due = is_yesterday
         || first_period(store, subject, Grain::Day, day..day + 1)?.is_none()
         || late_from < day + DAY_MS
-            && has_quarter(store, subject, day, Written::ByMerge)?
+            && has_quarter(store, subject, day, Written::Later)?
             && !has_only_hours(store, subject, day, utc_ms.end)?;
     let rows = match subject {
         _ if !is_due => Vec::new(),
         Subject::Queue | Subject::Number => add_up::<QueueInterval>(store, subject, day)?,
         Subject::QueuesCalls | Subject::AgentsCalls => add_up::<OutgoingSums>(store, subject, day)?,
-        Subject::Site => add_up::<SiteInterval>(store, subject, day)?,
+        Subject::Site => add_up::<SiteSums>(store, subject, day)?,
         Subject::Agent => add_up::<AgentInterval>(store, subject, day)?,
     };
     Ok(Some((day, rows)))

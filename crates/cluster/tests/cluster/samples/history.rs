@@ -7,6 +7,7 @@ use tandem_cluster::{
     figures::{
         NumberInterval, OpenQuarter,
         block::{self, Grain, Place, Subject},
+        refusals::{RefusedCalls, SiteSums, Tally, TallyId},
     },
     history::{
         EndedContact, HistoryCommand,
@@ -15,7 +16,7 @@ use tandem_cluster::{
         outcome::Outcome,
         record::{Passage, Record, Talk, Way},
     },
-    ids::{ContactId, NodeId, Ordinal},
+    ids::{ContactId, NodeId, Ordinal, SiteId},
     schedule::{Phase, Schedule, ScheduleCommand},
 };
 use tandem_routing::{
@@ -204,4 +205,28 @@ fn the_history_keeps_its_encoding() {
         (&ended.record, TIME, "100")
     );
     assert_eq!(read.stored(GROUP).value, Some(kept));
+}
+
+// Goal: the same for refused calls, which machine version 19 has brought. A site's block from before has none.
+#[test]
+fn refusals_keep_their_encoding() {
+    let tally = Tally { id: TallyId(1 << 60), quarter: UTC, calls: 300 };
+    let command = Command::from(HistoryCommand::ReportRefused(vec![tally]));
+    assert_eq!(command.since(), 19);
+    let batch = batch(command);
+    let bytes = batch.encode().unwrap();
+    check("report_refused_since_19", batch, &bytes, |kept| Batch::decode(kept).ok());
+    let row = RefusedCalls { tally, node: NodeId(2), site: SiteId(3), reported: TIME };
+    check_row("refused_calls_since_19", row);
+    check_block("refused_since_19", Subject::Site, SiteSums { refused: 300, ..<_>::default() });
+
+    // Entries are packed by eight bytes, so every length is tried.
+    for bytes in 0..9 {
+        let staff = SiteInterval { not_ready: Millis(1 << (7 * bytes)), ..<_>::default() };
+        let place = Place::first(Subject::Site, Grain::Quarter, UTC);
+        let (_, old) = place.blocks(GROUP, TIME, [(TENANT, "lon", staff.clone())]).remove(0);
+        let mut found = None;
+        block::read(&old, |_, _| true, |_, _, sums: &SiteSums| found = Some(sums.clone())).unwrap();
+        assert_eq!(found, Some(SiteSums { staff, refused: 0 }));
+    }
 }
