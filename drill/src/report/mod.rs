@@ -60,6 +60,9 @@ pub struct Step {
 pub struct Center {
     pub cluster: String,
     pub release: String,
+    /// The release with its commit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
     pub machine_version: u16,
     pub configuration_version: u64,
     pub lease_ms: u64,
@@ -223,6 +226,19 @@ mod tests {
         assert_eq!(measure(Some(500)).cells(), ["at most 0.5 s", "0.5 s", "met"]);
         assert_eq!(measure(Some(501)).cells(), ["at most 0.5 s", "0.6 s", "missed"]);
         assert_eq!(measure(None).cells(), ["at most 0.5 s", "never", "missed"]);
+    }
+
+    // Goal: the page names the commit, and the release alone for a report that an earlier release has written.
+    #[test]
+    fn the_version_has_its_commit() {
+        for (center, shown) in [
+            (r#"{"release":"0.3.0"}"#, "Tandem 0.3.0, "),
+            (r#"{"release":"0.4.0","version":"0.4.0 (850f7c0e)"}"#, "Tandem 0.4.0 (850f7c0e), "),
+        ] {
+            let step = Step { center: serde_json::from_str(center).unwrap(), ..Step::default() };
+            let html = page(&Report { steps: vec![step], ..Report::default() }, "00");
+            assert!(html.contains(shown), "{center}");
+        }
     }
 
     // Goal: what people typed stays text in the page and its charts.

@@ -31,7 +31,7 @@ pub fn page(report: &Report, sha256: &str) -> String {
             "Version",
             format!(
                 "Tandem {}, machine version {}, configuration {}, lease {} ms, {}",
-                center.release,
+                center.version.as_ref().unwrap_or(&center.release),
                 center.machine_version,
                 center.configuration_version,
                 center.lease_ms,

@@ -16,7 +16,8 @@ use tandem_cli::Arguments;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    let matches = Arguments::command().version(tandem_version::version!()).get_matches();
+    let version = *tandem_node::VERSION.get_or_init(|| tandem_version::version!());
+    let matches = Arguments::command().version(version).get_matches();
     let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     ExitCode::from(tandem_cli::run(arguments))
 }

@@ -62,10 +62,6 @@ impl Standbys {
         }
     }
 
-    pub(super) fn is_empty(&self) -> bool {
-        self.nodes.is_empty()
-    }
-
     /// True while the cut lasts and the site serves alone.
     pub(super) fn takes_callers(&self) -> bool {
         self.cut_at.is_some() && self.served_after_ms.is_some()
@@ -84,10 +80,10 @@ impl Standbys {
     }
 
     /// How long the standbys may wait for a steady link, by what they have said before the fault.
-    pub(super) fn steady(&self, before: &Survey) -> Millis {
+    pub(super) fn steady(&self, before: &Survey) -> Option<Millis> {
         let is_wary =
             |node: &Node| before.seen.get(&node.id).is_some_and(|seen| seen.served_alone_lately);
-        if self.nodes.iter().any(is_wary) { STEADY_MAX } else { STEADY }
+        self.nodes.iter().map(|node| if is_wary(node) { STEADY_MAX } else { STEADY }).max()
     }
 
     /// Says of each standby whose site is still away, or that still serves alone, that it has not merged.

@@ -14,7 +14,6 @@ use crate::cluster::consensus::Core;
 #[derive(Debug)]
 pub(super) struct Before {
     pub(super) survey: Survey,
-    pub(super) leader: Option<NodeId>,
 }
 
 impl Before {
@@ -56,7 +55,13 @@ impl Before {
     }
 
     /// A sentence that says what shows the fault, once something does.
-    pub(super) async fn evidence(&self, core: &Core, step: &Step, cast: &Cast) -> Option<String> {
+    pub(super) async fn evidence(
+        &self,
+        core: &Core,
+        step: &Step,
+        cast: &Cast,
+        led_before: NodeId,
+    ) -> Option<String> {
         let lost = self.lost(core, &cast.struck);
         let declared = format!("The cluster declared {} lost.", self.names(&lost));
         let relays = |ended: Vec<NodeId>| {
@@ -70,11 +75,10 @@ impl Before {
             Kind::Observe if !lost.is_empty() => Some(declared),
             Kind::Observe | Kind::RelayCrash => relays(self.relays_ended(core, &cast.struck).await),
             Kind::LeaderMove => {
-                let (before, now) =
-                    self.leader.zip(core.leader()).filter(|(before, now)| before != now)?;
+                let now = core.leader().filter(|now| *now != led_before)?;
                 Some(format!(
                     "Leadership went from {} to {}.",
-                    self.names(&[before]),
+                    self.names(&[led_before]),
                     self.names(&[now])
                 ))
             }

@@ -42,6 +42,7 @@ impl Minutes {
             Center {
                 cluster: machine.header().cluster.to_string(),
                 release: env!("CARGO_PKG_VERSION").to_owned(),
+                version: crate::VERSION.get().map(|&version| version.to_owned()),
                 machine_version: machine.header().machine_version,
                 configuration_version: machine.configuration_version(),
                 lease_ms: core.config.lease_ms,
@@ -91,6 +92,12 @@ impl Minutes {
         let (what, of, unit, at_most) =
             (what.to_owned(), of.to_owned(), "ms".to_owned(), at_most.map(|most| most.0));
         self.report.measures.push(Measure { what, of, unit, at_most, measured });
+    }
+
+    /// A count that has no target.
+    pub(super) fn count(&mut self, of: &str, what: &str, count: u64) {
+        let (what, of, measured) = (what.to_owned(), of.to_owned(), Some(count));
+        self.report.measures.push(Measure { what, of, measured, ..Measure::default() });
     }
 
     /// A count of things that must not be.

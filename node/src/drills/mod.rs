@@ -5,13 +5,15 @@ pub(crate) mod alone;
 pub(crate) mod callers;
 pub(crate) mod choices;
 mod evidence;
+mod judgement;
+mod local_fault;
 mod minutes;
 mod peers;
 pub(crate) mod readiness;
 mod restore;
 mod rounds;
 mod runner;
-mod suffering;
+mod silent_calls;
 mod warden;
 pub(crate) mod words;
 
@@ -29,7 +31,7 @@ use tandem_cluster::{
 };
 use tokio::sync::{Mutex, watch};
 
-pub(crate) use self::{peers::inspect, suffering::Suffered};
+pub(crate) use self::{local_fault::SavedFault, peers::inspect};
 use crate::{
     cluster::{consensus::Core, server::Membership},
     node_config::Config,
@@ -60,7 +62,7 @@ impl Drills {
     pub(crate) fn start(
         membership: Arc<Membership>,
         key: ClusterKey,
-        suffered: Option<Suffered>,
+        fault: Option<SavedFault>,
     ) -> Arc<Self> {
         let drills = Arc::new(Self {
             membership,
@@ -71,7 +73,7 @@ impl Drills {
             wary_until_ms: AtomicU64::new(0),
         });
         let own = || Arc::clone(&drills);
-        tokio::spawn(suffering::keep(own(), suffered));
+        tokio::spawn(local_fault::keep(own(), fault));
         tokio::spawn(runner::keep(own()));
         tokio::spawn(rounds::keep(own()));
         tokio::spawn(warden::keep(own()));

@@ -18,7 +18,7 @@ use crate::{
         status::takes_calls::{self, Takes},
         transport::{Claim, Purpose},
     },
-    relay,
+    refusals, relay,
     rpc::{drill_peer_client::DrillPeerClient, drill_peer_server::DrillPeer},
 };
 
@@ -57,6 +57,10 @@ impl DrillPeer for Drills {
             serves_alone: core.alone.is_serving(),
             served_alone_lately: Moment::now().uptime_ms()
                 < self.wary_until_ms.load(Ordering::Relaxed),
+            unreported_refusals: refusals::unreported(&core)
+                .iter()
+                .map(|tally| (tally.id.0, tally.calls))
+                .collect(),
         }))
     }
 

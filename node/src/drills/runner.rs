@@ -1,10 +1,13 @@
-//! Runs a step of a drill on the node that the log has chosen: check, baseline, fault, hold, return, and check again.
+//! Carries out the orders of [`Runner`], on the node that the log has chosen for a step of a drill.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result};
 use tandem_cluster::{
-    drill::{Cast, DRILL_LINES, DrillCommand, Kind, Phase, Risks, Step, StepId, Verdict},
+    drill::{
+        Cast, Check, Course, DRILL_LINES, DrillCommand, Kind, Minute, Phase, RunOrder, Runner,
+        Sight, Step, StepId, Verdict,
+    },
     ids::NodeId,
 };
 use tandem_drill::{
@@ -13,26 +16,23 @@ use tandem_drill::{
     traffic::{Layout, Measured, Traffic},
 };
 use tandem_routing::time::{ClusterTime, Millis};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep};
 
 use super::{
     Drills,
     alone::{self, Standbys},
-    callers,
+    callers::{self, Counts},
     evidence::Before,
+    judgement,
     minutes::Minutes,
     next_change, propose,
     readiness::Survey,
-    restore, rounds, words,
+    restore, rounds,
+    silent_calls::SilentCalls,
 };
 use crate::cluster::consensus::Core;
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-const BASELINE: Duration = Duration::from_secs(3);
-/// After the return, so that what it disturbs is measured too.
-const SETTLE: Duration = Duration::from_secs(2);
-/// The step before may have cut links between relays, which take a while to come up again.
-const LINKS_WITHIN: Duration = Duration::from_secs(20);
 const SAMPLE_EVERY: Duration = Duration::from_secs(1);
 /// A long hold gets about so many new test callers, and a short one gets one a second.
 const NEW_CALLERS: u32 = 300;
@@ -52,7 +52,8 @@ pub(super) async fn keep(drills: Arc<Drills>) {
             (is_own && last != Some(drill.step_id())).then(|| (drill.clone(), turn.cast.clone()))
         });
         let Some((drill, cast)) = own else { continue };
-        let (Some(step), id) = (drill.step(), *last.insert(drill.step_id())) else { continue };
+        let id = *last.insert(drill.step_id());
+        let Some((step, runner)) = drill.step().zip(Runner::new(&drill)) else { continue };
         let (minutes, now) = (Minutes::begin(&core, &drill, core.member.node), Instant::now());
         let mut run = Run {
             drills: &drills,
@@ -66,14 +67,13 @@ pub(super) async fn keep(drills: Arc<Drills>) {
             known: (BTreeSet::new(), None),
             standbys: Standbys::of(&core, step),
             lines_opened: ClusterTime(0),
+            before: None,
+            real_calls: None,
+            traffic: None,
+            measured: None,
         };
-        let verdict = run.run().await.unwrap_or_else(|error| {
-            let stopped = run.stopped().ok().flatten();
-            run.minutes
-                .report
-                .find(&stopped.unwrap_or_else(|| format!("The drill could not go on: {error:#}.")));
-            Verdict::Inconclusive
-        });
+        let verdict = run.follow(runner).await;
+        run.stop_traffic().await;
         if let Err(error) = run.minutes.end(&core, id, verdict).await {
             tracing::warn!(
                 error = format!("{error:#}"),
@@ -85,7 +85,7 @@ pub(super) async fn keep(drills: Arc<Drills>) {
 
 struct Run<'a> {
     drills: &'a Drills,
-    core: &'a Core,
+    core: &'a Arc<Core>,
     id: StepId,
     step: &'a Step,
     cast: Cast,
@@ -98,6 +98,11 @@ struct Run<'a> {
     standbys: Standbys,
     /// The test callers of this step are those who have come since.
     lines_opened: ClusterTime,
+    /// What earlier orders have left for later ones.
+    before: Option<Before>,
+    real_calls: Option<(Counts, SilentCalls)>,
+    traffic: Option<(Traffic, Layout)>,
+    measured: Option<Measured>,
 }
 
 impl Run<'_> {
@@ -105,69 +110,136 @@ impl Run<'_> {
         self.minutes.note(self.core, what.into());
     }
 
-    /// Notes findings. With any, the step ends with this verdict.
-    fn ends(&mut self, verdict: Verdict, findings: &[String]) -> Option<Verdict> {
-        findings.iter().for_each(|finding| self.minutes.report.find(finding));
-        (!findings.is_empty()).then_some(verdict)
+    fn before(&self) -> Result<&Before> {
+        self.before.as_ref().context("the nodes were not surveyed")
+    }
+
+    fn traffic(&mut self) -> Result<&mut (Traffic, Layout)> {
+        self.traffic.as_mut().context("the test calls have not begun")
+    }
+
+    async fn follow(&mut self, mut runner: Runner) -> Verdict {
+        self.note("Phase: check");
+        loop {
+            let order = self.next_order(&mut runner);
+            match self.carry_out(order, &mut runner).await {
+                Ok(Some(verdict)) => return verdict,
+                Ok(None) => {}
+                Err(error) => runner.failed(format!("{error:#}")),
+            }
+        }
+    }
+
+    fn next_order(&self, runner: &mut Runner) -> RunOrder {
+        let (cluster_time, leader) = (self.core.clock.now(), self.core.leader());
+        let (callers_lost, sample) = (self.callers_lost(), self.minutes.report.samples.last());
+        self.core.store.read(|replica, _| {
+            runner.next(&Sight {
+                replica: &replica.0,
+                now_ms: self.minutes.now_ms(),
+                cluster_time,
+                leader,
+                callers_lost,
+                longest_wait: Millis(sample.map_or(0, |sample| sample.longest_wait_ms)),
+                steady: self
+                    .before
+                    .as_ref()
+                    .and_then(|before| self.standbys.steady(&before.survey)),
+            })
+        })
+    }
+
+    fn callers_lost(&self) -> u64 {
+        callers::lost(self.core) - self.lost_before
+    }
+
+    /// Returns the verdict after the last order.
+    async fn carry_out(&mut self, order: RunOrder, runner: &mut Runner) -> Result<Option<Verdict>> {
+        match order {
+            RunOrder::Rest(time) => sleep(Duration::from_millis(time.0)).await,
+            RunOrder::Watch => self.watch().await?,
+            RunOrder::Survey => {
+                self.before = Some(Before { survey: Survey::take(self.core).await? })
+            }
+            RunOrder::Check(check) => runner.found(self.check(check).await?),
+            RunOrder::Enter(phase) => self.enter(phase).await?,
+            RunOrder::EndFault => self.drills.end_fault_everywhere(self.core).await,
+            RunOrder::Note(minute) => self.write(minute).await?,
+            RunOrder::Measure => self.measure().await?,
+            RunOrder::CompareRecords => self.compare_records().await?,
+            RunOrder::Judge(course) => runner.judged(self.judge(&course).await?),
+            RunOrder::Restore => {
+                let config = self.drills.config();
+                runner.judged(restore::run(config, self.core, self.step, &mut self.minutes).await?);
+            }
+            RunOrder::End(verdict) => return Ok(Some(verdict)),
+        }
+        Ok(None)
+    }
+
+    async fn check(&mut self, check: Check) -> Result<Vec<String>> {
+        let (core, step, before) = (self.core, self.step, self.before()?);
+        Ok(match check {
+            Check::MissingLinks => {
+                let ends = before.survey.unlinked_outside(step.site.as_ref());
+                Vec::from_iter(ends.map(|[one, other]| format!("{one} has no link to {other}.")))
+            }
+            Check::Obstacles => before.survey.obstacles(step, &self.cast, Some(core.member.node)),
+            Check::Risks => before.survey.risks(step),
+            Check::Settings => before.survey.faults(),
+            Check::TestCalls => self.call_everywhere().await,
+            Check::Traffic => self.begin_traffic().await?,
+            Check::Evidence { led_before } => {
+                let evidence = before.evidence(core, step, &self.cast, led_before).await;
+                self.minutes.report.evidence.clone_from(&evidence);
+                Vec::from_iter(evidence)
+            }
+            Check::NotBack => before.not_back(core).await,
+            Check::Unmerged => self.standbys.unmerged(core).await,
+        })
     }
 
     async fn enter(&mut self, phase: Phase) -> Result<()> {
         propose(self.core, DrillCommand::Enter { step: self.id, phase }).await?;
         self.note(format!("Phase: {}", phase.word()));
+        match phase {
+            Phase::Baseline => {
+                let counts = Counts::take(self.core).await?;
+                self.real_calls = Some((counts, SilentCalls::search(Arc::clone(self.core))));
+            }
+            Phase::Fault => self.core.linearize().await?,
+            Phase::Return => self.standbys.cut_at = None,
+            Phase::Check | Phase::Hold | Phase::CheckAgain => {}
+        }
         Ok(())
     }
 
-    /// Says who has stopped the drill, if anybody has.
-    fn stopped(&self) -> Result<Option<String>> {
-        let stopped_by = self.core.store.read(|replica, _| {
-            let (drill, _) =
-                replica.0.running_drill().filter(|(drill, _)| drill.step_id() == self.id)?;
-            Some(drill.stopped_by.clone())
-        });
-        Ok(stopped_by
-            .context("the cluster has ended it")?
-            .map(|by| format!("It was stopped by {by}.")))
+    async fn write(&mut self, minute: Minute) -> Result<()> {
+        match minute {
+            Minute::Moment(what) => self.note(what),
+            Minute::Finding(finding) => self.minutes.report.find(&finding),
+            Minute::AcceptedRisks(risks) => self.minutes.report.accepted_risks = risks,
+            Minute::FaultBegins => {
+                let now_ms = self.minutes.now_ms();
+                self.minutes.report.fault_at_ms = Some((now_ms, now_ms));
+                self.standbys.cut_at = Some(Instant::now());
+                self.traffic()?.0.fault_begins().await?;
+            }
+            Minute::FaultWasOver { at_ms } => {
+                if let Some((_, over_ms)) = &mut self.minutes.report.fault_at_ms {
+                    *over_ms = at_ms;
+                }
+            }
+            Minute::Merged { within, after_ms } => {
+                self.minutes.time("cluster", "Until the site had merged", Some(within), after_ms);
+            }
+        }
+        Ok(())
     }
 
-    async fn run(&mut self) -> Result<Verdict> {
-        self.note("Phase: check");
-        let (mut survey, began) = (Survey::take(self.core).await?, Instant::now());
-        while survey.unlinked_outside(self.step.site.as_ref()).is_some()
-            && began.elapsed() < LINKS_WITHIN
-        {
-            sleep(SAMPLE_EVERY).await;
-            survey = Survey::take(self.core).await?;
-        }
-        let mut obstacles = survey.obstacles(self.step, &self.cast, Some(self.core.member.node));
-        let risks = survey.risks(self.step);
-        match self.step.risks {
-            Risks::Accepted => self.minutes.report.accepted_risks = risks,
-            Risks::Refused => obstacles.extend(
-                risks.iter().map(|risk| format!("{risk} To start anyway, accept the risks.")),
-            ),
-        }
-        if let Some(verdict) = self.ends(Verdict::NotStarted, &obstacles) {
-            return Ok(verdict);
-        }
-        if self.step.kind == Kind::Restore {
-            let config = self.drills.config();
-            let verdict = restore::run(config, self.core, self.step, &mut self.minutes).await?;
-            let stopped = Vec::from_iter(self.stopped()?);
-            return Ok(match self.ends(Verdict::Inconclusive, &stopped) {
-                Some(unproven) if verdict == Verdict::Passed => unproven,
-                _ => verdict,
-            });
-        }
-        let mut faults = survey.faults();
-        if faults.is_empty() {
-            faults = self.call_everywhere().await;
-        }
-        if let Some(verdict) = self.ends(Verdict::Failed, &faults) {
-            self.note("The checks have failed, so no fault is caused");
-            return Ok(verdict);
-        }
-
-        self.enter(Phase::Baseline).await?;
+    /// Begins the test conversations, and says what has gone wrong.
+    async fn begin_traffic(&mut self) -> Result<Vec<String>> {
+        self.stop_traffic().await;
         let (nodes, mut doors): (Vec<_>, Vec<Door>) = rounds::doors(self.core).into_iter().unzip();
         let door = |among: &[NodeId]| nodes.iter().position(|node| among.contains(node));
         let ends = door(&self.cast.struck).zip(door(&self.cast.cut_off));
@@ -177,53 +249,26 @@ impl Run<'_> {
             doors[at].keeps_phones = true;
             layout.add_lone_line(DRILL_LINES, at);
         }
-        let (mut traffic, mut problems) = self.begin_traffic(doors.clone(), &layout).await?;
-        // An election at this moment is no fault of the installation.
-        if let Some(problem) = problems.first() {
-            self.note(format!("The test callers begin again. {problem}"));
-            traffic.stop().await;
-            (traffic, problems) = self.begin_traffic(doors, &layout).await?;
-        }
-        let verdict = match self.ends(Verdict::Failed, &problems) {
-            Some(verdict) => Ok(verdict),
-            None => self.with_traffic(&mut traffic, &layout).await,
-        };
-        traffic.stop().await;
-        verdict
-    }
-
-    /// Begins the test conversations, and says what has gone wrong.
-    async fn begin_traffic(
-        &mut self,
-        doors: Vec<Door>,
-        layout: &Layout,
-    ) -> Result<(Traffic, Vec<String>)> {
         let lines = layout.lines();
         let phones = self.drills.phones(self.core, doors, &lines, self.step.drains()).await?;
         self.lines_opened = self.core.store.read(|replica, _| replica.0.queue().now());
-        let mut traffic = Traffic::new(phones, layout.clone(), 2 * self.step.targets.recovery.0);
-        let begun = async {
-            let staffed = rounds::names(lines.iter().filter(|line| **line != layout.waiting))?;
-            propose(self.core, DrillCommand::Staff(staffed)).await?;
-            traffic.begin().await
-        };
-        match begun.await {
-            Ok(problems) => Ok((traffic, problems)),
-            Err(error) => {
-                traffic.stop().await;
-                Err(error)
-            }
+        let staffed = rounds::names(lines.iter().filter(|line| **line != layout.waiting))?;
+        let traffic = Traffic::new(phones, layout.clone(), 2 * self.step.targets.recovery.0);
+        let (traffic, _) = self.traffic.insert((traffic, layout));
+        propose(self.core, DrillCommand::Staff(staffed)).await?;
+        traffic.begin().await
+    }
+
+    async fn stop_traffic(&mut self) {
+        if let Some((traffic, _)) = self.traffic.take() {
+            traffic.stop().await;
         }
     }
 
-    /// Lets all nodes call each other. Says what has failed twice in a row.
+    /// Lets all nodes call each other, and says what has failed.
     async fn call_everywhere(&mut self) -> Vec<String> {
         let at_ms = self.minutes.now_ms();
-        let mut calls = self.drills.test_calls_everywhere(self.core).await;
-        if let Some(failed) = calls.iter().find(|call| !call.problem.is_empty()) {
-            self.note(format!("The test calls are repeated. {}", failed.problem));
-            calls = self.drills.test_calls_everywhere(self.core).await;
-        }
+        let calls = self.drills.test_calls_everywhere(self.core).await;
         let calls = calls.into_iter().map(|call| TestCall {
             role: "check".to_owned(),
             agent_at: call.from.clone(),
@@ -245,115 +290,28 @@ impl Run<'_> {
         problems
     }
 
-    async fn with_traffic(&mut self, traffic: &mut Traffic, layout: &Layout) -> Result<Verdict> {
-        if let Some(why) = self.watch(traffic, Instant::now() + BASELINE).await? {
-            self.minutes.report.find(&why);
-            return Ok(if self.stopped()?.is_some() {
-                Verdict::Inconclusive
-            } else {
-                Verdict::NotStarted
-            });
-        }
-        self.await_leader(traffic).await?;
-        let survey = Survey::take(self.core).await?;
-        let before = Before { survey, leader: self.await_leader(traffic).await? };
-        // The checks took a while.
-        let obstacles = before.survey.obstacles(self.step, &self.cast, Some(self.core.member.node));
-        if let Some(verdict) = self.ends(Verdict::NotStarted, &obstacles) {
-            return Ok(verdict);
-        }
-
-        let called_off = self.fault(traffic, &before).await?;
-        self.standbys.cut_at = None;
-        self.enter(Phase::Return).await?;
-        if let Some(why) = &called_off {
-            self.drills.end_fault_everywhere(self.core).await;
-            self.note(format!("The fault is ended early. {why}"));
-        }
-        let (ended_ms, ended) = (self.minutes.now_ms(), Instant::now());
-        let mut not_back = before.not_back(self.core).await;
-        while !not_back.is_empty()
-            && ended.elapsed() < Duration::from_millis(self.step.targets.back.0)
-        {
-            self.look(traffic).await?;
-            // Somebody who waits for a person may stop waiting.
-            if self.step.kind == Kind::Observe && self.stopped()?.is_some() {
-                break;
-            }
-            not_back = before.not_back(self.core).await;
-        }
-        let back_ms = not_back.is_empty().then(|| self.minutes.now_ms() - ended_ms);
-        if let Some((_, over_ms)) = &mut self.minutes.report.fault_at_ms {
-            // A fault that a person has caused is over when they have repaired it.
-            let repair_ms = if self.step.kind == Kind::Observe { back_ms } else { None };
-            *over_ms = ended_ms + repair_ms.unwrap_or_default();
-        }
-        let mut problems = not_back;
-        if problems.is_empty() && !self.standbys.is_empty() {
-            problems = self.await_merge(traffic, &before, ended_ms).await?;
-        }
-        let settled = Instant::now() + SETTLE;
-        while Instant::now() < settled {
-            self.look(traffic).await?;
-        }
-
-        self.enter(Phase::CheckAgain).await?;
-        propose(self.core, DrillCommand::Staff(rounds::names([&layout.waiting])?)).await?;
-        let offset_ms = self.minutes.now_ms().saturating_sub(traffic.now_ms());
+    async fn measure(&mut self) -> Result<()> {
+        let waiting = rounds::names([&self.traffic()?.1.waiting])?;
+        propose(self.core, DrillCommand::Staff(waiting)).await?;
+        let now_ms = self.minutes.now_ms();
+        let (traffic, _) = self.traffic()?;
+        let offset_ms = now_ms.saturating_sub(traffic.now_ms());
         let mut measured = traffic.measure().await?;
         measured.calls.iter_mut().for_each(|call| call.at_ms += offset_ms);
-        if problems.is_empty() {
-            self.check_records(traffic, layout).await?;
-            problems = self.call_everywhere().await;
-        }
-        if self.step.kind == Kind::SiteLoss
-            && problems.is_empty()
-            && before.relays_ended(self.core, &self.cast.struck).await != self.cast.struck
-        {
-            self.minutes.report.evidence = None;
-        }
-        self.judge(measured, back_ms, &problems, called_off)
-    }
-
-    /// Nobody leads for a moment when a slow leader hands over by itself. A drill that looked just then could not tell
-    /// afterwards that leadership has moved.
-    async fn await_leader(&mut self, traffic: &mut Traffic) -> Result<Option<NodeId>> {
-        let until = Instant::now() + Duration::from_millis(self.step.targets.recovery.0);
-        loop {
-            let leader = self.core.leader();
-            if leader.is_some() || Instant::now() >= until {
-                return Ok(leader);
-            }
-            self.look(traffic).await?;
-        }
-    }
-
-    /// Waits for the standbys of the step's sites, whose fault has ended at `ended_ms`. Says which have not merged in time.
-    async fn await_merge(
-        &mut self,
-        traffic: &mut Traffic,
-        before: &Before,
-        ended_ms: u64,
-    ) -> Result<Vec<String>> {
-        let within = Millis(self.step.targets.back.0 + self.standbys.steady(&before.survey).0);
-        let mut unmerged = self.standbys.unmerged(self.core).await;
-        while !unmerged.is_empty() && self.minutes.now_ms() < ended_ms + within.0 {
-            self.look(traffic).await?;
-            unmerged = self.standbys.unmerged(self.core).await;
-        }
-        let merged_ms = unmerged.is_empty().then(|| self.minutes.now_ms() - ended_ms);
-        self.minutes.time("cluster", "Until the site had merged", Some(within), merged_ms);
-        Ok(unmerged)
+        self.measured = Some(measured);
+        Ok(())
     }
 
     /// Ends the test calls of a site that was alone, and compares the history with what the phones have dialled (I2).
-    async fn check_records(&mut self, traffic: &Traffic, layout: &Layout) -> Result<()> {
+    async fn compare_records(&mut self) -> Result<()> {
         let Some(site) = self.standbys.isolated.as_ref().map(|standby| standby.site) else {
             return Ok(());
         };
+        let (traffic, layout) = self.traffic()?;
+        let lines = rounds::names(&layout.lines())?;
         // Asked first, so that every one of them has a contact when the lines close.
         let answered = traffic.answered().await?;
-        propose(self.core, DrillCommand::CloseLines(rounds::names(&layout.lines())?)).await?;
+        propose(self.core, DrillCommand::CloseLines(lines)).await?;
         let records = alone::records_of_test_callers(self.core, site, self.lines_opened).await?;
         // A node that a caller has given up may have made a contact too.
         let wrong = answered.iter().filter(|(number, nodes_tried)| {
@@ -363,58 +321,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Commits the fault, and watches it to its deadline. Says why it must end sooner, if so.
-    async fn fault(&mut self, traffic: &mut Traffic, before: &Before) -> Result<Option<String>> {
-        self.enter(Phase::Fault).await?;
-        self.core.linearize().await?;
-        let fault = self.core.store.read(|replica, _| replica.0.running_drill()?.1.fault.clone());
-        let (fault, now) = (fault.context("the log has no fault")?, self.core.clock.now());
-        let [from, until] = [fault.from, fault.until]
-            .map(|at| Instant::now() + Duration::from_millis(at.since(now).0));
-        let is_caused = self.step.kind != Kind::Observe;
-        // The nodes begin a moment late, and the first new callers should meet the fault.
-        sleep_until(from + LOOK_EVERY).await;
-        if is_caused {
-            self.fault_begins(traffic).await?;
-        }
-        while self.minutes.report.evidence.is_none() && Instant::now() < until {
-            if let Some(why) = self.look(traffic).await? {
-                return Ok(Some(why));
-            }
-            self.minutes.report.evidence = before.evidence(self.core, self.step, &self.cast).await;
-        }
-        let Some(evidence) = self.minutes.report.evidence.clone() else { return Ok(None) };
-        self.note(evidence);
-        if !is_caused {
-            self.fault_begins(traffic).await?;
-        }
-        self.enter(Phase::Hold).await?;
-        if is_caused { self.watch(traffic, until).await } else { Ok(None) }
-    }
-
-    async fn fault_begins(&mut self, traffic: &mut Traffic) -> Result<()> {
-        let now_ms = self.minutes.now_ms();
-        self.minutes.report.fault_at_ms = Some((now_ms, now_ms));
-        self.standbys.cut_at = Some(Instant::now());
-        self.note(if self.step.kind == Kind::Observe {
-            "The fault is noticed"
-        } else {
-            "The fault begins"
-        });
-        traffic.fault_begins().await
-    }
-
-    async fn watch(&mut self, traffic: &mut Traffic, until: Instant) -> Result<Option<String>> {
-        while Instant::now() < until {
-            if let Some(why) = self.look(traffic).await? {
-                return Ok(Some(why));
-            }
-        }
-        Ok(None)
-    }
-
-    /// Waits a moment, and does what is due. Says why no fault may go on, if so.
-    async fn look(&mut self, traffic: &mut Traffic) -> Result<Option<String>> {
+    async fn watch(&mut self) -> Result<()> {
         sleep(LOOK_EVERY).await;
         self.note_members();
         if let Some(begun) = self.standbys.look(self.core).await {
@@ -422,13 +329,13 @@ impl Run<'_> {
             // The cut may be over before the next caller is due.
             self.due.1 = Instant::now();
         }
-        let (now, lost) = (Instant::now(), callers::lost(self.core) - self.lost_before);
+        let (now, lost) = (Instant::now(), self.callers_lost());
         if now >= self.due.1 {
             self.due.1 =
                 now + SAMPLE_EVERY.max(Duration::from_millis(self.step.longest().0) / NEW_CALLERS);
-            traffic.call_anew().await?;
+            self.traffic()?.0.call_anew().await?;
             if self.standbys.takes_callers() {
-                traffic.call_lone_site().await?;
+                self.traffic()?.0.call_lone_site().await?;
             }
         }
         if now >= self.due.0 {
@@ -446,15 +353,7 @@ impl Run<'_> {
                 nodes_up,
             });
         }
-        let waited_ms =
-            self.minutes.report.samples.last().map_or(0, |sample| sample.longest_wait_ms);
-        Ok(if lost > 0 {
-            Some("A real caller was lost. `tandem contact search` finds their record.".to_owned())
-        } else if self.step.targets.real_wait.is_some_and(|most| waited_ms > most.0) {
-            Some("A real caller has waited longer than the limit.".to_owned())
-        } else {
-            self.stopped()?
-        })
+        Ok(())
     }
 
     fn note_members(&mut self) {
@@ -481,70 +380,22 @@ impl Run<'_> {
         }
     }
 
-    fn judge(
-        &mut self,
-        measured: Measured,
-        back_ms: Option<u64>,
-        problems: &[String],
-        called_off: Option<String>,
-    ) -> Result<Verdict> {
-        let (targets, lost) = (&self.step.targets, callers::lost(self.core) - self.lost_before);
-        let (stopped, minutes) = (self.stopped()?, &mut self.minutes);
-        let waited_ms = minutes
-            .report
-            .samples
-            .iter()
-            .map(|sample| sample.longest_wait_ms)
-            .max()
-            .unwrap_or_default();
-        minutes.time("test", "Recovery time", Some(targets.recovery), Some(measured.recovery_ms));
-        minutes.time("test", "Longest silence", Some(targets.silence), Some(measured.silence_ms));
-        minutes.time(
-            "test",
-            "Longest wait of a new caller",
-            Some(targets.recovery),
-            Some(measured.new_wait_ms),
-        );
-        minutes.none("test", "Conversations lost", measured.conversations_lost);
-        minutes.none("test", "Places in line lost", measured.places_lost);
-        minutes.none("test", "New callers not connected", measured.new_callers_lost);
-        minutes.none("real", "Callers lost", lost);
-        minutes.time("real", "Longest wait", targets.real_wait, Some(waited_ms));
-        minutes.time("cluster", "Until all nodes were back", Some(targets.back), back_ms);
-        let of_calls = measured.calls.iter().filter_map(|call| call.problem.as_ref());
-        called_off
-            .iter()
-            .chain(&stopped)
-            .chain(problems)
-            .chain(of_calls)
-            .for_each(|finding| minutes.report.find(finding));
-        minutes.report.test_calls.extend(measured.calls);
-        let mut has_evidence = minutes.report.evidence.is_some();
-        if !has_evidence && stopped.is_none() && problems.is_empty() {
-            minutes.report.find(&words::no_evidence(self.step.kind));
+    async fn judge(&mut self, course: &Course) -> Result<Verdict> {
+        let (core, before, struck) = (self.core, self.before()?, &self.cast.struck);
+        // Only now do the nodes of a lost site say whether their relays have died too.
+        if self.step.kind == Kind::SiteLoss
+            && course.problems.is_empty()
+            && before.relays_ended(core, struck).await != *struck
+        {
+            self.minutes.report.evidence = None;
         }
-        if let Some(standby) = &self.standbys.isolated {
-            let served_ms = self.standbys.served_after_ms;
-            let was_cut = has_evidence && called_off.is_none();
-            if served_ms.is_some() || was_cut && self.step.hold.0 >= targets.recovery.0 {
-                let what = "Until the site served alone";
-                minutes.time("cluster", what, Some(targets.recovery), served_ms);
-                minutes.none("test", "Callers not connected there", measured.lone_callers_lost);
-            } else if was_cut {
-                has_evidence = false;
-                minutes.report.find(&format!(
-                    "The cut was over before {} served alone. Raise --hold to --recovery or more.",
-                    standby.name
-                ));
-            }
-        }
-        let is_awaited = self.step.kind == Kind::Observe && stopped.is_some();
-        Ok(if !is_awaited && (!minutes.are_targets_met() || !problems.is_empty()) || lost > 0 {
-            Verdict::Failed
-        } else if !has_evidence || called_off.is_some() || is_awaited {
-            Verdict::Inconclusive
-        } else {
-            Verdict::Passed
-        })
+        let measured = self.measured.take().context("the test calls were not measured")?;
+        let (counts, silent) = self.real_calls.take().context("the real calls were not counted")?;
+        let real = judgement::RealCalls {
+            counted: counts.risen(core).await?,
+            without_audio: silent.count(),
+            lost: self.callers_lost(),
+        };
+        Ok(judgement::judge(&mut self.minutes, self.step, &self.standbys, course, measured, &real))
     }
 }

@@ -1,12 +1,14 @@
 //! Drills: failover rehearsals on the running center (`docs/adr/0033-a-drills-fault-ends-by-itself.md`).
 //!
-//! The log says which drill runs, which node runs its present step, and which fault lasts until when. The nodes cause the
-//! fault and make the test calls (`node/src/drills/`).
+//! The log says which drill runs, which node runs its present step, and which fault lasts until when. [`Runner`] and
+//! [`LocalFault`] say what each node does for that, and `node/src/drills/` carries it out.
 
 mod apply;
 mod fault;
 mod lines;
+mod local_fault;
 mod plan;
+mod runner;
 mod schedule;
 
 use std::fmt;
@@ -20,7 +22,9 @@ use tandem_routing::{
 pub use self::{
     fault::{Act, Fault, Part, Window},
     lines::{Carrier, DRILL_LINES, Line, TEST_NUMBERS, TestCalls},
+    local_fault::{FaultOrder, LocalFault},
     plan::{Cast, Kind, Risks, Step, Targets},
+    runner::{Check, Course, Minute, RunOrder, Runner, Sight},
     schedule::DrillSchedule,
 };
 use crate::{

@@ -3,12 +3,14 @@
 
 mod access;
 mod agents_gone;
+mod alone;
 mod bounds;
 mod callbacks;
 mod common;
 mod configuration;
 mod conversations;
 mod conversion;
+mod drill_runner;
 mod drills;
 mod duty;
 mod feed;
@@ -17,7 +19,9 @@ mod inherited;
 mod legs;
 mod machine;
 mod node_states;
+mod outages;
 mod prompts;
 mod refounding;
+mod refusals;
 mod samples;
 mod trunks;

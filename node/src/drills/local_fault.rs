@@ -1,4 +1,4 @@
-//! This node's part in a drill's fault. It asks the log for its deadline first, and then needs nobody to end it (G1).
+//! Carries out the orders of [`LocalFault`]: this node's part in a drill's fault (G1).
 
 use std::{
     fs, io,
@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use nix::{
     sys::{
         signal::{SigEvent, SigevNotify, Signal, raise},
@@ -16,11 +16,7 @@ use nix::{
     time::ClockId,
 };
 use serde::{Deserialize, Serialize};
-use tandem_cluster::{
-    command::Reply,
-    drill::{Act, DrillCommand, Part, Window},
-    ids::Ordinal,
-};
+use tandem_cluster::drill::{Act, FaultOrder, LocalFault, Part, Window};
 use tandem_proto::relay::v1 as wire;
 use tokio::{
     signal::unix::{SignalKind, signal},
@@ -47,7 +43,7 @@ const RELAY_WITHIN: Duration = Duration::from_millis(300);
 
 /// A fault that this node suffers. It is on disk meanwhile, so that it outlasts the crash that it may begin with.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Suffered {
+pub(crate) struct SavedFault {
     /// In milliseconds since the machine's boot.
     window: Window,
     /// After a reboot, that clock has begun anew.
@@ -65,17 +61,17 @@ fn file(config: &Config) -> PathBuf {
     config.node.data_dir.join("drill-fault")
 }
 
-impl Suffered {
-    /// Goes on with the fault that the process before has suffered. Call it before any connection is made.
+impl SavedFault {
+    /// Goes on with the fault that the process before has begun. Call it before any connection is made.
     pub(crate) fn resume(config: &Config, peers: &Peers) -> Option<Self> {
         // A file that cannot be read only ends the fault early.
-        let mut suffered: Self = serde_json::from_slice(&fs::read(file(config)).ok()?).ok()?;
-        let left_ms = suffered.until_utc_ms.saturating_sub(jiff::Timestamp::now().as_millisecond());
-        let is_this_boot = now_ms() >= suffered.window.from_ms;
+        let mut saved: Self = serde_json::from_slice(&fs::read(file(config)).ok()?).ok()?;
+        let left_ms = saved.until_utc_ms.saturating_sub(jiff::Timestamp::now().as_millisecond());
+        let is_this_boot = now_ms() >= saved.window.from_ms;
         let left_ms = u64::try_from(left_ms).ok().filter(|_| is_this_boot).unwrap_or(0);
-        suffered.window.until_ms = suffered.window.until_ms.min(now_ms() + left_ms);
-        peers.cut.set(suffered.reach.clone(), suffered.window.until_ms);
-        Some(suffered)
+        saved.window.until_ms = saved.window.until_ms.min(now_ms() + left_ms);
+        peers.cut.set(saved.reach.clone(), saved.window.until_ms);
+        Some(saved)
     }
 
     fn left_ms(&self) -> u64 {
@@ -84,23 +80,33 @@ impl Suffered {
 }
 
 /// Plays this node's parts until the process ends.
-pub(super) async fn keep(drills: Arc<Drills>, resumed: Option<Suffered>) {
+pub(super) async fn keep(drills: Arc<Drills>, resumed: Option<SavedFault>) {
     let core = drills.membership.until_member().await;
-    let (mut applied, mut played) = (core.observed.applied.subscribe(), None);
-    if let Some(suffered) = resumed {
-        played = Some(suffered.window.fault);
-        Sufferer { drills: &drills, core: &core, ends: 0 }.endure(&suffered).await;
-    }
+    let mut applied = core.observed.applied.subscribe();
+    let mut fault = LocalFault::new(core.member.node, resumed.as_ref().map(|saved| saved.window));
+    let mut host = Host { drills: &drills, core: &core, saved: resumed, relay_told_ms: 0 };
+    let mut ends = 0;
     loop {
-        next_change(&mut applied).await;
-        let part = core.store.read(|replica, _| replica.0.part_of(core.member.node));
-        let Some((fault, part)) = part.filter(|(fault, _)| played != Some(*fault)) else {
-            continue;
-        };
-        played = Some(fault);
-        let sufferer =
-            Sufferer { drills: &drills, core: &core, ends: drills.ends.load(Ordering::Relaxed) };
-        if let Err(error) = sufferer.play(fault, &part).await {
+        let ends_now = drills.ends.load(Ordering::Relaxed);
+        if ends_now != ends {
+            ends = ends_now;
+            fault.call_off();
+        }
+        let mut done = Ok(());
+        match core.store.read(|replica, _| fault.next(now_ms(), &replica.0)) {
+            FaultOrder::AwaitLog => next_change(&mut applied).await,
+            FaultOrder::Propose(command) => {
+                done = propose(&core, command).await.map(|reply| fault.replied(now_ms(), &reply));
+            }
+            FaultOrder::AwaitTime { at_ms } => {
+                sleep(LOOK_EVERY.min(Duration::from_millis(at_ms.saturating_sub(now_ms())))).await;
+            }
+            FaultOrder::Begin(window, part) => done = host.begin(window, &part).await,
+            FaultOrder::Endure => host.endure().await,
+            FaultOrder::End => host.end().await,
+        }
+        if let Err(error) = done {
+            fault.call_off();
             tracing::warn!(
                 error = format!("{error:#}"),
                 "this node takes no part in a drill's fault"
@@ -109,49 +115,31 @@ pub(super) async fn keep(drills: Arc<Drills>, resumed: Option<Suffered>) {
     }
 }
 
-struct Sufferer<'a> {
+/// This node and its relay.
+struct Host<'a> {
     drills: &'a Drills,
     core: &'a Core,
-    /// [`Drills::ends`] before this fault.
-    ends: u64,
+    /// The fault that has begun.
+    saved: Option<SavedFault>,
+    relay_told_ms: u64,
 }
 
-impl Sufferer<'_> {
-    fn is_over(&self, window: &Window) -> bool {
-        self.drills.ends.load(Ordering::Relaxed) != self.ends
-            || self.core.store.read(|replica, _| window.is_over(now_ms(), &replica.0))
-    }
-
-    async fn play(&self, fault: Ordinal, part: &Part) -> Result<()> {
-        let asked_ms = now_ms();
-        let Reply::FaultIsDue { begins_in, ends_in } =
-            propose(self.core, DrillCommand::Arm(fault)).await?
-        else {
-            bail!("the log has given no deadline");
-        };
-        let window = Window::new(fault, (asked_ms, now_ms()), begins_in, ends_in)
-            .context("its time is over")?;
-        while now_ms() < window.from_ms {
-            sleep(LOOK_EVERY.min(Duration::from_millis(window.from_ms.saturating_sub(now_ms()))))
-                .await;
-        }
-        if self.is_over(&window) {
-            return Ok(());
-        }
-        let suffered = self.suffered(window, part);
+impl Host<'_> {
+    async fn begin(&mut self, window: Window, part: &Part) -> Result<()> {
+        let saved = self.resolve(window, part);
         // It need not be synced: the loss of the machine ends the fault.
-        fs::write(file(self.drills.config()), serde_json::to_vec(&suffered)?)
+        fs::write(file(self.drills.config()), serde_json::to_vec(&saved)?)
             .context("its deadline cannot be saved")?;
-        tracing::warn!(act = ?part.act, cut_from = ?part.cut_from, for_ms = suffered.left_ms(), "a drill's fault begins");
-        self.core.peers.cut.set(suffered.reach.clone(), window.until_ms);
-        if let Err(error) = self.act(part.act, &suffered).await {
+        tracing::warn!(act = ?part.act, cut_from = ?part.cut_from, for_ms = saved.left_ms(), "a drill's fault begins");
+        self.core.peers.cut.set(saved.reach.clone(), window.until_ms);
+        if let Err(error) = self.act(part.act, &saved).await {
             tracing::warn!(%error, "a drill's fault cannot be caused");
         }
-        self.endure(&suffered).await;
+        self.saved = Some(saved);
         Ok(())
     }
 
-    fn suffered(&self, window: Window, part: &Part) -> Suffered {
+    fn resolve(&self, window: Window, part: &Part) -> SavedFault {
         let mut reach = Reach { addresses: Vec::new(), ignores_sip: part.act == Some(Act::GoDark) };
         let mut links = Vec::new();
         for node in &part.cut_from {
@@ -164,7 +152,7 @@ impl Sufferer<'_> {
             links.extend(relay.map(|relay| (relay.link.address, relay.link.port)));
         }
         let left_ms = i64::try_from(window.until_ms.saturating_sub(now_ms())).unwrap_or_default();
-        Suffered {
+        SavedFault {
             window,
             until_utc_ms: jiff::Timestamp::now().as_millisecond() + left_ms,
             reach,
@@ -172,7 +160,7 @@ impl Sufferer<'_> {
         }
     }
 
-    async fn act(&self, act: Option<Act>, suffered: &Suffered) -> Result<()> {
+    async fn act(&self, act: Option<Act>, saved: &SavedFault) -> Result<()> {
         if matches!(act, Some(Act::CrashRelay | Act::GoDark)) {
             let mut relay = relay::client(self.drills.config(), &self.core.peers)?;
             // It dies without a reply. The runner finds out whether it has.
@@ -181,24 +169,28 @@ impl Sufferer<'_> {
         match act {
             Some(Act::GiveUpLeadership) => leadership::leave(self.core).await,
             Some(Act::Crash | Act::GoDark) => tandem_media_relay::process::crash(),
-            Some(Act::Freeze) => freeze(Duration::from_millis(suffered.left_ms().max(1)))?,
+            Some(Act::Freeze) => freeze(Duration::from_millis(saved.left_ms().max(1)))?,
             Some(Act::CrashRelay) | None => {}
         }
         Ok(())
     }
 
-    /// Keeps the relay's links cut while the fault lasts, and then clears everything away.
-    async fn endure(&self, suffered: &Suffered) {
-        let mut told_ms = 0;
-        while !self.is_over(&suffered.window) {
-            if now_ms() >= told_ms + RELAY_EVERY_MS {
-                told_ms = now_ms();
-                self.cut_relay(suffered, suffered.left_ms().min(RELAY_CUT_MS)).await;
-            }
-            sleep(LOOK_EVERY).await;
+    /// Keeps the relay's links cut.
+    async fn endure(&mut self) {
+        if let Some(saved) = &self.saved
+            && now_ms() >= self.relay_told_ms + RELAY_EVERY_MS
+        {
+            self.relay_told_ms = now_ms();
+            self.cut_relay(saved, saved.left_ms().min(RELAY_CUT_MS)).await;
         }
+        sleep(LOOK_EVERY).await;
+    }
+
+    async fn end(&mut self) {
         self.core.peers.cut.end();
-        self.cut_relay(suffered, 0).await;
+        if let Some(saved) = self.saved.take() {
+            self.cut_relay(&saved, 0).await;
+        }
         match fs::remove_file(file(self.drills.config())) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
                 tracing::warn!(%error, "the file of a drill's fault cannot be removed; its deadline still holds");
@@ -207,12 +199,12 @@ impl Sufferer<'_> {
         }
     }
 
-    async fn cut_relay(&self, suffered: &Suffered, for_ms: u64) {
+    async fn cut_relay(&self, saved: &SavedFault, for_ms: u64) {
         let link = |(address, port): &(String, u16)| wire::Endpoint {
             address: address.clone(),
             port: (*port).into(),
         };
-        let links: Vec<_> = suffered.links.iter().map(link).collect();
+        let links: Vec<_> = saved.links.iter().map(link).collect();
         let Ok(mut relay) = relay::client(self.drills.config(), &self.core.peers) else { return };
         if !links.is_empty() {
             let request =

@@ -1,21 +1,20 @@
-//! Drills: what the shell does for them (`node/src/drills/`), and the judge of G1.
+//! Drills: carries out the orders of [`LocalFault`], as `node/src/drills/local_fault.rs` does, and judges G1.
 //!
-//! The runner goes through the phases without test calls. A cut stops the messages between nodes.
+//! A cut stops the messages between nodes.
+
+mod runner;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use tandem_cluster::{
-    command::{Command, Reply},
-    drill::{Act, DrillCommand, Part, Phase, Progress, Verdict, Window},
+    drill::{Act, DrillCommand, FaultOrder, LocalFault, Phase, Progress, Window},
     ids::{NodeId, Ordinal},
     leg::Owner,
 };
 
-use super::{World, leader::JUDGE_EVERY, node::Asker, relay_of};
+use super::{World, leader::JUDGE_EVERY, relay_of};
 
-/// How long a phase lasts that waits for nothing, in ms.
-const PHASE_MS: u64 = 600;
 const PROPOSE_WITHIN_MS: u64 = 10_000;
 /// As the packaged units have them.
 const NODE_RESTARTS_AFTER_MS: u64 = 2_000;
@@ -42,9 +41,11 @@ pub struct Drills {
     pub dealt: BTreeSet<(&'static str, Phase, Blow)>,
     /// The life whose runner hangs.
     hung: Option<Owner>,
+    runs: BTreeMap<u64, runner::Run>,
     parts: BTreeMap<u64, Playing>,
-    /// The fault that a process has asked about last.
-    played: BTreeMap<(u64, u64), Ordinal>,
+    saved: BTreeMap<u64, SavedFault>,
+    /// The faults for which some node has acted.
+    begun: BTreeSet<Ordinal>,
     restarts: BTreeMap<u64, u64>,
     /// The deadline that the log has given a node, in true time.
     deadlines: BTreeMap<(u64, Ordinal), u64>,
@@ -52,31 +53,25 @@ pub struct Drills {
     called_off: BTreeMap<Ordinal, u64>,
 }
 
-/// How far a node is with its part.
+/// The part of one process.
 #[derive(Debug)]
-enum Playing {
-    Asking {
-        process: u64,
-        fault: Ordinal,
-        part: Part,
-        asked_ms: u64,
-        operation: usize,
-    },
-    Due {
-        process: u64,
-        window: Window,
-        part: Part,
-    },
-    /// This is on disk, and outlasts the process.
-    Suffering {
-        window: Window,
-        cut_from: Vec<NodeId>,
-    },
+struct Playing {
+    process: u64,
+    fault: LocalFault,
+    /// The proposal whose outcome it waits for.
+    operation: Option<usize>,
+}
+
+/// This is on disk, and outlasts the process.
+#[derive(Debug)]
+struct SavedFault {
+    window: Window,
+    cut_from: Vec<NodeId>,
 }
 
 impl Drills {
     pub(super) fn cuts(&self, from: u64, to: u64) -> bool {
-        matches!(self.parts.get(&from), Some(Playing::Suffering { cut_from, .. }) if cut_from.contains(&NodeId(to)))
+        self.saved.get(&from).is_some_and(|saved| saved.cut_from.contains(&NodeId(to)))
     }
 }
 
@@ -99,6 +94,7 @@ impl World {
                 }
             }
             if self.is_awake(node) {
+                self.end_abandoned_step(node);
                 self.run_step(node);
                 self.play_part(node);
                 self.judge_fault(node);
@@ -129,81 +125,34 @@ impl World {
         }
     }
 
-    /// The runner goes on to the next phase, and the leader ends a step that is abandoned.
-    fn run_step(&mut self, node: u64) {
-        let Some(running) = self.nodes[&node].process.as_ref() else { return };
-        let (machine, now) = (&running.replica.machine, self.cluster_time(node));
-        let Some((drill, turn)) = machine.running_drill() else { return };
-        if running.proposed.values().any(|it| matches!(it.envelope.command, Command::Drill(_))) {
-            return;
+    fn play_part(&mut self, node: u64) -> Option<()> {
+        let (running, now_ms) = (self.nodes[&node].process.as_ref()?, self.uptime_ms(node));
+        if self.drills.parts.get(&node).is_none_or(|playing| playing.process != running.number) {
+            let saved = self.drills.saved.get(&node).map(|saved| saved.window);
+            let (process, fault) = (running.number, LocalFault::new(NodeId(node), saved));
+            self.drills.parts.insert(node, Playing { process, fault, operation: None });
         }
-        let step = drill.step_id();
-        let end = |verdict| DrillCommand::EndStep { step, verdict, report: "{}".into() };
-        let enter = |phase| DrillCommand::Enter { step, phase };
-        let is_runner = turn.runner.node.0 == node && Some(turn.runner.epoch) == running.epoch;
-        let has_rested = now.since(turn.since).0 >= PHASE_MS;
-        let command = match (turn.phase, &turn.fault) {
-            _ if self.leader() == Some(node) && machine.is_step_abandoned(now) => {
-                end(Verdict::Inconclusive)
+        let playing = self.drills.parts.get_mut(&node)?;
+        if let Some(operation) = playing.operation
+            && let Ok(Ok(reply)) = self.operations[operation].outcome.as_ref()?
+        {
+            playing.fault.replied(now_ms, reply);
+        }
+        playing.operation = None;
+        match playing.fault.next(now_ms, &running.replica.machine) {
+            FaultOrder::AwaitLog | FaultOrder::AwaitTime { .. } | FaultOrder::Endure => {}
+            FaultOrder::Propose(command) => {
+                let operation = self.ask_cluster(node, command.into(), PROPOSE_WITHIN_MS);
+                self.drills.parts.get_mut(&node)?.operation = operation;
             }
-            _ if !is_runner || self.drills.hung == Some(turn.runner) || !has_rested => return,
-            _ if drill.stopped_by.is_some() => end(Verdict::Inconclusive),
-            (Phase::Check, _) => enter(Phase::Baseline),
-            (Phase::Baseline, _) => enter(Phase::Fault),
-            (Phase::Fault, Some(fault)) if now > fault.from => enter(Phase::Hold),
-            (Phase::Hold, Some(fault)) if now >= fault.until => enter(Phase::Return),
-            (Phase::Fault | Phase::Hold, _) => return,
-            (Phase::Return, _) => enter(Phase::CheckAgain),
-            (Phase::CheckAgain, _) => end(Verdict::Passed),
-        };
-        self.propose_as(node, running.number, Asker::Shell, command.into(), PROPOSE_WITHIN_MS);
-    }
-
-    fn play_part(&mut self, node: u64) {
-        let playing = self.drills.parts.remove(&node);
-        let Some(running) = self.nodes[&node].process.as_ref() else { return };
-        let (machine, now_ms) = (&running.replica.machine, self.uptime_ms(node));
-        let next = match playing {
-            None => self.ask_for_deadline(node),
-            Some(Playing::Asking { process, .. } | Playing::Due { process, .. })
-                if process != running.number =>
-            {
-                None
-            }
-            Some(Playing::Due { window, .. } | Playing::Suffering { window, .. })
-                if window.is_over(now_ms, machine) =>
-            {
-                None
-            }
-            Some(Playing::Asking { process, fault, part, asked_ms, operation })
-                if self.operations[operation].outcome.is_some() =>
-            {
-                match self.operations[operation].outcome {
-                    Some(Ok(Ok(Reply::FaultIsDue { begins_in, ends_in }))) => {
-                        let window = Window::new(fault, (asked_ms, now_ms), begins_in, ends_in);
-                        window.map(|window| Playing::Due { process, window, part })
-                    }
-                    _ => None,
-                }
-            }
-            Some(Playing::Due { window, part, .. }) if now_ms >= window.from_ms => {
+            FaultOrder::Begin(window, part) => {
                 self.act(node, part.act, &window);
-                Some(Playing::Suffering { window, cut_from: part.cut_from })
+                self.drills.saved.insert(node, SavedFault { window, cut_from: part.cut_from });
+                self.drills.begun.insert(window.fault);
             }
-            unchanged => unchanged,
-        };
-        self.drills.parts.extend(next.map(|next| (node, next)));
-    }
-
-    fn ask_for_deadline(&mut self, node: u64) -> Option<Playing> {
-        let running = self.nodes[&node].process.as_ref()?;
-        let (process, asked_ms) = (running.number, self.uptime_ms(node));
-        let (fault, part) = running.replica.machine.part_of(NodeId(node))?;
-        if self.drills.played.insert((node, process), fault) == Some(fault) {
-            return None;
+            FaultOrder::End => _ = self.drills.saved.remove(&node),
         }
-        let operation = self.ask(node, DrillCommand::Arm(fault).into(), PROPOSE_WITHIN_MS)?;
-        Some(Playing::Asking { process, fault, part, asked_ms, operation })
+        Some(())
     }
 
     fn act(&mut self, node: u64, act: Option<Act>, window: &Window) {
@@ -249,7 +198,7 @@ impl World {
 
     /// G1: a node that runs suffers no fault after its deadline, or once its replica says that the fault is called off.
     fn judge_fault(&mut self, node: u64) {
-        let Some(Playing::Suffering { window, .. }) = self.drills.parts.get(&node) else { return };
+        let Some(SavedFault { window, .. }) = self.drills.saved.get(&node) else { return };
         let Some(running) = self.nodes[&node].process.as_ref() else { return };
         let fault = window.fault;
         if self.drills.called_off.get(&fault).is_some_and(|at| *at <= running.replica.applied) {
