@@ -35,6 +35,9 @@ impl Machine {
         if before_a_life(&envelope.command) && epoch == Epoch(0) {
             return Admission::New;
         }
+        if self.ends_outage(envelope) {
+            return Admission::New;
+        }
         let Some(row) = self.nodes.get(&node) else {
             return Admission::Refused(Rejection::NodeMustBeMember(node));
         };
@@ -190,7 +193,8 @@ impl Machine {
 
 /// Commands that a node proposes before it has an epoch. Each is harmless to repeat.
 fn before_a_life(command: &Command) -> bool {
-    matches!(command, Command::Initialise { .. } | Command::AdmitNode(_) | Command::RegisterNode(_))
+    matches!(command, Command::Initialise { .. } | Command::AdmitNode(_))
+        || command.registration().is_some()
 }
 
 fn known(outcome: &[u8]) -> Outcome {

@@ -15,6 +15,7 @@ use tandem_routing::{
 
 use crate::{
     ids::{AgentId, ContactId, PhoneId, TenantId},
+    leg::Owner,
     seal::Sealed,
 };
 
@@ -65,6 +66,12 @@ pub enum PhoneCommand {
     Dialled {
         phone: PhoneId,
         code: Code,
+    },
+    /// A registration at this node has run out, or its connection has closed. Those at other sites go on.
+    Lapse {
+        phone: PhoneId,
+        contact_uri: String,
+        edge: Owner,
     },
 }
 

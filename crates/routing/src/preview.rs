@@ -258,6 +258,10 @@ impl State {
     pub fn counted_lately(&self, queue: QueueId) -> QueueInterval {
         let mut sum = QueueInterval::default();
         let mut from = ClusterTime(self.interval().0.saturating_sub(EXPECTED_FROM_MS));
+        if let Some(before) = self.apart.counted_before.get(&queue).filter(|row| row.start >= from)
+        {
+            sum.add(before);
+        }
         // Intervals begin together, but not always a quarter of an hour after the last: clocks are corrected.
         while let Some(next) = self.queue_intervals.iter_from(&(from, QueueId(0))).next() {
             if let Some(row) = self.queue_intervals.get(&(next.start, queue)) {

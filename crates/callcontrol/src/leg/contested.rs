@@ -36,7 +36,10 @@ impl Leg {
 
     /// True while this side has not heard the contact's caller, and the other side may have them.
     fn is_in_doubt(&self) -> bool {
-        matches!(self.contested(), Some(Contested::UnheardByMajority | Contested::UnheardAlone))
+        match self.contested() {
+            Some(Contested::UnheardByMajority | Contested::UnheardAlone) => true,
+            Some(Contested::Heard) | None => false,
+        }
     }
 
     /// True for a caller whom only their audio can confirm, while none comes.
@@ -46,7 +49,10 @@ impl Leg {
 
     /// False while a re-INVITE could take the peer away from the majority.
     pub(crate) fn may_be_moved(&self) -> bool {
-        self.contested() != Some(Contested::UnheardAlone)
+        match self.contested() {
+            Some(Contested::UnheardAlone) => false,
+            Some(Contested::UnheardByMajority | Contested::Heard) | None => true,
+        }
     }
 
     /// False while a BYE could end a call of the other side.

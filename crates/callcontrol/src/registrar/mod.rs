@@ -2,8 +2,8 @@
 //!
 //! Nonces are stateless and use a key that all nodes share, so a phone can answer a challenge at another
 //! node. A binding is replicated when it changes and again after half of its replicated lifetime. Refreshes
-//! in between need no log entry and no quorum. The node that a phone registers through removes the binding
-//! when refreshes stop or the connection closes, unless the phone has since registered through another node.
+//! in between need no log entry and no quorum. The node that a phone registers through ends its own binding
+//! when refreshes stop or the connection closes. That leaves the phone its registrations at other nodes.
 //!
 //! `credential` has the credentials, `plan` the changes of a REGISTER, `watch` the expiry of phones, and `invites` the
 //! calls that phones make.
@@ -22,6 +22,7 @@ use std::{
 use tandem_cluster::{
     command::{Command, Outcome, Rejection},
     ids::PhoneId,
+    phone::PhoneCommand,
 };
 use tandem_routing::name::Name;
 use tandem_sip::{
@@ -380,6 +381,10 @@ impl Registrar {
 
     /// The 200 with the bindings.
     fn welcome(&mut self, core: &mut Core, now: Now, server_tx: ServerTx, plan: Plan) {
+        for command in plan.notices {
+            let ticket = core.ticket(TicketUse::Nothing);
+            core.output(Output::Propose { ticket, command, within: REGISTER_WITHIN });
+        }
         for phone in &plan.unwatch {
             self.watch.remove(phone);
         }
@@ -446,14 +451,18 @@ impl Registrar {
         let Some((phone, watched)) = self.leaving.remove(&ticket) else { return };
         let (Some(agent), Some(incarnation)) = (agent, core.incarnation) else { return };
         let (id, contact_uri) = &phone;
-        let ours = agent.bindings.iter().any(|row| {
+        let ours = agent.bindings.iter().chain(&agent.earlier_bindings).any(|row| {
             row.target.contact_uri == *contact_uri && row.target.edge == incarnation.owner
         });
         if agent.phone != *id || !ours || self.watch.get(&phone).is_some() {
             return;
         }
         let (phone, contact_uri) = phone;
-        let command = Command::RemoveBinding { tenant: watched.tenant, phone, contact_uri };
+        let command = if agent.earlier_bindings.is_empty() {
+            Command::RemoveBinding { tenant: watched.tenant, phone, contact_uri }
+        } else {
+            Command::Phone(PhoneCommand::Lapse { phone, contact_uri, edge: incarnation.owner })
+        };
         // Should this get lost, the replicated lifetime ends the binding.
         let ticket = core.ticket(TicketUse::Nothing);
         core.output(Output::Propose { ticket, command, within: REGISTER_WITHIN });

@@ -28,6 +28,8 @@ use crate::{
 pub(super) struct Plan {
     /// Nothing else happens before the log has taken these commands.
     pub(super) commands: Vec<Command>,
+    /// The answer does not wait for these. If one gets lost, the next refresh repeats it.
+    pub(super) notices: Vec<Command>,
     pub(super) granted: Vec<Granted>,
     pub(super) watch: Vec<(Phone, Watched)>,
     pub(super) unwatch: Vec<Phone>,
@@ -168,6 +170,9 @@ impl Registrar {
         }
         if order == Order::Restarted || account.bindings.iter().all(|row| is_due(row, &put, now)) {
             plan.commands.push(Command::PutBinding(put));
+        } else if account.is_agent_away {
+            // A refresh here takes the agent back from an away site.
+            plan.notices.push(Command::PutBinding(put));
         }
         plan.watch.push((phone, watched));
         plan.granted.push((wanted.contact.detached(), granted_s));

@@ -206,6 +206,29 @@ fn a_phone_with_a_second_registrar() {
     assert_eq!(amy.login, LoginState::LoggedOut);
 }
 
+// Goal: a menu does not time out at a side that does not hear its caller, and goes on once it does.
+#[test]
+fn a_flow_waits_for_the_caller() {
+    let mut world = World::center(1, Net::clean());
+    world.set(Kind::Site, "lon", "when_cut_off", Value::from("serve"));
+    let steps = r#"{"name": "menu", "menu": ["welcome"], "keys": {"1": "line"}, "timeout_ms": 20000, "otherwise": "line"},
+        {"name": "line", "queue": "sales"}"#;
+    world.put_flow("main", steps);
+    world.configure(Kind::Number, NUMBER, r#"{"flow": "main"}"#);
+    world.add_caller("carol", 1);
+    world.ua("carol").invite(NUMBER);
+    world.expect(2_000, "the call is answered", |w| w.see("carol").is_up());
+    world.ua("carol").plan.sends = false;
+    for node in [2, 3] {
+        world.crash_node(node, false);
+    }
+    world.quorum = false;
+    world.run(120_000);
+    assert_eq!(contacts_alone(&world), 0);
+    world.ua("carol").plan.sends = true;
+    world.expect(120_000, "the caller is in line", |w| contacts_alone(w) == 1);
+}
+
 // Goal: a lone site confirms a pause only when it hears the caller. Until then the majority may be recording them.
 #[test]
 fn a_pause_waits_for_the_caller() {

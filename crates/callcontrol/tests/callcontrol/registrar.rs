@@ -5,6 +5,7 @@ use tandem_cluster::{
     command::Command,
     seal::{ClusterKey, seal},
 };
+use tandem_routing::settings::Kind;
 use tandem_sip::auth::{Algorithm, Ha1};
 
 use crate::world::{
@@ -254,6 +255,42 @@ fn nonces_age_and_count() {
     let stale = send(&mut world, &again(4), Some(old));
     assert_eq!(stale.status(), 401);
     assert!(stale.get("WWW-Authenticate").contains("stale=true"));
+}
+
+fn register_at(world: &mut World, node: u64, cseq: u32, expires_s: u32) {
+    world.ua("amy").proxy = world.nodes[&node].udp;
+    let answer = register(world, &Register { expires: Some(expires_s), ..Register::amy(cseq) });
+    assert_eq!(answer.status(), 200);
+}
+
+// Goal: when one of a phone's registrations at two sites runs out, only the other is left.
+#[test]
+fn one_of_two_registrations_runs_out() {
+    for (first_s, second_s, left) in [(60, 3_600, 3), (3_600, 60, 2)] {
+        let mut world = world(1);
+        register_at(&mut world, 2, 1, first_s);
+        register_at(&mut world, 3, 3, second_s);
+        world.run(120_000);
+        let (machine, phone) = (&world.log.machine, world.agent_id("amy").into());
+        let all = machine.bindings_at(phone).chain(machine.earlier_bindings_at(phone));
+        assert_eq!(all.map(|row| row.target.edge.node.0).collect::<Vec<_>>(), [left]);
+    }
+}
+
+// Goal: a mere refresh at the second registrar takes an agent back from a site that is away.
+#[test]
+fn a_refresh_takes_an_away_agent_back() {
+    let mut world = world(1);
+    let site = world.nodes[&2].settings.site.clone();
+    world.configure(Kind::Site, site.as_str(), r#"{"when_cut_off": "serve"}"#);
+    register_at(&mut world, 2, 1, 3_600);
+    register_at(&mut world, 3, 3, 3_600);
+    world.crash_node(2, true);
+    world.run(10_000);
+    assert_eq!(world.log.machine.away_agents().len(), 1);
+    register_at(&mut world, 3, 5, 3_600);
+    world.run(1_000);
+    assert!(world.log.machine.away_agents().is_empty());
 }
 
 // Goal: several contacts, what is listed, `*`, and what is refused (RFC 3261 section 10.3).

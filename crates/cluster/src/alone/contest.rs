@@ -11,13 +11,14 @@ use tandem_routing::{
     versions::{MERGED_FEATURES_SINCE, OTHER_SITES_SINCE},
 };
 
-use super::{Absence, Figure, Past, Sums};
+use super::{Absence, Figure, FormerStandby, Past, Sums};
 use crate::{
     command::LegEnd,
     ids::{ContactId, LegId, NodeId, Ordinal, SiteId, TenantId},
     leg::{Control, EndingFrom, Leg, LegPhase, LegRole},
     limits::{CSEQ_LEFT_TO_A_SITE, WITHHELD_MAX},
     machine::Machine,
+    recording::RecordedDay,
     rows::rows,
 };
 
@@ -161,6 +162,15 @@ impl Machine {
         }
     }
 
+    /// True while this side does not hear a caller whom the other side may have.
+    pub(crate) fn is_in_doubt(&self, contact: ContactId) -> bool {
+        self.contests.contains(&contact)
+            && self
+                .line_of(contact)
+                .and_then(|leg| self.contested(leg))
+                .is_some_and(|how| how != Contested::Heard)
+    }
+
     /// True when a site would keep this leg if it were cut off now, and the leg's numbers leave it no room yet.
     pub(crate) fn may_be_kept_alone(&self, leg: &Leg) -> bool {
         !self.standbys.is_empty()
@@ -173,6 +183,7 @@ impl Machine {
     pub fn may_live_elsewhere(&self, node: NodeId, leg: LegId) -> bool {
         // The majority may never have had a leg that this node's standby has taken over.
         self.nodes.get(&node).is_some_and(|row| self.absence_of(row.site).is_some())
+            || self.former_standbys.contains(&node)
             || self
                 .contests
                 .iter()
@@ -186,6 +197,7 @@ impl Machine {
 
     pub(super) fn put_contest(&mut self, row: Contest) {
         self.queue.withhold(row.contact);
+        self.note_origin(&row);
         self.contests.insert(row);
     }
 
@@ -207,7 +219,7 @@ impl Machine {
             claims: 0,
             step: Step::Open,
             talks: vec![(self.tries(), self.talks_of(contact))],
-            withheld: Vec::new(),
+            withheld: self.opening_notes(contact, self.tries()),
         }
     }
 
@@ -216,7 +228,11 @@ impl Machine {
         let row = self.queue.contacts().get(&contact);
         let own = row
             .filter(|row| matches!(row.state, ContactState::Connected { .. }) && !row.is_placed());
-        let colleagues = self.queue.colleagues().get(&contact).and_then(|row| row.queue);
+        let colleagues = if self.notes_consultations() {
+            None
+        } else {
+            self.queue.colleagues().get(&contact).and_then(|row| row.queue)
+        };
         let queues = own.map(|row| row.queue).into_iter().chain(colleagues);
         queues.filter_map(|id| self.queue.queues().get(&id)).map(|row| row.name.clone()).collect()
     }
@@ -253,8 +269,9 @@ impl Machine {
                 )
             });
         if let Some(mut row) = self.contests.get(&leg.contact).cloned().or(new) {
+            let is_same_side = self.is_with_standby(&row, site);
             // An owner at the site may go on with the numbers of the last leap.
-            if row.site == site && row.legs.contains(&leg.id) && self.site_of(leg.owner) != site {
+            if is_same_side && row.legs.contains(&leg.id) && self.site_of(leg.owner) != site {
                 return leg;
             }
             if leg.role == LegRole::Caller {
@@ -265,7 +282,7 @@ impl Machine {
                         self.is_current_epoch(other.owner) && other.is_asked_since(since);
                     self.site_of_audio(other) == Some(site) && !has_leapt
                 };
-                row.legs.retain(|it| row.site == site || !self.legs.get(it).is_some_and(is_due));
+                row.legs.retain(|it| is_same_side || !self.legs.get(it).is_some_and(is_due));
                 let absence = self.absence_of(site).map_or(row.absence, |absence| absence.id);
                 row = Contest { site, absence, evidence: Evidence::None, step: Step::Open, ..row };
             }
@@ -287,7 +304,7 @@ impl Machine {
     ) -> bool {
         let is_due = |leg: &&Leg| {
             let is_contested = self.contests.get(&leg.contact).is_some_and(|row| {
-                row.site == site && self.is_running(row) && row.legs.contains(&id)
+                self.is_with_standby(row, site) && self.is_running(row) && row.legs.contains(&id)
             });
 
             self.is_current_epoch(leg.owner)
@@ -321,6 +338,19 @@ impl Machine {
     /// True while the absence lasts to which a contest of the majority belongs.
     pub(super) fn is_running(&self, row: &Contest) -> bool {
         self.absence_of(row.site).is_some_and(|absence| absence.id == row.absence)
+            || self.is_with_former_standby(row)
+    }
+
+    fn is_with_former_standby(&self, row: &Contest) -> bool {
+        let is_its =
+            |former: &FormerStandby| former.site == row.site && former.absence.id == row.absence;
+        self.former_standbys.iter().any(is_its)
+            && self.absence_of(row.site).is_none_or(|absence| absence.id != row.absence)
+    }
+
+    /// True when the other side of a contest is this site's standby. A former standby is a side of its own.
+    fn is_with_standby(&self, row: &Contest, site: SiteId) -> bool {
+        row.site == site && !self.is_with_former_standby(row)
     }
 
     /// Moves a leg of the site past the numbers that the majority has used for it, before it ended the leg.
@@ -334,7 +364,7 @@ impl Machine {
     /// Takes the majority's contests out of a new copy. A replica that has heard of its own site's absence has the numbers that
     /// the majority has leapt to, and the site must ask with lower ones.
     pub(super) fn leave_contests(&mut self, site: SiteId) -> Vec<Contest> {
-        let own = self.contests.iter().filter(|row| row.site == site);
+        let own = self.contests.iter().filter(|row| self.is_with_standby(row, site));
         let is_majoritys =
             |id: &LegId| self.legs.get(id).is_some_and(|leg| self.site_of(leg.owner) != site);
         for leg in own.flat_map(|row| row.legs.clone()).filter(is_majoritys).collect::<Vec<_>>() {
@@ -351,15 +381,6 @@ impl Machine {
         self.contests.clear();
         self.name_those_apart();
         left
-    }
-
-    /// Begins the copy's account of a contact with what the majority had withheld of it. That has happened on both sides,
-    /// and the merge counts only one side's account.
-    pub(super) fn inherit_account(&mut self, majoritys: Contest) {
-        self.contests.update(&majoritys.contact, |row| {
-            row.talks = majoritys.talks;
-            row.withheld = majoritys.withheld.into_iter().map(|(_, fact)| (0, fact)).collect();
-        });
     }
 
     fn leap(&mut self, leg: LegId, by: Leap) {
@@ -492,6 +513,16 @@ impl Machine {
         }
     }
 
+    /// Counts a recording against its tenant's quota. The majority waits until it knows whose length counts.
+    pub(crate) fn count_recorded_of(&mut self, contact: ContactId, day: RecordedDay) {
+        let may_wait = !self.is_alone() && self.header().machine_version >= MERGED_FEATURES_SINCE;
+        if let Some(Past::Recorded(day)) =
+            self.withhold(may_wait.then_some(contact), Past::Recorded(day))
+        {
+            self.count_recorded(day);
+        }
+    }
+
     /// Takes what the queue has not counted in the running command.
     pub(crate) fn withhold_figures(&mut self) {
         for (contact, sums) in self.queue.take_withheld() {
@@ -513,6 +544,7 @@ impl Machine {
             Leap::NONE
         } else {
             self.contests.remove(&contact);
+            self.contest_origins.remove(&contact);
             self.queue.stop_withholding(contact);
             for (_, fact) in &row.withheld {
                 let taken = self.take_past(row.site, fact);
@@ -532,7 +564,7 @@ impl Machine {
         }
     }
 
-    /// Another site that may have a caller whom neither the majority nor this site has heard, and its absence. The majority
+    /// Another side that may have a caller whom neither the majority nor this site has heard, and its absence. The majority
     /// may have tried in vain to move their audio from there.
     fn other_claimant(&self, row: &Contest) -> Option<(SiteId, Ordinal)> {
         let first = row.earlier.unwrap_or(row.contact).ordinal;
@@ -541,9 +573,11 @@ impl Machine {
             absence.is_standby_out
                 && (first < absence.id || arrival.is_some_and(|at| at <= absence.since))
         };
-
-        let mut others =
-            self.standbys.iter().filter(|other| row.is_unheard() && other.site != row.site);
-        others.find_map(|other| Some((other.site, other.absence.filter(may_know)?.id)))
+        let others = self.standbys.iter().filter(|other| other.site != row.site);
+        others
+            .filter_map(|other| Some((other.site, other.absence?)))
+            .chain(self.former_standbys.iter().map(|former| (former.site, former.absence)))
+            .find(|(_, absence)| row.is_unheard() && may_know(absence))
+            .map(|(site, absence)| (site, absence.id))
     }
 }

@@ -115,6 +115,7 @@ impl Machine {
             }
         }
         rows.put(self.legs_of(*id));
+        rows.put(self.contest_origins.get(id));
         self.send_rows_of_call(*id, &mut rows);
         rows
     }
@@ -206,16 +207,17 @@ impl Machine {
     }
 
     fn take_phone(&mut self, mut row: Binding, edge: Option<Owner>, events: &mut Vec<Event>) {
-        let known = self.bindings.get(&row.key());
-        if self.tenant_of_phone(row.phone) != Some(row.tenant)
-            || known.is_some_and(|known| known.written > row.written)
-        {
+        if self.tenant_of_phone(row.phone) != Some(row.tenant) {
             return;
         }
-        if known.is_none() {
-            self.make_room(row.phone, events);
-        }
         row.target.edge = edge.unwrap_or(row.target.edge);
+        match self.bindings.get(&row.key()) {
+            Some(known) if known.written > row.written => {
+                return self.keep_as_earlier(row, known.target.edge);
+            }
+            Some(_) => {}
+            None => self.make_room(row.phone, events),
+        }
         self.put_binding_row(row);
     }
 
@@ -240,7 +242,7 @@ impl Machine {
             Some(edge) => {
                 edge.node == standby.node
                     || self.was_cut_off(edge, standby)
-                    || self.has_worked_at(self.site_of(standby), &theirs)
+                    || self.was_reached_only_there(&theirs)
             }
             None => theirs.login == LoginState::LoggedOut,
         };
@@ -268,7 +270,7 @@ impl Machine {
         let Some(away) = self.away_agents.get(&agent) else { return false };
         self.minds_other_sites()
             && away.site != self.site_of(standby)
-            && self.last_edge_of(agent).is_some_and(|edge| self.site_of(edge) == away.site)
+            && self.queue.agents().get(&agent).is_some_and(|row| self.has_phone_at(away.site, row))
     }
 
     /// Gives an agent the phones that they have at the site.
@@ -310,7 +312,7 @@ impl Machine {
         events: &mut Vec<Event>,
     ) -> Result<(), Rejection> {
         let site = self.site_of(standby);
-        let Some(theirs) = rows.one::<Contest>()? else { return Ok(()) };
+        let Some(mut theirs) = rows.one::<Contest>()? else { return Ok(()) };
         if theirs.evidence == Evidence::Foreign {
             // The site may have hung up a phone that the majority had taken over, and ended its session.
             self.overrule(&theirs, theirs.contact, events);
@@ -324,10 +326,13 @@ impl Machine {
         if self.contests.get(&id).is_some_and(|row| !self.is_running(row)) {
             self.settle_contest(id, events);
         }
+        if let Some(origin) = rows.one()? {
+            self.drop_counted_inheritance(&mut theirs, origin);
+        }
         // The caller may have gone on under another id here.
         let caller = legs.iter().find(|leg| leg.role == LegRole::Caller && leg.stands());
         let rival = caller.and_then(|leg| self.legs.get(&leg.id)).map_or(id, |leg| leg.contact);
-        let is_new = lane(site).contains(&id.ordinal.0) && id.ordinal >= merged.known_below;
+        let is_new = merged.is_new(site, id);
         let claim =
             Claim { evidence: theirs.evidence, is_live: contact.is_some() || caller.is_some() };
         // Otherwise the cluster has ended and counted it, before it knew that the site was away.
@@ -339,12 +344,16 @@ impl Machine {
             && theirs.withheld.iter().all(|(of, _)| *of < merged.tries);
         let wins = !is_spent && our_claim.map_or(is_open, |ours| claim.beats(ours));
         if !wins {
+            self.drop_consultations(&theirs, merged);
             self.overrule(&theirs, rival, events);
             return Ok(());
         }
         let ours = self.contests.get(&id).cloned();
         let mut account = self.account_of(&theirs, merged, ours.as_ref(), is_new);
-        if our_claim.is_none()
+        self.join_consultations(&mut account, merged);
+        let is_aligned = self.align_offered(&mut account, merged);
+        if !is_aligned
+            && our_claim.is_none()
             && !is_new
             && let Some(queue) =
                 contact.as_ref().and_then(|row| self.queue.queues().get(&row.queue))
@@ -373,7 +382,7 @@ impl Machine {
         if self.minds_other_sites()
             && theirs.is_unheard()
             && ours.as_ref().is_some_and(Contest::is_unheard)
-            && self.sites_apart() > 1
+            && (self.sites_apart() > 1 || !self.former_standbys.is_empty())
         {
             // A third side may have the caller, so the contest must outlast this merge.
             (account.evidence, account.legs) = (Evidence::None, standing);
@@ -498,8 +507,15 @@ impl Machine {
             if legs.iter().any(|it| it.id == leg) {
                 continue;
             }
-            // The site has ended those that it knew. Our own phones are hung up.
-            if was_contested(&leg) || theirs.legs.contains(&leg) {
+            // The site has ended those that it knew and could reach. The other phones are hung up.
+            let audio = self
+                .legs
+                .get(&leg)
+                .filter(|row| row.role != LegRole::Caller)
+                .and_then(|row| self.site_of_audio(row));
+            let was_out_of_reach = audio.is_some_and(|site| site != theirs.site)
+                && self.header().machine_version >= MERGED_FEATURES_SINCE;
+            if was_contested(&leg) || theirs.legs.contains(&leg) && !was_out_of_reach {
                 self.drop_leg(leg)
             } else {
                 self.end_leg(leg, EndCause::PeerLost)
@@ -549,8 +565,13 @@ impl Machine {
             colleague: rows.one::<Colleague>()?,
         };
         agents.iter().for_each(|agent| self.free_if_unreached(agent.id, events));
-
+        let colleague = engaged.colleague;
         let taken = self.queue.take_in(contact, engaged, events);
+        if taken != TakenIn::AsItWas
+            && let Some(colleague) = colleague
+        {
+            self.end_consultation_with(&colleague);
+        }
         if taken == TakenIn::WithoutAgents {
             self.end_agent_legs(id, EndCause::PeerLost);
             self.close_conversation(id, events);

@@ -2,26 +2,32 @@
 //!
 //! `standby` has the majority's side: which node may serve alone, and what follows when its site is away. `stint` has
 //! that node's copy of the machine, and `pace` says when it begins and merges. `contest` has the calls that both sides
-//! know. The `merge` brings what is `past`, and then what is `live`.
+//! know. The `merge` brings what is `past`, and then what is `live`. `succession` replaces a standby that is down.
 
+mod consultations;
 mod contest;
+mod inherited;
 mod live;
 mod merge;
+mod offered;
 mod pace;
 mod past;
 mod phones;
 mod sent;
 mod standby;
 mod stint;
+mod succession;
 
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
-use tandem_routing::{command::Event, versions::UNNOTICED_STINT_SINCE};
+use tandem_routing::{command::Event, versions::SUCCESSION_SINCE};
 
 pub(crate) use self::contest::Proof;
 pub use self::{
+    consultations::{Consultation, ConsultationPart},
     contest::{Contest, Contested, Evidence, Step},
+    inherited::{ContestOrigin, HourBefore},
     live::Part,
     merge::{Merge, MergeOrder},
     pace::{Link, Pace},
@@ -30,9 +36,10 @@ pub use self::{
     sent::Rows,
     standby::{Absence, AwayAgent, Merged, Standby},
     stint::{Asked, Stage, Start, Stint},
+    succession::FormerStandby,
 };
 use crate::{
-    command::{Command, Outcome, Rejection, Reply},
+    command::{Command, Outcome, RegisterNode, Rejection, Reply},
     ids::{Ordinal, SiteId},
     leg::Owner,
     machine::Machine,
@@ -46,7 +53,7 @@ pub const fn lane(site: SiteId) -> Range<u64> {
     (site.0 as u64) << LANE_BITS..(site.0 as u64 + 1) << LANE_BITS
 }
 
-/// The steps of a merge, in their order. Each can be repeated. Appended to, never reordered.
+/// The steps of a merge, and what else a node says of serving alone. Each can be repeated. Appended to, never reordered.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MergeCommand {
     /// Facts from the number `first` on. They are taken only if those are the next ones.
@@ -55,6 +62,10 @@ pub enum MergeCommand {
     Live { stint: Ordinal, parts: Vec<Part> },
     /// The proposer serves its site for the cluster again. Without a closing, it has not been alone.
     Back(Option<Closing>),
+    /// A node registers while it serves alone.
+    Register(Box<RegisterNode>),
+    /// The proposer becomes its site's standby, if it [may](Machine::may_succeed).
+    Succeed,
 }
 
 /// How far a stint was when its copy closed.
@@ -73,6 +84,18 @@ impl From<MergeCommand> for Command {
     }
 }
 
+impl Command {
+    /// What a node registers with, if this command begins an epoch.
+    #[must_use]
+    pub fn registration(&self) -> Option<&RegisterNode> {
+        match self {
+            Self::RegisterNode(register) => Some(register),
+            Self::Merge(step) if let MergeCommand::Register(register) = &**step => Some(register),
+            _ => None,
+        }
+    }
+}
+
 impl Machine {
     pub(crate) fn merge_command(
         &mut self,
@@ -84,13 +107,7 @@ impl Machine {
         match command {
             MergeCommand::Past { stint, first, facts } => {
                 let mut merged = self.merged(site, *stint)?;
-                // A standby that had stopped in order was not missed, and an operator may have told it to serve.
-                if self.absence_of(site).is_none_or(|absence| !absence.is_standby_out)
-                    && self.standby_of(site) == Some(proposer.node)
-                    && self.header().machine_version >= UNNOTICED_STINT_SINCE
-                {
-                    self.begin_absence(site, true);
-                }
+                self.take_turn_to_merge(site, proposer.node)?;
                 if merged.facts == *first {
                     facts.iter().try_for_each(|fact| self.take_past(site, fact))?;
                     merged.facts += facts.len() as u64;
@@ -101,6 +118,7 @@ impl Machine {
             }
             MergeCommand::Live { stint, parts } => {
                 let merged = self.merged(site, *stint)?;
+                self.take_turn_to_merge(site, proposer.node)?;
                 self.take_live(proposer, merged, parts, events)?;
                 Ok(Reply::Done)
             }
@@ -118,9 +136,22 @@ impl Machine {
                     let now = self.now();
                     self.standbys.update(&site, |row| row.skip(now));
                 }
-                if closing.is_some() || self.standby_of(site) == Some(proposer.node) {
+                let standby = self.standby_of(site);
+                let awaits_standby =
+                    standby.is_some() && self.header().machine_version >= SUCCESSION_SINCE;
+                if standby == Some(proposer.node) || closing.is_some() && !awaits_standby {
                     self.end_absence(site);
                 }
+                self.forget_former_standbys(|_, former| former.node == proposer.node);
+                Ok(Reply::Done)
+            }
+            MergeCommand::Register(register) => {
+                let reply = self.register_node(register)?;
+                self.note_stint(site, register.node);
+                Ok(reply)
+            }
+            MergeCommand::Succeed => {
+                self.succeed(site, proposer.node);
                 Ok(Reply::Done)
             }
         }

@@ -12,7 +12,7 @@ use tandem_routing::{
     time::{ClusterTime, Millis, UtcMillis},
 };
 
-use super::{Evidence, MergeCommand, Rows};
+use super::{Consultation, Evidence, MergeCommand, Rows};
 use crate::{
     access::TokenDigest,
     batch::encoded_len,
@@ -23,7 +23,7 @@ use crate::{
     limits::{MERGE_STEP_BYTES, MERGE_STEP_ITEMS_MAX},
     machine::{Applied, Machine},
     outgoing::OutgoingSums,
-    recording::Recording,
+    recording::{RecordedDay, Recording},
     visit::{EndedVisit, VisitInterval},
 };
 
@@ -58,6 +58,11 @@ pub enum Past {
         lasted: Millis,
     },
     SignedOut(TokenDigest),
+    /// What the majority's recording of a contested call takes of the quota.
+    Recorded(RecordedDay),
+    Consultation(Consultation),
+    /// The queue, if any, that had counted a contested contact as offered when its account began.
+    OfferedIn(Option<Name>),
 }
 
 /// The sums of one queue, site, agent or number. It goes by its name, as the history does.
@@ -263,6 +268,7 @@ impl Machine {
     }
 
     pub(super) fn forget_figures(&mut self) {
+        self.keep_hour_before();
         self.queue.forget_figures();
         self.number_intervals.clear();
         self.outgoing_intervals.clear();
@@ -301,7 +307,9 @@ impl Machine {
             &Past::Minutes { tenant, agent, day, lasted } if day == self.today() => {
                 self.charge(tenant, agent, lasted)
             }
-            Past::Minutes { .. } => {}
+            Past::Minutes { .. } | Past::OfferedIn(_) => {}
+            Past::Consultation(noted) => self.take_figures(site, None, noted.figure().as_slice()),
+            Past::Recorded(day) => self.count_recorded(day.clone()),
             Past::SignedOut(session) => self.remove_token(*session),
         }
         Ok(())
@@ -323,8 +331,15 @@ impl Machine {
             return figures.iter().for_each(|figure| self.count_now(figure));
         };
         let ago_ms = open.begins.0 - begins.0;
-        let start = self.queue.interval_at(open.start + Millis(INTERVAL_MS / 2) - Millis(ago_ms));
-        if ago_ms < INTERVALS_KEPT_MS && start < open.start {
+        let moment = match (self.queue.clock_set_at(), self.queue.first_moment_of(begins)) {
+            (Some(_), Some(moment)) => moment,
+            _ => open.start + Millis(INTERVAL_MS / 2) - Millis(ago_ms),
+        };
+        let start = self.queue.interval_at(moment);
+        // The state has no interval for a quarter that the cluster's clock has skipped.
+        let is_skipped =
+            self.queue.clock_set_at().is_some() && self.queue.quarter_of(start) != Some(begins);
+        if ago_ms < INTERVALS_KEPT_MS && start < open.start && !is_skipped {
             figures.iter().for_each(|figure| self.count_in_state(start, figure));
         }
         let ordinal = self.queue.reserve_ordinals(1);

@@ -1,4 +1,7 @@
-//! Which phones a lone site has: those that registered there last, and its own agents' that are still registered there.
+//! Which side has a phone that is registered at two sites. Both sides go by one rule, so that only one rings it.
+//!
+//! The agent's own site has it, if that may serve alone and its registration still runs. Otherwise the site has it at which
+//! it registered last.
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
@@ -11,11 +14,12 @@ use tandem_routing::{
 use crate::{
     binding::Binding,
     ids::{AgentId, PhoneId, SiteId},
+    leg::{Owner, Transport},
     machine::Machine,
     rows::rows,
 };
 
-/// A site's registration of a phone, after another site has registered the same Contact. It goes with that Contact.
+/// A site's registration of a phone, after another site has registered the same Contact.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EarlierBinding {
     pub site: SiteId,
@@ -31,12 +35,26 @@ rows! {
 impl Machine {
     /// Keeps the binding that `new` is about to replace, if another site has granted it.
     pub(crate) fn keep_earlier_binding(&mut self, new: &Binding) {
-        let Some(binding) = self.bindings.get(&new.key()) else { return };
-        let (site, new_site) = (self.site_of(binding.target.edge), self.site_of(new.target.edge));
-        if site != new_site && self.header().machine_version >= EARLIER_BINDINGS_SINCE {
-            self.earlier_bindings.insert(EarlierBinding { site, binding: binding.clone() });
-            self.earlier_bindings.remove(&(new.key(), new_site));
+        if let Some(binding) =
+            self.bindings.get(&new.key()).filter(|row| row.target.edge != new.target.edge)
+        {
+            self.keep_as_earlier(binding.clone(), new.target.edge);
+            self.earlier_bindings.remove(&(new.key(), self.site_of(new.target.edge)));
         }
+    }
+
+    pub(super) fn keep_as_earlier(&mut self, binding: Binding, latest: Owner) {
+        let site = self.site_of(binding.target.edge);
+        if site != self.site_of(latest) && self.header().machine_version >= EARLIER_BINDINGS_SINCE {
+            self.earlier_bindings.insert(EarlierBinding { site, binding });
+        }
+    }
+
+    /// The registrations of this phone that a later one at another site has replaced.
+    pub fn earlier_bindings_at(&self, phone: PhoneId) -> impl Iterator<Item = &Binding> {
+        let first = ((phone, String::new()), SiteId(0));
+        let rows = self.earlier_bindings.iter_from(&first).map(|row| &row.binding);
+        rows.take_while(|row| row.phone == phone).collect::<Vec<_>>().into_iter()
     }
 
     pub(crate) fn forget_earlier_bindings(&mut self, phone: PhoneId, uri: &str) {
@@ -47,17 +65,75 @@ impl Machine {
         }
     }
 
-    /// True when this site would ring an agent alone. An earlier registration counts only for the site's own agents:
-    /// another site's have it as their second registrar, and a cut parts them from it.
+    /// The registration that this node has granted has run out, or its connection has closed.
+    pub(crate) fn lapse_at(
+        &mut self,
+        edge: Owner,
+        phone: PhoneId,
+        uri: &str,
+        events: &mut Vec<Event>,
+    ) {
+        let key = ((phone, uri.to_owned()), self.site_of(edge));
+        if self.bindings.get(&key.0).is_some_and(|row| row.target.edge == edge) {
+            self.lapse_binding(phone, uri, events);
+        } else if self.earlier_bindings.get(&key).is_some_and(|row| row.binding.target.edge == edge)
+        {
+            self.earlier_bindings.remove(&key);
+        }
+    }
+
+    /// Ends the latest registration of a Contact that has not signed off. An earlier one takes its place, if its registrar
+    /// still watches it.
+    pub(crate) fn lapse_binding(&mut self, phone: PhoneId, uri: &str, events: &mut Vec<Event>) {
+        let running = self.earlier_bindings_at(phone).filter(|row| {
+            row.target.contact_uri == uri
+                && row.expires > self.now()
+                && self.is_current_epoch(row.target.edge)
+        });
+        let Some(next) = running.max_by_key(|row| row.written).cloned() else {
+            return self.remove_binding_row(phone, uri, events);
+        };
+        let lapsed = self.bindings.get(&next.key()).expect("an earlier binding has a later one");
+        let lapsed = (next.key(), self.site_of(lapsed.target.edge));
+        self.put_binding_row(next);
+        self.earlier_bindings.remove(&lapsed);
+    }
+
+    /// True when this site would ring an agent alone.
     #[must_use]
     pub fn has_phone_at(&self, site: SiteId, agent: &Agent) -> bool {
-        if agent.site == site {
-            self.bindings_of(agent.id)
-                .into_iter()
-                .any(|binding| self.granted_by(site, binding).is_some())
-        } else {
-            self.has_registered_last_at(site, agent.id)
+        let own = self.queue.sites().get(&agent.site);
+        let may_own_serve =
+            agent.site == site || own.is_some_and(|own| self.queue.serves_when_cut_off(own));
+        if may_own_serve
+            && self.header().machine_version >= EARLIER_BINDINGS_SINCE
+            && self.edge_at(agent.site, agent.id).is_some()
+        {
+            return agent.site == site;
         }
+        self.has_registered_last_at(site, agent.id)
+    }
+
+    /// True when the majority must not ring an agent, because this away site may.
+    pub(super) fn must_be_left_to(&self, site: SiteId, agent: AgentId) -> bool {
+        let is_out = |edge: Owner| {
+            !self.is_current_epoch(edge)
+                || self.nodes.get(&edge.node).is_some_and(|node| self.is_apart(node))
+        };
+        let has_moved_since = |latest: &&Binding| {
+            self.site_of(latest.target.edge) != site
+                && self.absence_of(site).is_some_and(|absence| absence.since < latest.written)
+        };
+        self.edge_at(site, agent).is_some_and(is_out)
+            && self.queue.agents().get(&agent).is_some_and(|row| self.has_phone_at(site, row))
+            && !self.bindings_of(agent).first().is_some_and(has_moved_since)
+    }
+
+    /// The node of this site at which a phone of the agent is registered.
+    fn edge_at(&self, site: SiteId, agent: AgentId) -> Option<Owner> {
+        let granted =
+            self.bindings_of(agent).into_iter().find_map(|latest| self.granted_by(site, latest));
+        granted.map(|binding| binding.target.edge)
     }
 
     fn has_registered_last_at(&self, site: SiteId, agent: AgentId) -> bool {
@@ -69,14 +145,19 @@ impl Machine {
             return Some(latest);
         }
         let earlier = &self.earlier_bindings.get(&(latest.key(), site))?.binding;
-        (earlier.expires > self.now()).then_some(earlier)
+        // A connection does not outlast its node's next registration.
+        let edge = earlier.target.edge;
+        let is_reached = earlier.target.transport == Transport::Udp
+            || self.nodes.get(&edge.node).is_some_and(|node| node.epoch == edge.epoch);
+        (is_reached && earlier.expires > self.now()).then_some(earlier)
     }
 
     /// Leaves a new copy only the phones of its site, and their agents.
     pub(super) fn keep_own_phones(&mut self, site: SiteId, events: &mut Vec<Event>) {
-        let moved =
-            self.queue.agents().iter().filter(|row| !self.has_registered_last_at(site, row.id));
-        let moved: Vec<_> = moved.map(|row| (row.id, self.has_phone_at(site, row))).collect();
+        let agents = self.queue.agents().iter().map(|row| (row.id, self.has_phone_at(site, row)));
+        let moved: Vec<_> = agents
+            .filter(|(agent, is_here)| !is_here || !self.has_registered_last_at(site, *agent))
+            .collect();
         for (agent, _) in moved.iter().filter(|(_, is_here)| !is_here) {
             self.leave_agent(*agent, site, events);
             self.queue.set_device(*agent, DeviceState::Unregistered, events);
@@ -93,26 +174,18 @@ impl Machine {
                 None => self.remove_binding_row(phone, &uri, events),
             }
         }
+        self.earlier_bindings.clear();
         // The majority may have left these agents to another site.
         for (agent, _) in moved.iter().filter(|(_, is_here)| *is_here) {
             self.regain_agent(*agent, events);
         }
     }
 
-    /// True when an agent whose phone is registered at both sides has worked at the site: it has reached them, and the
-    /// majority has not heard from them since.
-    pub(super) fn has_worked_at(&self, site: SiteId, theirs: &Agent) -> bool {
-        let Some((ours, absence)) = self.queue.agents().get(&theirs.id).zip(self.absence_of(site))
-        else {
-            return false;
-        };
-        // An absence that only the merge has begun does not tell when the cut was.
-        let merged = self.standbys.get(&site).and_then(|row| row.merged.last());
-        let is_unchanged = ours.work_since <= absence.since
-            && merged.is_some_and(|merged| absence.since < merged.began);
+    /// True when the majority has rung an agent in vain, and the site has not.
+    pub(super) fn was_reached_only_there(&self, theirs: &Agent) -> bool {
         self.header().machine_version >= EARLIER_BINDINGS_SINCE
             && !has_missed_an_offer(theirs)
-            && (is_unchanged || has_missed_an_offer(ours))
+            && self.queue.agents().get(&theirs.id).is_some_and(has_missed_an_offer)
     }
 }
 

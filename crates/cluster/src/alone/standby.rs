@@ -10,7 +10,7 @@ use tandem_routing::{
 
 use super::lane;
 use crate::{
-    ids::{AgentId, LegId, NodeId, Ordinal, SiteId, TenantId},
+    ids::{AgentId, ContactId, LegId, NodeId, Ordinal, SiteId, TenantId},
     leg::Owner,
     limits::{STINTS_KEPT, TAKEOVER_WORK_MAX},
     machine::Machine,
@@ -88,6 +88,13 @@ rows! {
     AwayAgent by AgentId: |row| (row.tenant, row.agent), |agent| agent.0.to_be_bytes();
 }
 
+impl Merged {
+    /// True for a contact of this site's stint that no earlier try has brought.
+    pub(super) fn is_new(self, site: SiteId, contact: ContactId) -> bool {
+        lane(site).contains(&contact.ordinal.0) && contact.ordinal >= self.known_below
+    }
+}
+
 impl Standby {
     const fn new(site: SiteId) -> Self {
         let next = Ordinal(lane(site).start);
@@ -105,6 +112,11 @@ impl Standby {
     /// The first ordinal of a stint that begins now.
     pub(super) fn first_at(&self, now: ClusterTime) -> Ordinal {
         self.next.max(Ordinal(lane(self.site).start + now.0 / 1_000 * ORDINALS_PER_S))
+    }
+
+    /// Each change of the standby skips ordinals. Nodes that keep failing in turn must not use the lane up.
+    pub(super) const fn has_ordinals_to_spare(&self) -> bool {
+        self.next.0 < lane(self.site).start.midpoint(lane(self.site).end)
     }
 
     pub(super) fn skip(&mut self, now: ClusterTime) {
@@ -138,17 +150,34 @@ impl Machine {
     #[must_use]
     pub fn is_awaited(&self, node: NodeId) -> bool {
         self.standbys.iter().any(|row| row.node == Some(node) && row.absence.is_some())
+            || self.former_standbys.contains(&node)
+    }
+
+    /// True while a merge, or the end of a contest, may add figures to past quarters of an hour.
+    #[must_use]
+    pub fn awaits_figures(&self) -> bool {
+        let is_down = |node: NodeId| !self.nodes.get(&node).is_some_and(Node::is_up);
+        let is_open = |row: &Standby| {
+            row.absence.is_some() || row.is_settling || row.node.is_some_and(is_down)
+        };
+        self.standbys.iter().any(is_open) || !self.former_standbys.is_empty()
     }
 
     /// True for a standby that has not said that it is back. It may be registered, and still be serving alone.
     pub(crate) fn is_apart(&self, node: &Node) -> bool {
         self.standby_of(node.site) == Some(node.id)
             && self.absence_of(node.site).is_some_and(|absence| absence.is_standby_out)
+            || self.former_standbys.contains(&node.id)
     }
 
+    /// The sites at which a node may be serving alone. Former standbys alone never make that all sites.
     pub(crate) fn sites_apart(&self) -> u64 {
-        let absences = self.standbys.iter().filter_map(|row| row.absence);
-        absences.filter(|absence| absence.is_standby_out).count() as u64
+        let is_out = |row: &&Standby| row.absence.is_some_and(|absence| absence.is_standby_out);
+        let has_former =
+            |row: &Standby| self.former_standbys.iter().any(|former| former.site == row.site);
+        let out = self.standbys.iter().filter(is_out).count();
+        let all = self.standbys.iter().filter(|row| is_out(row) || has_former(row)).count();
+        all.min(self.queue.sites().len().saturating_sub(1)).max(out) as u64
     }
 
     pub(crate) fn is_of_a_lane(&self, ordinal: Ordinal) -> bool {
@@ -158,6 +187,8 @@ impl Machine {
     pub(crate) fn name_those_apart(&mut self) {
         let contacts = self.contests.iter().map(|row| row.contact).collect();
         self.queue.set_apart(contacts, self.away_agents.iter().map(|row| row.agent).collect());
+        let hours = self.hours_before.iter().map(|row| (row.0.queue, row.0.clone()));
+        self.queue.set_counted_before(hours.collect());
     }
 
     /// A state from the past does not know which ordinals the sites have used since.
@@ -209,8 +240,9 @@ impl Machine {
         self.contest_legs_of_others(events);
     }
 
-    /// A standby stays one while it is a member: it may be serving alone, and would not hear of a successor.
+    /// A standby stays one while it is a member, unless another node [succeeds](Self::may_succeed) it.
     fn name_standbys(&mut self) {
+        self.forget_former_standbys(|machine, former| machine.duty(former.node).is_none());
         let named = |site: &tandem_routing::entity::Site| {
             let is_fit = |node: &&Node| node.site == site.id && node.is_member();
             let kept = self.standby_of(site.id).and_then(|id| self.nodes.get(&id)).filter(is_fit);
@@ -229,6 +261,9 @@ impl Machine {
             }
             self.standbys.insert(row);
             self.end_absence(site);
+            if node.is_none() {
+                self.forget_former_standbys(|_, former| former.site == site);
+            }
         }
     }
 
@@ -243,16 +278,16 @@ impl Machine {
         ran.filter(is_lost).map(|node| (node.site, node.id)).collect()
     }
 
+    /// An absence of a standby that begins with the running command.
+    pub(super) fn new_absence(&self) -> Absence {
+        let id = self.queue.counters().ordinal;
+        Absence { id, since: self.now(), is_standby_out: true, next_agent: None, next_leg: None }
+    }
+
     pub(super) fn begin_absence(&mut self, site: SiteId, is_standby_out: bool) {
-        let (id, since, group) = (self.queue.counters().ordinal, self.now(), self.group);
+        let (new, group) = (Absence { is_standby_out, ..self.new_absence() }, self.group);
         self.standbys.update(&site, |row| {
-            let absence = row.absence.get_or_insert(Absence {
-                id,
-                since,
-                is_standby_out,
-                next_agent: None,
-                next_leg: None,
-            });
+            let absence = row.absence.get_or_insert(new);
             absence.is_standby_out |= is_standby_out;
             absence.next_agent = Some(AgentId::default());
             if is_standby_out {
@@ -290,11 +325,7 @@ impl Machine {
             let mut agents: Vec<AgentId> = agents.map(|row| row.id).collect();
             let next = agents.get(ROWS_PER_STEP).copied();
             agents.truncate(ROWS_PER_STEP);
-            let is_out = |edge: Owner| {
-                let node = self.nodes.get(&edge.node).filter(|node| node.site == site);
-                node.is_some_and(|node| !self.is_current_epoch(edge) || self.is_apart(node))
-            };
-            agents.retain(|agent| self.last_edge_of(*agent).is_some_and(is_out));
+            agents.retain(|agent| self.must_be_left_to(site, *agent));
             agents.into_iter().for_each(|agent| self.leave_agent(agent, site, events));
             self.standbys
                 .update(&site, |row| row.absence.iter_mut().for_each(|it| it.next_agent = next));
@@ -361,8 +392,7 @@ impl Machine {
             && let Some((site, running)) = self.next_to_settle()
         {
             let most = self.takeover_left;
-            let over =
-                self.contests.iter().filter(|row| row.site == site && Some(row.absence) != running);
+            let over = self.contests.iter().filter(|row| row.site == site && !self.is_running(row));
             let contests: Vec<_> = over.map(|row| row.contact).take(most).collect();
             let back = self.away_agents.iter().filter(|row| row.site == site && running.is_none());
             let agents: Vec<_> = back.map(|row| row.agent).take(most - contests.len()).collect();

@@ -12,7 +12,7 @@ use tandem_routing::{
     limits::CLUSTER_TIME_JUMP_MS_MAX,
     name::Name,
     state::State,
-    table::{Alone, Row, table_byte},
+    table::{Alone, Row, TableTag, table_byte},
     time::{ClusterTime, Millis, UtcMillis},
 };
 
@@ -125,7 +125,11 @@ impl Machine {
     /// The rows for [`Self::begin_stint`].
     #[must_use]
     pub fn rows_to_copy(&self) -> Vec<(Vec<u8>, Vec<u8>)> {
-        let is_copied = |key: &[u8]| Self::alone_rule(key).is_some_and(Alone::is_copied);
+        // The copy takes what its estimates need from the queues' figures, and then forgets them.
+        let is_copied = |key: &[u8]| {
+            Self::alone_rule(key).is_some_and(Alone::is_copied)
+                || table_byte(key) == Some(TableTag::QueueInterval as u8)
+        };
         self.stored_rows().filter(|(key, _)| is_copied(key)).collect()
     }
 
@@ -159,6 +163,7 @@ impl Machine {
         copy.queue.number_from(id);
         let contested = copy.leave_contests(site);
         copy.standbys.clear();
+        copy.former_standbys.clear();
         let owner = Owner { node: start.node, epoch };
         copy.stint.insert(Stint {
             id,
@@ -178,7 +183,7 @@ impl Machine {
         copy.contest_all(site, |copy, contact| {
             if copy.has_caller_at(site, contact) { Evidence::None } else { Evidence::Foreign }
         });
-        contested.into_iter().for_each(|row| copy.inherit_account(row));
+        copy.inherit_accounts(contested);
         copy.seal_refounded();
         Ok(copy)
     }
@@ -402,7 +407,11 @@ impl Machine {
             copy.contest_all(stint.site, |_, _| Evidence::Heard);
             for (contact, _) in copy.live_ids() {
                 let talks = (stint.tries + 1, copy.talks_of(contact));
-                copy.contests.update(&contact, |row| row.talks.push(talks));
+                let notes = copy.opening_notes(contact, stint.tries + 1);
+                copy.contests.update(&contact, |row| {
+                    row.talks.push(talks);
+                    row.withheld.extend(notes);
+                });
             }
             copy.stint.insert(Stint { stage: Stage::Closed, ..stint });
         });
@@ -473,28 +482,43 @@ impl Machine {
 /// True for what happens to calls and agents.
 fn can_be_merged(command: &Command) -> bool {
     match command {
-        Command::Queue(command) => matches!(
-            command,
-            QueueCommand::LogIn { .. }
-                | QueueCommand::LogOut { .. }
-                | QueueCommand::SetReadiness { .. }
-                | QueueCommand::ExtendWrapUp { .. }
-                | QueueCommand::Release { .. }
-                | QueueCommand::End { .. }
-                | QueueCommand::SetPriority { .. }
-                | QueueCommand::Place { .. }
-                | QueueCommand::AnswerWritten { .. }
-        ),
-        Command::Phone(command) => {
-            matches!(command, PhoneCommand::Dialled { .. } | PhoneCommand::Seat { .. })
-        }
-        Command::Access(command) => {
-            matches!(**command, AccessCommand::SignOut(_) | AccessCommand::Note(_))
-        }
-        Command::History(command) => matches!(**command, HistoryCommand::SetOutcome { .. }),
-        Command::Outgoing(command) => {
-            matches!(**command, OutgoingCommand::Call { .. } | OutgoingCommand::WrongNumber(_))
-        }
+        Command::Queue(command) => can_queue_command_be_merged(command),
+        Command::Phone(command) => match command {
+            PhoneCommand::Seat { .. }
+            | PhoneCommand::Dialled { .. }
+            | PhoneCommand::Lapse { .. } => true,
+            PhoneCommand::PutCredential { .. } | PhoneCommand::PutPin { .. } => false,
+        },
+        Command::Access(command) => match **command {
+            AccessCommand::SignOut(_) | AccessCommand::Note(_) => true,
+            AccessCommand::PutUser { .. }
+            | AccessCommand::RemoveUser(_)
+            | AccessCommand::SetPassword { .. }
+            | AccessCommand::SetSecondFactor { .. }
+            | AccessCommand::SignIn { .. }
+            | AccessCommand::PutToken(_)
+            | AccessCommand::RevokeToken { .. }
+            | AccessCommand::EndSessions(_)
+            | AccessCommand::SetProvider(_)
+            | AccessCommand::PutHost(_)
+            | AccessCommand::RemoveHost { .. }
+            | AccessCommand::PutWebhook(_)
+            | AccessCommand::RemoveWebhook { .. }
+            | AccessCommand::ReportDeliveries(_)
+            | AccessCommand::SetWebAddress(_) => false,
+        },
+        Command::History(command) => match **command {
+            HistoryCommand::SetOutcome { .. } => true,
+            HistoryCommand::EraseCaller { .. }
+            | HistoryCommand::ReportErased(_)
+            | HistoryCommand::ReportRefused(_) => false,
+        },
+        Command::Outgoing(command) => match **command {
+            OutgoingCommand::Call { .. } | OutgoingCommand::WrongNumber(_) => true,
+            OutgoingCommand::Promise { .. }
+            | OutgoingCommand::CancelPromise { .. }
+            | OutgoingCommand::NoteEmergency(_) => false,
+        },
         Command::ReserveLegIds { .. }
         | Command::ExpireDue
         | Command::ContinueWork
@@ -544,5 +568,54 @@ fn can_be_merged(command: &Command) -> bool {
         | Command::Reseal(_)
         | Command::Recording(_)
         | Command::Merge(_) => false,
+    }
+}
+
+fn can_queue_command_be_merged(command: &QueueCommand) -> bool {
+    match command {
+        QueueCommand::LogIn { .. }
+        | QueueCommand::LogOut { .. }
+        | QueueCommand::SetReadiness { .. }
+        | QueueCommand::End { .. }
+        | QueueCommand::SetPriority { .. }
+        | QueueCommand::Place { .. }
+        | QueueCommand::ExtendWrapUp { .. }
+        | QueueCommand::Release { .. }
+        | QueueCommand::AnswerWritten { .. } => true,
+        QueueCommand::PutSite { .. }
+        | QueueCommand::SetSiteState { .. }
+        | QueueCommand::SetSiteWeight { .. }
+        | QueueCommand::PutQueue { .. }
+        | QueueCommand::RemoveQueue { .. }
+        | QueueCommand::PutNumber { .. }
+        | QueueCommand::RemoveNumber { .. }
+        | QueueCommand::PutAgent { .. }
+        | QueueCommand::RemoveAgent { .. }
+        | QueueCommand::Enqueue(_)
+        | QueueCommand::Accept { .. }
+        | QueueCommand::Decline { .. }
+        | QueueCommand::ExpireDue
+        | QueueCommand::ContinueWork
+        | QueueCommand::ConfigureQueue { .. }
+        | QueueCommand::ConfigureAgent { .. }
+        | QueueCommand::ConfigureNumber { .. }
+        | QueueCommand::ApplyPlan { .. }
+        | QueueCommand::UndoPlan { .. }
+        | QueueCommand::RetireQueue { .. }
+        | QueueCommand::AnchorWall { .. }
+        | QueueCommand::PutCalendar { .. }
+        | QueueCommand::RemoveCalendar { .. }
+        | QueueCommand::PutTenant { .. }
+        | QueueCommand::RemoveTenant { .. }
+        | QueueCommand::ChangeList { .. }
+        | QueueCommand::SetSiteCap { .. }
+        | QueueCommand::RemoveSkill { .. }
+        | QueueCommand::EnqueueWritten { .. }
+        | QueueCommand::CallBack { .. }
+        | QueueCommand::ChangeSettings { .. }
+        | QueueCommand::RemoveTrunk { .. }
+        | QueueCommand::RemovePhone { .. }
+        | QueueCommand::RemoveFlow { .. }
+        | QueueCommand::SetWall { .. } => false,
     }
 }

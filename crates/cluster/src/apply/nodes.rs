@@ -320,7 +320,7 @@ impl Machine {
                 break;
             }
             match &expiry {
-                Expiry::Binding(phone, uri) => self.remove_binding_row(*phone, uri, events),
+                Expiry::Binding(phone, uri) => self.lapse_binding(*phone, uri, events),
                 Expiry::Idempotency(key) => self.remove_idempotency(key),
                 Expiry::Deserted(caller) => self.deserted_for_long(*caller, events),
                 Expiry::Third(contact) => self.third_failed(*contact, events),

@@ -76,6 +76,7 @@ impl Machine {
         self.update_leg(leg, |row| row.contact = contact);
         self.set_stage(contact, Stage::Third(ThirdParty { party: Party::Answered(leg), ..third }));
         self.queue.take_colleague(waited, contact, events);
+        self.note_consultation(contact);
     }
 
     /// A leg that the log had not ended is gone. True when that is settled here; false leaves it to the rules for a

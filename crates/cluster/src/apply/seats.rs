@@ -66,6 +66,10 @@ impl Machine {
                 Ok(Reply::Done)
             }
             PhoneCommand::Dialled { phone, code } => self.dialled(*phone, *code, events),
+            PhoneCommand::Lapse { phone, contact_uri, edge } => {
+                self.lapse_at(*edge, *phone, contact_uri, events);
+                Ok(Reply::Done)
+            }
         }
     }
 

@@ -163,7 +163,7 @@ impl Machine {
     /// A phone whose connection died with its node is unreachable until it registers again. Its agent stays
     /// logged in.
     fn drop_connection(&mut self, phone: PhoneId, uri: &str, events: &mut Vec<Event>) {
-        self.remove_binding_row(phone, uri, events);
+        self.lapse_binding(phone, uri, events);
         if let Some(agent) = self.unreachable_at(phone) {
             self.queue.set_device(agent, DeviceState::Recovering, events);
         }

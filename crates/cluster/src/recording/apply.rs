@@ -152,11 +152,11 @@ impl Machine {
     }
 
     pub(crate) fn add_to_catalog(&mut self, made: Made) {
-        self.count_recorded(made.about.share(made.length));
+        self.count_recorded_of(made.about.contact, made.about.share(made.length));
         self.add_fact(made.about.contact, &Fact::Made(made));
     }
 
-    fn count_recorded(&mut self, mut day: RecordedDay) {
+    pub(crate) fn count_recorded(&mut self, mut day: RecordedDay) {
         let (tenant, today) = (day.tenant, self.utc_at(self.now()).0 / DAY_MS);
         let oldest = self
             .recorded_days

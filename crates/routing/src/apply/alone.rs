@@ -1,7 +1,7 @@
 //! What the queue does for a site that serves alone. `crates/cluster`, which decides which side has whom, calls these
 //! functions.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     command::Event,
@@ -24,6 +24,8 @@ pub(crate) struct Apart {
     agents: BTreeSet<AgentId>,
     /// What the running command would have counted of these contacts.
     withheld: Vec<(ContactId, QueueInterval)>,
+    /// What the cluster had counted lately when this side parted from it. Only estimates use it.
+    pub(crate) counted_before: BTreeMap<QueueId, QueueInterval>,
 }
 
 /// The agents who have a contact of another side, or are rung for it.
@@ -96,6 +98,11 @@ impl State {
     /// Names the contacts and agents whose figures are not counted, after a load or an undo.
     pub fn set_apart(&mut self, contacts: BTreeSet<ContactId>, agents: BTreeSet<AgentId>) {
         (self.apart.contacts, self.apart.agents) = (contacts, agents);
+    }
+
+    /// Lets estimates go by these sums too, for as long as their `start` is recent.
+    pub fn set_counted_before(&mut self, sums: BTreeMap<QueueId, QueueInterval>) {
+        self.apart.counted_before = sums;
     }
 
     /// From now on, what is counted of this contact is handed out by [`Self::take_withheld`].

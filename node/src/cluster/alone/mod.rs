@@ -4,6 +4,7 @@
 //! both to the cluster. The rules are in `tandem_cluster::alone`.
 
 mod merge;
+mod neighbours;
 pub(crate) mod order;
 mod stint;
 
@@ -116,9 +117,27 @@ async fn ask_majority(core: &Core, answered: &Mutex<Option<Instant>>) {
     }
 }
 
+/// Takes the place of this site's standby, if that has been down for long.
+async fn succeed_if_due(core: &Core) {
+    let now = core.clock.now();
+    if !core.store.read(|replica, _| replica.0.may_succeed(core.member.node, now))
+        || neighbours::objector(core).await.is_some()
+    {
+        return;
+    }
+    let command = MergeCommand::Succeed.into();
+    match core.proposer.propose(command, None, STEP_WITHIN, Then::Forget).await {
+        Ok(Ok(_)) => {
+            tracing::info!("this site's standby is down: this node has asked for its place")
+        }
+        other => tracing::debug!(?other, "this node has not become its site's standby"),
+    }
+}
+
 /// Waits until this node must serve alone. Meanwhile it ends every absence of its site, because it has nothing to merge.
 async fn until_cut_off(core: &Core, pace: &Mutex<Pace>, has_served: &mut bool) {
     let mut awaiting = None;
+    let mut objector = None;
     loop {
         let is_cut_off = pace.lock().is_cut_off();
         let is_ordered = core.alone.is_ordered()
@@ -126,7 +145,18 @@ async fn until_cut_off(core: &Core, pace: &Mutex<Pace>, has_served: &mut bool) {
         let is_due = is_ordered || is_cut_off && is_standby(core);
         // A drill that plays the loss of this site must not be answered from it.
         if is_due && !core.lease.is_held() && !core.peers.cut.ignores_sip() {
-            return;
+            let before = std::mem::replace(&mut objector, neighbours::objector(core).await);
+            match (before, &objector) {
+                (_, None) if !core.lease.is_held() => return,
+                (None, Some(node)) => {
+                    tracing::warn!(%node, "this node does not serve alone: another node of its site does, or knows of a newer standby");
+                }
+                _ => {}
+            }
+        }
+        let is_steady = pace.lock().is_steady();
+        if is_steady {
+            succeed_if_due(core).await;
         }
         let before = std::mem::replace(&mut awaiting, order::site_awaiting_order(core));
         if let (None, Some(site)) = (before, &awaiting) {

@@ -35,6 +35,10 @@ pub(crate) enum OrderError {
         "a standby that was stopped in order cannot serve alone before all hosts are upgraded; wait for the link"
     )]
     NotUpgraded,
+    #[error(
+        "{0} serves this site alone, or knows of a newer standby; send this to that node, with --node"
+    )]
+    Superseded(Name),
 }
 
 fn own_site(core: &Core) -> Option<Site> {
@@ -64,6 +68,11 @@ pub(crate) async fn serve_now(core: &Core, site: &Name) -> Result<(), OrderError
         && core.read_index_in_time().await != Err(ReadError::NoQuorum)
     {
         return Err(OrderError::MajorityAnswers(site.clone()));
+    }
+    if !core.alone.is_serving()
+        && let Some(node) = super::neighbours::objector(core).await
+    {
+        return Err(OrderError::Superseded(node));
     }
     let until = Instant::now() + BEGINS_WITHIN;
     *core.alone.ordered_until.lock() = Some(until);

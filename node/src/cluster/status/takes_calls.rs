@@ -37,7 +37,7 @@ impl Answer {
 
     fn of(asked: Result<wire::TakesCallsReply, Status>) -> Self {
         match asked {
-            Ok(wire::TakesCallsReply { takes, why }) => {
+            Ok(wire::TakesCallsReply { takes, why, .. }) => {
                 Self { takes: if takes { Takes::Yes } else { Takes::No }, why: why.into() }
             }
             Err(status) if status.code() == Code::Unimplemented => {
@@ -91,13 +91,31 @@ pub(crate) async fn ask(
 ) -> BTreeMap<NodeId, Answer> {
     let answers = nodes.into_iter().map(async |node| match node {
         node if node == core.member.node => (node, own(core, config).await),
-        node => (node, other(core, node).await),
+        node => (node, Answer::of(reply_of(core, node, ANSWERS_WITHIN).await)),
     });
     join_all(answers).await.into_iter().collect()
 }
 
-async fn other(core: &Core, node: NodeId) -> Answer {
-    let within = ANSWERS_WITHIN + core.round_trips.to(node).unwrap_or_default();
+/// What this node tells the other nodes of its site, so that only one of them serves alone.
+pub(crate) fn standing(core: &Core) -> wire::Standing {
+    let serves_alone = core.alone.is_serving();
+    core.store.read(|replica, applied| {
+        let own = replica.0.nodes().get(&core.member.node);
+        wire::Standing {
+            serves_alone,
+            applied_index: applied.map_or(0, |applied| applied.index),
+            standby: own.and_then(|own| replica.0.standby_of(own.site)).map(|node| node.0),
+        }
+    })
+}
+
+/// Asks another node, which has so long on top of the round trip.
+pub(crate) async fn reply_of(
+    core: &Core,
+    node: NodeId,
+    within: Duration,
+) -> Result<wire::TakesCallsReply, Status> {
+    let within = within + core.round_trips.to(node).unwrap_or_default();
     let open = core.intake.questions_to(node);
     let asked = async {
         let (mut client, disk) = core.peer(node)?;
@@ -113,7 +131,7 @@ async fn other(core: &Core, node: NodeId) -> Answer {
         Ok(reply?.into_inner())
     };
     let late = |_| Err(Status::deadline_exceeded("no answer in time"));
-    Answer::of(tokio::time::timeout(within, asked).await.unwrap_or_else(late))
+    tokio::time::timeout(within, asked).await.unwrap_or_else(late)
 }
 
 #[cfg(test)]
@@ -124,7 +142,9 @@ mod tests {
     // cannot answer gives "unknown", not an error.
     #[test]
     fn answers_are_told() {
-        let reply = |takes, why: &str| Ok(wire::TakesCallsReply { takes, why: why.to_owned() });
+        let reply = |takes, why: &str| {
+            Ok(wire::TakesCallsReply { takes, why: why.to_owned(), standing: None })
+        };
         for (asked, takes, why) in [
             (reply(true, ""), Takes::Yes, ""),
             (reply(false, "too-hot"), Takes::No, "too-hot"),

@@ -169,7 +169,7 @@ async fn register(core: &Core, config: &Config) -> Result<Registration, Exit> {
         replica.0.nodes().get(&core.member.node).map_or(Epoch(0), |row| row.epoch)
     });
     let boot = |last| BootId::after(last, crate::entropy::random_u64());
-    let mut command = Command::RegisterNode(register_command(core, config, boot(known)));
+    let mut register = register_command(core, config, boot(known));
     let mut said = None;
     loop {
         // Catch up before registering: the cluster assigns callers and agents at once, and they would wait for this
@@ -187,7 +187,12 @@ async fn register(core: &Core, config: &Config) -> Result<Registration, Exit> {
             tokio::time::sleep(RETRY_AFTER).await;
             continue;
         }
-        let tried = core.proposer.propose_unregistered(command.clone(), REGISTER_WITHIN).await;
+        let command = if core.alone.is_serving() {
+            core.store.read(|replica, _| replica.0.registration_alone(register.clone()))
+        } else {
+            Command::RegisterNode(register.clone())
+        };
+        let tried = core.proposer.propose_unregistered(command, REGISTER_WITHIN).await;
         match tried {
             Ok(Ok(Reply::Registered { epoch, first_leg })) => {
                 return Ok(Registration { epoch, first_leg });
@@ -203,7 +208,7 @@ async fn register(core: &Core, config: &Config) -> Result<Registration, Exit> {
             }
             Ok(Err(Rejection::LifeMustBeTheLast { epoch, .. })) => {
                 // This node's log is behind, or an earlier try succeeded and its reply was lost.
-                command = Command::RegisterNode(register_command(core, config, boot(epoch)));
+                register = register_command(core, config, boot(epoch));
             }
             Ok(Err(Rejection::NodeMustBeMember(_))) => {
                 // A newcomer's admission is still in flight.

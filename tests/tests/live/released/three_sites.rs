@@ -40,7 +40,7 @@ const QUARTER_S: i64 = 900;
 const OUTAGE: Duration = Duration::from_secs(6);
 
 /// The tables that need no row in the state of any sample.
-const EMPTY: [&str; 8] = [
+const EMPTY: [&str; 11] = [
     // These are in the history or the journal, and the readings show them.
     "Feed",
     "Audit",
@@ -48,9 +48,13 @@ const EMPTY: [&str; 8] = [
     "Figures",
     "Catalog",
     "Stint",
+    "HourBefore",
     // These last only during an upgrade, or while a disk fails. `crates/cluster/samples` has their rows.
     "Conversion",
     "UnfitStore",
+    // These need a phone with two registrars, or a site with two nodes. `crates/cluster/samples` has their rows too.
+    "EarlierBinding",
+    "FormerStandby",
 ];
 
 pub(super) fn plan(dir: &Path, programs: &Path, block: u8) -> Plan {

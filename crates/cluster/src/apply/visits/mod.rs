@@ -25,6 +25,7 @@ use tandem_routing::{
     name::{CallerNumber, Name},
     table::{RowChange, Was},
     time::Millis,
+    versions::MERGED_FEATURES_SINCE,
 };
 
 use crate::{
@@ -41,6 +42,8 @@ use crate::{
 const GOODBYE_PAUSE_MS: u32 = 300;
 /// A visit can change contacts, which changes visits again: a voicemail enters its queue, and is offered.
 const ROUNDS_MAX: usize = 4;
+/// How often a flow that waits to hear its caller looks whether it may go on.
+const LISTEN_AGAIN_AFTER: Millis = Millis(2_000);
 
 /// Who calls what.
 pub(crate) struct Call {
@@ -116,7 +119,11 @@ impl Machine {
             (VisitEvent::Played { serial }, _)
                 if *serial == visit.serial && visit.speech.is_some() =>
             {
-                self.played(&mut visit, events);
+                if self.waits_to_hear(&visit) {
+                    visit.until = Some(self.now() + LISTEN_AGAIN_AFTER);
+                } else {
+                    self.played(&mut visit, events);
+                }
             }
             (VisitEvent::Key(key), _) if self.decline_key(&visit) == Some(*key) => {
                 self.decline_by_key(&mut visit, *key)
@@ -157,6 +164,16 @@ impl Machine {
         Ok(Reply::Done)
     }
 
+    /// True while time must not move a flow on, because the other side of a cut may have its caller. Their silence here is no
+    /// choice of theirs.
+    fn waits_to_hear(&self, visit: &Visit) -> bool {
+        matches!(
+            visit.state,
+            VisitState::Announcement | VisitState::Flow | VisitState::Voicemail(_)
+        ) && self.is_in_doubt(visit.contact)
+            && self.header().machine_version >= MERGED_FEATURES_SINCE
+    }
+
     fn played(&mut self, visit: &mut Visit, events: &mut Vec<Event>) {
         if let (Some(_), VisitState::Waiting(waiting)) = (&visit.speech, &mut visit.state) {
             waiting.leave_time_for_music(self.now());
@@ -184,6 +201,7 @@ impl Machine {
         let Some(mut visit) = self.visits.get(&contact).cloned() else { return };
         visit.until = None;
         match (&visit.state, visit.walk.phase) {
+            _ if self.waits_to_hear(&visit) => visit.until = Some(self.now() + LISTEN_AGAIN_AFTER),
             (VisitState::Flow, Phase::Entering) => self.walk_on(&mut visit, Input::GoOn, events),
             (VisitState::Flow, Phase::Asking) => {
                 self.walk_on(&mut visit, Input::Answer(None), events)

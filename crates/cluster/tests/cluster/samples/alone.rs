@@ -5,18 +5,21 @@ use std::fmt::Debug;
 use serde::{Serialize, de::DeserializeOwned};
 use tandem_cluster::{
     alone::{
-        Absence, AwayAgent, Closing, Contest, EarlierBinding, Evidence, Figure, MergeCommand,
-        Merged, Part, Past, Rows, Stage, Standby, Step, Stint, Sums,
+        Absence, AwayAgent, Closing, Consultation, ConsultationPart, Contest, ContestOrigin,
+        EarlierBinding, Evidence, Figure, FormerStandby, HourBefore, MergeCommand, Merged, Part,
+        Past, Rows, Stage, Standby, Step, Stint, Sums,
     },
     binding::{Binding, PhoneTarget},
-    command::{Command, Rejection, Reply},
-    ids::{AgentId, ContactId, Epoch, LegId, NodeId, Ordinal, SiteId},
+    command::{Command, RegisterNode, Rejection, Reply},
+    ids::{AgentId, ContactId, Epoch, LegId, NodeId, OfferNumber, Ordinal, SiteId},
     leg::{Owner, Transport},
+    phone::PhoneCommand,
+    recording::RecordedDay,
 };
 use tandem_routing::time::{ClusterTime, Millis, UtcMillis};
 
 use super::{Samples, hex};
-use crate::common::{GROUP, TENANT, name};
+use crate::common::{GROUP, TENANT, name, registration};
 
 const FILE: &str = "alone-since-15.hex";
 const UTC: UtcMillis = UtcMillis(1_800_000_000_000);
@@ -26,6 +29,46 @@ fn check<T: Serialize + DeserializeOwned + PartialEq + Debug>(label: &str, value
     let kept = Samples::read(FILE).expect(label, &now);
     assert_eq!(postcard::from_bytes::<T>(&kept).as_ref(), Ok(value), "{label} is read differently");
     assert_eq!(hex(&kept), hex(&now), "{label} is written differently");
+}
+
+fn check_version_19(absence: Absence, contact: ContactId, edge: Owner) {
+    let (tenant, site) = (TENANT, SiteId(2));
+    let lapse = PhoneCommand::Lapse {
+        phone: AgentId(3).into(),
+        contact_uri: "sip:amy@192.0.2.7".into(),
+        edge,
+    };
+    let register =
+        MergeCommand::Register(Box::new(RegisterNode { supports: 19, ..registration(1, 5) }));
+    check(
+        "commands_since_19",
+        &[Command::Phone(lapse), register.into(), MergeCommand::Succeed.into()],
+    );
+    let origin =
+        ContestOrigin { contact, tenant, began: Ordinal(8), facts: 2, talks: vec![name("sales")] };
+    check(
+        "rows_since_19",
+        &(FormerStandby { node: edge.node, site, absence }, origin, HourBefore(<_>::default())),
+    );
+    let parts = [
+        ConsultationPart::Begun,
+        ConsultationPart::Continued,
+        ConsultationPart::Dropped,
+        ConsultationPart::Repeated,
+    ];
+    let consultation = |part| {
+        Past::Consultation(Consultation {
+            offer: OfferNumber(6),
+            tenant,
+            queue: name("sales"),
+            part,
+        })
+    };
+    let recorded = Past::Recorded(RecordedDay { tenant, expires_on: 20_000, length: Millis(6) });
+    check(
+        "facts_since_19",
+        &(recorded, parts.map(consultation), Past::OfferedIn(Some(name("sales")))),
+    );
 }
 
 // Goal: these commands, rows and facts are read and written as they always were.
@@ -126,6 +169,7 @@ fn lone_sites_keep_their_encoding() {
         expires: ClusterTime(10),
     };
     check("earlier_binding_since_19", &EarlierBinding { site, binding });
+    check_version_19(standby.absence.unwrap(), contact, owner);
     let stint = Stint {
         id: stint,
         site,

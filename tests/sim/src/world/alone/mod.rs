@@ -148,10 +148,7 @@ impl World {
         }
         self.checks.alone.reached.insert("ordered");
         // The operator accepts that both sides ring the site's agents.
-        self.checks
-            .alone
-            .moved
-            .extend(process.replica.machine.queue().agents().iter().map(|agent| agent.id));
+        self.checks.alone.ordered.insert(node);
         self.begin_stint(node)
     }
 

@@ -15,8 +15,8 @@ use tandem_routing::{
 use crate::world::World;
 
 /// The merge gives these rows the cluster's numbers and owners.
-const REWRITTEN: [TableTag; 4] =
-    [TableTag::Leg, TableTag::Contest, TableTag::Contact, TableTag::Work];
+const REWRITTEN: [TableTag; 5] =
+    [TableTag::Leg, TableTag::Contest, TableTag::ContestOrigin, TableTag::Contact, TableTag::Work];
 /// Group, table and tenant.
 const KEY_HEAD_BYTES: usize = 7;
 
