@@ -194,17 +194,20 @@ impl Center {
     }
 
     fn add_up(&mut self, core: &Core, seen: &Seen) {
-        let running = core.store.read(|replica, _| replica.0.queue().interval());
+        let (running, awaits_figures) = core
+            .store
+            .read(|replica, _| (replica.0.queue().interval(), replica.0.awaits_figures()));
+        let settled = if awaits_figures { self.queues.held_back(running) } else { running };
         let from = Cursor::At((self.queues.read_from(running), QueueId::default()));
         each(core, State::queue_intervals, from, |_, row| {
             self.queues.see(row.start, row.queue, counts_of(row));
         });
-        self.queues.end_reading(running, |queue| seen.queues.contains_key(queue));
+        self.queues.end_reading(settled, |queue| seen.queues.contains_key(queue));
         let from = Cursor::At((self.sites.read_from(running), SiteId::default()));
         each(core, State::site_intervals, from, |_, row| {
             self.sites.see(row.start, row.site, [row.answered.into(), row.from_elsewhere.into()]);
         });
-        self.sites.end_reading(running, |site| seen.sites.contains_key(site));
+        self.sites.end_reading(settled, |site| seen.sites.contains_key(site));
     }
 
     fn write_queues(&self, seen: &Seen, page: &mut Page) {

@@ -5,7 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use tandem_routing::{limits::INTERVAL_MS, time::ClusterTime};
+use tandem_routing::{
+    limits::{INTERVAL_MS, INTERVALS_KEPT_MS},
+    time::ClusterTime,
+};
 
 /// `N` counters for each key.
 #[derive(Debug)]
@@ -25,6 +28,12 @@ impl<K: Copy + Ord, const N: usize> Totals<K, N> {
     /// Rows that begin earlier have not changed since the last reading.
     pub(super) fn read_from(&self, running: ClusterTime) -> ClusterTime {
         self.known_from.min(before(running))
+    }
+
+    /// The time with which to end a reading while a merge may still add to the quarters that are being followed.
+    pub(super) fn held_back(&self, running: ClusterTime) -> ClusterTime {
+        let oldest_kept = running.0.saturating_sub(INTERVALS_KEPT_MS);
+        ClusterTime((self.read_from(running).0 + INTERVAL_MS).max(oldest_kept))
     }
 
     /// Takes a row in.
@@ -57,6 +66,19 @@ fn before(running: ClusterTime) -> ClusterTime {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    // Goal: what a merge adds to a quarter that is long over counts too.
+    #[test]
+    fn late_figures_count() {
+        let mut totals = Totals::<u8, 1>::new();
+        let quarter = |n| ClusterTime(n * INTERVAL_MS);
+        for (running, count) in [(10, 5), (14, 5), (20, 12)] {
+            assert!(totals.read_from(quarter(running)) <= quarter(10));
+            totals.see(quarter(10), 1, [count]);
+            totals.end_reading(totals.held_back(quarter(running)), |_| true);
+        }
+        assert_eq!(totals.of(1), [7]);
+    }
 
     // Goal: a counter begins at 0 and counts each fact once: across quarters, after a long pause between two readings, when old
     // rows are dropped, and when the clock is set back.
