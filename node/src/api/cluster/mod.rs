@@ -123,7 +123,7 @@ impl Cluster for Api {
             // A new disk: that is a state, not an error.
             return Ok(Response::new(StatusReply { version, ..StatusReply::default() }));
         };
-        self.read(asked.consistency, |_| ()).await?;
+        self.read(asked.consistency, |_| ()).await.map_err(|refusal| with_order(&core, refusal))?;
         // Members and digest are the replica's also at a lone node: its copy matches no entry of the log.
         let (index, time, mut reply) = core.store.read(|replica, applied| {
             let machine = &replica.0;
@@ -366,6 +366,20 @@ pub(super) fn away_sites(core: &Core) -> Vec<api::AwaySite> {
         });
         away.collect()
     })
+}
+
+/// An operator who gets no status for want of a majority must still learn how the site can serve.
+fn with_order(core: &Core, refusal: Status) -> Status {
+    let Some(site) = crate::cluster::alone::order::site_awaiting_order(core) else {
+        return refusal;
+    };
+    let why = refusal.message();
+    Status::new(
+        refusal.code(),
+        format!(
+            "{why}; {site} serves no caller until the link is back, or until you run `tandem site serve-alone {site}` at this node"
+        ),
+    )
 }
 
 /// The queue's totals, and how many legs each node has.
