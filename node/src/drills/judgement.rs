@@ -1,5 +1,6 @@
 //! Puts what a step has measured beside its targets.
 
+use anyhow::Result;
 use tandem_cluster::drill::{Course, Step, Verdict};
 use tandem_drill::traffic::Measured;
 
@@ -7,7 +8,8 @@ use super::{alone::Standbys, callers::Figures, minutes::Minutes, words};
 
 /// What has happened to real calls during a step.
 pub(super) struct RealCalls {
-    pub(super) counted: Figures,
+    /// A cluster that cannot be read just then still gets its verdict.
+    pub(super) counted: Result<Figures>,
     pub(super) without_audio: u64,
     pub(super) lost: u64,
 }
@@ -41,9 +43,16 @@ pub(super) fn judge(
     minutes.none("test", "Conversations lost", measured.conversations_lost);
     minutes.none("test", "Places in line lost", measured.places_lost);
     minutes.none("test", "New callers not connected", measured.new_callers_lost);
-    minutes.count("real", "Calls offered", real.counted.offered);
-    minutes.count("real", "Calls refused", real.counted.refused);
-    minutes.count("real", "Calls given back", real.counted.given_back);
+    match &real.counted {
+        Ok(counted) => {
+            minutes.count("real", "Calls offered", counted.offered);
+            minutes.count("real", "Calls refused", counted.refused);
+            minutes.count("real", "Calls given back", counted.given_back);
+        }
+        Err(error) => minutes.report.not_tested.push(format!(
+            "How many real calls were offered, refused and given back in {step}, because the figures could not be read: {error:#}."
+        )),
+    }
     minutes.count("real", "Calls left without audio", real.without_audio);
     minutes.none("real", "Callers lost", real.lost);
     minutes.time("real", "Longest wait", targets.real_wait, Some(waited_ms));

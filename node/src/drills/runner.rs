@@ -100,7 +100,7 @@ struct Run<'a> {
     lines_opened: ClusterTime,
     /// What earlier orders have left for later ones.
     before: Option<Before>,
-    real_calls: Option<(Counts, SilentCalls)>,
+    real_calls: Option<(Result<Counts>, SilentCalls)>,
     traffic: Option<(Traffic, Layout)>,
     measured: Option<Measured>,
 }
@@ -204,7 +204,7 @@ impl Run<'_> {
         self.note(format!("Phase: {}", phase.word()));
         match phase {
             Phase::Baseline => {
-                let counts = Counts::take(self.core).await?;
+                let counts = Counts::take(self.core).await;
                 self.real_calls = Some((counts, SilentCalls::search(Arc::clone(self.core))));
             }
             Phase::Fault => self.core.linearize().await?,
@@ -392,7 +392,7 @@ impl Run<'_> {
         let measured = self.measured.take().context("the test calls were not measured")?;
         let (counts, silent) = self.real_calls.take().context("the real calls were not counted")?;
         let real = judgement::RealCalls {
-            counted: counts.risen(core).await?,
+            counted: async { counts?.risen(core).await }.await,
             without_audio: silent.count(),
             lost: self.callers_lost(),
         };
