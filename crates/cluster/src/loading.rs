@@ -39,6 +39,9 @@ impl Machine {
         rest.digest.add(queue.digest.0);
         rest.queue = queue.queue;
         rest.name_those_apart();
+        rest.name_former_clocks();
+        let in_force = rest.header().machine_version;
+        rest.queue.go_by(in_force);
         rest
     }
 

@@ -5,14 +5,15 @@ use std::{
     ops::{ControlFlow, Range},
 };
 
+use tandem_cluster::figures::refusals::SiteSums;
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
     command::Rejection,
-    entity::{Agent, AgentInterval, QueueInterval, SiteInterval},
+    entity::{Agent, AgentInterval, QueueInterval},
     ids::{AgentId, QueueId, SiteId, TenantId},
     limits::{INTERVAL_MS, INTERVAL_OFF_MS, INTERVALS_KEPT_MS},
     name::Name,
-    time::{ClusterTime, Millis},
+    time::{ClusterTime, Millis, UtcMillis},
 };
 use tonic::{Request, Response, Status};
 
@@ -102,7 +103,7 @@ impl Statistics for Api {
 
 impl View<'_> {
     /// The quarter of an hour in which an interval began; 0 while nobody has said what time it is.
-    pub(super) fn began_utc(&self, start: ClusterTime) -> u64 {
+    fn began_utc(&self, start: ClusterTime) -> u64 {
         self.machine.queue().quarter_of(start).unwrap_or_default().0
     }
 
@@ -115,31 +116,42 @@ impl View<'_> {
     }
 
     /// The first moment at which an interval of this place may have begun.
-    fn first_at(&self, place: u64) -> ClusterTime {
-        let wall = self.machine.queue().counters().wall;
-        let at =
-            wall.map_or(place, |wall| place.saturating_add(wall.at.0).saturating_sub(wall.utc.0));
-        ClusterTime(at) - Millis(INTERVAL_OFF_MS)
+    pub(super) fn first_at(&self, place: u64) -> ClusterTime {
+        let early_ms = place.saturating_sub(INTERVAL_OFF_MS);
+        self.machine.queue().first_moment_of(UtcMillis(early_ms)).unwrap_or(ClusterTime(early_ms))
     }
 
-    /// The first moment at which an interval that is asked for may have begun.
-    pub(super) fn first(&self, span: Span) -> Result<ClusterTime, Status> {
+    /// The places of the intervals that are asked for.
+    pub(super) fn places(&self, span: Span) -> Result<Range<u64>, Status> {
         let state = self.machine.queue();
-        let first = match span {
+        match span {
             Span::Last(last) => {
-                let back = u64::from(last).saturating_sub(1).saturating_mul(INTERVAL_MS);
-                state.interval_at(self.now) - Millis(back.min(INTERVALS_KEPT_MS))
+                let back_ms = u64::from(last).saturating_sub(1).saturating_mul(INTERVAL_MS);
+                let running = self.place_of(state.interval_at(self.now));
+                Ok(running.saturating_sub(back_ms.min(INTERVALS_KEPT_MS))..u64::MAX)
             }
-            Span::Between { from_ms, .. } => {
-                state.counters().wall.ok_or_else(|| {
-                    Status::failed_precondition(
-                        "the cluster does not know what time it is yet: ask for the last intervals",
-                    )
-                })?;
-                return Ok(self.first_at(from_ms));
-            }
-        };
-        Ok(first - Millis(INTERVAL_OFF_MS))
+            Span::Between { .. } if state.utc().is_none() => Err(Status::failed_precondition(
+                "the cluster does not know what time it is yet: ask for the last intervals",
+            )),
+            Span::Between { from_ms, before_ms } => Ok(from_ms..before_ms),
+        }
+    }
+
+    /// Whether an interval is at one of these places. Breaks when no later one can be.
+    pub(super) fn is_among(
+        &self,
+        start: ClusterTime,
+        places: &Range<u64>,
+    ) -> ControlFlow<(), bool> {
+        let place = self.place_of(start);
+        // A clock that was set back comes to the same places again.
+        let is_of_present_clock = self.machine.queue().clock_set_at() <= Some(start);
+        if place >= places.end && is_of_present_clock {
+            return ControlFlow::Break(());
+        }
+        // The cluster's first interval counts from the founding, which `first_at` has compared.
+        let is_early = start.0 > 0 && place + INTERVAL_OFF_MS < places.start;
+        ControlFlow::Continue(!is_early && place < places.end)
     }
 }
 
@@ -147,7 +159,8 @@ impl View<'_> {
 /// two.
 struct Sums<K, I> {
     first: ClusterTime,
-    before_ms: u64,
+    /// The places that are asked for, up to the end of this page.
+    places: Range<u64>,
     /// The places of this page's intervals.
     page: Range<u64>,
     rows: BTreeMap<(u64, K), (ClusterTime, I)>,
@@ -155,18 +168,17 @@ struct Sums<K, I> {
 
 impl<K: Ord, I: Default> Sums<K, I> {
     fn new(view: View<'_>, span: Span, page: &Page<u64>) -> Result<Self, Status> {
-        let before_ms = match span {
-            Span::Last(_) => u64::MAX,
-            Span::Between { before_ms, .. } => before_ms,
-        };
-        let first = page.from.map_or_else(|| view.first(span), |from| Ok(view.first_at(from)))?;
+        let asked = view.places(span)?;
+        let from = page.from.unwrap_or(asked.start);
+        let first = view.first_at(from);
         let oldest = first.max(view.now - Millis(INTERVALS_KEPT_MS));
-        let begins = page.from.unwrap_or_else(|| view.place_of(oldest));
+        // The quarters of an outage take no pages.
+        let begins = view.place_of(oldest).max(page.from.unwrap_or_default());
         let ends = page.size.map(|size| begins.saturating_add(size as u64 * INTERVAL_MS));
-        let is_last = |ends: &u64| *ends >= before_ms || *ends > view.place_of(view.now);
+        let is_last = |ends: &u64| *ends >= asked.end || *ends > view.place_of(view.now);
         let ends = ends.filter(|ends| !is_last(ends)).unwrap_or(u64::MAX);
         let page = page.from.unwrap_or_default()..ends;
-        Ok(Self { first, before_ms, page, rows: BTreeMap::new() })
+        Ok(Self { first, places: from..ends.min(asked.end), page, rows: BTreeMap::new() })
     }
 
     /// Adds to an interval, if it is asked for. Breaks at one behind those that are.
@@ -178,13 +190,18 @@ impl<K: Ord, I: Default> Sums<K, I> {
         add: impl FnOnce(&mut I),
     ) -> ControlFlow<()> {
         let at = view.place_of(start);
-        if view.began_utc(start) >= self.before_ms || at >= self.page.end {
-            return ControlFlow::Break(());
-        }
-        if start >= self.first && at >= self.page.start {
+        if view.is_among(start, &self.places)? && start >= self.first && at >= self.page.start {
             add(&mut self.rows.entry((at, of)).or_insert_with(|| (start, I::default())).1);
         }
         ControlFlow::Continue(())
+    }
+
+    /// Adds to a quarter of an hour, if it is asked for. The cluster may have no interval in it, as in an outage.
+    fn add_to_quarter(&mut self, view: View<'_>, at: UtcMillis, of: K, add: impl FnOnce(&mut I)) {
+        if self.places.contains(&at.0) {
+            let start = view.first_at(at.0 + INTERVAL_OFF_MS);
+            add(&mut self.rows.entry((at.0, of)).or_insert_with(|| (start, I::default())).1);
+        }
     }
 
     /// Adds an agent's time that no row has yet, of the intervals that are asked for.
@@ -204,10 +221,10 @@ impl<K: Ord, I: Default> Sums<K, I> {
         &mut self,
         look: &Look,
         shown: &mut Vec<T>,
-        show: impl Fn(K, &(ClusterTime, I)) -> T,
+        show: impl Fn((u64, K), &(ClusterTime, I)) -> T,
     ) -> bool {
-        while let Some(((_, of), sum)) = self.rows.pop_first() {
-            shown.push(show(of, &sum));
+        while let Some((key, sum)) = self.rows.pop_first() {
+            shown.push(show(key, &sum));
             if look.is_over() {
                 break;
             }
@@ -228,7 +245,7 @@ pub(super) fn intervals(
 ) -> impl FnMut(View<'_>, &Look) -> Result<Option<api::IntervalsReply>, Status> {
     let (mut sums, mut reply) = (None, api::IntervalsReply::default());
     let (mut of_queues, mut of_sites) = (Cursor::Begin, Cursor::Begin);
-    let mut agents = Cursor::Begin;
+    let (mut agents, mut refusals) = (Cursor::Begin, Cursor::Begin);
     move |view, look| {
         let state = view.machine.queue();
         let only = match &only {
@@ -242,12 +259,12 @@ pub(super) fn intervals(
             Some(sums) => sums,
             None => {
                 let queues = Sums::<QueueId, QueueInterval>::new(view, span, &page)?;
-                let sites = Sums::<SiteId, SiteInterval>::new(view, span, &page)?;
+                let sites = Sums::<SiteId, SiteSums>::new(view, span, &page)?;
                 of_queues = Cursor::At((queues.first, QueueId::default()));
                 of_sites = Cursor::At((sites.first, SiteId::default()));
                 // Sites are the cluster's, and so is what is counted of them.
                 if view.tenant != TenantId::DEFAULT || only.is_some() {
-                    (of_sites, agents) = (Cursor::End, Cursor::End);
+                    (of_sites, agents, refusals) = (Cursor::End, Cursor::End, Cursor::End);
                 }
                 sums.insert((queues, sites))
             }
@@ -258,15 +275,18 @@ pub(super) fn intervals(
             }
             queues.add(view, row.start, row.queue, |sum| sum.add(row))
         }) && of_sites.go_on(look, state.site_intervals(), |row| {
-            sites.add(view, row.start, row.site, |sum| sum.add(row))
+            sites.add(view, row.start, row.site, |sum| sum.staff.add(row))
         }) && agents.each(look, state.agents(), |agent| {
             if agent.tenant != TenantId::TESTS {
                 sites.add_going_on(view, agent, agent.site, |sum, time| {
-                    sum.count_time(&agent.work, time);
+                    sum.staff.count_time(&agent.work, time);
                 });
             }
-        }) && queues.show(look, &mut reply.queues, |id, sum| of_queue(view, id, sum))
-            && sites.show(look, &mut reply.sites, |id, sum| of_site(view, id, sum));
+        }) && refusals.each(look, view.machine.refused_calls(), |row| {
+            let tally = row.tally;
+            sites.add_to_quarter(view, tally.quarter, row.site, |sum| sum.refused += tally.calls);
+        }) && queues.show(look, &mut reply.queues, |(_, id), sum| of_queue(view, id, sum))
+            && sites.show(look, &mut reply.sites, |key, sum| of_site(view, key, sum));
         reply.next_page_token = queues.next_page_token();
         Ok(all.then(|| std::mem::take(&mut reply)))
     }
@@ -317,7 +337,7 @@ pub(super) fn of_agents(
                     *sum.time_in(&agent.work) += time;
                 });
             }
-        }) && sums.show(look, &mut reply.agents, |id, sum| of_agent(view, id, sum));
+        }) && sums.show(look, &mut reply.agents, |(_, id), sum| of_agent(view, id, sum));
         reply.next_page_token = sums.next_page_token();
         Ok(all.then(|| std::mem::take(&mut reply)))
     }
@@ -405,19 +425,20 @@ pub(super) fn queue_sums(row: &QueueInterval) -> api::QueueInterval {
 
 fn of_site(
     view: View<'_>,
-    id: SiteId,
-    (start, row): &(ClusterTime, SiteInterval),
+    (place, id): (u64, SiteId),
+    (start, row): &(ClusterTime, SiteSums),
 ) -> api::SiteInterval {
     api::SiteInterval {
         start_ms: start.0,
-        start_utc_ms: view.began_utc(*start),
+        start_utc_ms: if view.machine.queue().utc().is_some() { place } else { 0 },
         site: view.site_name(id),
         ..site_sums(row)
     }
 }
 
-pub(super) fn site_sums(row: &SiteInterval) -> api::SiteInterval {
+pub(super) fn site_sums(SiteSums { staff: row, refused }: &SiteSums) -> api::SiteInterval {
     api::SiteInterval {
+        refused_unavailable: *refused,
         answered: row.answered.into(),
         from_elsewhere: row.from_elsewhere.into(),
         talk_ms: row.talk.0,

@@ -1,6 +1,6 @@
 //! Compares the copies of a recording at all nodes, makes two whole ones, and reports them to the log.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::{StreamExt, future::join_all, stream};
 use tandem_cluster::{
@@ -19,13 +19,12 @@ use tonic::Status;
 
 use super::{
     Store,
-    ages::Ages,
     service::{Pieces, ask},
     spans,
 };
 use crate::{
     api::paging::{Cursor, Look},
-    cluster::{consensus::Core, replica::system_utc},
+    cluster::consensus::Core,
     recording_folder::{FileId, Kind},
     ticks,
 };
@@ -47,22 +46,19 @@ pub(super) fn running_nodes(machine: &Machine) -> Vec<NodeId> {
 
 /// Recordings that have ended, and that this node settles. A merge brings a whole stint's, so this takes short looks.
 /// Each comes with the length that it may have at most, by the wall clock.
-async fn due_here(core: &Core, ages: &Ages) -> Vec<(Made, Millis)> {
-    let (now, instant, leader) = (core.clock.now(), Instant::now(), core.leader());
-    // After an outage, the log's wall clock is behind until the leader sets it.
-    let utc_ms = core.utc().0.max(system_utc().0);
+async fn due_here(core: &Core) -> Vec<(Made, Millis)> {
+    let (now, leader) = (core.clock.now(), core.leader());
     let (mut cursor, mut due) = (Cursor::Begin, Vec::new());
     loop {
         let is_seen = core.store.read(|replica, _| {
             let is_up = |node: &NodeId| replica.0.nodes().get(node).is_some_and(|row| row.is_up());
             cursor.each(&Look::begin(), replica.0.recordings(), |row| {
                 if let Progress::Ended { at } = row.progress
-                    && let age = ages.of(at, (now, instant))
-                    && age >= LAST_PIECE_WITHIN
+                    && now.since(at) >= LAST_PIECE_WITHIN
                     && row.keepers.iter().copied().find(is_up).or(leader) == Some(core.member.node)
                     && due.len() < PER_ROUND
                 {
-                    let lasted = Millis(utc_ms.saturating_sub(row.about.began.0 + age.0));
+                    let lasted = Millis(replica.0.utc_at(at).0.saturating_sub(row.about.began.0));
                     // A former relay may have missed a pause.
                     let has_moved = row.relays.len() > 1;
                     due.push((row.made(now), if has_moved { row.before } else { lasted }));
@@ -210,14 +206,14 @@ impl Store {
     }
 
     /// Settles the recordings that have ended. Each has one node for that: its first running keeper, or else the leader.
-    pub(super) async fn keep_finishing(&self, core: &Core, ages: &Ages) {
+    pub(super) async fn keep_finishing(&self, core: &Core) {
         let mut rounds = ticks::every(FINISH_EVERY);
         loop {
             rounds.tick().await;
             if !core.lease.is_held() || core.alone.is_serving() {
                 continue;
             }
-            let due = due_here(core, ages).await;
+            let due = due_here(core).await;
             let settling: Vec<_> = due
                 .iter()
                 .map(|(made, lasted)| async move {

@@ -6,7 +6,6 @@
 //!            sweep: expiry, erasures, repairs, by the catalog
 //! ```
 
-mod ages;
 mod collect;
 mod copies;
 mod file;
@@ -30,7 +29,7 @@ use parking_lot::Mutex;
 use tandem_cluster::{ids::ContactId, seal::ClusterKey};
 use tonic::Status;
 
-use self::{ages::Ages, collect::Source, file::Files};
+use self::{collect::Source, file::Files};
 use crate::{
     cluster::{
         consensus::Core,
@@ -66,11 +65,9 @@ impl Store {
         let own = Arc::clone(&store);
         store.membership.run_vital("the store of recordings", async move {
             let core = own.membership.until_member().await;
-            let ages = Ages::default();
             tokio::join!(
-                ages.keep_looking(&core),
                 own.keep_collecting(&core),
-                own.keep_finishing(&core, &ages),
+                own.keep_finishing(&core),
                 own.keep_sweeping(&core),
                 own.keep_fitness(&core)
             );

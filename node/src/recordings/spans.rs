@@ -58,8 +58,8 @@ pub(super) fn copy_of(contents: &Contents) -> StoredCopy {
     copy
 }
 
-/// The log's time stands still without a majority, but a relay goes on recording. So a recording is longer than the log
-/// has noted if both its audio and the wall clock say so.
+/// The log leaves out an outage of all nodes that lasts over an hour or falls into an upgrade, but a relay goes on. So a
+/// recording is longer than the log has noted if both its audio and the wall clock say so.
 pub(super) fn true_length(copy: &StoredCopy, noted: Millis, lasted: Millis) -> Millis {
     let heard = Millis(copy.covered.last().map_or(0, |span| span.to / SAMPLES_PER_MS));
     Some(heard.min(lasted)).filter(|length| length.0 > noted.0 + EDGE_GAP_MS_MIN).unwrap_or(noted)

@@ -5,6 +5,7 @@
 //! Nodes add quarters up to hours and days by themselves (`node/src/cluster/storage/figures.rs`).
 
 pub mod block;
+pub mod refusals;
 
 use std::collections::BTreeMap;
 
@@ -82,10 +83,11 @@ impl Machine {
     pub(crate) fn close_quarters(&mut self) {
         let running = self.queue.interval();
         let before = self.open_quarter();
-        if before.is_some_and(|open| open.start == running)
-            || self.header().machine_version < HISTORY_SINCE
-        {
+        if self.header().machine_version < HISTORY_SINCE {
             return;
+        }
+        if let Some(open) = before.filter(|open| open.start == running) {
+            return self.date_anew(open);
         }
         let by_clock = self.queue.utc().map(|utc| UtcMillis(utc.0 - utc.0 % INTERVAL_MS));
         // A restored cluster has no clock for a moment.
@@ -94,13 +96,24 @@ impl Machine {
         let mut over = before.map(|open| (open.start, open.begins));
         while let Some((start, begins)) = over {
             // Without a leader, whole quarters pass without an entry.
-            let next = start + Millis(INTERVAL_MS);
+            let next = self.queue.interval_end(start);
             let is_last = running < next + Millis(INTERVAL_OFF_MS);
             self.write_quarter(start, begins, if is_last { running } else { next });
             over = (!is_last).then_some((next, UtcMillis(begins.0 + INTERVAL_MS)));
         }
         self.open_quarter.insert(OpenQuarter { start: running, begins, backlog });
         self.open_quarter.commit();
+    }
+
+    /// A restored cluster opens its first quarter before it knows the time.
+    fn date_anew(&mut self, open: OpenQuarter) {
+        if self.queue.clock_set_at() == Some(open.start)
+            && let Some(begins) = self.queue.quarter_of(open.start)
+            && begins != open.begins
+        {
+            self.open_quarter.insert(OpenQuarter { begins, ..open });
+            self.open_quarter.commit();
+        }
     }
 
     /// Writes the oldest interval of the backlog.

@@ -1,13 +1,25 @@
-//! What people's clocks said at an earlier time of the cluster. The cluster's time stands still while all nodes are down,
-//! so today's clock would date everything from before an outage too late.
+//! Sets the cluster's clock, and keeps what it said before.
+//!
+//! The cluster's time stands still while all nodes are down. Only the hosts' clocks know for how long, and they may be
+//! wrong. So they set the date and move no deadline, and what happened before keeps the date of the former clock (ADR 4).
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
-    time::{ClusterTime, UtcMillis},
-    versions::HISTORY_SINCE,
+    command::{Command as QueueCommand, Event},
+    entity::WallAnchor,
+    limits::CLUSTER_TIME_JUMP_MS_MAX,
+    time::{ClusterTime, Millis, UtcMillis},
+    versions::{HISTORY_SINCE, OUTAGES_SINCE},
 };
 
-use crate::{ids::TenantId, limits::FORMER_CLOCKS_MAX, machine::Machine, rows::rows};
+use crate::{
+    command::{Batch, Command, Envelope, Outcome},
+    ids::{Epoch, NodeId, TenantId},
+    leader::BEHIND_MS,
+    limits::FORMER_CLOCKS_MAX,
+    machine::Machine,
+    rows::rows,
+};
 
 /// Smaller corrections happen all the time, and are not kept.
 const JUMP_MS_MIN: u64 = 5_000;
@@ -24,6 +36,87 @@ rows! {
 }
 
 impl Machine {
+    /// Whether the cluster's clock at `time` disagrees with a host's. Then there was an outage, or that host is wrong.
+    #[must_use]
+    pub fn clock_differs(&self, time: ClusterTime, utc: UtcMillis) -> bool {
+        self.queue
+            .counters()
+            .wall
+            .is_some_and(|wall| wall.utc_at(time).0.abs_diff(utc.0) >= BEHIND_MS)
+    }
+
+    fn is_clock_behind(&self, time: ClusterTime, utc: UtcMillis) -> bool {
+        self.queue.counters().wall.is_some_and(|wall| wall.utc_at(time).0 + BEHIND_MS <= utc.0)
+    }
+
+    /// Whether an entry with this stamp would get an earlier time, because one entry advances it only so far.
+    #[must_use]
+    pub fn is_out_of_reach(&self, time: ClusterTime) -> bool {
+        time.since(self.now()).0 > CLUSTER_TIME_JUMP_MS_MAX
+    }
+
+    /// The entry that a leader must commit before it stamps any command; `None` once the time is right. `time` is the
+    /// latest that any member knows, and `utc` is what most hosts' clocks say.
+    #[must_use]
+    pub fn entry_that_mends_time(
+        &self,
+        leader: NodeId,
+        time: ClusterTime,
+        utc: Option<UtcMillis>,
+    ) -> Option<Batch> {
+        let machine_version = self.header().machine_version;
+        let entry = |envelopes| Batch { machine_version, group: self.group, time, envelopes };
+        if self.is_out_of_reach(time) {
+            return Some(entry(Vec::new()));
+        }
+        let utc = utc?;
+        if machine_version < OUTAGES_SINCE || !self.is_clock_behind(time, utc) {
+            return None;
+        }
+        Some(entry(vec![Envelope {
+            node: leader,
+            epoch: Epoch(0),
+            sequence: 0,
+            ack_below: 0,
+            age: Millis(0),
+            idempotency: None,
+            command: Command::Queue(QueueCommand::SetWall { utc }),
+        }]))
+    }
+
+    /// Whether this is the command of [`Self::entry_that_mends_time`]. It has no epoch, because registering takes an entry.
+    pub(crate) fn ends_outage(&self, envelope: &Envelope) -> bool {
+        envelope.epoch == Epoch(0)
+            && matches!(envelope.command, Command::Queue(QueueCommand::SetWall { .. }))
+            && self.header().machine_version >= OUTAGES_SINCE
+    }
+
+    /// Sets the clock. The entry's further commands count in a new interval.
+    pub(crate) fn set_clock(
+        &mut self,
+        envelope: &Envelope,
+        utc: UtcMillis,
+        events: &mut Vec<Event>,
+    ) -> Outcome {
+        let said = self.queue.utc();
+        let reply = self.run_queue(&QueueCommand::SetWall { utc }, events)?;
+        if self.header().machine_version >= OUTAGES_SINCE {
+            self.keep_former_clock(said);
+        }
+        if let Some(said) = said
+            && self.ends_outage(envelope)
+        {
+            self.add_outage_to_recordings(Millis(utc.0.saturating_sub(said.0)));
+        }
+        Ok(reply)
+    }
+
+    /// The queue begins and dates its intervals by the former clocks.
+    pub(crate) fn name_former_clocks(&mut self) {
+        let anchor = |row: &FormerClock| WallAnchor { at: row.until, utc: row.said };
+        self.queue.name_former_clocks(self.former_clocks.iter().map(anchor).collect());
+    }
+
     /// What the cluster's clock said at a past time.
     #[must_use]
     pub fn utc_at(&self, time: ClusterTime) -> UtcMillis {
@@ -48,5 +141,6 @@ impl Machine {
         }
         self.former_clocks.insert(FormerClock { until, said });
         self.former_clocks.commit();
+        self.name_former_clocks();
     }
 }

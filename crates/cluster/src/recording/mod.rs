@@ -6,6 +6,7 @@
 mod apply;
 pub mod catalog;
 mod keepers;
+mod outages;
 mod voicemail;
 
 use serde::{Deserialize, Serialize};

@@ -11,12 +11,10 @@ use crate::{
         interval_of,
     },
     ids::{AgentId, QueueId, SiteId, TenantId},
-    limits::{
-        AGENT_INTERVALS_MAX, INTERVAL_MS, INTERVAL_OFF_MS, INTERVALS_KEPT_MS, QUEUE_INTERVALS_MAX,
-    },
+    limits::{AGENT_INTERVALS_MAX, INTERVAL_MS, INTERVALS_KEPT_MS, QUEUE_INTERVALS_MAX},
     name::Name,
     table::{Row, Table},
-    time::{ClusterTime, Millis, UtcMillis},
+    time::{ClusterTime, Millis},
     versions::CLOCK_SINCE,
 };
 
@@ -58,34 +56,6 @@ impl Quarter {
 }
 
 impl State {
-    /// The beginning of the running interval.
-    #[must_use]
-    pub fn interval(&self) -> ClusterTime {
-        self.interval_at(self.counters.now)
-    }
-
-    /// The beginning of the interval that a time is in.
-    #[must_use]
-    pub fn interval_at(&self, at: ClusterTime) -> ClusterTime {
-        let Some(wall) = self.counters.wall.filter(|_| self.goes_by(CLOCK_SINCE)) else {
-            return interval_of(at);
-        };
-        let into = (at.0.saturating_add(wall.utc.0)).saturating_sub(wall.at.0) % INTERVAL_MS;
-        // Clocks are corrected all the time, and a quarter shall have one beginning: in whole seconds.
-        ClusterTime(at.0.saturating_sub(into) / 1_000 * 1_000)
-    }
-
-    /// The quarter of an hour in which an interval began; `None` while nobody has said what time it is. The cluster's time
-    /// stands still while all nodes are down, so intervals from before seem to have begun later.
-    #[must_use]
-    pub fn quarter_of(&self, start: ClusterTime) -> Option<UtcMillis> {
-        let wall = self.counters.wall?;
-        let utc = (wall.utc.0 + start.0).saturating_sub(wall.at.0);
-        // The cluster was founded in the middle of the first one.
-        let early_ms = if start.0 == 0 { 0 } else { INTERVAL_OFF_MS };
-        Some(UtcMillis((utc + early_ms) / INTERVAL_MS * INTERVAL_MS))
-    }
-
     /// What an agent does now and is not counted yet, by the intervals in which it passed.
     #[must_use]
     pub fn going_on(&self, agent: &Agent, now: ClusterTime) -> Vec<(ClusterTime, Millis)> {
@@ -111,7 +81,7 @@ impl State {
         {
             shares.push((start, end.since(start)));
             end = start;
-            start = ClusterTime(start.0.saturating_sub(INTERVAL_MS));
+            start = self.interval_before(start);
         }
         shares.push((start, end.since(since.max(start))));
         shares.reverse();

@@ -3,6 +3,7 @@
 //! Every change of an indexed row goes through the methods here, which keep the indexes true. The
 //! rules (who is offered what, what a command does) are in `apply` and `matching`.
 
+mod clocks;
 mod common;
 mod counting;
 mod log;
@@ -16,7 +17,7 @@ use crate::{
     entity::{
         Agent, AgentInterval, Calendar, Channel, Colleague, Contact, Counters, LastAgent,
         ListedCaller, Number, Offer, Phone, Plan, Queue, QueueInterval, Reservation, Site,
-        SiteInterval, Skill, Tenant, WaitKey, Work, WorkItem,
+        SiteInterval, Skill, Tenant, WaitKey, WallAnchor, Work, WorkItem,
     },
     ids::{AgentId, CalendarId, ContactId, OfferNumber, QueueId, SiteId, SkillId, TenantId},
     index::{
@@ -70,6 +71,7 @@ tables! {
         /// Steps of bulk work that the running entry may still do.
         steps_left: usize,
         rules: Rules,
+        former_clocks: Vec<WallAnchor>,
     }
 }
 

@@ -54,6 +54,7 @@ impl State {
             common: Common::default(),
             steps_left: self.steps_left,
             rules: self.rules,
+            former_clocks: self.former_clocks.clone(),
         })
     }
 

@@ -33,15 +33,15 @@ impl Scan {
         look: &Look,
         mut each: impl FnMut(&Subject, &Counts),
     ) -> Result<bool, Status> {
-        let (span, least) = (self.span, Subject::Step { flow: String::new(), step: String::new() });
-        let cursor = self.cursor.get_or_insert(Cursor::At((view.first(span)?, TenantId(0), least)));
+        let (places, least) =
+            (view.places(self.span)?, Subject::Step { flow: String::new(), step: String::new() });
+        let cursor = self.cursor.get_or_insert(Cursor::At((
+            view.first_at(places.start),
+            TenantId(0),
+            least,
+        )));
         Ok(cursor.go_on(look, view.machine.visit_intervals(), |row| {
-            if let Span::Between { before_ms, .. } = span
-                && view.began_utc(row.start) >= before_ms
-            {
-                return ControlFlow::Break(());
-            }
-            if row.tenant == view.tenant {
+            if view.is_among(row.start, &places)? && row.tenant == view.tenant {
                 each(&row.subject, &row.counts);
             }
             ControlFlow::Continue(())

@@ -21,10 +21,13 @@ use tokio::{
     time::Instant,
 };
 
-use super::pace::{Pace, SHARE, may_wait};
+use super::{
+    pace::{Pace, SHARE, may_wait},
+    timekeeper::Timekeeper,
+};
 use crate::cluster::{
     liveness::LeaseTable,
-    replica::{Clock, Raft, Replica},
+    replica::{Raft, Replica},
     transport::RoundTrips,
 };
 
@@ -90,9 +93,9 @@ impl Batcher {
     /// Starts the task that makes entries; it ends when the last handle is dropped. A leader that has had no quorum for
     /// longer than `silence_max` refuses commands.
     #[must_use]
-    pub fn start(
+    pub(crate) fn start(
         raft: Raft,
-        clock: Arc<Clock>,
+        timekeeper: Timekeeper,
         store: StoreHandle<Replica>,
         lease_table: LeaseTable,
         silence_max: Duration,
@@ -100,7 +103,7 @@ impl Batcher {
     ) -> Self {
         let (queue, waiting) = mpsc::channel(WAITING_MAX);
         let urgent = Arc::new(Notify::new());
-        let writer = EntryWriter { raft, clock, store, lease_table, silence_max, round_trips };
+        let writer = EntryWriter { raft, timekeeper, store, lease_table, silence_max, round_trips };
         tokio::spawn(writer.run(waiting, Arc::clone(&urgent)));
         Self { queue, memory: Arc::new(Semaphore::new(WAITING_KIB_MAX as usize)), urgent }
     }
@@ -134,7 +137,7 @@ impl Batcher {
 /// The task that turns waiting commands into entries.
 struct EntryWriter {
     raft: Raft,
-    clock: Arc<Clock>,
+    timekeeper: Timekeeper,
     store: StoreHandle<Replica>,
     lease_table: LeaseTable,
     silence_max: Duration,
@@ -142,7 +145,7 @@ struct EntryWriter {
 }
 
 impl EntryWriter {
-    async fn run(self, mut waiting: mpsc::Receiver<Waiting>, urgent: Arc<Notify>) {
+    async fn run(mut self, mut waiting: mpsc::Receiver<Waiting>, urgent: Arc<Notify>) {
         let mut pace = Pace::new(Instant::now(), SHARE);
         let in_flight = Arc::new(Semaphore::new(ENTRIES_IN_FLIGHT as usize));
         let mut left = None;
@@ -155,7 +158,10 @@ impl EntryWriter {
                     first
                 }
             };
-            let room = self.room(&in_flight).await;
+            let mut room = self.room(&in_flight).await;
+            if room.is_ok() && self.timekeeper.make_time_right().await.is_err() {
+                room = Err(NotCommitted::NoQuorum);
+            }
             others_write(&waiting).await;
             let (groups, over) = gather(first, &mut waiting);
             left = over;
@@ -222,7 +228,7 @@ impl EntryWriter {
             // Use the version in force, not this program's: an older follower must be able to apply the entry.
             machine_version: self.store.read(|replica, _| replica.0.header().machine_version),
             group: GroupId(0),
-            time: self.clock.now(),
+            time: self.timekeeper.clock.now(),
             envelopes,
         };
         let data = match batch.encode().map(EntryData::new) {

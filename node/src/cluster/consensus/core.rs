@@ -77,7 +77,7 @@ pub struct Core {
     /// Whether new callers are accepted.
     pub intake: Intake,
     /// The other nodes' wall-clock times.
-    pub wall_clocks: WallClocks,
+    pub wall_clocks: Arc<WallClocks>,
     /// Counts installed snapshots. The installer locks it from before it records the gap in the history until the
     /// snapshot is in force. The task that closes the gap locks it too, so it cannot close the gap of a newer snapshot.
     pub installed: tokio::sync::Mutex<u64>,

@@ -12,6 +12,7 @@ mod pace;
 mod propose_error;
 mod proposer;
 mod quorum;
+mod timekeeper;
 mod timing;
 
 pub use self::{
@@ -26,6 +27,7 @@ pub(super) use self::{
     core::STEP_WITHIN,
     elections::{SavedRoundTrip, heartbeat_answer_ms},
     propose_error::settle,
+    timekeeper::Timekeeper,
 };
 
 pub use alone::{Alone, Report};

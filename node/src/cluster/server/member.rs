@@ -27,12 +27,12 @@ use crate::{
     cluster::{
         alone,
         consensus::{
-            Batcher, Core, Elections, Proposer, Quorum, STEP_WITHIN, SavedRoundTrip,
+            Batcher, Core, Elections, Proposer, Quorum, STEP_WITHIN, SavedRoundTrip, Timekeeper,
             heartbeat_answer_ms, settle,
         },
         liveness::{HealthReports, Intake, LeaseTable, LeaseWatch, ProgressCounter, Registration},
         members::leadership::tell_leaders,
-        replica::{Clock, Observed, Observer, Raft, Replica, WallClocks},
+        replica::{Clock, Observed, Observer, Raft, Replica, WallClocks, system_utc},
         storage::{history, retention, scrub, snapshots},
         tasks::{
             health_check, heartbeats, leader, raft_exit, registration, round_trip_probe, schedules,
@@ -178,6 +178,8 @@ impl Membership {
             site: node.site.clone(),
             region: node.region.clone(),
             disk: disk.to_string(),
+            utc_ms: system_utc().0,
+            cluster_time_ms: core.as_ref().map_or(0, |core| core.clock.now().0),
             cluster: core.map(|core| core.member.cluster.to_string()).unwrap_or_default(),
             cluster_address: self.config.cluster.listen.to_string(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -275,7 +277,7 @@ impl Membership {
                 .await
                 .map_err(|error| Exit::Storage(error.to_string()))?
                 .map_err(|error| Exit::from_open(&error))?;
-        let core = self.start(opened, observed, farthest).await?;
+        let core = Box::pin(self.start(opened, observed, farthest)).await?;
         // Before anybody can use the core: a node with a journal must not serve from its replica.
         let stint = alone::Stint::resume(&core, config.node.data_dir.clone()).await;
         if stint.is_err() {
@@ -324,9 +326,20 @@ impl Membership {
         let store = opened.handle.clone();
         // After this time a majority that is cut off from this leader has elected another.
         let silence_max = 2 * stall;
+        let wall_clocks = Arc::new(WallClocks::default());
+        let timekeeper = Timekeeper {
+            member,
+            raft: raft.clone(),
+            store: store.clone(),
+            peers: self.peers.clone(),
+            clock: Arc::clone(&clock),
+            wall_clocks: Arc::clone(&wall_clocks),
+            within: silence_max,
+            learned_in: None,
+        };
         let batcher = Batcher::start(
             raft.clone(),
-            Arc::clone(&clock),
+            timekeeper,
             store,
             Arc::clone(&lease_table),
             silence_max,
@@ -357,7 +370,7 @@ impl Membership {
             alone: <_>::default(),
             call_progress: ProgressCounter::default(),
             intake: Intake::default(),
-            wall_clocks: WallClocks::default(),
+            wall_clocks,
             installed: tokio::sync::Mutex::default(),
             health: HealthReports::default(),
             membership: tokio::sync::Mutex::default(),

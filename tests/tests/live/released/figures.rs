@@ -1,7 +1,6 @@
 //! Compares the figures of `tandem stats --last`, whichever quarters of an hour they stand in.
 //!
-//! The cluster's time stands still while no node runs. So the samples' calls seem to have been made just before their
-//! node starts, and a quarter may begin among them, or during a test.
+//! Released programs dated them by the clock at the time of reading, and a quarter may begin during a test.
 
 use std::collections::BTreeMap;
 

@@ -84,7 +84,12 @@ const MOMENTARY: &[&str] = &[
 
 /// All readings, by their commands; also those of contacts that are over, and checksums of the stored audio.
 pub(super) fn all(lab: &Lab) -> Value {
-    let reading = |words: &[&str]| (words.join(" "), json(lab, &[0], words));
+    let reading = |words: &[&str]| {
+        let key = words.join(" ");
+        // The samples' figures keep their dates, so they are no longer those of the last two days.
+        let asked = key.replace("--last 192", "--to 2100-01-01");
+        (key, json(lab, &[0], &asked.split(' ').collect::<Vec<_>>()))
+    };
     let mut all: Map<_, _> = READINGS.iter().map(|words| reading(words)).collect();
     let events = String::from_utf8(lab.tandem(&[0], EVENTS).stdout).unwrap();
     for event in events.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()) {
