@@ -51,7 +51,9 @@ impl Api {
             Ok(())
         };
         fill("tenant", &own, Refused::OtherTenant)?;
-        if let Some(grant) = self.caller.grant.as_ref().filter(|grant| grant.role == Role::Agent) {
+        if let Some(grant) =
+            self.caller.grant.as_ref().filter(|grant| is_bound_to_agent(grant.role))
+        {
             let agent = grant
                 .agent
                 .as_ref()
@@ -79,7 +81,7 @@ impl Api {
             Relation::IsOffered if !is_change => Ok(()),
             // The log refuses it, unless it repeats the change that has ended the contact.
             Relation::IsOver if is_change => Ok(()),
-            _ => Err(self.deny(
+            Relation::IsOffered | Relation::IsOver | Relation::None => Err(self.deny(
                 Refused::NoRole,
                 format!("agent {agent} does not have {id}, and may act only on their own contacts"),
             )),
@@ -87,28 +89,44 @@ impl Api {
     }
 }
 
+/// True for a role that may act only for its own agent.
+fn is_bound_to_agent(role: Role) -> bool {
+    match role {
+        Role::Agent => true,
+        Role::Admin | Role::Engineer | Role::Supervisor | Role::Viewer => false,
+    }
+}
+
 fn relation(machine: &Machine, tenant: TenantId, agent: &Name, id: ContactId) -> Relation {
     let own = machine.queue().agent_named(tenant, agent).map(|row| row.id);
     let contact = machine.queue().contacts().get(&id).filter(|row| row.tenant == tenant);
     let mut legs = machine.legs_of(id).filter(|leg| leg.tenant == tenant).peekable();
-    match contact.map(|row| row.state) {
-        Some(ContactState::Connected { agent, .. } | ContactState::Calling { agent, .. })
-            if Some(agent) == own =>
-        {
-            Relation::Has
+    let with = contact.and_then(|row| match row.state {
+        ContactState::Connected { agent, .. } | ContactState::Calling { agent, .. } => {
+            Some((agent, Relation::Has))
         }
-        Some(ContactState::Offered { agent, .. }) if Some(agent) == own => Relation::IsOffered,
-        None if legs.peek().is_none() => Relation::IsOver,
-        // A colleague who is consulted may look too.
-        _ if legs.any(|leg| {
-            !matches!(leg.phase, LegPhase::Ending { .. })
-                && matches!(leg.role, LegRole::Agent { agent, .. } if Some(agent) == own)
-        }) =>
-        {
-            Relation::IsOffered
-        }
-        _ => Relation::None,
+        ContactState::Offered { agent, .. } => Some((agent, Relation::IsOffered)),
+        ContactState::Queued
+        | ContactState::Unconfirmed
+        | ContactState::Resting { .. }
+        | ContactState::Message => None,
+    });
+    if let Some((agent, relation)) = with
+        && Some(agent) == own
+    {
+        return relation;
     }
+    if contact.is_none() && legs.peek().is_none() {
+        return Relation::IsOver;
+    }
+    // A colleague who is consulted may look too.
+    let is_consulted = legs.any(|leg| match (leg.role, &leg.phase) {
+        (LegRole::Agent { agent, .. }, LegPhase::Inviting | LegPhase::Active) => Some(agent) == own,
+        (LegRole::Agent { .. }, LegPhase::Ending { .. }) => false,
+        (LegRole::Caller | LegRole::Outside, _) => false,
+        (LegRole::SecondCall { .. } | LegRole::Supervisor { .. }, _) => false,
+    });
+    if is_consulted { Relation::IsOffered } else { Relation::None }
 }
 
 /// A text field of an encoded message, as its decoder will find it.

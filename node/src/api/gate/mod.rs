@@ -16,7 +16,7 @@ use std::{
 use hyper::{HeaderMap, header};
 use tandem_callcontrol::settings::Settings;
 use tandem_cluster::{
-    access::{Proof, TokenDigest},
+    access::{Proof, Right, TokenDigest},
     ids::TenantId,
     seal::ClusterKey,
 };
@@ -83,6 +83,14 @@ pub(crate) struct Arrival {
     pub(crate) certificate: Option<PeerIdentity>,
     pub(crate) source: IpAddr,
     pub(crate) patience: Option<Duration>,
+}
+
+/// Why a caller may not make a call.
+enum Lack {
+    Role,
+    /// They are limited to one tenant.
+    WholeCluster,
+    Right(Right),
 }
 
 /// The call that a path names.
@@ -245,32 +253,46 @@ impl Api {
         Ok(())
     }
 
-    /// Whether [`Self::check_rule`] would let the caller make a call.
+    /// The first thing that the caller lacks for a call.
+    fn lack_for(&self, rule: &Rule) -> Option<Lack> {
+        if !self.caller.role().is_some_and(|role| rule.admits(role)) {
+            return Some(Lack::Role);
+        }
+        let is_in_scope = match rule.access.scope() {
+            Scope::Tenant | Scope::Self_ => true,
+            Scope::Cluster | Scope::Unspecified => self.caller.limit().is_none(),
+        };
+        if !is_in_scope {
+            return Some(Lack::WholeCluster);
+        }
+        rule.right().filter(|right| !self.caller.has(*right)).map(Lack::Right)
+    }
+
     pub(super) fn may_call(&self, rule: &Rule) -> bool {
-        self.caller.role().is_some_and(|role| rule.admits(role))
-            && (rule.access.scope() != Scope::Cluster || self.caller.limit().is_none())
-            && rule.right().is_none_or(|right| self.caller.has(right))
+        self.lack_for(rule).is_none()
     }
 
     fn check_rule(&self) -> Result<(), Status> {
-        let (Rule { name, access, .. }, who) = (self.rule, &self.caller.author);
-        if !self.caller.role().is_some_and(|role| self.rule.admits(role)) {
-            let (has, needs) =
-                (self.caller.role().map_or("none", |role| role.word()), self.rule.roles_in_words());
-            return Err(self.deny(
-                Refused::NoRole,
-                format!("{name} needs the role {needs}, and {who} has the role {has}"),
-            ));
+        let (name, who) = (&self.rule.name, &self.caller.author);
+        match self.lack_for(self.rule) {
+            None => Ok(()),
+            Some(Lack::Role) => {
+                let has = self.caller.role().map_or("none", |role| role.word());
+                let needs = self.rule.roles_in_words();
+                let text = format!("{name} needs the role {needs}, and {who} has the role {has}");
+                Err(self.deny(Refused::NoRole, text))
+            }
+            Some(Lack::WholeCluster) => {
+                let text = format!(
+                    "{name} is about the whole cluster, and {who} is limited to one tenant"
+                );
+                Err(self.deny(Refused::OtherTenant, text))
+            }
+            Some(Lack::Right(right)) => self.require(right),
         }
-        if access.scope() == Scope::Cluster && self.caller.limit().is_some() {
-            let text =
-                format!("{name} is about the whole cluster, and {who} is limited to one tenant");
-            return Err(self.deny(Refused::OtherTenant, text));
-        }
-        self.rule.right().map_or(Ok(()), |right| self.require(right))
     }
 
-    pub(super) fn require(&self, right: tandem_cluster::access::Right) -> Result<(), Status> {
+    pub(super) fn require(&self, right: Right) -> Result<(), Status> {
         if self.caller.has(right) {
             return Ok(());
         }

@@ -63,9 +63,20 @@ impl Api {
     }
 
     async fn bound(&self, body: Body) -> Result<Body, Status> {
-        let limit = self.caller.limit().filter(|_| self.rule.access.scope() == Scope::Tenant);
-        if self.caller.author.proof == Proof::Certificate {
-            return Ok(body);
+        let limit = match self.rule.access.scope() {
+            Scope::Tenant => self.caller.limit(),
+            // These name no tenant, or admit nobody who is limited to one.
+            Scope::Self_ | Scope::Cluster | Scope::Unspecified => None,
+        };
+        match self.caller.author.proof {
+            Proof::Certificate => return Ok(body),
+            Proof::Nothing
+            | Proof::Token
+            | Proof::Password
+            | Proof::SignOn
+            | Proof::Schedule
+            | Proof::Drill
+            | Proof::Phone => {}
         }
         let read =
             tokio::time::timeout(BODY_WITHIN, read_message(body, request_bytes_max(self.rule)))
