@@ -108,10 +108,10 @@ impl CallControl {
             Input::LegChanged { leg, view } => self.leg_changed(now, leg, view.map(|view| *view)),
             Input::Proposed { ticket, result } => self.proposed(now, ticket, result),
             Input::Media { ticket, reply } => self.media_replied(now, ticket, reply),
-            Input::MediaEvent { leg, epoch, event } => {
+            Input::MediaEvent { relay, leg, epoch, event } => {
                 self.with_leg(leg, |core, leg| {
                     if leg.epoch == epoch {
-                        core.media_event(now, leg, &event);
+                        core.relay_reports(now, leg, &relay, event);
                     }
                 });
             }
@@ -368,7 +368,7 @@ impl CallControl {
     fn forget(&mut self, id: LegId) -> Option<Box<Leg>> {
         let mut leg = self.legs.remove(&id)?;
         self.core.release(&mut leg);
-        if leg.kind == Kind::SecondCall {
+        if leg.kind == Kind::FromPhone {
             self.ask_after(id);
         }
         if let Kind::Caller(Some(trunk)) = leg.kind
@@ -500,7 +500,11 @@ impl CallControl {
             Some(TicketUse::Successor(leg)) => self.with_leg(leg, |core, leg| {
                 core.successor_answered(now, leg, ticket, reply);
             }),
-            Some(TicketUse::Removal) => self.core.removal_answered(now, ticket, &reply),
+            Some(TicketUse::Removal) => {
+                if let Some(leg) = self.core.removal_answered(now, ticket, &reply) {
+                    self.with_leg(leg, Core::look_at_pause);
+                }
+            }
             _ => {}
         }
     }
@@ -557,7 +561,6 @@ impl Core {
             TimerKind::Keys => self.keys_due(now, leg),
             TimerKind::Tone => self.tone_due(now, leg),
             TimerKind::Tail => self.tail_is_over(leg),
-            TimerKind::OldSession => self.old_session_is_gone(leg),
             TimerKind::NewSocket => {
                 if leg.awaits_new_socket() {
                     self.stop_awaiting_new_socket(leg);

@@ -201,7 +201,12 @@ impl Core {
 
     /// A carrier asks whether to send calls here.
     fn options(&mut self, now: Now, server_tx: ServerTx) {
-        if !self.may_act(now) || self.site != SiteState::Open || self.duty != Duty::Serving {
+        let wants_calls = match (self.site, self.duty) {
+            (SiteState::Open, Duty::Serving) => true,
+            (SiteState::Open, Duty::Draining { .. })
+            | (SiteState::Draining | SiteState::Closed, _) => false,
+        };
+        if !self.may_act(now) || !wants_calls {
             return self.answer_unavailable(now, server_tx);
         }
         self.answer_described(now, server_tx, StatusCode::OK);

@@ -97,6 +97,8 @@ pub enum Input {
     Media { ticket: Ticket, reply: MediaReply },
     /// Something happened to a session at a relay.
     MediaEvent {
+        /// A leg that moves has sessions at several relays.
+        relay: Name,
         /// The leg of the session.
         leg: LegId,
         /// Under which ownership.
@@ -232,6 +234,10 @@ pub struct PhoneAccount {
     /// What it proves itself with; `None`: it cannot register.
     pub credential: Option<Credential>,
     pub bindings: Vec<Binding>,
+    /// The registrations that a later one at another site has replaced.
+    pub earlier_bindings: Vec<Binding>,
+    /// True while its agent is left to the other side of a cut.
+    pub is_agent_away: bool,
     pub encryption: Encryption,
     pub emergency: EmergencyRoute,
     /// The name of the agent who is signed in at it.
@@ -256,6 +262,8 @@ impl PhoneAccount {
             signed_in: agent.map(|agent| agent.name.clone()),
             credential: machine.credentials().get(&phone).cloned(),
             bindings: machine.bindings_at(phone).cloned().collect(),
+            earlier_bindings: machine.earlier_bindings_at(phone).cloned().collect(),
+            is_agent_away: seated.is_some_and(|agent| machine.queue().is_away(agent)),
         }))
     }
 }
@@ -614,6 +622,8 @@ pub enum Note {
     LastedTooLong { leg: LegId },
     /// A caller was refused, who came from there.
     CallRefused { status: u16, why: String, from: Option<SocketAddr> },
+    /// That refusal is a 503 for a real caller, and so belongs in the figures. Phones and test callers do not.
+    CallerUnserved,
     /// A peer's audio comes from elsewhere than its description says, and is taken.
     AudioFromElsewhere { leg: LegId, described: Endpoint, from: Endpoint },
     /// A peer is not heard: audio comes from where it should not.

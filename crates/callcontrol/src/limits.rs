@@ -67,6 +67,8 @@ pub const MEDIA_TRIES: u32 = 2;
 /// How long a session stays at its old relay after the peer went over to another one: until the other side's owner has read of it
 /// in the log, wherever it is.
 pub const OLD_SESSION_STAYS: Duration = Duration::from_secs(1);
+/// Events of the relay to which a leg is about to move, kept until the peer has answered.
+pub const EARLY_EVENTS_MAX: usize = 128;
 /// First pause before a session is removed again; doubles with each try.
 pub const REMOVAL_AGAIN: Duration = Duration::from_millis(500);
 /// Tries to remove a session: about four minutes.

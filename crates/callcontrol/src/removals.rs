@@ -33,7 +33,7 @@ struct Removal {
     relay: RelayRecord,
     leg: LegId,
     epoch: LegEpoch,
-    tries: u32,
+    failures: u32,
 }
 
 impl Removals {
@@ -68,7 +68,12 @@ impl Removals {
         Some(removal)
     }
 
-    pub(crate) fn of_leg(&self, leg: LegId) -> impl Iterator<Item = Ticket> {
+    /// True while a session of this leg is to end, and its relay has neither confirmed that nor failed to.
+    pub(crate) fn awaits_first_answer(&self, leg: LegId) -> bool {
+        self.of_leg(leg).any(|ticket| self.open[&ticket].failures == 0)
+    }
+
+    fn of_leg(&self, leg: LegId) -> impl Iterator<Item = Ticket> {
         self.by_leg.range((leg, Ticket(0))..=(leg, Ticket(u64::MAX))).map(|(_, ticket)| *ticket)
     }
 
@@ -85,7 +90,7 @@ impl Removals {
 impl Core {
     /// Ends a session at a relay.
     pub(crate) fn remove_session(&mut self, relay: RelayRecord, leg: LegId, epoch: LegEpoch) {
-        self.try_removal(Removal { relay, leg, epoch, tries: 0 });
+        self.try_removal(Removal { relay, leg, epoch, failures: 0 });
     }
 
     /// Removes a relay's session at a later time.
@@ -100,7 +105,7 @@ impl Core {
             return self.remove_session(relay, leg, epoch);
         }
         let ticket = self.ticket(TicketUse::Nothing);
-        self.removals.add(ticket, Removal { relay, leg, epoch, tries: 0 });
+        self.removals.add(ticket, Removal { relay, leg, epoch, failures: 0 });
         self.removals.again.insert((at, ticket));
     }
 
@@ -111,20 +116,26 @@ impl Core {
         let what = MediaOperation::Remove { leg: removal.leg, epoch: removal.epoch };
         let relay = removal.relay.clone();
         if bounded {
-            let tries = removal.tries + 1;
-            self.removals.add(ticket, Removal { tries, ..removal });
+            self.removals.add(ticket, removal);
         }
         self.output(Output::Media(Box::new(MediaRequest { ticket, relay, what })));
     }
 
-    /// A relay has ended a session, or has not.
-    pub(crate) fn removal_answered(&mut self, now: Now, ticket: Ticket, reply: &MediaReply) {
-        let tries = self.removals.open.get(&ticket).map(|removal| removal.tries);
-        match (reply, tries) {
-            (MediaReply::Unreachable | MediaReply::Refused(_), Some(tries))
-                if tries < REMOVAL_TRIES =>
+    /// A relay has ended a session, or has not. Returns its leg, unless the removal was spared meanwhile.
+    pub(crate) fn removal_answered(
+        &mut self,
+        now: Now,
+        ticket: Ticket,
+        reply: &MediaReply,
+    ) -> Option<LegId> {
+        let removal = self.removals.open.get_mut(&ticket)?;
+        let leg = removal.leg;
+        match reply {
+            MediaReply::Unreachable | MediaReply::Refused(_)
+                if removal.failures + 1 < REMOVAL_TRIES =>
             {
-                let wait = REMOVAL_AGAIN * 2_u32.saturating_pow(tries - 1);
+                let wait = REMOVAL_AGAIN * 2_u32.saturating_pow(removal.failures);
+                removal.failures += 1;
                 self.removals.again.insert((now.instant + wait, ticket));
             }
             // Gone, or a higher epoch's: not ours to end.
@@ -132,6 +143,7 @@ impl Core {
                 self.removals.take(ticket);
             }
         }
+        Some(leg)
     }
 
     /// Tries again what is due.

@@ -514,7 +514,8 @@ async fn listen(shared: Shared) {
                         Some(wire::relay_event::Event::Leaving(_)) => shared.leaves().await,
                         _ => {
                             if let Some((leg, epoch, event)) = convert::event(event) {
-                                shared.tell(Input::MediaEvent { leg, epoch, event }).await;
+                                let relay = shared.relay.clone();
+                                shared.tell(Input::MediaEvent { relay, leg, epoch, event }).await;
                             }
                         }
                     }

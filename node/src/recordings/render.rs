@@ -37,6 +37,9 @@ struct Take {
 
 impl Take {
     /// True when the call has left `former` for this session, well before this position.
+    ///
+    /// Keepers store nothing of a relay that the log knows the call to have left. One that is cut off with that relay cannot
+    /// know, and a stored piece does not name its relay. So what such a keeper has stored is told apart here.
     fn succeeds(&self, former: &Self, at: u64) -> bool {
         // A session notes pauses also if the call never reaches it. The former one has the call if it was resumed since.
         let is_unused = !self.has_audio && former.paused_to > self.from;

@@ -23,19 +23,18 @@ use tandem_routing::{
     time::UtcMillis,
     trunk::Encryption,
 };
-use tandem_sip::{
-    dialog::{Dialog, Security},
-    message::{HeaderName, Request, StatusCode},
-    text::SipText,
-    transaction::{Flow, ServerTx},
-};
+use tandem_sip::message::{HeaderName, Request, StatusCode};
 
 use crate::{
     CallControl,
     core::Core,
     io::{Now, Output},
     leg::{
-        Cancelled, Kind, Leg, Pending, Stage, admission::leg_transport, facts::Fact, refer::dialled,
+        Kind, Leg,
+        accept::{Incoming, NewCall},
+        admission::leg_transport,
+        facts::Fact,
+        refer::dialled,
     },
     limits::EMERGENCY_CALLS_PER_PHONE_MAX,
     registrar::PhoneInvite,
@@ -72,14 +71,6 @@ struct LocalCall {
 pub(crate) struct Route {
     pub(crate) trunks: Vec<Name>,
     pub(crate) shown_number: Option<String>,
-}
-
-/// An INVITE that begins such a call.
-pub(crate) struct Incoming<'a> {
-    pub(crate) server_tx: ServerTx,
-    pub(crate) request: Request,
-    pub(crate) source: &'a Flow,
-    pub(crate) to_tag: &'a SipText,
 }
 
 impl Leg {
@@ -177,15 +168,15 @@ impl CallControl {
             .is_empty()
             .then_some(Route { trunks: route.trunks, shown_number: route.shown_number });
         // Help must not depend on encryption.
-        let policy = if account.encryption == Encryption::Always {
-            Encryption::IfOffered
-        } else {
-            account.encryption
+        let policy = match account.encryption {
+            Encryption::Always | Encryption::IfOffered => Encryption::IfOffered,
+            Encryption::Never => Encryption::Never,
         };
-        let incoming = Incoming { server_tx, request, source: &source, to_tag: &to_tag };
+        let invite = Incoming { server_tx, request, source: &source, to_tag: &to_tag, policy };
+        let new = NewCall::new(Kind::Emergency, invitation.called.clone());
         let call =
             LocalCall { report, invitation, route, outgoing: None, answered: None, failure: None };
-        self.begin_local_call(now, (id, Kind::Emergency), (incoming, policy), call);
+        self.begin_local_call(now, id, invite, new, call);
     }
 
     /// The emergency call whose shown number a carrier's INVITE has dialled.
@@ -208,13 +199,14 @@ impl CallControl {
     pub(crate) fn return_invite(
         &mut self,
         now: Now,
-        (incoming, policy): (Incoming<'_>, Encryption),
-        kind: Kind,
-        caller: CallerNumber,
+        invite: Incoming<'_>,
+        new: NewCall,
         first: EmergencyCall,
-    ) -> Option<LegId> {
-        let (target, phone, id) =
-            (first.origin.return_to.clone()?, first.origin.phone.clone(), self.core.local_leg_id());
+    ) {
+        let target =
+            first.origin.return_to.clone().expect("a call that awaits its return has a phone");
+        let (phone, caller) = (new.called.clone(), new.caller.clone());
+        let id = self.core.local_leg_id();
         let by = Owner { node: self.core.settings.node, epoch: Epoch::default() };
         let invitation = Invitation { target, agent: phone.clone(), caller, called: phone, by };
         let report = EmergencyCall {
@@ -235,18 +227,18 @@ impl CallControl {
             answered: None,
             failure: None,
         };
-        self.begin_local_call(now, (id, kind), (incoming, policy), call);
-        Some(id)
+        self.begin_local_call(now, id, invite, new, call);
     }
 
     fn begin_local_call(
         &mut self,
         now: Now,
-        (id, kind): (LegId, Kind),
-        (incoming, policy): (Incoming<'_>, Encryption),
+        id: LegId,
+        invite: Incoming<'_>,
+        new: NewCall,
         call: LocalCall,
     ) {
-        let Incoming { server_tx, request, source, to_tag } = incoming;
+        let server_tx = invite.server_tx;
         // A phone that has lost its earlier calls must still get through.
         let is_like = |other: &&LocalCall| {
             (&other.report.origin.phone, other.report.kind)
@@ -275,7 +267,7 @@ impl CallControl {
         for (_, old) in earlier.into_iter().rev().skip(EMERGENCY_CALLS_PER_PHONE_MAX - 1) {
             self.with_leg(old, |core, leg| core.hang_up(now, leg, LegEnd::Done));
         }
-        let (core, called) = (&mut self.core, call.invitation.called.clone());
+        let core = &mut self.core;
         // Somebody is told even if the call fails right here.
         core.output(Output::Emergency(Box::new(call.report.clone())));
         let has_no_trunk = call.route.as_ref().is_some_and(|route| route.trunks.is_empty());
@@ -289,36 +281,7 @@ impl CallControl {
                 "no trunk for emergency calls",
             );
         }
-        let Some(checked) = core.check_invite(now, server_tx, &request, to_tag, (policy, source))
-        else {
-            return;
-        };
-        let dialog = match Dialog::uas(&request, to_tag, Security::Plain) {
-            Ok(dialog) => dialog,
-            Err(error) => {
-                return core.refuse_call(
-                    now,
-                    server_tx,
-                    StatusCode::BAD_REQUEST,
-                    &error.to_string(),
-                );
-            }
-        };
-        let leg = core.incoming_leg(now, id, kind, dialog, source, checked);
-        let (otherwise, caller, passed) = Default::default();
-        let pending = Pending {
-            server_tx,
-            request,
-            called,
-            otherwise,
-            caller,
-            passed,
-            asking: None,
-            cancelled: Cancelled::No,
-        };
-        core.sip.own_server_transaction(server_tx, leg.owner);
-        self.insert(Leg { stage: Stage::Allocating(Box::new(pending)), ..leg });
-        self.with_leg(id, |core, leg| core.sync_media(leg));
+        self.accept_invite(now, invite, NewCall { local_id: Some(id), ..new });
     }
 }
 

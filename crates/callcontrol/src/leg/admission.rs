@@ -6,8 +6,7 @@
 use tandem_cluster::{
     command::{AdmitCall, Command, LegEnd, Outcome, Rejection, Reply},
     drill::TEST_NUMBERS,
-    ids::{LegEpoch, LegId},
-    leg::{Codec, DialogStage, Endpoint, Transport as LegTransport},
+    leg::{DialogStage, Endpoint, Transport as LegTransport},
     trunk::AdmitTrunkCall,
     view::Goal,
 };
@@ -15,44 +14,37 @@ use tandem_routing::{
     command::Rejection as QueueRejection,
     entity::SiteState,
     name::{CallerNumber, Name},
-    trunk::Encryption,
 };
 use tandem_sip::{
-    dialog::{
-        Dialog, Hops, OkRetransmission, Security, next_max_forwards, session_timer,
-        session_timer::UasVerdict,
-    },
+    dialog::{OkRetransmission, session_timer, session_timer::UasVerdict},
     identity,
     message::{HeaderName, Request, StatusCode},
     sdp::{
-        self, Capabilities, CryptoLine, Direction, LocalDescription, LocalMedia, Negotiated,
-        Profile, SdpError, SdpVersionBlock, Srtp, answer, negotiate, offer,
+        self, Capabilities, CryptoLine, Direction, LocalMedia, Negotiated, Profile, SdpError, Srtp,
+        answer, negotiate, offer,
     },
     text::SipText,
     transaction::{Flow, ServerTx, TimerConfig, Transport},
 };
 
 use super::{
-    Cancelled, Kind, Leg, MediaSide, OkSent, Ownership, Pending, Reach, SipSide, Stage, TimerKind,
+    Cancelled, Kind, Leg, OkSent, Ownership, Stage, TimerKind,
+    accept::{Incoming, NewCall, ONLY_OVER_TLS},
     asks::status_of,
-    encryption::{Socket, allowed},
+    encryption::Socket,
     facts::Fact,
     passing,
     record::{self, Reserved},
-    ring::listens_at,
 };
 use crate::{
     CallControl,
     core::{Core, TicketUse},
-    emergency::Incoming,
     io::{NoOutcome, Note, Now, Output},
     limits::{ADMIT_WITHIN, LEGS_MAX},
-    replies::{Described, SDP, address_of, described},
+    replies::{Described, SDP, described},
     test_calls,
     trunks::{incoming::IncomingTrunk, numbers::Dialect},
 };
-
-const ONLY_OVER_TLS: &str = "it must come over TLS";
 
 impl CallControl {
     /// A new INVITE outside of any dialog.
@@ -76,42 +68,38 @@ impl CallControl {
         let Some(incoming) = incoming else {
             return self.core.refuse_stranger(now, server_tx);
         };
+        let kind = Kind::Caller(incoming.own.map(|(trunk, _)| trunk));
         let dialect = self.core.dialect(incoming.configured.as_ref());
         if self.core.awaits_return_calls()
             && let Some(first) = self.call_to_return(now, &called(&request, &dialect))
             && let Some(policy) = self.core.encryption_for(&incoming, source)
         {
-            let (kind, caller) = (
-                Kind::Caller(incoming.own.map(|(trunk, _)| trunk)),
-                caller(&request, incoming.trust, &dialect),
-            );
-            let id = self.return_invite(
-                now,
-                (Incoming { server_tx, request, source, to_tag }, policy),
-                kind,
+            let caller = caller(&request, incoming.trust, &dialect);
+            let call = NewCall {
+                trunk: incoming.configured,
                 caller,
-                first,
-            );
-            if let Some(leg) = id.and_then(|id| self.legs.get_mut(&id)) {
-                leg.trunk.name = incoming.configured;
-            }
-            return;
+                ..NewCall::new(kind, first.origin.phone.clone())
+            };
+            let invite = Incoming { server_tx, request, source, to_tag, policy };
+            return self.return_invite(now, invite, call, first);
         }
         let is_full =
             incoming.own.is_some_and(|(trunk, calls_max)| self.calls_of(trunk) >= calls_max);
         if is_full || self.legs.len() >= LEGS_MAX {
+            self.core.note_unserved(kind, &request);
             return self.core.refuse_busy(now, server_tx, "too many calls");
         }
         let core = &mut self.core;
-        if !core.may_act(now) || core.site == SiteState::Closed {
+        let takes_calls = match core.site {
+            SiteState::Open | SiteState::Draining => true,
+            SiteState::Closed => false,
+        };
+        if !core.may_act(now) || !takes_calls {
+            core.note_unserved(kind, &request);
             return core.refuse_busy(now, server_tx, "no lease, or the site is closed");
         }
         let Some(policy) = core.encryption_for(&incoming, source) else {
             return core.refuse_call(now, server_tx, StatusCode::FORBIDDEN, ONLY_OVER_TLS);
-        };
-        let Some(checked) = core.check_invite(now, server_tx, &request, to_tag, (policy, source))
-        else {
-            return;
         };
         let mut called = called(&request, &core.dialect(incoming.configured.as_ref()));
         // Test callers reach only test lines, and nobody else reaches those.
@@ -123,35 +111,16 @@ impl CallControl {
             return core.refuse_call(now, server_tx, StatusCode::NOT_FOUND, "no number");
         }
         let (called, otherwise) = (called.remove(0), called);
-        let dialog = match Dialog::uas(&request, to_tag, Security::Plain) {
-            Ok(dialog) => dialog,
-            Err(error) => {
-                let (status, why) = (StatusCode::BAD_REQUEST, error.to_string());
-                return core.refuse_call(now, server_tx, status, &why);
-            }
-        };
-        let Some(id) = core.next_leg_id() else {
-            return core.refuse_busy(now, server_tx, "no leg ids reserved");
-        };
         let caller = caller(&request, incoming.trust, &core.dialect(incoming.configured.as_ref()));
         let passed = passing::of_invite(&request, incoming.trust, core.trunks.machine_version);
-        let cancelled = Cancelled::No;
-        let pending = Pending {
-            server_tx,
-            request,
-            called,
+        let call = NewCall {
+            trunk: incoming.configured,
             otherwise,
             caller,
             passed,
-            asking: None,
-            cancelled,
+            ..NewCall::new(kind, called)
         };
-        let trunk = incoming.own.map(|(trunk, _)| trunk);
-        let mut leg = core.incoming_leg(now, id, Kind::Caller(trunk), dialog, source, checked);
-        leg.trunk.name = incoming.configured;
-        core.sip.own_server_transaction(server_tx, leg.owner);
-        self.insert(Leg { stage: Stage::Allocating(Box::new(pending)), ..leg });
-        self.with_leg(id, |core, leg| core.sync_media(leg));
+        self.accept_invite(now, Incoming { server_tx, request, source, to_tag, policy }, call);
     }
 }
 
@@ -180,8 +149,9 @@ fn called(request: &Request, plan: &Dialect<'_>) -> Vec<Name> {
 /// The caller's number, or their name if they have none, unless they withhold it.
 fn caller(request: &Request, trust: identity::Trust, plan: &Dialect<'_>) -> CallerNumber {
     let caller = identity::caller(request, trust);
-    if caller.presentation == identity::Presentation::Restricted {
-        return CallerNumber::default();
+    match caller.presentation {
+        identity::Presentation::Allowed => {}
+        identity::Presentation::Restricted => return CallerNumber::default(),
     }
     let user = caller.user.as_ref().and_then(|user| user.expose_str());
     match caller.number.as_ref().map(|number| plan.of_caller(number)) {
@@ -190,51 +160,7 @@ fn caller(request: &Request, trust: identity::Trust, plan: &Dialect<'_>) -> Call
     }
 }
 
-/// The validated contents of an INVITE.
-pub(crate) struct Checked {
-    policy: Encryption,
-    agreed: Option<Negotiated>,
-    timer: Option<session_timer::SessionTimer>,
-}
-
 impl Core {
-    /// Validates an INVITE, and sends the refusal if it is unacceptable.
-    pub(crate) fn check_invite(
-        &mut self,
-        now: Now,
-        server_tx: ServerTx,
-        request: &Request,
-        to_tag: &SipText,
-        (policy, source): (Encryption, &Flow),
-    ) -> Option<Checked> {
-        let Some(srtp) = allowed(policy, leg_transport(source.transport)) else {
-            self.refuse_call(now, server_tx, StatusCode::FORBIDDEN, ONLY_OVER_TLS);
-            return None;
-        };
-        if next_max_forwards(request) == Hops::TooMany {
-            self.refuse_call(now, server_tx, StatusCode::TOO_MANY_HOPS, "too many hops");
-            return None;
-        }
-        if !self.understands(now, server_tx, request, to_tag) {
-            self.note_refused(server_tx, 420, "it requires an extension that is not supported");
-            return None;
-        }
-        let timer = match self.judge_timer(now, server_tx, request, to_tag) {
-            Ok(timer) => timer,
-            Err((status, why)) => {
-                self.note_refused(server_tx, status.code(), why);
-                return None;
-            }
-        };
-        match read_offer(request, &Capabilities { srtp, ..self.capabilities.clone() }) {
-            Ok(agreed) => Some(Checked { policy, agreed, timer }),
-            Err((status, why)) => {
-                self.refuse_call(now, server_tx, status, &why);
-                None
-            }
-        }
-    }
-
     /// Negotiates the session timer of a request. On failure, returns the status that was sent and the
     /// reason.
     pub(crate) fn judge_timer(
@@ -257,49 +183,6 @@ impl Core {
                 Err((StatusCode::BAD_REQUEST, "its Session-Expires or Min-SE cannot be read"))
             }
         }
-    }
-
-    pub(crate) fn incoming_leg(
-        &mut self,
-        now: Now,
-        id: LegId,
-        kind: Kind,
-        dialog: Dialog,
-        source: &Flow,
-        checked: Checked,
-    ) -> Leg {
-        let origin = self.sdp_origin();
-        let description = LocalDescription::new(origin, SdpVersionBlock::first());
-        let next_hop = address_of(dialog.next_hop());
-        let reach = if kind.is_a_phones() {
-            Reach::BySource
-        } else {
-            Reach::of_trunk(next_hop, source.remote)
-        };
-        let transport = leg_transport(source.transport);
-        let peer = match reach {
-            _ if kind.is_a_phones() => listens_at(transport, next_hop, source.remote),
-            Reach::ByContact => next_hop.unwrap_or(source.remote),
-            Reach::BySource => source.remote,
-        };
-        let mut sip = SipSide::new(now, transport, peer, reach, description);
-        sip.dialog = Some(dialog);
-        sip.connection = source.connection;
-        sip.timer = checked.timer;
-        sip.timer_policy = self.settings.session_timer;
-        let relay = self.home_relay();
-        let epoch = LegEpoch(1);
-        let mut media = MediaSide::new(relay, Codec::Pcmu, now, epoch, &mut self.prng);
-        media.encryption.policy = checked.policy;
-        match &checked.agreed {
-            Some(agreed) => media.agree(now, epoch, agreed, &mut self.prng),
-            // The log must know it before the answer to our offer comes.
-            None if checked.policy == Encryption::Always => media.encryption.turn_on(Profile::Savp),
-            None => {}
-        }
-        sip.agreed = checked.agreed;
-        let owner = self.owner_of(id);
-        Leg::new(id, epoch, owner, kind, sip, media)
     }
 
     /// Asks the log for a place in the queue, once the relay has a socket.
@@ -388,6 +271,7 @@ impl Core {
                 self.admit_otherwise(now, leg);
             }
             (Ok(Err(why @ Rejection::SiteMustHaveAgent)), Cancelled::No) => {
+                self.note_unserved(leg.kind, &pending.request);
                 self.refuse_unstaffed(now, leg, refusal(&why).1)
             }
             (Ok(Err(Rejection::Conversation(refusal))), Cancelled::No) => {
@@ -509,6 +393,7 @@ impl Core {
             // Answered with 487 already.
             (Cancelled::Yes, _) => {}
             (Cancelled::No, StatusCode::SERVICE_UNAVAILABLE) => {
+                self.note_unserved(leg.kind, &pending.request);
                 self.refuse_busy(now, server_tx, why);
             }
             (Cancelled::No, status) => self.refuse_call(now, server_tx, status, why),
@@ -557,9 +442,17 @@ impl Core {
         self.answer(now, server_tx, status);
     }
 
-    fn note_refused(&mut self, server_tx: ServerTx, status: u16, why: &str) {
+    pub(super) fn note_refused(&mut self, server_tx: ServerTx, status: u16, why: &str) {
         let from = self.sip.source_of(server_tx);
         self.note(Note::CallRefused { status, why: why.to_owned(), from });
+    }
+
+    /// Counts an INVITE that gets 503, if it is a real caller's.
+    pub(crate) fn note_unserved(&mut self, kind: Kind, invite: &Request) {
+        let is_test = test_calls::number_of(&self.settings.cluster_key, invite).is_some();
+        if !kind.is_a_phones() && !is_test {
+            self.note(Note::CallerUnserved);
+        }
     }
 
     pub(crate) fn refuse_busy(&mut self, now: Now, server_tx: ServerTx, why: &str) {

@@ -37,10 +37,12 @@ impl Leg {
     /// True for the legs from which an agent can hold and transfer.
     pub(crate) fn may_ask(&self) -> bool {
         let role = self.view.as_ref().map(|view| view.leg.role);
-        let is_agents = matches!(
-            role,
-            Some(LegRole::Agent { .. } | LegRole::SecondCall { .. } | LegRole::Supervisor { .. })
-        );
+        let is_agents = match role {
+            Some(
+                LegRole::Agent { .. } | LegRole::SecondCall { .. } | LegRole::Supervisor { .. },
+            ) => true,
+            Some(LegRole::Caller | LegRole::Outside) | None => false,
+        };
         self.is_established() && !self.is_local() && (is_agents || self.is_internal())
     }
 }
@@ -51,7 +53,7 @@ impl CallControl {
         let contact_of = |leg: &Leg| leg.view.as_ref().map(|view| view.leg.contact);
         let Some(contact) = self.legs.get(&id).and_then(|leg| contact_of(leg)) else { return };
         let ended = self.legs.values().find(|leg| {
-            leg.kind == Kind::SecondCall
+            leg.kind == Kind::FromPhone
                 && matches!(leg.stage, Stage::Over)
                 && contact_of(leg) == Some(contact)
         });

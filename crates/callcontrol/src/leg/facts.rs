@@ -152,7 +152,7 @@ impl Core {
                 Command::LegRinging(LegFact { leg: id, epoch, fact: Ringing { dialog } })
             }
             Fact::Answered { ring_ms } => {
-                let (Kind::Agent(offer) | Kind::CalledBack(offer)) = leg.kind else { return None };
+                let (Kind::Agent(offer) | Kind::ToTrunk(offer)) = leg.kind else { return None };
                 let fact = Box::new(Answered {
                     offer,
                     ring: tandem_routing::time::Millis(ring_ms),

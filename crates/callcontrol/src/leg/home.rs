@@ -186,7 +186,13 @@ fn may_go_home(leg: &Leg) -> bool {
     match leg.stage {
         Stage::Established | Stage::Ending(Ending::Bye(_)) => leg.sip.standing != Standing::Known,
         Stage::Ending(Ending::Foreign { .. }) => leg.sip.standing == Standing::Unanswered,
-        _ => false,
+        Stage::Allocating(_)
+        | Stage::Admitting(_)
+        | Stage::Early(_)
+        | Stage::Preparing
+        | Stage::Inviting(_)
+        | Stage::Ending(Ending::Cancelling(_))
+        | Stage::Over => false,
     }
 }
 

@@ -95,8 +95,7 @@ impl Leg {
             done: done - u64::from(self.witness() == Some(done)),
             numbered: logged.max(*seen),
             signalled: signalled.clone(),
-            has_commands: matches!(self.kind, Kind::Agent(_) | Kind::SecondCall)
-                && !self.is_local(),
+            has_commands: self.kind.takes_commands() && !self.is_local(),
         }
     }
 

@@ -12,6 +12,7 @@ use tandem_cluster::{
     leg::{Codec, EndCause, Endpoint, LegPhase, MediaDirection},
     node::RelayRecord,
     outgoing::CallResult,
+    playing::Listens,
     view::{Bridge, Goal},
     visit::VisitEvent,
 };
@@ -73,6 +74,7 @@ impl MediaSide {
             refused: None,
             unanswered: None,
             successor: None,
+            early_events: Vec::new(),
             reinvite_failed: false,
             successors_refused: 0,
         }
@@ -310,6 +312,7 @@ impl Core {
         // jump back and forth at the receiver, so ours starts a new stream.
         self.remove_session(from, leg.id, leg.epoch);
         self.sync_media(leg);
+        self.take_early_events(now, leg);
     }
 
     fn change_relay(&mut self, now: Now, leg: &mut Leg, to: RelayRecord) -> RelayRecord {
@@ -358,7 +361,27 @@ impl Core {
         self.hear(leg, VisitEvent::KeysLost, 0);
     }
 
-    pub(crate) fn media_event(&mut self, now: Now, leg: &mut Leg, event: &MediaEvent) {
+    /// Takes an event of any of a leg's sessions. One that the leg has left says nothing about the present one.
+    pub(crate) fn relay_reports(
+        &mut self,
+        now: Now,
+        leg: &mut Leg,
+        relay: &Name,
+        event: MediaEvent,
+    ) {
+        if *relay == leg.media.relay.id {
+            self.media_event(now, leg, &event);
+        } else if leg.media.successor.as_ref().is_some_and(|next| next.relay.id == *relay) {
+            self.keep_early_event(leg, relay, event);
+        } else if let MediaEvent::Dtmf { key, number } = event
+            && leg.visit_view().is_none_or(|visit| matches!(visit.listens, Listens::To(_)))
+        {
+            // It was pressed just before the move, and may be that of a pause. Only a flow asks for its keys again.
+            self.key_pressed(now, leg, key, number);
+        }
+    }
+
+    fn media_event(&mut self, now: Now, leg: &mut Leg, event: &MediaEvent) {
         match *event {
             MediaEvent::Flowing { ref from } => {
                 self.note_source(leg, from.as_ref());
@@ -432,11 +455,9 @@ impl Core {
     /// The session as it should be now, with revision zero.
     pub(crate) fn wanted_session(&self, leg: &Leg) -> SessionSpec {
         let trunk = match leg.kind {
-            Kind::Agent(_) | Kind::SecondCall | Kind::FeatureCode | Kind::Emergency => None,
+            Kind::Agent(_) | Kind::FromPhone | Kind::FeatureCode | Kind::Emergency => None,
             Kind::Caller(trunk) => trunk,
-            Kind::CalledBack(_) => {
-                self.settings.trunk_of(leg.sip.peer.ip()).map(|(trunk, _)| trunk)
-            }
+            Kind::ToTrunk(_) => self.settings.trunk_of(leg.sip.peer.ip()).map(|(trunk, _)| trunk),
         };
         let trunk = trunk.and_then(|trunk| self.settings.trunks.get(trunk.0));
         let networks = trunk.map(|trunk| Arc::clone(&trunk.networks)).unwrap_or_default();
@@ -495,8 +516,8 @@ fn learn_from(leg: &Leg) -> Option<String> {
     let remote = leg.media.remote.as_ref();
     let signalling = leg.sip.peer.ip();
     let is_outer = match leg.kind {
-        Kind::Agent(_) | Kind::SecondCall | Kind::FeatureCode | Kind::Emergency => true,
-        Kind::Caller(_) | Kind::CalledBack(_) => remote
+        Kind::Agent(_) | Kind::FromPhone | Kind::FeatureCode | Kind::Emergency => true,
+        Kind::Caller(_) | Kind::ToTrunk(_) => remote
             .and_then(|remote| remote.address.parse().ok())
             .is_some_and(|stated| is_behind_nat(stated, signalling)),
     };
@@ -527,8 +548,10 @@ pub(crate) fn source(leg: &Leg, at: &Name) -> Source {
         Some(play) => Source::Play(play.clone().into()),
         None => Source::Music,
     };
+    // An agent may call a queue. A tone would cut its announcement short, whose end the relay then never reports.
+    let is_prompted = leg.visit_view().is_some_and(|visit| !visit.play.pieces.is_empty());
     match leg.view.as_ref().map(|view| &view.goal) {
-        _ if let Some(tone) = leg.asks.tone => Source::Tone(tone),
+        _ if !is_prompted && let Some(tone) = leg.asks.tone => Source::Tone(tone),
         Some(Goal::Treat | Goal::Return(_)) => treatment(),
         // The phone answered, but the log has not accepted the answer yet.
         Some(Goal::Ring(_)) => Source::Beep,

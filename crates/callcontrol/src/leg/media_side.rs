@@ -10,9 +10,10 @@ use tandem_cluster::{
     leg::{Codec, Endpoint, MediaDirection, StreamOrigin},
     node::RelayRecord,
 };
+use tandem_routing::name::Name;
 
 use super::{encryption::Encryption, stream::StreamState, successor::Successor};
-use crate::io::{Now, SessionSpec, Ticket};
+use crate::io::{MediaEvent, Now, SessionSpec, Ticket};
 
 /// The media side.
 #[derive(Debug)]
@@ -43,6 +44,8 @@ pub(crate) struct MediaSide {
     pub(crate) unanswered: Option<RelayRecord>,
     /// The replacement for a relay that is about to stop.
     pub(crate) successor: Option<Successor>,
+    /// What the successor has reported, until the leg has moved there.
+    pub(crate) early_events: Vec<(Name, MediaEvent)>,
     /// True when the peer has refused our last re-INVITE at this relay, or left it unanswered.
     pub(crate) reinvite_failed: bool,
     /// How many relays refused to be the successor.

@@ -3,6 +3,7 @@
 //! This file, `sip_side`, `media_side` and `timer_kind` hold the data. The other files in this folder hold the logic, one
 //! per stage of a leg.
 
+pub(crate) mod accept;
 pub(crate) mod admission;
 pub(crate) mod asks;
 pub(crate) mod contested;
@@ -90,9 +91,9 @@ pub(crate) enum Kind {
     /// An agent's leg for this offer.
     Agent(OfferNumber),
     /// Our call through a trunk: to a caller who is called back, for the agent of this offer, or to an outside party.
-    CalledBack(OfferNumber),
+    ToTrunk(OfferNumber),
     /// A call that an agent's phone makes: their own, to consult, or to supervise.
-    SecondCall,
+    FromPhone,
     /// A phone's call to a feature code. The log does not have it.
     FeatureCode,
     /// A phone's call to an emergency number. The log does not have it either.
@@ -102,7 +103,18 @@ pub(crate) enum Kind {
 impl Kind {
     /// True when the peer is an agent's phone, not a trunk.
     pub(crate) fn is_a_phones(self) -> bool {
-        matches!(self, Self::Agent(_) | Self::SecondCall | Self::FeatureCode | Self::Emergency)
+        match self {
+            Self::Agent(_) | Self::FromPhone | Self::FeatureCode | Self::Emergency => true,
+            Self::Caller(_) | Self::ToTrunk(_) => false,
+        }
+    }
+
+    /// True when the peer may give an agent's commands, by keys or REFER.
+    pub(crate) fn takes_commands(self) -> bool {
+        match self {
+            Self::Agent(_) | Self::FromPhone => true,
+            Self::Caller(_) | Self::ToTrunk(_) | Self::FeatureCode | Self::Emergency => false,
+        }
     }
 }
 
@@ -446,8 +458,19 @@ impl Leg {
     }
 
     /// True while the last socket that the peer has accepted is not that of the leg's session.
-    pub(crate) fn knows_another_socket(&self) -> bool {
+    fn knows_another_socket(&self) -> bool {
         self.accepted_socket().is_some_and(|known| Some(known) != self.media.local.as_ref())
+    }
+
+    /// True when the peer has accepted the socket of the leg's session from this owner. A former owner may have given it
+    /// another one without telling the log.
+    fn has_accepted_socket(&self) -> bool {
+        let has_answered =
+            self.takeover.as_ref().is_none_or(|takeover| takeover.step == TakeoverStep::Confirming);
+        has_answered
+            && !self.media.reinvite_failed
+            && self.accepted_socket().is_some()
+            && !self.knows_another_socket()
     }
 
     /// `None` when we do not know where the peer sends.

@@ -1,19 +1,15 @@
 //! Tells a caller's relay what to record and who listens, reports a pause once the relay has stopped, and beeps for the agent.
 
-use std::time::{Duration, Instant};
 use tandem_cluster::oversight::OversightView;
 use tandem_routing::{name::Name, time::ClusterTime};
 
-use super::{AudioState, Leg, TakeoverStep, TimerKind, facts::Fact, media::peer_at};
+use super::{AudioState, Leg, TimerKind, facts::Fact, media::peer_at};
 use crate::{
     core::Core,
     io::{Now, OversightSpec, Tone},
     limits::CUE_LASTS,
     removals::Removals,
 };
-
-/// The time in which a relay on another continent hears that a session is removed.
-const REMOVAL_TAKES: Duration = Duration::from_millis(300);
 
 /// What the owner keeps of a leg's recording and supervisors.
 #[derive(Debug, Default)]
@@ -23,8 +19,6 @@ pub(crate) struct OversightSide {
     /// The last cue that the agent has heard. A new owner takes the log's.
     cue: Option<u32>,
     reported_pause: Option<ClusterTime>,
-    /// The call has just moved, and the former relay still records what the agent says.
-    has_old_session: bool,
 }
 
 impl Leg {
@@ -32,22 +26,20 @@ impl Leg {
         self.view.as_ref()?.oversight.as_deref()
     }
 
-    /// True while the caller's audio may go to another relay than the leg's, or the log still names another.
-    fn is_between_relays(&self, removals: &Removals) -> bool {
-        // A former owner may have moved the leg without telling the log. Only the peer's answer, or its audio, shows that.
-        let is_in_doubt =
-            self.takeover.as_ref().is_some_and(|it| it.step != TakeoverStep::Confirming)
-                || self.accepted_socket().is_none()
-                || self.media.reinvite_failed;
+    /// True when the caller is known to send to the leg's relay: it hears them, or they have accepted its socket. The other
+    /// side of a partition may have sent a later offer, so a contested caller must be heard.
+    fn sends_to_its_relay(&self) -> bool {
+        self.media.audio == AudioState::Receiving
+            || self.has_accepted_socket() && !self.awaits_audio()
+    }
+
+    /// True when no other relay can add to the recording. Each has ended its session or cannot be reached, and keepers
+    /// store only the audio of the relay that the log names.
+    fn has_one_relay(&self, removals: &Removals) -> bool {
         let logged = self.view.as_ref().and_then(|view| view.leg.media());
-        // A relay that the leg has left also reports audio, for as long as it has its session.
-        let is_heard =
-            self.media.audio == AudioState::Receiving && removals.of_leg(self.id).next().is_none();
-        is_in_doubt && !is_heard
-            || self.media.successor.is_some()
-            || self.knows_another_socket()
-            || self.oversight.has_old_session
-            || logged.is_some_and(|media| media.relay != self.media.relay.id)
+        self.media.successor.is_none()
+            && !removals.awaits_first_answer(self.id)
+            && logged.is_none_or(|media| media.relay == self.media.relay.id)
     }
 
     /// What a session at this relay is to do.
@@ -75,19 +67,6 @@ impl Core {
         }
     }
 
-    /// The session at the former relay stays until then, and gets no further description.
-    pub(crate) fn note_old_session(&mut self, leg: &mut Leg, until: Instant) {
-        if leg.oversight_view().is_some() {
-            leg.oversight.has_old_session = true;
-            self.set_timer(leg.id, TimerKind::OldSession, until + REMOVAL_TAKES);
-        }
-    }
-
-    pub(crate) fn old_session_is_gone(&mut self, leg: &mut Leg) {
-        leg.oversight.has_old_session = false;
-        self.sync_media(leg);
-    }
-
     /// Something has happened that a pause may have waited for.
     pub(crate) fn look_at_pause(&mut self, leg: &mut Leg) {
         if leg.oversight_view().is_some_and(|view| view.unconfirmed_pause.is_some()) {
@@ -95,16 +74,14 @@ impl Core {
         }
     }
 
-    /// Call this when the relay has the wanted session. Until the caller has accepted a new relay's socket, their audio
-    /// may still go to the old one, which knows of no pause. The same holds for a contested caller who is not heard here.
+    /// Call this when the relay has the wanted session. Only that relay knows of the pause, so it must be the one
+    /// that has the call (invariant V2).
     pub(crate) fn report_pause(&mut self, leg: &mut Leg) {
         let Some(since) = leg.oversight_view().and_then(|view| view.unconfirmed_pause) else {
             return;
         };
-        if !leg.is_between_relays(&self.removals)
-            && !leg.awaits_audio()
-            && leg.oversight.reported_pause.replace(since) != Some(since)
-        {
+        let has_stopped = leg.sends_to_its_relay() && leg.has_one_relay(&self.removals);
+        if has_stopped && leg.oversight.reported_pause.replace(since) != Some(since) {
             self.tell(leg, Fact::Paused(since));
         }
     }

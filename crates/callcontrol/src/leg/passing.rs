@@ -51,10 +51,18 @@ fn header_name(name: PassedName) -> HeaderName {
     }
 }
 
+/// True for a trunk whose asserted identities are believed, and which may be told private ones (RFC 3325).
+fn shares_identities(trust: Trust) -> bool {
+    match trust {
+        Trust::Trusted => true,
+        Trust::Untrusted => false,
+    }
+}
+
 /// What passes from a caller's INVITE.
 pub(crate) fn of_invite(invite: &Request, trust: Trust, machine_version: u16) -> Vec<PassedHeader> {
     let names = [SessionId, AssertedIdentity, UserToUser, Diversion, HistoryInfo];
-    let names = names.into_iter().filter(|it| *it != AssertedIdentity || trust == Trust::Trusted);
+    let names = names.into_iter().filter(|it| *it != AssertedIdentity || shares_identities(trust));
     let mut privacy = privacy_of(&invite.headers);
     // An anonymous From withholds the number too, and the next hop does not see that From.
     if invite.headers.has(&HeaderName::PAssertedIdentity)
@@ -179,16 +187,16 @@ impl Core {
         let Some(view) = leg.view.as_ref().filter(|view| !view.sip.passed.is_empty()) else {
             return;
         };
-        let gets_private = matches!(leg.kind, Kind::Caller(_) | Kind::CalledBack(_))
+        let gets_private = !leg.kind.is_a_phones()
             && match self.trunk_state(leg) {
                 Some(line) => {
                     // Before there is the setting, the nodes of the earlier release pass them too.
                     let is_too_early = self.trunks.machine_version < PASS_PRIVATE_SINCE;
-                    (is_too_early || line.trunk.pass_private) && line.trust() == Trust::Trusted
+                    (is_too_early || line.trunk.pass_private) && shares_identities(line.trust())
                 }
                 None => {
                     let own = self.settings.trunk_of(leg.sip.peer.ip());
-                    own.is_some_and(|(_, trunk)| trunk.trust == Trust::Trusted)
+                    own.is_some_and(|(_, trunk)| shares_identities(trunk.trust))
                 }
             };
         let passed = &view.sip.passed;
@@ -217,7 +225,7 @@ impl Core {
             }
         }
         self.pass_on(leg, &mut invite.headers);
-        if matches!(leg.kind, Kind::CalledBack(_)) {
+        if matches!(leg.kind, Kind::ToTrunk(_)) {
             invite.headers.set(HeaderName::Supported, SipText::from_static("timer, 100rel"));
             self.show_number(leg, &mut invite.headers);
             if leg.is_local() {

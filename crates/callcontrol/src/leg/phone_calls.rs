@@ -15,14 +15,13 @@ use tandem_cluster::{
     phone::{Code, PhoneCommand},
     seal,
 };
-use tandem_routing::name::CallerNumber;
-use tandem_sip::{
-    dialog::{Dialog, Security},
-    message::StatusCode,
-};
+use tandem_sip::message::StatusCode;
 
 use super::{
-    Cancelled, Kind, Leg, Pending, Stage, TimerKind, listening::Listening, refer::dialled,
+    Kind, Leg, TimerKind,
+    accept::{Incoming, NewCall},
+    listening::Listening,
+    refer::dialled,
 };
 use crate::{
     CallControl,
@@ -130,7 +129,7 @@ impl CallControl {
                 (Kind::FeatureCode, Dialled::Code { phone, tenant, step, listening: None }, typed)
             }
             (None, Some(agent)) if !text.starts_with('*') || text.starts_with(SUPERVISE_CODE) => (
-                Kind::SecondCall,
+                Kind::FromPhone,
                 Dialled::Third { agent, target: core.target(text.trim_end_matches('#')) },
                 String::new(),
             ),
@@ -139,40 +138,10 @@ impl CallControl {
                 return core.refuse_call(now, server_tx, StatusCode::NOT_FOUND, why);
             }
         };
-        let Some(checked) =
-            core.check_invite(now, server_tx, &request, &to_tag, (account.encryption, &source))
-        else {
-            return;
-        };
-        let dialog = match Dialog::uas(&request, &to_tag, Security::Plain) {
-            Ok(dialog) => dialog,
-            Err(error) => {
-                return core.refuse_call(
-                    now,
-                    server_tx,
-                    StatusCode::BAD_REQUEST,
-                    &error.to_string(),
-                );
-            }
-        };
-        let Some(id) = core.next_leg_id() else {
-            return core.refuse_busy(now, server_tx, "no leg ids reserved");
-        };
-        let mut leg = core.incoming_leg(now, id, kind, dialog, &source, checked);
-        (leg.dialled, leg.keys.typed) = (Some(Box::new(dialled)), typed);
-        leg.stage = Stage::Allocating(Box::new(Pending {
-            server_tx,
-            request,
-            called: user,
-            otherwise: Vec::new(),
-            caller: CallerNumber::default(),
-            passed: Vec::new(),
-            asking: None,
-            cancelled: Cancelled::No,
-        }));
-        core.sip.own_server_transaction(server_tx, leg.owner);
-        self.insert(leg);
-        self.with_leg(id, |core, leg| core.sync_media(leg));
+        let policy = account.encryption;
+        let invite = Incoming { server_tx, request, source: &source, to_tag: &to_tag, policy };
+        let call = NewCall { dialled: Some(Box::new(dialled)), typed, ..NewCall::new(kind, user) };
+        self.accept_invite(now, invite, call);
     }
 }
 

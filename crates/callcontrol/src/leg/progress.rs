@@ -104,7 +104,7 @@ impl Core {
         }
         let Stage::Inviting(invite) = &leg.stage else { return };
         let offered = invite.offered.clone();
-        if response.body.is_empty() || !matches!(leg.kind, Kind::CalledBack(_)) {
+        if response.body.is_empty() || !matches!(leg.kind, Kind::ToTrunk(_)) {
             return;
         }
         if self.take_answer(now, leg, &offered, response)
@@ -127,7 +127,7 @@ impl Core {
     /// Tells the log of early media once it arrives. Until then the agent hears our ring-back, because many networks name
     /// a socket and send nothing from it (RFC 3960 section 3.2).
     pub(crate) fn tell_of_early_media(&mut self, leg: &mut Leg) {
-        let is_early = matches!((&leg.stage, leg.kind), (Stage::Inviting(_), Kind::CalledBack(_)));
+        let is_early = matches!((&leg.stage, leg.kind), (Stage::Inviting(_), Kind::ToTrunk(_)));
         if is_early {
             self.tell(leg, Fact::Report);
         }

@@ -16,7 +16,7 @@ use tandem_sip::{
     transaction::ServerTx,
 };
 
-use super::{Kind, Leg, TakeoverStep};
+use super::{Leg, TakeoverStep};
 use crate::{core::Core, io::Now, limits::TRANSFER_FORGOTTEN_AFTER};
 
 const SIPFRAG: SipText = SipText::from_static("message/sipfrag");
@@ -48,7 +48,7 @@ impl Leg {
 
     /// Phones begin an attended transfer only with a peer that names this extension (RFC 3891 section 6.2).
     pub(crate) fn offer_attended_transfer(&self, headers: &mut Headers) {
-        if matches!(self.kind, Kind::Agent(_) | Kind::SecondCall) {
+        if self.kind.takes_commands() {
             headers.push(HeaderName::Supported, SipText::from_static("replaces"));
         }
     }

@@ -204,6 +204,7 @@ impl Core {
             return self.ask_again(now, leg, reinvite.why);
         }
         self.reinvite_settled(now, leg, reinvite.why, settled, Some(response.status));
+        self.take_early_events(now, leg);
     }
 
     fn ask_again(&mut self, now: Now, leg: &mut Leg, why: ReinviteReason) {

@@ -61,7 +61,7 @@ impl Core {
                 (Kind::Agent(ring.offer), Reach::BySource)
             }
             LegRole::Caller if view.sip.is_internal => (Kind::Agent(ring.offer), Reach::BySource),
-            LegRole::Caller | LegRole::Outside => (Kind::CalledBack(ring.offer), Reach::ByContact),
+            LegRole::Caller | LegRole::Outside => (Kind::ToTrunk(ring.offer), Reach::ByContact),
         };
         let mut sip = SipSide::new(now, transport, peer, reach, description);
         sip.timer_policy = self.settings.session_timer;

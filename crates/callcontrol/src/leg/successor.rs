@@ -21,15 +21,16 @@ use super::{
 use crate::{
     core::{Core, TicketUse},
     io::{
-        MediaOperation, MediaReply, MediaRequest, Note, Now, Output, SessionSpec, Source, Ticket,
+        MediaEvent, MediaOperation, MediaReply, MediaRequest, Note, Now, Output, SessionSpec,
+        Source, Ticket,
     },
-    limits::OLD_SESSION_STAYS,
+    limits::{EARLY_EVENTS_MAX, OLD_SESSION_STAYS},
 };
 
 /// The session at another relay that will replace a leg's current one.
 #[derive(Debug)]
 pub(crate) struct Successor {
-    relay: RelayRecord,
+    pub(super) relay: RelayRecord,
     origin: StreamOrigin,
     keys: OwnKeys,
     /// Its socket, once the relay has named it.
@@ -145,8 +146,34 @@ impl Core {
         self.prepare_successor(now, leg);
     }
 
+    /// The peer's audio and keys may reach the successor before its answer reaches us, and a relay reports each only once.
+    pub(super) fn keep_early_event(&mut self, leg: &mut Leg, relay: &Name, event: MediaEvent) {
+        let is_flow =
+            |event: &MediaEvent| matches!(event, MediaEvent::Flowing { .. } | MediaEvent::Stopped);
+        let early = &mut leg.media.early_events;
+        if is_flow(&event) {
+            early.retain(|(_, earlier)| !is_flow(earlier));
+        } else if early.iter().any(|(_, earlier)| *earlier == event) {
+            return;
+        } else if early.len() >= EARLY_EVENTS_MAX {
+            return self.unexpected(
+                leg.id,
+                "too many events of the next relay wait for the peer's answer",
+            );
+        }
+        early.push((relay.clone(), event));
+    }
+
+    /// Call this when the leg may have moved to its successor.
+    pub(super) fn take_early_events(&mut self, now: Now, leg: &mut Leg) {
+        for (relay, event) in std::mem::take(&mut leg.media.early_events) {
+            self.relay_reports(now, leg, &relay, event);
+        }
+    }
+
     /// Ends the successor's session.
     pub(crate) fn drop_successor(&mut self, leg: &mut Leg) {
+        leg.media.early_events.clear();
         if let Some(relay) = self.forget_successor(leg) {
             self.remove_session(relay, leg.id, leg.epoch);
         }
@@ -165,12 +192,11 @@ impl Core {
         let taken = leg.media.successor.as_ref().is_some_and(|next| next.local.as_ref() == stated);
         // If the leg has ended, both sessions are removed.
         if taken && stated.is_some() && leg.is_established() {
-            let from = self.succeed(leg);
+            let from = self.succeed(now, leg);
             // The successor plays music at once, so a peer who hears music would hear it twice.
             let talks = matches!(source(leg, &leg.media.relay.id), Source::Peers(_));
             let until = if talks { now.instant + OLD_SESSION_STAYS } else { now.instant };
             self.remove_session_at(from, leg.id, leg.epoch, until);
-            self.note_old_session(leg, until);
         }
     }
 
@@ -182,15 +208,16 @@ impl Core {
             return false;
         }
         // The request whose answer told us of the loss may have made the session again.
-        let from = self.succeed(leg);
+        let from = self.succeed(now, leg);
         self.remove_session(from, leg.id, leg.epoch);
         self.sync_media(leg);
         self.next_exchange(now, leg);
+        self.take_early_events(now, leg);
         true
     }
 
     /// Replaces the leg's relay with the successor, and returns the old relay.
-    fn succeed(&mut self, leg: &mut Leg) -> RelayRecord {
+    fn succeed(&mut self, now: Now, leg: &mut Leg) -> RelayRecord {
         let media = &mut leg.media;
         let Some(next) = media.successor.take() else { return media.relay.clone() };
         let from = std::mem::replace(&mut media.relay, next.relay);
@@ -198,6 +225,8 @@ impl Core {
         media.encryption.move_with(next.keys);
         (media.stream, media.failures, media.told) = (StreamState::default(), 0, None);
         media.successors_refused = 0;
+        media.refused = None;
+        media.falls_silent(now);
         // This request went to the old relay.
         media.asking.take().map(|ticket| self.tickets.remove(&ticket));
         let (from_id, to) = (from.id.clone(), media.relay.id.clone());

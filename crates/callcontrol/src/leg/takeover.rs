@@ -86,11 +86,11 @@ impl Core {
                 Kind::Caller(self.settings.trunk_of(sip.peer.ip()).map(|(trunk, _)| trunk))
             }
             LegRole::Agent { offer, .. } => Kind::Agent(offer),
-            LegRole::Outside => Kind::CalledBack(OfferNumber::default()),
+            LegRole::Outside => Kind::ToTrunk(OfferNumber::default()),
             LegRole::Supervisor { .. } if row.invitation.is_some() => {
                 Kind::Agent(OfferNumber::default())
             }
-            LegRole::SecondCall { .. } | LegRole::Supervisor { .. } => Kind::SecondCall,
+            LegRole::SecondCall { .. } | LegRole::Supervisor { .. } => Kind::FromPhone,
         };
         let owner = self.owner_of(row.id);
         let leg = Leg::new(row.id, row.epoch, owner, kind, sip, media);

@@ -43,14 +43,12 @@ pub(crate) enum TimerKind {
     NewSocket,
     /// The next digit of a caller's number should have come.
     Digit,
-    /// The session at the former relay has been removed.
-    OldSession,
     /// Send a BYE or CANCEL again if the lease is back.
     EndAgain,
 }
 
 impl TimerKind {
-    pub(crate) const ALL: [Self; 22] = [
+    pub(crate) const ALL: [Self; 21] = [
         Self::Ok,
         Self::Ring,
         Self::Unheard,
@@ -71,7 +69,6 @@ impl TimerKind {
         Self::Tail,
         Self::NewSocket,
         Self::Digit,
-        Self::OldSession,
         Self::EndAgain,
     ];
 }

@@ -52,6 +52,16 @@ pub(super) enum Role {
     Registrar,
 }
 
+impl Role {
+    /// True when this node may take and make new calls on the trunk.
+    pub(super) fn uses_trunk(self) -> bool {
+        match self {
+            Self::User | Self::Registrar => true,
+            Self::Bystander => false,
+        }
+    }
+}
+
 impl Directory {
     /// The directory as it is now, if it differs from this one. Runs after every log entry.
     pub(crate) fn renewed(&self, machine: &Machine, node: NodeId) -> Option<Self> {

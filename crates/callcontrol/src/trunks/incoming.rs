@@ -9,7 +9,7 @@ use tandem_sip::{
     transaction::{Flow, ServerTx, Transport},
 };
 
-use super::{Role, TrunkState};
+use super::TrunkState;
 use crate::{
     CallControl,
     core::Core,
@@ -41,9 +41,7 @@ impl CallControl {
             .trunks
             .lines
             .values()
-            .filter(|line| {
-                line.listing.role != Role::Bystander || line.transport() == Transport::Tls
-            })
+            .filter(|line| line.listing.role.uses_trunk() || line.transport() == Transport::Tls)
             .map(peer)
             .collect()
     }
@@ -81,7 +79,7 @@ impl Core {
 
     fn lines_at(&self, source: IpAddr) -> impl Iterator<Item = &TrunkState> {
         self.trunks.lines.values().filter(move |line| {
-            line.listing.role != Role::Bystander
+            line.listing.role.uses_trunk()
                 && line.networks.iter().any(|network| network.contains(source))
         })
     }
@@ -109,7 +107,7 @@ impl Core {
             .trunks
             .lines
             .values()
-            .any(|line| line.listing.role != Role::Bystander && self.lacks_addresses(line));
+            .any(|line| line.listing.role.uses_trunk() && self.lacks_addresses(line));
         if self.incarnation.is_none() || lacks_addresses {
             return self.refuse_busy(now, server_tx, "the trunks are not known yet");
         }

@@ -184,7 +184,7 @@ impl Core {
             let line =
                 TrunkState { trunk, listing, peers, networks, account, held_by, report_after };
             if is_new
-                && line.listing.role != Role::Bystander
+                && line.listing.role.uses_trunk()
                 && let Some(what) = self.lacking_socket(&line)
             {
                 self.trunk_fails(&line.trunk.name, what);

@@ -13,7 +13,7 @@ use tandem_sip::{
     transaction::ClientTx,
 };
 
-use super::{Found, Role, TrunkState};
+use super::{Found, TrunkState};
 use crate::{
     core::Core,
     io::Now,
@@ -107,8 +107,7 @@ impl Core {
     ) -> Option<(Name, SocketAddr)> {
         let prng = &mut self.prng;
         let lines = self.trunks.lines.values();
-        let usable =
-            lines.filter(|line| line.trunk.outbound && line.listing.role != Role::Bystander);
+        let usable = lines.filter(|line| line.trunk.outbound && line.listing.role.uses_trunk());
         let routes = usable.filter_map(|line| {
             let name = &line.trunk.name;
             let at = line.pick_peer(now, prng, |at| fits(name, at))?;
@@ -127,7 +126,7 @@ impl Core {
 
     pub(super) fn health_of(&self, line: &TrunkState) -> Health {
         let is = |health| move |peer: &Peer| peer.health == health;
-        if line.listing.role == Role::Bystander || line.trunk.hosts.is_empty() {
+        if !line.listing.role.uses_trunk() || line.trunk.hosts.is_empty() {
             Health::Unchecked
         } else if line.peers.iter().any(is(Health::Reachable)) {
             Health::Reachable
@@ -140,7 +139,7 @@ impl Core {
 
     /// Sends the checks that are due and judges the overdue ones. Returns when to look again.
     pub(super) fn check_peers(&mut self, now: Now, line: &mut TrunkState) -> Option<Instant> {
-        if line.listing.role == Role::Bystander {
+        if !line.listing.role.uses_trunk() {
             return None;
         }
         let every = Duration::from_millis(line.trunk.check_every?.0);

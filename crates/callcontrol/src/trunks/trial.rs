@@ -13,7 +13,7 @@ use tandem_sip::{
 };
 
 use super::{
-    Role, TrunkState,
+    TrunkState,
     findings::{self, Check, Finding},
     is_challenge,
     numbers::written,
@@ -99,7 +99,7 @@ impl Core {
         let trial = Trial { test, findings: Vec::new(), until, checks, reached, call: None };
         self.trunks.trials.insert(id, trial);
         self.advance_trial(now, id, |core, line, trial| {
-            if line.listing.role == Role::Bystander {
+            if !line.listing.role.uses_trunk() {
                 let text = "this node's site is not among the trunk's sites".to_owned();
                 trial.findings.push(Finding::skipped(Check::Node, text));
                 return;

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use tandem_callcontrol::io::MediaEvent;
 use tandem_cluster::{
     command::{Command, DutySpec},
     ids::NodeId,
@@ -99,6 +100,26 @@ fn a_peer_refuses_the_next_relay() {
     world.ua("carol").plan.reinvited = Respond::Ok;
     world.run(40_000);
     assert_talks(&world);
+    world.ua("carol").hang_up();
+    all_over(&mut world);
+}
+
+// Goal: the silence at a relay that a call has left is not taken for the peer's, who would be asked whether they are there.
+#[test]
+fn a_former_relay_has_no_say() {
+    let mut world = talking(43);
+    let leg = world.caller_leg("carol").unwrap().id;
+    world.stop_relay(1, 500);
+    world.run(700);
+    let has_session = |relay: &&Relay| relay.sessions.contains_key(&leg);
+    assert_eq!(world.relays.iter().filter(has_session).count(), 2);
+    let numbers = world.checks.used[&leg];
+    world.relay_tells("carol", MediaEvent::Stopped);
+    world.run(3_000);
+    assert_eq!(world.checks.used[&leg], numbers, "the former relay has spoken");
+    world.relay_tells("carol", MediaEvent::Stopped);
+    world.run(100);
+    assert_eq!(world.checks.used[&leg].0, numbers.0 + 1, "the present relay has spoken");
     world.ua("carol").hang_up();
     all_over(&mut world);
 }

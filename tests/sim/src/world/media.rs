@@ -50,7 +50,8 @@ impl World {
                     first_sequence: 0,
                     first_timestamp: 0,
                 };
-                drawn = Some(Input::MediaEvent { leg: spec.leg, epoch: spec.epoch, event });
+                let relay = request.relay.id.clone();
+                drawn = Some(Input::MediaEvent { relay, leg: spec.leg, epoch: spec.epoch, event });
             }
         }
         if let (Some(used), MediaOperation::Put(spec)) = (stream, &request.what) {
@@ -80,11 +81,11 @@ impl World {
         let (now, relay) = (self.now, &mut self.relays[index]);
         let Some(session) = relay.sessions.get_mut(&leg) else { return };
         session.player.run(now);
+        let (epoch, (node, process)) = (session.spec.epoch, session.owner);
         let of = (index, session.made_at);
         let began = std::mem::take(&mut session.player.began).into_iter();
-        let began = began.map(|(at, play)| Began { at, play, session: of });
+        let began = began.map(|(at, play)| Began { at, play, session: of, epoch });
         let hears_silence = relay.hears_silence;
-        let (epoch, (node, process)) = (session.spec.epoch, session.owner);
         let events = if relay.cut_from.contains(&node) { vec![] } else { session.kept_events(now) };
         let before = std::mem::replace(&mut session.due_at, session.player.due_at());
         if let Some(due_at) = session.due_at.filter(|due_at| Some(*due_at) != before) {
@@ -99,7 +100,8 @@ impl World {
             if let (MediaEvent::Recorded { audio, .. }, true) = (&mut event, hears_silence) {
                 audio.0.fill(0xff);
             }
-            let input = NodeInput::Plain(Input::MediaEvent { leg, epoch, event });
+            let relay = self.relays[index].record.id.clone();
+            let input = NodeInput::Plain(Input::MediaEvent { relay, leg, epoch, event });
             self.at(10, Ev::Node { node, process, input });
         }
     }
@@ -235,11 +237,12 @@ impl World {
     /// A caller presses a key, and the relay of their leg tells its owner.
     pub fn press(&mut self, caller: &str, key: char) {
         let leg = self.caller_leg(caller).expect("a caller with a leg");
+        let relay = leg.media().expect("a leg with a session").relay;
         let (leg, epoch, node) = (leg.id, leg.epoch, leg.owner.node.0);
         let process = self.nodes.get(&node).and_then(|node| node.process.as_ref());
         let Some(process) = process.map(|process| process.number) else { return };
         let event = MediaEvent::Dtmf { key, number: 0 };
-        let input = NodeInput::Plain(Input::MediaEvent { leg, epoch, event });
+        let input = NodeInput::Plain(Input::MediaEvent { relay, leg, epoch, event });
         self.at(1, Ev::Node { node, process, input });
     }
 
@@ -252,14 +255,16 @@ impl World {
     pub fn relay_tells_of(&mut self, call_id: &str, event: MediaEvent) {
         let session = self.session_of(call_id).expect("a call with a session");
         let (leg, epoch, (node, process)) = (session.spec.leg, session.spec.epoch, session.owner);
-        let input = NodeInput::Plain(Input::MediaEvent { leg, epoch, event });
+        let relay = self.relays.iter().find(|relay| relay.sessions.contains_key(&leg));
+        let relay = relay.expect("a relay has the session").record.id.clone();
+        let input = NodeInput::Plain(Input::MediaEvent { relay, leg, epoch, event });
         self.at(1, Ev::Node { node, process, input });
     }
 
     pub(super) fn media_tick(&mut self) {
         self.at(500, Ev::Media);
         let now = self.now;
-        let mut events: Vec<(u64, LegId, tandem_cluster::ids::LegEpoch, MediaEvent)> = Vec::new();
+        let mut events = Vec::new();
         let senders: Vec<(SocketAddr, Vec<SocketAddr>)> =
             self.uas.iter().map(|ua| (ua.rtp, ua.sends_to())).collect();
         let nodes = self.nodes.values().filter_map(|node| Some((node.id, node.process.as_ref()?)));
@@ -269,12 +274,13 @@ impl World {
             let flows =
                 |remote, at| senders.iter().any(|(rtp, to)| *rtp == remote && to.contains(&at));
             let seen = relay.judge_flows(now, flows, |owner| running.contains(&owner));
-            events.extend(seen.into_iter().filter(|(node, ..)| !cut.contains(node)));
+            let heard = seen.into_iter().filter(|(node, ..)| !cut.contains(node));
+            events.extend(heard.map(|event| (relay.record.id.clone(), event)));
         }
-        for (node, leg, epoch, event) in events {
+        for (relay, (node, leg, epoch, event)) in events {
             let process = self.nodes.get(&node).and_then(|node| node.process.as_ref());
             let Some(process) = process.map(|process| process.number) else { continue };
-            let input = NodeInput::Plain(Input::MediaEvent { leg, epoch, event });
+            let input = NodeInput::Plain(Input::MediaEvent { relay, leg, epoch, event });
             let after = self.chance.between(1, 10);
             self.at(after, Ev::Node { node, process, input });
         }

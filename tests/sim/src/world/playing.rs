@@ -4,6 +4,7 @@
 use std::collections::VecDeque;
 
 use tandem_callcontrol::io::{MediaEvent, RecordedSpec, Source};
+use tandem_cluster::ids::LegEpoch;
 use tandem_flow::play::{Audio, Piece, Play, Start};
 
 /// Length of every sound, in ms.
@@ -19,6 +20,7 @@ pub struct Began {
     pub play: Play,
     /// Tells the sessions of a leg apart: the relay, and when it made this one.
     pub session: (usize, u64),
+    pub epoch: LegEpoch,
 }
 
 /// One session's way through its playings.
