@@ -28,10 +28,20 @@ impl Kept {
     /// Goes on with the contacts that a merge has left.
     pub(super) fn begin_with(&mut self, picture: &super::Picture) {
         self.open = picture.contacts.keys().copied().collect();
+        self.placed
+            .extend(picture.contacts.values().filter(|row| row.is_placed()).map(|row| row.id));
     }
 
     /// Counts an entry and compares it with the rows.
     pub fn check(&mut self, entry: &Entry, found: &mut Vec<String>) {
+        let (ended, rows) = (self.follow(entry, found), entry.history);
+        if rows != ended {
+            found.push(format!("T1: {ended} contacts ended, {rows} entered the history"));
+        }
+    }
+
+    /// The same without the history. Returns how many contacts have ended.
+    pub(super) fn follow(&mut self, entry: &Entry, found: &mut Vec<String>) -> usize {
         let mut ended = 0;
         for event in &entry.events {
             match event {
@@ -65,10 +75,7 @@ impl Kept {
             found.push(format!("R3: {odd:?} vanished without a reason, or came from nowhere"));
             self.open = there;
         }
-        if entry.history != ended {
-            let rows = entry.history;
-            found.push(format!("T1: {ended} contacts ended, {rows} entered the history"));
-        }
+        ended
     }
 }
 

@@ -8,6 +8,7 @@
 //! | [`fit`] | R6: an offer meets requirement, site and readiness; nobody in doubt is offered (no ghosts) |
 //! | [`outcome`] | what an ended offer or conversation leaves its agent in: RONA, wrap-up, release |
 //! | [`kept`] | R3, T1: no contact vanishes; each ends once, with a reason, and is counted once |
+//! | [`figures`] | T1, I2: at the end, the figures agree with the history |
 //! | [`clocks`] | R8, R11: ClusterTime and arrival times |
 //! | [`tandem_routing::invariants`] | R1, R2, R10 over the whole state, every few entries |
 //!
@@ -15,6 +16,7 @@
 //! `world::ua`; digests (R7) where a replica applies; exactly once (R9) where outcomes are made.
 
 pub mod clocks;
+pub mod figures;
 pub mod fit;
 pub mod kept;
 pub mod order;
@@ -140,7 +142,8 @@ impl Judge {
 
     /// Judges an entry of a lone site's copy. Its contacts enter the history only with the merge.
     pub fn after_lone_entry(&mut self, copy: &Machine, applied: &Applied) -> Vec<String> {
-        let (entry, found) = self.judge(copy, applied, true);
+        let (entry, mut found) = self.judge(copy, applied, true);
+        self.kept.follow(&entry, &mut found);
         self.before = entry.after;
         found
     }

@@ -22,6 +22,7 @@ use super::{
 use crate::world::{
     OnViolation, World,
     alone::judge,
+    checks,
     drills::Blow,
     log::{TENANT, name},
     net::Net,
@@ -250,48 +251,36 @@ fn close_books(world: &mut World, plan: &Plan) {
         .iter()
         .map(|caller| world.see(caller).calls.iter().filter(|c| was_answered(c)).count() as u64)
         .sum();
-    if plan.features.serve_alone.is_empty() {
-        count_contacts(world, plan, answered);
-    } else {
-        let mut wrong = judge::history(world, answered as usize);
-        if !plan.features.conversations && !plan.features.flows {
-            wrong.extend(judge::figures(world));
-        }
-        world.checks.violations.extend(wrong);
-    }
+    let mut wrong = judge::history(world, answered as usize);
+    wrong.extend(judge::figures(world));
+    wrong.extend(admitted_in_vain(world, plan));
+    // Plans make relays full, and stop them.
+    let is_planned = |text: &String| text.ends_with("FULL") || text.ends_with("RETIRING");
+    let unexpected = checks::unexpected(world).into_iter().filter(|text| !is_planned(text));
+    wrong.extend(unexpected.map(|text| format!("unexpected: {text}")));
+    world.checks.violations.extend(wrong);
     check_answers(world);
 }
 
-fn count_contacts(world: &mut World, plan: &Plan, answered: u64) {
-    let enqueued = world.checks.judge.counts().enqueued;
-    let ended: u64 = world.checks.judge.counts().ended.values().sum();
-    let visits = world.checks.visits.ended.len() as u64;
-    if answered > enqueued + visits {
-        world.wrong(format!("T1: {answered} callers were answered, {enqueued} were enqueued"));
+/// While nothing fails, each caller whom the log takes in is answered, unless they hang up first.
+fn admitted_in_vain(world: &World, plan: &Plan) -> Vec<String> {
+    const CANCELLED: u16 = 487;
+    if plan.features.network != Network::Clean
+        || plan.features.adversary != Default::default()
+        || world.trace.faults > 0
+    {
+        return Vec::new();
     }
-    let undisturbed = plan.features.network == Network::Clean
-        && plan.features.adversary == Default::default()
-        && !plan.features.conversations
-        && !plan.features.flows
-        && world.trace.faults == 0;
-    // Who hung up while the log took them in abandoned the queue unanswered.
-    let left = world.checks.judge.counts().ended.get(&EndReason::Abandoned).copied().unwrap_or(0);
-    if undisturbed && answered + left < enqueued {
-        let text =
-            format!("T1: nothing failed; {enqueued} enqueued, {answered} answered, {left} left");
-        world.wrong(text);
-    }
-    if ended != enqueued {
-        world.wrong(format!("R3: {enqueued} enqueued, {ended} ended"));
-    }
-    let counted = world.counted();
-    let (began, over) =
-        (counted.answered + counted.called_back, counted.handled + counted.requeued);
-    if began != over {
-        world.wrong(format!(
-            "T1: the queue counts {began} conversations that began, and {over} that ended"
-        ));
-    }
+    let calls = CALLERS[..plan.features.callers].iter().flat_map(|caller| &world.see(caller).calls);
+    let wrong = calls.filter(|call| call.outgoing).filter_map(|call| {
+        let Call { call_id, status, .. } = call;
+        let legs = world.checks.admitted.values().filter(|id| *id == call_id).count();
+        let legs_max = usize::from(was_answered(call) || *status == Some(CANCELLED));
+        (legs > legs_max).then(|| {
+            format!("T1: nothing failed; {call_id} has had {legs} legs, and got {status:?}")
+        })
+    });
+    wrong.collect()
 }
 
 /// What applications were told must be true.

@@ -1,7 +1,7 @@
 //! Plans that draw each feature by itself, so that every two of them meet (swarm testing, Groce and others, ISSTA 2012).
 
 use super::{
-    AGENTS, Action, CALLERS, Plan, Step, alone, calling, conversations, drills, flows,
+    AGENTS, Action, CALLERS, NODES, Plan, Step, alone, calling, conversations, drills, flows,
     generate::pick,
     oversight::{self, Rules},
     trunks,
@@ -13,6 +13,7 @@ pub const FIRST_SEED: u64 = 800_000_000_000;
 
 /// Of the plain plan, to which each feature adds about as many.
 const STEPS_MAX: usize = 30;
+const UPGRADED_WITHIN_MS: u64 = 60_000;
 
 pub(super) fn add_to(mut plan: Plan) -> Plan {
     let mut chance = Chance::new(plan.seed.rotate_left(23));
@@ -35,9 +36,29 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
     }
     if drawn.contains(&Feature::LoneSite) {
         let density = plan.steps.len().div_ceil(plain_count);
-        return alone::cut_off(plan, &mut chance, density);
+        plan = alone::cut_off(plan, &mut chance, density);
+    }
+    if drawn.contains(&Feature::Upgrade) {
+        // From the last release, unless the plain plan has an earlier one that no feature has ruled out.
+        plan.features.upgraded_after.get_or_insert(chance.below(UPGRADED_WITHIN_MS));
+    } else {
+        plan.features.upgraded_after = None;
+        plan.features.upgraded_from = None;
+    }
+    if drawn.contains(&Feature::OneWayCut) {
+        cut_one_way(&mut plan, &mut chance);
     }
     plan
+}
+
+/// Cuts links in one direction while people go on. Each cut lasts until the plan next heals the network.
+fn cut_one_way(plan: &mut Plan, chance: &mut Chance) {
+    for _ in 0..chance.between(1, 2) {
+        let from = 1 + chance.below(NODES);
+        let to = 1 + (from + chance.below(NODES - 1)) % NODES;
+        let at = chance.below(plan.steps.len() as u64 + 1) as usize;
+        plan.steps.insert(at, Step { after: 0, action: Action::Cut { from, to } });
+    }
 }
 
 /// Gives the plan's world what a feature needs.
@@ -74,7 +95,7 @@ fn prepare(feature: Feature, plan: &mut Plan, chance: &mut Chance) {
         }
         // A site that is still drained at the end must be a drill's.
         Feature::Drill => plan.steps.retain(|step| !matches!(step.action, Action::Site { .. })),
-        // Sites are cut off last, and the plain plan has drawn the other two.
+        // These befall the finished plan.
         Feature::LoneSite | Feature::Upgrade | Feature::OneWayCut => {}
     }
 }

@@ -31,6 +31,7 @@ use tandem_cluster::{
     conversation::Stage,
     ids::{AgentId, Epoch, LegEpoch, LegId, NodeId},
     leg::{Control, Leg, LegPhase, LegRole, MediaDirection, Owner},
+    machine::Machine,
 };
 use tandem_routing::{
     command::Event,
@@ -82,8 +83,10 @@ pub struct Checks {
     /// First outcome of each command.
     outcomes: BTreeMap<(NodeId, Epoch, u64), Outcome>,
     consulting: Consulting,
-    /// An agent talked under a machine version without conversations.
-    had_old_calls: bool,
+    /// The agents' legs that have stood since a machine version which noted no holds.
+    old_calls: BTreeSet<LegId>,
+    /// The Call-ID of each caller's leg that the log has had.
+    pub admitted: BTreeMap<LegId, String>,
     /// Largest numbers that left for a leg: CSeq, SDP version.
     pub used: BTreeMap<LegId, (u32, u64)>,
 }
@@ -224,13 +227,15 @@ fn is_doubted_alone(world: &World, node: u64, leg: &Leg) -> bool {
 /// What holds after every entry of the log.
 pub fn after_apply(world: &mut World) {
     let mut wrong = Vec::new();
-    let mut talking: BTreeMap<AgentId, LegId> = BTreeMap::new();
     for leg in world.log.machine.legs().iter() {
         if let Some(dialog) = leg.dialog() {
             let now = (dialog.local_cseq_reserved, dialog.sdp_version_reserved);
             let before = world.checks.reserved.insert(leg.id, now).unwrap_or(now);
             if now.0 < before.0 || now.1 < before.1 {
                 wrong.push(format!("{}: reserved {before:?} became {now:?}", leg.id));
+            }
+            if leg.role == LegRole::Caller {
+                world.checks.admitted.insert(leg.id, dialog.call_id);
             }
         }
         if let Some((owner, epoch)) = world.checks.owners.insert(leg.id, (leg.owner, leg.epoch))
@@ -239,21 +244,36 @@ pub fn after_apply(world: &mut World) {
         {
             wrong.push(format!("S2: {} has a new owner and no higher epoch", leg.id));
         }
-        if let (LegRole::Agent { agent, .. } | LegRole::Supervisor { agent }, LegPhase::Active) =
-            (leg.role, &leg.phase)
-            && let Some(other) = talking.insert(agent, leg.id)
-        {
-            wrong.push(format!("R2: {agent:?} talks in {} and {other}", leg.id));
-        }
     }
-    let machine = &world.log.machine;
-    world.checks.had_old_calls |=
-        machine.header().machine_version < CONVERSATIONS_SINCE && !talking.is_empty();
-    wrong.extend(conversations::after_entry(machine, !world.checks.had_old_calls));
+    let (machine, old_calls) = (&world.log.machine, &mut world.checks.old_calls);
+    wrong.extend(talks_twice(machine));
+    if machine.header().machine_version < CONVERSATIONS_SINCE {
+        old_calls.extend(talking(machine).map(|(_, leg)| leg));
+    }
+    old_calls.retain(|leg| machine.legs().contains(leg));
+    wrong.extend(conversations::after_entry(machine, old_calls.is_empty()));
     wrong.extend(world.checks.oversight.after_entry(machine));
     wrong.extend(world.checks.calling.after_entry(machine));
     world.checks.consulting.follow(&world.log.machine);
     world.checks.violations.append(&mut wrong);
+}
+
+fn talking(machine: &Machine) -> impl Iterator<Item = (AgentId, LegId)> {
+    machine.legs().iter().filter_map(|leg| match (leg.role, &leg.phase) {
+        (LegRole::Agent { agent, .. } | LegRole::Supervisor { agent }, LegPhase::Active) => {
+            Some((agent, leg.id))
+        }
+        _ => None,
+    })
+}
+
+/// R2, for the cluster or a lone site.
+pub(super) fn talks_twice(machine: &Machine) -> Option<String> {
+    let mut seen = BTreeMap::new();
+    talking(machine).find_map(|(agent, leg)| {
+        let other = seen.insert(agent, leg)?;
+        Some(format!("R2: {agent:?} talks in {leg} and {other}"))
+    })
 }
 
 /// A command came to this. One with the same number, or the same key, changes state at most once (R9):
@@ -297,14 +317,18 @@ pub fn outcome(world: &mut World, envelope: &Envelope, outcome: &Outcome) {
 
 /// Nobody rings for a caller whose leg its new owner has not confirmed yet: they may be gone.
 pub fn after_offers(world: &mut World, events: &[Event]) {
+    world.checks.violations.extend(ghosts(&world.log.machine, events));
+}
+
+pub(super) fn ghosts(machine: &Machine, events: &[Event]) -> Vec<String> {
     let mut wrong = Vec::new();
     for event in events {
         let Event::OfferMade { contact, offer, .. } = event else { continue };
         // One that the same entry took back rings nowhere.
-        if !world.log.machine.queue().offers().contains(offer) {
+        if !machine.queue().offers().contains(offer) {
             continue;
         }
-        let mut callers = world.log.machine.legs_of(*contact);
+        let mut callers = machine.legs_of(*contact);
         // One that ends belongs to a caller who will be called back.
         let stays = |leg: &Leg| !matches!(leg.phase, LegPhase::Ending { .. });
         let caller = callers.find(|leg| leg.role == LegRole::Caller && stays(leg));
@@ -312,7 +336,7 @@ pub fn after_offers(world: &mut World, events: &[Event]) {
             wrong.push(format!("ghost: {contact} is offered while {} is in doubt", leg.id));
         }
     }
-    world.checks.violations.append(&mut wrong);
+    wrong
 }
 
 /// Stops a strict world at the first violation.
@@ -325,7 +349,7 @@ pub fn after_step(world: &World) {
     assert!(violations.is_empty(), "seed {seed}: at {now} ms:\n{}\n{state}", violations.join("\n"));
 }
 
-/// What call control says that should not happen, besides what `but` knows of.
+/// What call control says that should not happen.
 pub fn unexpected(world: &World) -> Vec<String> {
     let of = |node: &super::node::Node| {
         let id = node.id;

@@ -234,6 +234,7 @@ impl World {
         match output {
             Output::Transmit(transmit) => self.transmit(node, transmit),
             Output::Propose { ticket, command, within } => {
+                self.checks.violations.extend(self.checks.visits.proposed(node, &command));
                 self.propose(node, process, ticket, command, within)
             }
             Output::Media(request) => {

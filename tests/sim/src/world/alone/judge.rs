@@ -14,15 +14,14 @@ use tandem_cluster::{
     machine::{Applied, Effect, Machine},
 };
 use tandem_routing::{
-    command::Event,
-    digest::Digest,
-    entity::{ContactState, DeviceState, EndReason},
-    table::TableTag,
-    time::ClusterTime,
+    command::Event, digest::Digest, entity::DeviceState, table::TableTag, time::ClusterTime,
 };
 
 use super::tables;
-use crate::world::{World, conversations, text::Sdp, ua::State};
+use crate::{
+    judge::figures::Figures,
+    world::{World, checks, conversations, text::Sdp, ua::State, visits},
+};
 
 /// For how long a side may go on offering a caller whose audio has left it, in ms. It takes a relay two seconds to say so,
 /// and a node may stand still meanwhile.
@@ -43,6 +42,9 @@ pub struct Judge {
     pub reached: BTreeSet<&'static str>,
     /// Agents whose phones have registered at more than one site. Both sides may ring those.
     pub moved: BTreeSet<AgentId>,
+    /// Standbys that an operator has told to serve alone. Both sides may ring their agents until they have merged.
+    pub ordered: BTreeSet<u64>,
+    figures: Figures,
     /// The judges of each node's copy, and its digest.
     copies: BTreeMap<u64, (crate::judge::Judge, Digest)>,
     /// The side that has begun each contact: a node, or else the cluster.
@@ -57,6 +59,8 @@ pub struct Judge {
     revived: Vec<EndedContact>,
     /// The contacts of the cluster whose figures were withheld after the last entry.
     contested: BTreeSet<ContactId>,
+    /// The ended contacts whose figures the cluster has counted.
+    counted: BTreeSet<ContactId>,
     /// When the caller with this Call-ID was last told to send audio to this socket.
     pointed: BTreeMap<(String, SocketAddr), u64>,
 }
@@ -72,6 +76,7 @@ impl Judge {
     pub(super) fn merged(&mut self, node: u64) {
         self.reached.insert("merged");
         self.copies.remove(&node);
+        self.ordered.remove(&node);
     }
 
     fn note_begun(
@@ -89,6 +94,7 @@ impl Judge {
                 wrong.push(format!("I2: two sides have given out the id {id}"));
             }
         }
+        self.figures.note(machine, events);
         let visits = machine.visits().iter().map(|visit| visit.contact);
         self.in_flows.extend(visits.filter(|id| !machine.queue().contacts().contains(id)));
         wrong
@@ -107,13 +113,20 @@ pub(super) fn at_any_time(world: &mut World) {
 }
 
 pub(super) fn after_lone_entry(world: &mut World, node: u64, kind: Kind, applied: &Applied) {
-    let Some(copy) = world.nodes[&node].process.as_ref().map(|it| it.machine()) else { return };
-    let mut wrong = offers_to_others(world, copy, &applied.events);
+    let Some(lone) = world.lone(node) else { return };
+    let brought = match kind {
+        Kind::Plain => BTreeSet::new(),
+        Kind::Crossing => lone.copy.legs().iter().map(|leg| leg.id).collect(),
+    };
+    let mut wrong = visits::after_lone_entry(world, node, applied, &brought);
+    let copy = world.nodes[&node].process.as_ref().expect("it serves alone").machine();
+    wrong.extend(offers_to_others(world, copy, &applied.events));
+    wrong.extend(checks::ghosts(copy, &applied.events));
+    wrong.extend(checks::talks_twice(copy));
     wrong.extend(tables::changed_alone(applied));
     wrong.extend(conversations::after_entry(copy, true));
     wrong.extend(world.checks.oversight.after_entry(copy));
     wrong.extend(world.checks.calling.after_entry(copy));
-    wrong.extend(world.checks.visits.after_lone_entry(copy));
     let judge = &mut world.checks.alone;
     wrong.extend(judge.note_begun(Some(node), copy, &applied.events));
     for effect in &applied.effects {
@@ -149,9 +162,6 @@ pub(super) fn after_lone_entry(world: &mut World, node: u64, kind: Kind, applied
 /// What holds after every entry of the cluster's log.
 pub(in crate::world) fn after_entry(world: &mut World, applied: &Applied) {
     let machine = &world.log.machine;
-    if machine.standbys().is_empty() {
-        return;
-    }
     let mut wrong = offers_to_others(world, machine, &applied.events);
     wrong.extend(
         world.log.calls_of.into_iter().flat_map(|node| tables::merged(world, node, applied)),
@@ -163,11 +173,18 @@ pub(in crate::world) fn after_entry(world: &mut World, applied: &Applied) {
         applied.history.iter().filter(|row| row.key.get(2) == Some(&(TableTag::Contact as u8)))
     {
         let ended = row.value.as_deref().and_then(EndedContact::read).expect("our own row reads");
-        judge.history.insert(ended.contact.id, ended);
+        let id = ended.contact.id;
+        // A caller who gives a rating is contested although their contact is over, so the site's end of it is a second one.
+        if let Some(earlier) = judge.history.insert(id, ended)
+            && judge.contested.contains(&id)
+            && judge.counted.remove(&id)
+        {
+            judge.revived.push(earlier);
+        }
     }
     for contact in machine.queue().contacts().iter() {
         if let Some(ended) = judge.history.remove(&contact.id)
-            && !judge.contested.contains(&contact.id)
+            && judge.counted.remove(&contact.id)
         {
             judge.revived.push(ended);
         }
@@ -178,6 +195,7 @@ pub(in crate::world) fn after_entry(world: &mut World, applied: &Applied) {
         }
     }
     judge.contested = machine.contests().iter().map(|row| row.contact).collect();
+    judge.counted.extend(judge.history.keys().filter(|id| !judge.contested.contains(id)));
     world.checks.violations.extend(wrong);
 }
 
@@ -256,6 +274,7 @@ fn rings_at_a_lone_site(world: &World, events: &[Event]) -> Vec<String> {
         let row = world.lone(*node).and_then(|lone| lone.copy.queue().agents().get(agent));
         row.is_some_and(|row| row.device == DeviceState::Registered)
             && !world.checks.alone.moved.contains(agent)
+            && !world.checks.alone.ordered.contains(node)
     };
     let rung = events.iter().filter_map(|event| match event {
         Event::OfferMade { agent, offer, .. } if machine.queue().offers().contains(offer) => {
@@ -304,35 +323,10 @@ pub fn history(world: &World, answered_calls: usize) -> Vec<String> {
     wrong
 }
 
-/// I2 for the figures. It holds only without transfers, after which a contact counts in each of its queues.
+/// I2 for the figures, when all contacts are over.
 #[must_use]
 pub fn figures(world: &World) -> Vec<String> {
-    let Judge { history, revived, .. } = &world.checks.alone;
-    let (counted, mut wrong) = (world.counted(), Vec::new());
-    let ended = |is_of: &dyn Fn(&EndedContact) -> bool| {
-        history.values().chain(revived).filter(|row| is_of(row)).count()
-    };
-    let has_talked =
-        |row: &EndedContact| matches!(row.contact.state, ContactState::Connected { .. });
-    let sums = [
-        ("offered", counted.offered, history.len() + revived.len()),
-        ("handled", counted.handled, ended(&has_talked)),
-        (
-            "abandoned",
-            counted.abandoned,
-            ended(&|row| {
-                matches!(row.reason, EndReason::Abandoned | EndReason::CallerGone)
-                    && !has_talked(row)
-            }),
-        ),
-        ("answered", counted.answered, (counted.handled + counted.requeued) as usize),
-    ];
-    for (what, figure, contacts) in
-        sums.into_iter().filter(|(_, figure, contacts)| *figure as usize != *contacts)
-    {
-        wrong.push(format!(
-            "I2: the figures count {figure} as {what}, and not {contacts}: {counted:?}"
-        ));
-    }
-    wrong
+    let Judge { history, revived, figures, .. } = &world.checks.alone;
+    let ended: Vec<_> = history.values().chain(revived).collect();
+    figures.check(&ended, &world.counted())
 }

@@ -1,4 +1,6 @@
-//! Compares the keys that the log counts with those that a caller pressed.
+//! Compares the keys that the cluster or a lone site counts with those that a caller pressed.
+
+use std::collections::BTreeSet;
 
 use tandem_cluster::visit::{Visit, VisitEvent, VisitReport, VisitState};
 use tandem_flow::walk::{HIDDEN, Phase};
@@ -24,55 +26,90 @@ pub(super) struct Press {
 /// The presses of one call.
 #[derive(Debug, Default)]
 pub(super) struct Keys {
-    /// Those behind the last one that the log has counted.
-    open: Vec<Press>,
+    presses: Vec<Press>,
+    /// The steps in which any side has told the caller that keys may be lost.
+    warned_in: BTreeSet<String>,
+}
+
+/// How far one side, the cluster or a lone site, has followed them.
+#[derive(Debug, Default)]
+pub(super) struct Counted {
+    /// The first press behind the last one that it has counted.
+    next: usize,
+    /// The first press since it has decided on its playing. The other side may have had one with the same serial before.
+    playing_from: usize,
     /// The caller was told in this step that keys may be lost.
     was_warned: bool,
 }
 
 impl Keys {
     pub(super) fn pressed(&mut self, press: Press) {
-        self.open.push(press);
+        self.presses.push(press);
+    }
+
+    /// Where a side goes on that has got this visit from another.
+    pub(super) fn counted_in(&self, visit: &Visit) -> Counted {
+        let is_last = |press: &Press| press.reached.is_some_and(|at| at.number == visit.heard.key);
+        Counted {
+            next: self.presses.iter().rposition(is_last).map_or(0, |at| at + 1),
+            playing_from: 0,
+            was_warned: visit.walk.phase == Phase::Interrupted
+                || self.warned_in.contains(visit.walk.step.as_str()),
+        }
     }
 
     /// Judges the report that an entry took. `session` is the caller's now.
     pub(super) fn judge(
         &mut self,
+        counted: &mut Counted,
         before: &Visit,
         after: &Visit,
         report: Option<&VisitReport>,
         session: Option<(usize, u64)>,
     ) -> Option<String> {
-        let wrong = report.and_then(|report| self.take(before, report, session));
-        self.was_warned = after.walk.phase == Phase::Interrupted
-            || self.was_warned && before.walk.step == after.walk.step;
+        let wrong = report.and_then(|report| self.take(counted, before, report, session));
+        counted.was_warned = after.walk.phase == Phase::Interrupted
+            || counted.was_warned && before.walk.step == after.walk.step;
+        if before.serial != after.serial {
+            counted.playing_from = self.presses.len();
+        }
+        if counted.was_warned {
+            self.warned_in.insert(after.walk.step.to_string());
+        }
         wrong
     }
 
     fn take(
-        &mut self,
+        &self,
+        counted: &mut Counted,
         before: &Visit,
         report: &VisitReport,
         session: Option<(usize, u64)>,
     ) -> Option<String> {
         let listens = before.state == VisitState::Flow
             && matches!(before.walk.phase, Phase::Choosing | Phase::Typing | Phase::TypingSecret);
-        let is_amid_digits = listens && before.walk.typed_count() > 0 && !self.was_warned;
+        let is_amid_digits = listens && before.walk.typed_count() > 0 && !counted.was_warned;
+        let open = &self.presses[counted.next..];
+        let earlier = counted.playing_from.saturating_sub(counted.next);
+        let first_due = |end: usize| {
+            open[..end].iter().skip(earlier).find(|press| is_due(press, before, session))
+        };
         match report.news {
             VisitEvent::Key(key) => {
                 let is_it = |press: &Press| {
                     press.reached.is_some_and(|it| it.number == report.so_far.key)
                         && (key == press.key || key == HIDDEN)
                 };
-                let Some(at) = self.open.iter().rposition(is_it) else {
+                let Some(at) = open.iter().rposition(is_it) else {
                     return Some(format!("{key} counts twice, late, or without being pressed"));
                 };
-                let skipped: Vec<_> = self.open.drain(..=at).take(at).collect();
-                let is_missed = |it| is_amid_digits || listens && is_due(it, before, session);
-                skipped.iter().any(is_missed).then(|| format!("{key} counts, and not {skipped:?}"))
+                let skipped = &open[..at];
+                counted.next += at + 1;
+                let is_missed = is_amid_digits && at > 0 || listens && first_due(at).is_some();
+                is_missed.then(|| format!("{key} counts, and not {skipped:?}"))
             }
             VisitEvent::Played { serial } if listens && serial == before.serial => {
-                let missed = self.open.iter().find(|it| is_due(it, before, session))?;
+                let missed = first_due(open.len())?;
                 Some(format!("the wait for keys is over, and {missed:?} does not count"))
             }
             _ => None,

@@ -1,4 +1,5 @@
-//! Judges of call flows and announcements. They look at every entry of the log, and at what callers and relays did.
+//! Judges of call flows and announcements. They look at every entry of the log and of a lone site's copy, and at
+//! what callers and relays did.
 //!
 //! | judge | what it says |
 //! |---|---|
@@ -20,11 +21,13 @@ use std::{
 };
 
 use tandem_cluster::{
+    alone,
+    command::{Command, LegFact},
     conversation::Stage,
-    ids::{ContactId, LegId, QueueId},
+    ids::{ContactId, LegEpoch, LegId, QueueId},
     leg::{EndCause, Leg, LegPhase, LegRole},
     machine::{Applied, Machine},
-    visit::{EndedVisit, Visit, VisitEvent, VisitState},
+    visit::{EndedVisit, Visit, VisitEvent, VisitReport, VisitState},
 };
 use tandem_flow::{
     graph::Action,
@@ -43,9 +46,11 @@ use super::{
     World,
     log::{GROUP, TENANT},
     playing::{PART_MS, SOUND_MS},
+    relay_of,
+    relays::Session,
 };
 pub(super) use keys::Reached;
-use keys::{Keys, Press};
+use keys::{Counted, Keys, Press};
 
 /// No step's deadline is further away, in ms: a recording, its greeting and the backstop.
 const STEP_MS_MAX: u64 = 160_000;
@@ -61,16 +66,23 @@ pub struct Visits {
     pub ended: Vec<EndedVisit>,
     /// Digits that callers type only into secret steps.
     pub secret_digits: &'static str,
-    lines: BTreeMap<LegId, Line>,
+    lines: BTreeMap<Side, BTreeMap<LegId, Line>>,
     keys: BTreeMap<LegId, Keys>,
-    /// The callers whom a lone site has had. The log has not seen all their keys and playings.
-    served_alone: BTreeSet<LegId>,
+    /// What each node has proposed of visits, the latest last.
+    proposed: BTreeMap<(u64, LegId), Vec<VisitReport>>,
+    /// The epochs in which a caller's visit was that of a lone site: in its copy, or just after its merge.
+    epochs_alone: BTreeMap<LegId, BTreeSet<LegEpoch>>,
+    lone_entries: u64,
 }
+
+/// The node whose copy decides, or `None` for the cluster.
+type Side = Option<u64>;
 
 /// A caller with a visit, as of the last entry.
 #[derive(Debug)]
 struct Line {
     visit: Visit,
+    counted: Counted,
     place_told: Option<(ContactId, QueueId, u32)>,
     /// Since when, in true time, the visit has stood still although nothing was in its way.
     well_since: u64,
@@ -94,25 +106,86 @@ pub fn is_in_step(visit: &Visit) -> bool {
 }
 
 impl Visits {
-    /// What holds after every entry of a lone site's copy.
-    pub(super) fn after_lone_entry(&mut self, copy: &Machine) -> Vec<String> {
-        let mut wrong = Vec::new();
-        for leg in copy.legs().iter().filter(|leg| leg.role == LegRole::Caller) {
-            self.served_alone.insert(leg.id);
-            let visit = copy.visits().get(&leg.contact).filter(|visit| visit.leg == leg.id);
-            let Some(visit) = visit.filter(|_| leg.phase == LegPhase::Active) else { continue };
-            wrong.extend(lost(copy, leg, Some(visit), Some(visit)));
-            wrong.extend(deadline(copy, visit).into_iter().chain(anew(visit)));
-        }
-        wrong
-    }
-
     pub(super) fn pressed(&mut self, leg: LegId, key: char, reached: Option<Reached>) {
         // Right behind a secret step, any digit may be taken for one of its own.
-        let is_behind_secret = self.lines.get(&leg).is_some_and(|it| it.visit.may_type_secret);
+        let mut lines = self.lines.values().filter_map(|lines| lines.get(&leg));
+        let is_behind_secret = lines.any(|line| line.visit.may_type_secret);
         let is_secret = self.secret_digits.contains(key) || is_behind_secret;
         self.keys.entry(leg).or_default().pressed(Press { key, is_secret, reached });
     }
+
+    /// Judges a command on its way to the log or to a copy.
+    pub(super) fn proposed(&mut self, node: u64, command: &Command) -> Option<String> {
+        let Command::LegVisits(LegFact { leg, fact, .. }) = command else { return None };
+        self.proposed.entry((node, *leg)).or_default().push(fact.clone());
+        matches!(fact.news, VisitEvent::Key(key) if self.secret_digits.contains(key))
+            .then(|| "secret: a digit is in a command".to_owned())
+    }
+
+    /// Judges a side's callers after an entry. Those in `brought` may have got another side's visit by it.
+    fn follow_callers(
+        &mut self,
+        world: &World,
+        side: Side,
+        events: &[Event],
+        brought: &BTreeSet<LegId>,
+    ) -> Vec<String> {
+        let machine = machine_of(world, side).expect("a side that has applied an entry runs");
+        let mut before = self.lines.remove(&side).unwrap_or_default();
+        let mut wrong = Vec::new();
+        for leg in machine.legs().iter().filter(|leg| leg.role == LegRole::Caller) {
+            let visit = machine.visits().get(&leg.contact).filter(|visit| visit.leg == leg.id);
+            let standing = visit.filter(|_| leg.phase == LegPhase::Active);
+            let keys = self.keys.entry(leg.id).or_default();
+            let new_line = |visit: &Visit| Line {
+                visit: visit.clone(),
+                counted: keys.counted_in(visit),
+                place_told: None,
+                well_since: world.now,
+            };
+            let is_brought = brought.contains(&leg.id);
+            if side.is_some() || is_brought {
+                self.epochs_alone.entry(leg.id).or_default().insert(leg.epoch);
+            }
+            let was = if is_brought { standing.map(new_line) } else { before.remove(&leg.id) };
+            wrong.extend(lost(machine, leg, was.as_ref().map(|line| &line.visit), visit));
+            let Some(visit) = standing else { continue };
+            let mut line = was.unwrap_or_else(|| new_line(visit));
+            let is_taken = |report: &&VisitReport| {
+                report.so_far == visit.heard && report.so_far != line.visit.heard
+            };
+            let taken = match side {
+                Some(node) => {
+                    self.proposed.get(&(node, leg.id)).and_then(|all| all.iter().rfind(is_taken))
+                }
+                None => {
+                    let own = world.log.reports.iter().filter(|report| report.leg == leg.id);
+                    own.map(|report| &report.fact).find(is_taken)
+                }
+            };
+            let session = session_of(world, leg).map(|(at, session)| (at, session.made_at));
+            let found = keys.judge(&mut line.counted, &line.visit, visit, taken, session);
+            wrong.extend(found.map(|what| format!("keys: {}: {what}", leg.id)));
+            wrong.extend(deadline(machine, visit).into_iter().chain(anew(visit)));
+            wrong.extend(line.follow(visit, events, world.now));
+            self.lines.entry(side).or_default().insert(leg.id, line);
+        }
+        wrong
+    }
+}
+
+fn machine_of(world: &World, side: Side) -> Option<&Machine> {
+    match side {
+        Some(node) => world.lone(node).map(|lone| &lone.copy),
+        None => Some(&world.log.machine),
+    }
+}
+
+/// The relay that a leg's row names, and its session there.
+fn session_of<'a>(world: &'a World, leg: &Leg) -> Option<(usize, &'a Session)> {
+    let name = leg.media()?.relay;
+    let at = world.relays.iter().position(|relay| relay.record.id == name)?;
+    Some((at, world.relays[at].sessions.get(&leg.id)?))
 }
 
 /// What holds after every entry of the log.
@@ -123,48 +196,39 @@ pub(super) fn after_entry(world: &mut World, applied: &Applied) {
         wrong.extend(message(world, &ended));
         world.checks.visits.ended.push(ended);
     }
-    let (machine, seen) = (&world.log.machine, &mut world.checks.visits);
-    if machine.visits().is_empty() && seen.lines.is_empty() && seen.ended.is_empty() {
-        return;
-    }
-    let mut before = std::mem::take(&mut seen.lines);
-    for leg in machine.legs().iter().filter(|leg| leg.role == LegRole::Caller) {
-        let mut was = before.remove(&leg.id);
-        let visit = machine.visits().get(&leg.contact).filter(|it| it.leg == leg.id);
-        if world.log.merges && seen.served_alone.contains(&leg.id) {
-            // The visit may be the site's from now on.
-            was = visit.filter(|_| leg.phase == LegPhase::Active).map(|visit| Line {
-                visit: visit.clone(),
-                place_told: None,
-                well_since: world.now,
-            });
-        }
-        wrong.extend(lost(machine, leg, was.as_ref().map(|it| &it.visit), visit));
-        let Some(visit) = visit.filter(|_| leg.phase == LegPhase::Active) else { continue };
-        let mut line =
-            was.unwrap_or(Line { visit: visit.clone(), place_told: None, well_since: world.now });
-        let taken = world.log.reports.iter().filter(|it| it.leg == leg.id).map(|it| &it.fact);
-        let mut taken =
-            taken.filter(|it| it.so_far == visit.heard && line.visit.heard != it.so_far);
-        if let Some(keys) = seen.keys.get_mut(&leg.id)
-            && !seen.served_alone.contains(&leg.id)
-        {
-            let relay = leg.media().map(|media| media.relay);
-            let at = world.relays.iter().position(|it| Some(&it.record.id) == relay.as_ref());
-            let session =
-                at.and_then(|at| Some((at, world.relays[at].sessions.get(&leg.id)?.made_at)));
-            let found = keys.judge(&line.visit, visit, taken.next(), session);
-            wrong.extend(found.map(|what| format!("keys: {}: {what}", leg.id)));
-        }
-        wrong.extend(deadline(machine, visit).into_iter().chain(anew(visit)));
-        wrong.extend(line.follow(visit, &applied.events, world.now));
-        seen.lines.insert(leg.id, line);
-    }
-    wrong.extend(secret(world, applied));
+    let mut seen = std::mem::take(&mut world.checks.visits);
+    let brought = if world.log.merges {
+        seen.epochs_alone.keys().copied().collect()
+    } else {
+        BTreeSet::new()
+    };
+    wrong.extend(seen.follow_callers(world, None, &applied.events, &brought));
+    world.checks.visits = seen;
+    let entry = world.log.entry(world.log.index).and_then(|(bytes, _)| bytes.as_deref());
+    wrong.extend(secret(world, applied, entry));
     if world.log.index.is_multiple_of(RELOAD_EVERY) {
         wrong.extend(rows(&mut world.log.machine));
     }
     world.checks.violations.append(&mut wrong);
+}
+
+/// The same for an entry of a lone site's copy, which has got the callers in `brought` from the cluster.
+pub(super) fn after_lone_entry(
+    world: &mut World,
+    node: u64,
+    applied: &Applied,
+    brought: &BTreeSet<LegId>,
+) -> Vec<String> {
+    let mut seen = std::mem::take(&mut world.checks.visits);
+    let mut wrong = seen.follow_callers(world, Some(node), &applied.events, brought);
+    seen.lone_entries += 1;
+    if seen.lone_entries.is_multiple_of(RELOAD_EVERY) {
+        let lone = world.node_mut(node).process.as_mut().and_then(|process| process.lone.as_mut());
+        wrong.extend(rows(&mut lone.expect("it has applied an entry").copy));
+    }
+    world.checks.visits = seen;
+    wrong.extend(secret(world, applied, None));
+    wrong
 }
 
 fn lost(machine: &Machine, leg: &Leg, was: Option<&Visit>, is: Option<&Visit>) -> Option<String> {
@@ -233,19 +297,27 @@ impl Line {
 
 /// What holds at any time: nobody waits for a backstop without a reason.
 pub(super) fn in_time(world: &mut World) {
-    let mut lines = std::mem::take(&mut world.checks.visits.lines);
-    for (leg, line) in &mut lines {
-        let (visit, lasts) = (&line.visit, world.now - line.well_since);
-        match length_ms(visit).filter(|_| is_well(world, *leg)) {
-            None => line.well_since = world.now,
-            Some(length) if lasts > length + REPORT_MS_MAX => {
-                let (state, step) = (&visit.state, &visit.walk.step);
-                world.wrong(format!("F1: {leg} is {state:?} at {step:?} for {lasts} ms"));
+    let mut sides = std::mem::take(&mut world.checks.visits.lines);
+    sides.retain(|side, _| machine_of(world, *side).is_some());
+    for (side, lines) in &mut sides {
+        for (leg, line) in lines {
+            let (visit, lasts) = (&line.visit, world.now - line.well_since);
+            let can_go_on = || match *side {
+                Some(node) => is_well_alone(world, node, *leg),
+                None => is_well(world, *leg),
+            };
+            match length_ms(visit) {
+                Some(length) if can_go_on() => {
+                    if lasts > length + REPORT_MS_MAX {
+                        let (state, step) = (&visit.state, &visit.walk.step);
+                        world.wrong(format!("F1: {leg} is {state:?} at {step:?} for {lasts} ms"));
+                    }
+                }
+                _ => line.well_since = world.now,
             }
-            Some(_) => {}
         }
     }
-    world.checks.visits.lines = lines;
+    world.checks.visits.lines = sides;
 }
 
 /// How long what the caller does takes by itself; `None`: as long as a queue or a person likes.
@@ -286,12 +358,27 @@ fn is_well(world: &World, id: LegId) -> bool {
         && relays.any(|it| it.sessions.contains_key(&id) && !it.cut_from.contains(&node))
 }
 
-/// Judges a playing that is about to be noted.
+/// True while a lone site's copy is open, and its own relay has the leg's session from it.
+fn is_well_alone(world: &World, node: u64, id: LegId) -> bool {
+    let Some(copy) = machine_of(world, Some(node)) else { return false };
+    let Some(leg) = copy.legs().get(&id) else { return false };
+    let Some((relay, session)) = session_of(world, leg) else { return false };
+    world.is_awake(node)
+        && copy.stint().is_some_and(|stint| stint.stage == alone::Stage::Open)
+        && relay == relay_of(node)
+        && (session.owner.0, session.spec.epoch) == (node, leg.epoch)
+        && !world.relays[relay].cut_from.contains(&node)
+}
+
+/// Judges a playing that is about to be noted. Each side of a partition numbers its playings by itself, so the first one
+/// after a session has changed sides may have any number.
 pub(super) fn begins(world: &World, leg: LegId, began: &super::playing::Began) -> Option<String> {
     let last = world.playings_of(leg).pop().filter(|it| it.session == began.session)?;
     let (was, is) = (last.play.serial, began.play.serial);
-    (is <= was && !world.checks.visits.served_alone.contains(&leg))
-        .then(|| format!("playing: {leg} hears {is} after {was}"))
+    let mut alone = world.checks.visits.epochs_alone.get(&leg).into_iter().flatten();
+    let has_crossed =
+        last.epoch != began.epoch && alone.any(|epoch| (last.epoch..=began.epoch).contains(epoch));
+    (is <= was && !has_crossed).then(|| format!("playing: {leg} hears {is} after {was}"))
 }
 
 /// Every sample of a part is its number, so the audio shows which parts it has.
@@ -320,17 +407,12 @@ fn message(world: &World, ended: &EndedVisit) -> Option<String> {
     (!is_whole).then(|| format!("message: {contact} has the parts {:?}", numbers()))
 }
 
-fn secret(world: &World, applied: &Applied) -> Option<String> {
+fn secret(world: &World, applied: &Applied, entry: Option<&[u8]>) -> Option<String> {
     let digits = world.checks.visits.secret_digits;
     if digits.is_empty() {
         return None;
     }
-    let mut news = world.log.reports.iter().map(|it| &it.fact.news);
-    if news.any(|it| matches!(it, VisitEvent::Key(key) if digits.contains(*key))) {
-        return Some("secret: a digit is in a command".to_owned());
-    }
     let rows = applied.changes.iter().chain(&applied.history).chain(&applied.feed);
-    let entry = world.log.entry(world.log.index).and_then(|(bytes, _)| bytes.as_deref());
     let stored = rows.filter_map(|row| row.value.as_deref()).chain(entry);
     stored
         .filter(|bytes| digits.bytes().all(|digit| bytes.contains(&digit)))

@@ -1,0 +1,127 @@
+//! T1 and I2: when all contacts are over, the sums of all queues agree with each other and with the history.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tandem_cluster::{
+    history::EndedContact,
+    leg::{LegPhase, LegRole},
+    machine::Machine,
+};
+use tandem_routing::{
+    command::Event,
+    entity::{ContactState, EndReason, QueueInterval},
+    ids::{ContactId, OfferNumber},
+    versions::MERGED_FEATURES_SINCE,
+};
+
+/// What the history does not say of a contact.
+#[derive(Debug, Default)]
+pub struct Figures {
+    placed: BTreeSet<ContactId>,
+    transfers: BTreeMap<ContactId, u32>,
+    /// The consultations that a queue has answered, and their calls.
+    consultations: BTreeMap<OfferNumber, ContactId>,
+    /// Those that a lone site has got from the cluster. If the cluster has counted the end of one before it noticed the cut,
+    /// it counts as two.
+    inherited: BTreeSet<OfferNumber>,
+    of_cluster: BTreeSet<OfferNumber>,
+    /// Callers whom the cluster has put into a queue uncontested, and those whom a lone site has had outside of any. One who is
+    /// both has left the cluster's queue without a record.
+    queued_uncontested: BTreeSet<ContactId>,
+    unqueued_alone: BTreeSet<ContactId>,
+    /// Calls that were contested under a machine version whose merge may be off by one for a consultation, for such a
+    /// wait, or for a second end.
+    contested_of_old: BTreeSet<ContactId>,
+}
+
+impl Figures {
+    /// Takes an entry of the cluster, or of a lone site.
+    pub fn note(&mut self, machine: &Machine, events: &[Event]) {
+        for row in machine.queue().colleagues().iter().filter(|row| row.queue.is_some()) {
+            self.consultations.insert(row.offer, row.contact);
+            if !machine.is_alone() {
+                self.of_cluster.insert(row.offer);
+            } else if self.of_cluster.contains(&row.offer) {
+                self.inherited.insert(row.offer);
+            }
+        }
+        if machine.header().machine_version < MERGED_FEATURES_SINCE {
+            self.contested_of_old.extend(machine.contests().iter().map(|row| row.contact));
+        }
+        let is_queued =
+            |id: &ContactId| machine.queue().contacts().get(id).is_some_and(|row| !row.is_placed());
+        if machine.is_alone() {
+            let callers = machine.legs().iter().filter(|leg| {
+                leg.role == LegRole::Caller && !matches!(leg.phase, LegPhase::Ending { .. })
+            });
+            let contested =
+                callers.map(|leg| leg.contact).filter(|id| machine.contests().contains(id));
+            self.unqueued_alone.extend(contested.filter(|id| !is_queued(id)));
+        }
+        for event in events {
+            if let Event::ContactEnqueued(contact)
+            | Event::ContactRequeued { contact, .. }
+            | Event::ContactTransferred { contact, .. } = event
+                && !machine.is_alone()
+                && !machine.contests().contains(contact)
+            {
+                self.queued_uncontested.insert(*contact);
+            }
+            match event {
+                Event::ContactPlaced(contact) => _ = self.placed.insert(*contact),
+                Event::ContactTransferred { contact, .. } => {
+                    *self.transfers.entry(*contact).or_default() += 1
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// What is wrong with these sums.
+    #[must_use]
+    pub fn check(&self, ended: &[&EndedContact], sums: &QueueInterval) -> Vec<String> {
+        let (mut abandoned, mut left_waiting, mut offered_min, mut offered_max) = (0, 0, 0, 0);
+        // An agent's own call counts only once it has come to a queue.
+        for EndedContact { contact, reason, .. } in
+            ended.iter().filter(|row| !row.contact.is_placed())
+        {
+            if !matches!(contact.state, ContactState::Connected { .. }) {
+                left_waiting += 1;
+                abandoned +=
+                    u32::from(matches!(reason, EndReason::Abandoned | EndReason::CallerGone));
+            }
+            // A transfer is a new offer only if it leads to a queue, and if the merge takes the side that has made it. One to
+            // a consulted queue's agent is none even for a placed call, because the consultation was.
+            let transfers = self.transfers.get(&contact.id).copied().unwrap_or(0);
+            offered_min += u32::from(transfers == 0 || !self.placed.contains(&contact.id));
+            offered_max += 1 + transfers;
+        }
+        let unrecorded_max =
+            self.queued_uncontested.intersection(&self.unqueued_alone).count() as u32;
+        offered_max += self.inherited.len() as u32 + unrecorded_max;
+        let mut seen = BTreeSet::new();
+        let ended_twice = ended.iter().map(|row| &row.contact.id).filter(|id| !seen.insert(**id));
+        let at_risk = self.consultations.values().chain(&self.unqueued_alone).chain(ended_twice);
+        let missed_max = at_risk.filter(|call| self.contested_of_old.contains(call)).count() as u32;
+        let left = sums.abandoned + sums.ended_waiting + sums.turned_away + sums.overflowed_out;
+        let left_min = left_waiting + sums.overflowed_in;
+        let rules = [
+            ("offered", sums.offered, sums.offered.clamp(offered_min, offered_max), missed_max),
+            ("abandoned", sums.abandoned, abandoned, 0),
+            ("having left a line", left, left.clamp(left_min, left_min + unrecorded_max), 0),
+            ("over", sums.handled + left, sums.offered + sums.overflowed_in, missed_max),
+            (
+                "answered",
+                sums.answered + sums.called_back,
+                sums.handled + sums.requeued,
+                missed_max,
+            ),
+        ];
+        let broken = rules.into_iter().filter(|(_, is, due, slack)| is.abs_diff(*due) > *slack);
+        broken
+            .map(|(what, is, due, _)| {
+                format!("I2: the figures count {is} as {what}, and not {due}: {sums:?}")
+            })
+            .collect()
+    }
+}
