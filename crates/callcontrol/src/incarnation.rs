@@ -44,6 +44,7 @@ impl CallControl {
             if let Some(pending) = leg.stage.pending()
                 && pending.cancelled == Cancelled::No
             {
+                self.core.note_unserved(leg.kind, &pending.request);
                 self.core.refuse_busy(now, pending.server_tx, "the life of this node ended");
             }
         }

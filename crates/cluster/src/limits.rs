@@ -298,6 +298,11 @@ pub const STORED_PER_COMMAND_MAX: usize = 32;
 
 const _: () = assert!(STORED_PER_COMMAND_MAX * (2 * STRETCHES_MAX * 8 + 200) <= COMMAND_BYTES_MAX);
 
+/// Quarters of an hour whose refused calls a node keeps apart until it can report them.
+/// At the limit: further calls count in the latest of them.
+pub const UNREPORTED_QUARTERS_MAX: usize = 1_000;
+const _: () = assert!(UNREPORTED_QUARTERS_MAX * 32 <= COMMAND_BYTES_MAX, "a report fits a command");
+
 /// A node that has been down for this long no longer counts as having its copies of recordings, in milliseconds.
 /// At the limit: other nodes make new copies.
 pub const COPIES_AWAITED_MS: u64 = 3_600_000;
@@ -328,6 +333,8 @@ pub const EMERGENCY_RETURN_MS: u64 = 3 * 3_600_000;
 pub const ALONE_AFTER_MS: u64 = 3_000;
 /// The same after its start, when the other nodes may be starting too.
 pub const ALONE_AFTER_START_MS: u64 = 10_000;
+/// For how long a standby is down before another node of its site takes its place, in milliseconds. A restart takes less.
+pub const SUCCESSION_AFTER_MS: u64 = 15_000;
 /// For how long the link must have been steady before a lone site merges, in milliseconds.
 /// It doubles each time that the site is cut off again soon.
 pub const STEADY_MS: u64 = 10_000;

@@ -23,7 +23,10 @@ use tandem_routing::{
 
 use crate::{
     access::{AllowedHost, Provider, Token, User, VersionAuthors, WebAddress, Webhook},
-    alone::{AwayAgent, Contest, EarlierBinding, Standby, Stint},
+    alone::{
+        AwayAgent, Contest, ContestOrigin, EarlierBinding, FormerStandby, HourBefore, Standby,
+        Stint,
+    },
     binding::{Binding, Credential},
     command::{Batch, BatchError, Command, EncodedOutcomes, Envelope, Outcome, Rejection},
     configuration::ConfigurationVersion,
@@ -33,7 +36,7 @@ use crate::{
     drill::{Drill, DrillSchedule, StepReport, TestCalls},
     emergency::EmergencyCall,
     feed::{Draft, FeedHead},
-    figures::{NumberInterval, OpenQuarter},
+    figures::{NumberInterval, OpenQuarter, refusals::RefusedCalls},
     history::{EndedContact, clock::FormerClock, erasure::Erasure, record::Passage},
     ids::{Epoch, GroupId, LegId, NodeId, PhoneId},
     index::Index,
@@ -198,6 +201,11 @@ machine_tables! {
             contests: Contest { alone: Merged, erasure: Passing, index: Plain, call: Some(Apart, Left, Told) },
             stint: Stint { alone: Local, erasure: NoCaller, index: Plain, call: None },
             earlier_bindings: EarlierBinding { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            /// A lone node keeps its tallies until it reaches the cluster.
+            refused_calls: RefusedCalls { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
+            former_standbys: FormerStandby { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            contest_origins: ContestOrigin { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            hours_before: HourBefore { alone: Local, erasure: NoCaller, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,
@@ -565,6 +573,7 @@ impl Machine {
     pub(crate) fn rebuild(&mut self) {
         self.index = self.index_of_tables();
         self.name_those_apart();
+        self.name_former_clocks();
     }
 
     /// True when the indexes are those that the rows give: a check for tests and simulation.

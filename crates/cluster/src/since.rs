@@ -8,9 +8,10 @@
 use tandem_routing::{
     command::DeclineCause,
     versions::{
-        ACCESS_SINCE, ALONE_SINCE, CONVERSATIONS_SINCE, DRILLS_SINCE, DUTY_SINCE, ENCRYPTION_SINCE,
-        FLOWS_SINCE, HISTORY_SINCE, LOOPS_SINCE, MESSAGES_SINCE, OUTGOING_SINCE, PHONES_SINCE,
-        PROMPTS_SINCE, REACH_SINCE, RECORDING_SINCE, TRUNKS_SINCE,
+        ACCESS_SINCE, ALONE_SINCE, CONVERSATIONS_SINCE, DRILLS_SINCE, DUTY_SINCE,
+        EARLIER_BINDINGS_SINCE, ENCRYPTION_SINCE, FLOWS_SINCE, HISTORY_SINCE, LOOPS_SINCE,
+        MESSAGES_SINCE, OUTGOING_SINCE, PHONES_SINCE, PROMPTS_SINCE, REACH_SINCE, RECORDING_SINCE,
+        REFUSALS_SINCE, SUCCESSION_SINCE, TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
     },
 };
 
@@ -98,6 +99,7 @@ impl Command {
                     ..
                 },
             ) => PHONES_SINCE,
+            Self::Phone(PhoneCommand::Lapse { .. }) => EARLIER_BINDINGS_SINCE,
             Self::Phone(PhoneCommand::Dialled {
                 code:
                     Code::FirstMessage
@@ -168,6 +170,7 @@ impl Command {
                 HistoryCommand::SetOutcome { .. }
                 | HistoryCommand::EraseCaller { .. }
                 | HistoryCommand::ReportErased(_) => HISTORY_SINCE,
+                HistoryCommand::ReportRefused(_) => REFUSALS_SINCE,
             },
             Self::Schedule(command) => match **command {
                 ScheduleCommand::Put { .. }
@@ -180,6 +183,8 @@ impl Command {
                 MergeCommand::Past { .. } | MergeCommand::Live { .. } | MergeCommand::Back(_) => {
                     ALONE_SINCE
                 }
+                MergeCommand::Register(_) => UNNOTICED_STINT_SINCE,
+                MergeCommand::Succeed => SUCCESSION_SINCE,
             },
             Self::Outgoing(command) => match **command {
                 OutgoingCommand::Call { .. }

@@ -132,6 +132,7 @@ impl Meter {
                     self.observed.traces.step(spec.leg, || What::session(&request.relay.id, spec));
                 }
             }
+            Output::Note(Note::CallerUnserved) => self.observed.refusals.lock().count(),
             Output::Note(note) => {
                 Self::count(note, control);
                 if let Some((leg, what)) = What::of_note(note) {

@@ -170,6 +170,7 @@ fn log(note: &Note) {
         }
         Note::LegOver { leg } => tracing::debug!(%leg, "a leg is over"),
         Note::CallRefused { .. }
+        | Note::CallerUnserved
         | Note::RegisterRefused { .. }
         | Note::OverRate { .. }
         | Note::Malformed { .. }

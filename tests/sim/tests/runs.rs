@@ -144,7 +144,17 @@ fn seeds_with_all_features() {
 #[test]
 fn seeds_that_found_faults() {
     let (ghost_of_a_flow, keys_after_a_refusal, help_in_a_merge) = (792, 956, 1_755);
-    for seed in [ghost_of_a_flow, keys_after_a_refusal, help_in_a_merge] {
+    let (consultation_in_a_merge, queued_by_both, offered_twice, tone_in_a_prompt) =
+        (45, 113, 231, 448);
+    for seed in [
+        ghost_of_a_flow,
+        keys_after_a_refusal,
+        help_in_a_merge,
+        consultation_in_a_merge,
+        queued_by_both,
+        offered_twice,
+        tone_in_a_prompt,
+    ] {
         play(swarm::FIRST_SEED + seed, 1);
     }
 }

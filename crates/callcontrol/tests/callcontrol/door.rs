@@ -152,6 +152,8 @@ fn one_status_for_each_reason() {
                 if (*with, *from) == (status, carol) && !why.is_empty())
         });
         assert_eq!(told, usize::from(status != 200), "{what}");
+        let counted = world.noted(1, |note| matches!(note, Note::CallerUnserved));
+        assert_eq!(counted, usize::from(status == 503), "{what}");
         if status == 200 {
             world.ua("carol").hang_up();
         }

@@ -38,6 +38,9 @@ impl Machine {
             Command::Queue(tandem_routing::command::Command::CallBack { contact, to }) => {
                 self.promise_callback(*contact, to.clone(), events)
             }
+            Command::Queue(tandem_routing::command::Command::SetWall { utc }) => {
+                self.set_clock(envelope, *utc, events)
+            }
             Command::Queue(command) => self.run_queue(command, events),
             Command::AdmitCall(call) => self.admit_call(proposer, call, envelope.age, events),
             Command::LegRinging(fact) => self.leg_ringing(proposer, fact),
@@ -45,7 +48,12 @@ impl Machine {
             Command::LegFailed(fact) => self.leg_failed(proposer, fact, events),
             Command::LegReport(fact) => self.leg_report(proposer, fact),
             Command::LegConfirmed(fact) => self.leg_confirmed(proposer, fact, events),
-            Command::LegEnded(fact) => self.leg_ended(proposer, fact, events),
+            Command::LegEnded(fact) => {
+                let contact = self.owned(proposer, fact)?.contact;
+                let reply = self.leg_ended(proposer, fact, events)?;
+                self.backdate_end_of_recording(contact, envelope.age);
+                Ok(reply)
+            }
             Command::PutBinding(put) => self.put_binding(put, events),
             Command::RemoveBinding { tenant, phone, contact_uri } => {
                 self.unbind(*tenant, *phone, contact_uri, events)

@@ -268,7 +268,9 @@ impl Machine {
                 HistoryCommand::EraseCaller { tenant, .. } => {
                     (*tenant, named("erasure", self.queue.counters().ordinal.0, []))
                 }
-                HistoryCommand::ReportErased(_) => return (TenantId::CLUSTER, Vec::new()),
+                HistoryCommand::ReportErased(_) | HistoryCommand::ReportRefused(_) => {
+                    return (TenantId::CLUSTER, Vec::new());
+                }
             },
             Command::Schedule(command) => (
                 TenantId::CLUSTER,

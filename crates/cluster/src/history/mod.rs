@@ -19,6 +19,7 @@ use tandem_routing::{
 use self::{outcome::Outcome, record::Record};
 use crate::{
     command::{self, Reply},
+    figures::refusals::Tally,
     ids::{GroupId, NodeId, Ordinal, TenantId},
     machine::{Machine, history_key},
 };
@@ -38,6 +39,8 @@ pub enum HistoryCommand {
     EraseCaller { tenant: TenantId, spellings: Vec<CallerNumber> },
     /// The proposer's history no longer has what this erasure is about.
     ReportErased(Ordinal),
+    /// All tallies of refused calls that the proposer does not know to be counted.
+    ReportRefused(Vec<Tally>),
 }
 
 impl Machine {
@@ -52,6 +55,7 @@ impl Machine {
                 self.erase_caller(*tenant, spellings)?
             }
             HistoryCommand::ReportErased(erasure) => self.report_erased(proposer, *erasure),
+            HistoryCommand::ReportRefused(report) => self.report_refused(proposer, report),
         }
         Ok(Reply::Done)
     }

@@ -123,6 +123,10 @@ impl Leader {
             return due;
         }
         due.extend(clock_change(clocks, machine));
+        if matches!(due[..], [Due::ClockJump { .. }]) && can_raise_version(machine) {
+            // Under an older version, the jump would leave the quarter of the statistics open.
+            return vec![Due::MachineVersion];
+        }
         if self.is_settled(clocks.now) {
             due.extend(machine.due_at(clocks.time));
             due.extend(can_raise_version(machine).then_some(Due::MachineVersion));

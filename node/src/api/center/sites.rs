@@ -54,6 +54,7 @@ impl Sites for Api {
             OrderError::NotBegun => Status::unavailable(error.to_string()),
             OrderError::NotUpgraded
             | OrderError::NoStandby(_)
+            | OrderError::Superseded(_)
             | OrderError::OtherNode { .. }
             | OrderError::MajorityAnswers(_) => Status::failed_precondition(error.to_string()),
         })?;

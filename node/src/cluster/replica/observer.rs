@@ -9,15 +9,16 @@ use std::{
 
 use parking_lot::Mutex;
 use tandem_cluster::{
+    figures::refusals::{Tallies, TallyId},
     ids::{Epoch, LegId, NodeId},
     machine::Effect,
 };
 use tandem_raft_store::{ApplyObserver, LogId};
-use tandem_routing::{command::Event, digest::Digest, entity::EndReason};
+use tandem_routing::{command::Event, digest::Digest, entity::EndReason, time::UtcMillis};
 use tokio::sync::{Notify, watch};
 
 use super::machine::Notice;
-use crate::{metrics::BUGS, trace::Traces};
+use crate::{entropy::random_u64, metrics::BUGS, trace::Traces};
 
 /// Legs that changed since they were last taken.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
@@ -37,6 +38,21 @@ pub(crate) struct Tally {
     pub(crate) ended: BTreeMap<EndReason, u64>,
 }
 
+/// The callers whom this node has answered with 503. `node/src/refusals.rs` reports them.
+#[derive(Debug)]
+pub(crate) struct Refusals {
+    pub(crate) tallies: Tallies,
+    /// How far this machine's clock is ahead of the cluster's.
+    pub(crate) clock_ahead_ms: i64,
+}
+
+impl Refusals {
+    pub(crate) fn count(&mut self) {
+        let now_ms = jiff::Timestamp::now().as_millisecond() - self.clock_ahead_ms;
+        self.tallies.count(UtcMillis(now_ms.try_into().unwrap_or_default()));
+    }
+}
+
 /// What was observed, for the tasks that act on it.
 #[derive(Debug)]
 pub struct Observed {
@@ -53,6 +69,7 @@ pub struct Observed {
     /// Entries applied so far; wakes the leader's duties.
     pub applied: watch::Sender<u64>,
     pub(crate) tally: Mutex<Tally>,
+    pub(crate) refusals: Mutex<Refusals>,
     pub(crate) traces: Traces,
 }
 
@@ -72,6 +89,10 @@ impl Observed {
                 offers: 0,
                 last_offer: Instant::now(),
                 ended: BTreeMap::new(),
+            }),
+            refusals: Mutex::new(Refusals {
+                tallies: Tallies::new(TallyId(random_u64())),
+                clock_ahead_ms: 0,
             }),
             traces,
         }

@@ -258,7 +258,8 @@ impl Peer for PeerService {
         let takes_calls::Answer { takes, why } =
             takes_calls::own(&core, self.membership.config()).await;
         let takes = takes == takes_calls::Takes::Yes;
-        Ok(Response::new(wire::TakesCallsReply { takes, why: why.into_owned() }))
+        let standing = Some(takes_calls::standing(&core));
+        Ok(Response::new(wire::TakesCallsReply { takes, why: why.into_owned(), standing }))
     }
 
     async fn links(&self, request: Request<LinksRequest>) -> Result<Response<LinksReply>, Status> {

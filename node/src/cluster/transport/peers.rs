@@ -44,6 +44,8 @@ pub enum Purpose {
     Sounds,
     /// What nodes ask each other for drills. No drill cuts these.
     Drill,
+    /// The same with relays.
+    DrillRelay,
     /// The pieces of recordings at relays.
     Captures,
     /// Other nodes' files of recordings and voicemail.
@@ -96,13 +98,18 @@ impl Peers {
         }
         let role = if matches!(
             purpose,
-            Purpose::Relay | Purpose::Sessions | Purpose::Sounds | Purpose::Captures
+            Purpose::Relay
+                | Purpose::Sessions
+                | Purpose::Sounds
+                | Purpose::Captures
+                | Purpose::DrillRelay
         ) {
             Role::Relay
         } else {
             Role::Node
         };
-        let cut = if purpose == Purpose::Drill { Cut::default() } else { self.cut.clone() };
+        let is_for_drills = matches!(purpose, Purpose::Drill | Purpose::DrillRelay);
+        let cut = if is_for_drills { Cut::default() } else { self.cut.clone() };
         // Slow listeners to recordings must not use up the window of the whole connection.
         let window_bytes =
             if purpose == Purpose::Recordings { 256 * 1024 } else { 8 * 1024 * 1024 };

@@ -340,9 +340,12 @@ impl World {
         let known = running.registering.clone();
         let row = running.replica.machine.nodes().get(&NodeId(node));
         let last = row.map_or(Epoch(0), |row| row.epoch).max(running.last_life);
-        let command = known.unwrap_or_else(|| self.log.registration(node, last));
+        let mut command = known.unwrap_or_else(|| self.log.registration(node, last));
         if let Some(running) = self.node_mut(node).process.as_mut() {
             running.registering = Some(command.clone());
+            if let (Some(_), Some(register)) = (&running.lone, command.registration()) {
+                command = running.replica.machine.registration_alone(register.clone());
+            }
         }
         self.wait_for(node, process, Asker::Shell, Log::first(node, command), 2_000);
         self.at(2_100, Ev::Register { node, process });

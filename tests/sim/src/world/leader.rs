@@ -315,8 +315,8 @@ impl World {
 
 /// Names a proposal by its envelope. Registrations have no sequence, and a node never takes the reply to one for another's.
 pub(super) fn key_of(envelope: &Envelope) -> ProposalKey {
-    match &envelope.command {
-        Command::RegisterNode(node) => (envelope.epoch, node.boot.0 as u64),
-        _ => (envelope.epoch, envelope.sequence),
+    match envelope.command.registration() {
+        Some(node) => (envelope.epoch, node.boot.0 as u64),
+        None => (envelope.epoch, envelope.sequence),
     }
 }
