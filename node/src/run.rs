@@ -10,7 +10,7 @@ use std::{
 
 use socket2::SockRef;
 use tandem_callcontrol::settings::{Network, Rates, Settings, Trunk};
-use tandem_cluster::{leg::Endpoint, node::RelayRecord, seal::ClusterKey};
+use tandem_cluster::{calls::leg::Endpoint, node::RelayRecord, seal::ClusterKey};
 use tandem_common::{
     identity::Role,
     tls::{Callers, Credentials, FileError},

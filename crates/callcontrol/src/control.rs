@@ -7,9 +7,9 @@
 use std::{collections::BTreeMap, time::Instant};
 
 use tandem_cluster::{
+    calls::leg::{Control, LegPhase, LegRole},
     command::{LegEnd, Outcome},
     ids::LegId,
-    leg::{Control, LegPhase, LegRole},
     view::{Goal, LegView},
 };
 use tandem_routing::name::Name;

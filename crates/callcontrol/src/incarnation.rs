@@ -4,9 +4,9 @@
 use std::time::Instant;
 
 use tandem_cluster::{
+    calls::leg::Owner,
     command::{Command, Outcome, Reply},
     ids::{Epoch, LegId, Ordinal},
-    leg::Owner,
 };
 use tandem_sip::transaction::Gate;
 

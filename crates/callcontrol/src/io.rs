@@ -17,17 +17,19 @@ use std::{
 };
 
 use tandem_cluster::{
-    binding::{Binding, Credential, PhoneTarget},
+    calls::{
+        binding::{Binding, Credential, PhoneTarget},
+        leg::{Codec, EndingFrom, Endpoint, LegPhase, MediaDirection, StreamOrigin},
+        phone::pin_context,
+    },
     command::{Command, Outcome},
-    emergency::EmergencyCall,
     ids::{AgentId, ContactId, Epoch, LegEpoch, LegId, NodeId, PhoneId, TenantId},
-    leg::{Codec, EndingFrom, Endpoint, LegPhase, MediaDirection, StreamOrigin},
     machine::Machine,
     node::{Duty, RelayRecord},
-    phone::pin_context,
-    playing::Question,
+    outgoing::emergency::EmergencyCall,
     seal::Sealed,
     view::LegView,
+    visits::playing::Question,
 };
 use tandem_flow::play::{Audio, Play};
 use tandem_routing::{
@@ -402,7 +404,7 @@ pub struct SessionSpec {
 /// Who gets a leg's audio in one direction only.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct OversightSpec {
-    pub capture: Option<tandem_cluster::oversight::Capture>,
+    pub capture: Option<tandem_cluster::recording::monitoring::Capture>,
     /// They get the mix of what the peer says and hears.
     pub listeners: Vec<Peer>,
     /// The parties among the source's that must not hear this leg.

@@ -37,5 +37,5 @@ mod unowned;
 
 pub use control::CallControl;
 pub use registrar::credential_secret;
-pub use tandem_cluster::binding::credential_context;
+pub use tandem_cluster::calls::binding::credential_context;
 pub use unowned::leg_named_in;

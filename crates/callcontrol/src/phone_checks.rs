@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use tandem_cluster::{binding::PhoneTarget, command::Command, ids::AgentId};
+use tandem_cluster::{calls::binding::PhoneTarget, command::Command, ids::AgentId};
 use tandem_sip::{
     message::{CallId, Method, NameAddr, Request, Response, Uri},
     transaction::{ClientTx, Hop},

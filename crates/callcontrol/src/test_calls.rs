@@ -1,6 +1,6 @@
 //! How a node knows a test call, which comes from another node's host and through no trunk.
 
-use tandem_cluster::{drill::TEST_NUMBERS, seal::ClusterKey};
+use tandem_cluster::{drills::TEST_NUMBERS, seal::ClusterKey};
 use tandem_routing::name::Name;
 use tandem_sip::{
     message::{HeaderName, Request},

@@ -10,13 +10,13 @@ use tandem_routing::{
 
 use crate::{
     access::AccessCommand,
+    calls::phone::PhoneCommand,
     command::{Command, Outcome},
     ids::{Epoch, GroupId, NodeId},
     limits::{
         BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, BATCH_HEAD_BYTES_MAX, COMMAND_BYTES_MAX,
         CONFIGURATION_BYTES_MAX, ENVELOPE_BYTES_MAX, GROUP_BYTES_MAX, IDEMPOTENCY_KEY_LEN_MAX,
     },
-    phone::PhoneCommand,
     seal::Sealed,
 };
 

@@ -21,27 +21,28 @@ pub use crate::rejection::Rejection;
 use crate::{
     access::{AccessCommand, Attributed},
     alone::MergeCommand,
-    binding::PhoneTarget,
+    calls::{
+        binding::PhoneTarget,
+        conversation::{AgentRequest, PhoneAsks, Refusal, ReturnReport, SecondCall},
+        leg::{DialogRecord, Endpoint, MediaRecord},
+        passed::Passes,
+        phone::PhoneCommand,
+        trunk::{AdmitTrunkCall, Dials, Health, Registration},
+    },
     configuration::ApplyConfiguration,
-    conversation::{AgentRequest, PhoneAsks, Refusal, ReturnReport, SecondCall},
-    drill::{DrillCommand, DrillId},
+    drills::{DrillCommand, DrillId},
     history::HistoryCommand,
     ids::{
         AgentId, BootId, ClusterId, ContactId, DiskId, Epoch, LegEpoch, LegId, NodeId, OfferNumber,
         PhoneId, TenantId,
     },
-    leg::{DialogRecord, Endpoint, MediaRecord},
     node::{RelayRecord, SipEndpoint},
     outgoing::OutgoingCommand,
-    oversight::SupervisorRequest,
-    passed::Passes,
-    phone::PhoneCommand,
     prompt::PromptCommand,
-    recording::RecordingCommand,
+    recording::{RecordingCommand, monitoring::SupervisorRequest},
     schedule::ScheduleCommand,
     seal::Sealed,
-    trunk::{AdmitTrunkCall, Dials, Health, Registration},
-    visit::VisitReport,
+    visits::VisitReport,
 };
 
 /// What can be done to the replicated machine.
@@ -142,7 +143,7 @@ pub enum Command {
     PassHeaders(LegFact<Passes>),
     /// What the proposer has found out about a trunk.
     ReportTrunk { trunk: Name, health: Health, registration: Registration },
-    /// Stores a trunk's password, sealed for [`crate::trunk::password_context`].
+    /// Stores a trunk's password, sealed for [`crate::calls::trunk::password_context`].
     PutTrunkPassword { trunk: Name, sealed: Sealed },
     /// How the return of a caller to their carrier goes.
     LegReturns(LegFact<ReturnReport>),
@@ -412,7 +413,7 @@ pub enum Reply {
         contact: ContactId,
     },
     /// The voicemail that an agent's phone is to play.
-    Message(Box<crate::phone::SpokenMessage>),
+    Message(Box<crate::calls::phone::SpokenMessage>),
     /// The secret that a webhook has from now on.
     Secret(Sealed),
     DrillBegun(DrillId),

@@ -15,12 +15,14 @@
 //! the phone itself holds or resumes that call.
 
 use crate::{
-    apply::visits::aside::Aside,
-    conversation::{Party, Purpose, Stage, ThirdParty},
+    calls::{
+        conversation::{Party, Purpose, Stage, ThirdParty},
+        leg::{Leg, LegPhase, LegRole, MediaDirection},
+    },
     ids::{ContactId, LegId},
-    leg::{Leg, LegPhase, LegRole, MediaDirection},
     machine::Machine,
     view::{Bridge, Goal},
+    visits::aside::Aside,
 };
 
 impl Machine {

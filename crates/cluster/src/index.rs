@@ -12,20 +12,21 @@ use tandem_routing::{
 
 use crate::{
     access::{Author, Token, TokenDigest},
-    binding::Binding,
-    conversation::{Conversation, Party, Stage},
+    calls::{
+        binding::Binding,
+        conversation::{Conversation, Party, Stage},
+        leg::{Control, Leg, LegPhase, LegRole, Owner, Transport},
+        phone::Seat,
+        trunk::TrunkLeg,
+    },
     declared::{Indexed, Indexing, IndexingRows},
     ids::{AgentId, ContactId, LegId, NodeId, OfferNumber, PhoneId, TenantId},
-    leg::{Control, Leg, LegPhase, LegRole, Owner, Transport},
     limits::AUDIO_BYTES_PER_S,
     node::{IdempotencyRow, Node},
     outgoing::InternalLeg,
-    oversight::Oversight,
-    phone::Seat,
     prompt::Sound,
-    recording::StoredMessage,
-    trunk::TrunkLeg,
-    visit::{Announcement, RecordedPart, Visit},
+    recording::monitoring::Oversight,
+    visits::{Announcement, RecordedPart, StoredMessage, Visit},
 };
 
 /// What runs out.

@@ -27,32 +27,38 @@ use crate::{
         AwayAgent, Contest, ContestOrigin, EarlierBinding, FormerStandby, HourBefore, Standby,
         Stint,
     },
-    binding::{Binding, Credential},
+    calls::{
+        binding::{Binding, Credential},
+        conversation::Conversation,
+        leg::Leg,
+        passed::Passed,
+        phone::{Pin, Seat},
+        trunk::{TrunkLeg, TrunkPassword, TrunkReport},
+    },
     command::{Batch, BatchError, Command, EncodedOutcomes, Envelope, Outcome, Rejection},
     configuration::ConfigurationVersion,
-    conversation::Conversation,
     conversion::Conversion,
     declared::machine_tables,
-    drill::{Drill, DrillSchedule, StepReport, TestCalls},
-    emergency::EmergencyCall,
+    drills::{Drill, DrillSchedule, StepReport, TestCalls},
     feed::{Draft, FeedHead},
     figures::{NumberInterval, OpenQuarter, refusals::RefusedCalls},
     history::{EndedContact, clock::FormerClock, erasure::Erasure, record::Passage},
     ids::{Epoch, GroupId, LegId, NodeId, PhoneId},
     index::Index,
-    leg::Leg,
     limits::{DIGEST_EVERY, TAKEOVER_WORK_MAX},
     node::{Checkpoint, Duty, Header, IdempotencyRow, Node, OutboundTrunk, ReplyRow, Window},
     once::Admission,
-    outgoing::{InternalLeg, Outgoing, OutgoingInterval, OutsideLeg, Promise, Usage},
-    oversight::{Observer, Oversight},
-    passed::Passed,
-    phone::{Pin, Seat},
+    outgoing::{
+        InternalLeg, Outgoing, OutgoingInterval, OutsideLeg, Promise, Usage,
+        emergency::EmergencyCall,
+    },
     prompt::{Part, Prompt, Sound},
-    recording::{RecordedDay, Recording, StoredMessage, UnfitStore},
+    recording::{
+        RecordedDay, Recording, UnfitStore,
+        monitoring::{Observer, Oversight},
+    },
     schedule::Schedule,
-    trunk::{TrunkLeg, TrunkPassword, TrunkReport},
-    visit::{Announcement, RecordedPart, Visit, VisitInterval},
+    visits::{Announcement, RecordedPart, StoredMessage, Visit, VisitInterval},
 };
 
 pub use tandem_routing::versions::MACHINE_VERSION;
@@ -353,7 +359,7 @@ impl Machine {
     }
 
     /// Legs that this owner has, in id order.
-    pub fn legs_owned_by(&self, owner: crate::leg::Owner) -> impl Iterator<Item = &Leg> {
+    pub fn legs_owned_by(&self, owner: crate::calls::leg::Owner) -> impl Iterator<Item = &Leg> {
         let ids = self.index.legs_by_owner.get(&owner);
         ids.into_iter().flatten().filter_map(|(_, id)| self.legs.get(id))
     }

@@ -15,9 +15,9 @@ use tandem_routing::{
 };
 
 use crate::{
+    calls::leg::{Endpoint, Transport},
     command::EncodedOutcomes,
     ids::{BootId, ClusterId, DiskId, Epoch, NodeId, SiteId, TenantId},
-    leg::{Endpoint, Transport},
 };
 
 /// Facts about the cluster as a whole: one row.

@@ -11,9 +11,9 @@ use tandem_routing::{
 
 use crate::{
     access::Token,
+    calls::leg::EndCause,
     command::{AdmitNode, Rejection},
     ids::{ClusterId, ContactId, DiskId, LegId},
-    leg::EndCause,
     machine::Machine,
     node::{Header, NodeState, Verdict},
 };

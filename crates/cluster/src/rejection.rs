@@ -5,8 +5,8 @@ use tandem_routing::{command::Rejection as QueueRejection, name::Name};
 
 use crate::{
     access::AccessRejection,
-    conversation::Refusal,
-    drill::DrillRejection,
+    calls::conversation::Refusal,
+    drills::DrillRejection,
     ids::{ClusterId, DiskId, Epoch, LegEpoch, LegId, NodeId},
     limits::{IDEMPOTENCY_MS, WINDOW_MAX},
     prompt::PromptRejection,

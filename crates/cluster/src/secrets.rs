@@ -10,13 +10,15 @@ use tandem_routing::{
 
 use crate::{
     access::{AllowedHost, Provider, SecretKind, User, Webhook},
-    binding::{Credential, credential_context},
+    calls::{
+        binding::{Credential, credential_context},
+        phone::{Pin, pin_context},
+        trunk::{TrunkPassword, password_context},
+    },
     command::{Outcome, Rejection, Reply},
     ids::TenantId,
     machine::Machine,
-    phone::{Pin, pin_context},
     seal::Sealed,
-    trunk::{TrunkPassword, password_context},
 };
 
 /// Secrets that one command seals anew. The largest has a few kilobytes.

@@ -10,11 +10,13 @@ use tandem_routing::{
 };
 
 use crate::{
+    calls::{
+        leg::{DialogStage, End, Leg, LegPhase, LegRole},
+        passed::PassedHeader,
+        trunk::TrunkLeg,
+    },
     ids::{AgentId, ContactId, PhoneId},
-    leg::{DialogStage, End, Leg, LegPhase, LegRole},
     machine::Machine,
-    passed::PassedHeader,
-    trunk::TrunkLeg,
     view::Bridge,
 };
 

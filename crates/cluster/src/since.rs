@@ -18,20 +18,24 @@ use tandem_routing::{
 use crate::{
     access::AccessCommand,
     alone::MergeCommand,
+    calls::{
+        conversation::{AgentRequest, RequestId, ReturnNews, Target},
+        leg::{DialogRecord, Protection, Transport},
+        passed::{PassedHeader, PassedName},
+        phone::{Code, PhoneCommand},
+        trunk::{Health, Registration},
+    },
     command::{Command, DutySpec, Evidence, LegEnd, Rejection},
-    conversation::{AgentRequest, RequestId, ReturnNews, Target},
-    drill::{DrillCommand, Kind, Step},
+    drills::{DrillCommand, Kind, Step},
     history::HistoryCommand,
-    leg::{DialogRecord, Protection, Transport},
     outgoing::OutgoingCommand,
-    oversight::{Mode, SupervisorRequest},
-    passed::{PassedHeader, PassedName},
-    phone::{Code, PhoneCommand},
     prompt::{Languages, PromptCommand},
-    recording::{RecordingCommand, Unfit},
+    recording::{
+        RecordingCommand, Unfit,
+        monitoring::{Mode, SupervisorRequest},
+    },
     schedule::ScheduleCommand,
-    trunk::{Health, Registration},
-    visit::VisitEvent,
+    visits::VisitEvent,
 };
 
 impl Command {

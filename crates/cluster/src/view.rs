@@ -9,20 +9,21 @@ use tandem_routing::{entity::Contact, name::Name, time::Millis};
 
 use crate::{
     alone::Contested,
-    binding::PhoneTarget,
-    conversation::{LastRequests, Return},
-    ids::{LegId, NodeId, OfferNumber},
-    leg::{
-        Codec, Control, EndCause, EndingFrom, Endpoint, Invitation, Leg, LegPhase, LegRole,
-        MediaRecord, Transport,
+    calls::{
+        binding::PhoneTarget,
+        conversation::{LastRequests, Return},
+        leg::{
+            Codec, Control, EndCause, EndingFrom, Endpoint, Invitation, Leg, LegPhase, LegRole,
+            MediaRecord, Transport,
+        },
+        reach::Home,
     },
+    ids::{LegId, NodeId, OfferNumber},
     machine::Machine,
     node::RelayRecord,
-    oversight::OversightView,
-    playing::VisitView,
-    reach::Home,
+    recording::monitoring::OversightView,
     signalling::SipView,
-    visit::VisitState,
+    visits::{VisitState, playing::VisitView},
 };
 
 /// A leg and what should be.

@@ -5,9 +5,9 @@ use std::time::Duration;
 use tandem_cluster::{
     access::{AccessCommand, AccessRejection},
     audit::{Note, Thing, Verdict},
+    calls::conversation::Refusal,
     command::{Command, Outcome, Rejection, Reply},
-    conversation::Refusal,
-    drill::DrillRejection,
+    drills::DrillRejection,
     ids::TenantId,
     limits::IDEMPOTENCY_KEY_LEN_MAX,
     prompt::PromptRejection,

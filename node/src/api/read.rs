@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use tandem_cluster::{
+    calls::leg::{Codec, Control, LegPhase, LegRole},
     history::EndedContact,
     ids::ContactId,
-    leg::{Codec, Control, LegPhase, LegRole},
     machine::Machine,
 };
 use tandem_proto::api::v1 as api;
@@ -324,7 +324,7 @@ impl View<'_> {
     }
 
     fn legs(&self, contact: ContactId) -> Vec<api::Leg> {
-        let leg = |leg: &tandem_cluster::leg::Leg| {
+        let leg = |leg: &tandem_cluster::calls::leg::Leg| {
             let (media, dialog) = (leg.media(), leg.dialog());
             api::Leg {
                 id: leg.id.to_string(),

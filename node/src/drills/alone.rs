@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, ops::ControlFlow};
 use anyhow::{Context, Result};
 use tandem_cluster::{
     alone::lane,
-    drill::{DRILL_LINES, Kind, Step},
+    drills::{DRILL_LINES, Kind, Step},
     history::EndedContact,
     ids::{ContactId, NodeId, Ordinal, SiteId, TenantId},
     limits::{CUT_SOON_MS, STEADY_MS, STEADY_MS_MAX},

@@ -1,9 +1,9 @@
 //! What shows that a fault has happened, and that it is over. Without that, a drill cannot pass.
 
 use tandem_cluster::{
-    drill::{Cast, Kind, Step},
+    calls::leg::Owner,
+    drills::{Cast, Kind, Step},
     ids::NodeId,
-    leg::Owner,
 };
 use tandem_routing::entity::SiteState;
 

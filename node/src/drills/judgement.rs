@@ -1,7 +1,7 @@
 //! Puts what a step has measured beside its targets.
 
 use anyhow::Result;
-use tandem_cluster::drill::{Course, Step, Verdict};
+use tandem_cluster::drills::{Course, Step, Verdict};
 use tandem_drill::traffic::Measured;
 
 use super::{alone::Standbys, callers::Figures, minutes::Minutes, words};

@@ -16,7 +16,7 @@ use nix::{
     time::ClockId,
 };
 use serde::{Deserialize, Serialize};
-use tandem_cluster::drill::{Act, FaultOrder, LocalFault, Part, Window};
+use tandem_cluster::drills::{Act, FaultOrder, LocalFault, Part, Window};
 use tandem_proto::relay::v1 as wire;
 use tokio::{
     signal::unix::{SignalKind, signal},

@@ -3,7 +3,7 @@
 use anyhow::Result;
 use tandem_cluster::{
     access::Proof,
-    drill::{Drill, DrillCommand, StepId, Verdict},
+    drills::{Drill, DrillCommand, StepId, Verdict},
     ids::NodeId,
     limits::STEP_REPORT_BYTES_MAX,
     node::Node,

@@ -1,4 +1,4 @@
-//! A node's part in drills and test calls. The log decides what is to happen (`crates/cluster/src/drill/`), and the phones
+//! A node's part in drills and test calls. The log decides what is to happen (`crates/cluster/src/drills/`), and the phones
 //! and checkers are in `drill/`.
 
 pub(crate) mod alone;

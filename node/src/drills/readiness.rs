@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use tandem_cluster::{
-    drill::{Cast, Kind, Step},
+    calls::trunk::Health,
+    drills::{Cast, Kind, Step},
     ids::{NodeId, SiteId, TenantId},
     node::Node,
-    trunk::Health,
 };
 use tandem_proto::{api::v1::ReadinessCheck, cluster::v1::InspectReply};
 use tandem_routing::{

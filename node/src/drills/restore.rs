@@ -9,7 +9,7 @@ use std::{
 
 use anyhow::{Context, Result, anyhow, bail};
 use tandem_cluster::{
-    drill::{Step, Verdict},
+    drills::{Step, Verdict},
     ids::TenantId,
     refounding::Calls,
 };

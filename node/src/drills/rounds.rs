@@ -12,9 +12,10 @@ use tandem_callcontrol::{
     test_calls::{PROOF_HEADER, secret_of},
 };
 use tandem_cluster::{
-    drill::{self, Carrier, DrillCommand, TEST_NUMBERS},
+    calls::leg::Transport,
+    drills,
+    drills::{Carrier, DrillCommand, TEST_NUMBERS},
     ids::{NodeId, TenantId},
-    leg::Transport,
     node::Node,
     seal,
 };
@@ -141,7 +142,7 @@ impl Drills {
             ))
         };
         let line = |line: &Line| {
-            anyhow::Ok(drill::Line {
+            anyhow::Ok(drills::Line {
                 name: line.name.parse()?,
                 agents: line.agents.iter().map(agent).collect::<Result<_>>()?,
             })

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result};
 use tandem_cluster::{
-    drill::{
+    drills::{
         Cast, Check, Course, DRILL_LINES, DrillCommand, Kind, Minute, Phase, RunOrder, Runner,
         Sight, Step, StepId, Verdict,
     },

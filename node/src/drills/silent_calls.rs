@@ -13,8 +13,8 @@ use std::{
 use futures_util::{StreamExt, future::join_all, stream};
 use parking_lot::Mutex;
 use tandem_cluster::{
+    calls::leg::{Control, LegPhase},
     ids::{ContactId, LegId, TenantId},
-    leg::{Control, LegPhase},
 };
 use tandem_proto::relay::v1::{LegRef, SessionStatisticsRequest};
 use tokio::time::{sleep, timeout};

@@ -8,7 +8,7 @@ use std::{
 use anyhow::Result;
 use tandem_cluster::{
     access::Proof,
-    drill::{DrillCommand, Verdict},
+    drills::{DrillCommand, Verdict},
 };
 
 use super::{Drills, alone::LATELY, attributed, minutes::Minutes, propose};

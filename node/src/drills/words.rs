@@ -1,7 +1,7 @@
 //! What each drill does, what real callers may notice of it, and what it leaves untested.
 
 use tandem_cluster::{
-    drill::{Kind, Step},
+    drills::{Kind, Step},
     node::Node,
 };
 

@@ -27,8 +27,8 @@ use serde_json::{Value, json};
 use tandem_callcontrol::io::Secrets;
 use tandem_cluster::{
     access::{AllowedHost, SecretKind},
-    playing::Question,
     seal::{self, ClusterKey, SealError},
+    visits::playing::Question,
 };
 use tandem_flow::{trail::Personal, walk::Answer};
 use tokio::sync::{AcquireError, OwnedSemaphorePermit, Semaphore, SemaphorePermit};

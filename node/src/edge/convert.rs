@@ -7,8 +7,8 @@ use tandem_callcontrol::io::{
     MediaEvent, MediaReply, Peer, SessionSpec, SignalledKey, Source, SrtpKeys, Tone,
 };
 use tandem_cluster::{
+    calls::leg::{Codec, Endpoint, MediaDirection},
     ids::{GroupId, LegEpoch, LegId, Ordinal},
-    leg::{Codec, Endpoint, MediaDirection},
 };
 use tandem_flow::play::{Audio, Piece, Play, SoundId, Start, Then};
 use tandem_proto::relay::v1 as wire;
@@ -271,7 +271,7 @@ pub(super) fn event(event: wire::RelayEvent) -> Option<(LegId, LegEpoch, MediaEv
 
 #[cfg(test)]
 pub(super) mod tests {
-    use tandem_cluster::leg::StreamOrigin;
+    use tandem_cluster::calls::leg::StreamOrigin;
 
     use super::*;
 

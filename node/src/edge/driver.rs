@@ -17,12 +17,11 @@ use tandem_callcontrol::{
     settings::Settings,
 };
 use tandem_cluster::{
-    binding::PhoneTarget,
+    calls::{binding::PhoneTarget, leg::Owner},
     command::Command,
-    emergency::EmergencyCall,
     ids::{LegId, PhoneId},
-    leg::Owner,
     machine::Machine,
+    outgoing::emergency::EmergencyCall,
 };
 use tandem_routing::{entity::SiteState, name::Name};
 use tandem_sip::{

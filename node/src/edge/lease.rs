@@ -36,8 +36,8 @@ mod tests {
         settings::Settings,
     };
     use tandem_cluster::{
+        calls::leg::Endpoint,
         ids::{Epoch, LegId, NodeId},
-        leg::Endpoint,
         node::RelayRecord,
         seal::ClusterKey,
     };

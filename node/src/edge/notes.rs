@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Instant};
 
 use tandem_callcontrol::io::Note;
-use tandem_cluster::{ids::LegId, leg::Endpoint};
+use tandem_cluster::{calls::leg::Endpoint, ids::LegId};
 use tandem_common::journal;
 use tandem_routing::name::Name;
 

@@ -12,8 +12,8 @@ use tandem_callcontrol::io::{
     Input, MediaOperation, MediaReply, MediaRequest, SessionSpec, Ticket,
 };
 use tandem_cluster::{
+    calls::leg::Endpoint,
     ids::{ContactId, LegEpoch, LegId, NodeId},
-    leg::Endpoint,
     node::Node,
 };
 use tandem_flow::play::SoundId;

@@ -14,8 +14,8 @@ use std::{
 };
 
 use tandem_cluster::{
+    calls::leg::Endpoint,
     ids::{ContactId, NodeId, Ordinal},
-    leg::Endpoint,
     machine::Machine,
     node::{Node, NodeState},
     recording::{DAY_MS, Recording},

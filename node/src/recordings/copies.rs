@@ -7,10 +7,10 @@ use tandem_cluster::{
     ids::{ContactId, NodeId},
     limits::{SCENES_MAX, STORED_PER_COMMAND_MAX},
     machine::Machine,
-    oversight::Consent,
     recording::{
         About, Progress, RecordingCommand, Scene,
         catalog::{Made, Stored},
+        monitoring::Consent,
     },
 };
 use tandem_proto::{api::v1::ResealReply, cluster::v1 as wire};

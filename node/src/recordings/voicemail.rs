@@ -9,8 +9,7 @@ use tandem_cluster::{
     command::{Command, LegFact, Outcome, Reply},
     ids::{ContactId, Ordinal},
     prompt::sound_id,
-    recording::{MessagePart, StoredPart},
-    visit::{EndedVisit, VisitEvent, VisitReport, VisitState},
+    visits::{EndedVisit, MessagePart, StoredPart, VisitEvent, VisitReport, VisitState},
 };
 use tandem_flow::play::Audio;
 use tandem_proto::cluster::v1 as wire;

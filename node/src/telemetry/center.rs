@@ -10,11 +10,11 @@ use std::{
 };
 
 use tandem_cluster::{
-    drill::Kind,
+    calls::trunk::{Health, Registration},
+    drills::Kind,
     machine::Machine,
     node::{NodeState, Verdict},
     outgoing::CallResult,
-    trunk::{Health, Registration},
 };
 use tandem_common::{
     config::TelemetryConfig,

@@ -1,7 +1,7 @@
 //! Metrics of this node's consensus and disk, and of its serving alone.
 
 use openraft::type_config::async_runtime::watch::WatchReceiver;
-use tandem_cluster::emergency::EmergencyKind;
+use tandem_cluster::outgoing::emergency::EmergencyKind;
 use tandem_common::telemetry::Page;
 use tandem_raft_store::LogId;
 

@@ -15,8 +15,8 @@ use std::{
 use parking_lot::Mutex;
 use tandem_callcontrol::leg_named_in;
 use tandem_cluster::{
+    calls::leg::{Leg, LegRole},
     ids::{ContactId, LegId},
-    leg::{Leg, LegRole},
 };
 use tandem_routing::{
     entity::{Contact, EndReason},

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 
 use tandem_callcontrol::io::{MediaEvent, Note, Peer, SessionSpec, Source, Tone};
 use tandem_cluster::{
+    calls::leg::{Codec, Endpoint, MediaDirection},
     ids::LegId,
-    leg::{Codec, Endpoint, MediaDirection},
 };
 use tandem_proto::{api::v1::TraceStep, relay::v1::LegStatistics};
 use tandem_routing::name::Name;

@@ -8,13 +8,17 @@ mod views;
 use std::{collections::BTreeMap, net::SocketAddr, time::Instant};
 
 use tandem_cluster::{
-    binding::PhoneTarget,
+    calls::{
+        binding::PhoneTarget,
+        leg::{Invitation, Owner, Transport},
+    },
     command::LegEnd,
-    emergency::{EmergencyCall, EmergencyKind, EmergencyOrigin, Progress},
     ids::{Epoch, LegId, Ordinal},
-    leg::{Invitation, Owner, Transport},
     limits::DIALOG_TEXT_LEN_MAX,
-    outgoing::CallResult,
+    outgoing::{
+        CallResult,
+        emergency::{EmergencyCall, EmergencyKind, EmergencyOrigin, Progress},
+    },
 };
 use tandem_routing::{
     name::{CallerNumber, Name},

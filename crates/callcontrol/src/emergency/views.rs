@@ -1,12 +1,16 @@
 //! Stands in for the log: gives the two legs of an emergency call their views, from what both are now.
 
 use tandem_cluster::{
-    conversation::LastRequests,
-    emergency::{EmergencyKind, Progress},
+    calls::{
+        conversation::LastRequests,
+        leg::{Control, EndCause, EndingFrom, Leg as Row, LegPhase, LegRole},
+        records::Records,
+    },
     ids::{ContactId, LegEpoch, LegId, OfferNumber},
-    leg::{Control, EndCause, EndingFrom, Leg as Row, LegPhase, LegRole},
-    outgoing::CallResult,
-    records::Records,
+    outgoing::{
+        CallResult,
+        emergency::{EmergencyKind, Progress},
+    },
     signalling::SipView,
     view::{Bridge, Goal, LegView, Ring},
 };

@@ -3,9 +3,8 @@
 //! Lease, room and who may call are decided before, because emergency calls need none of them (invariant S5).
 
 use tandem_cluster::{
+    calls::{leg::Codec, passed::PassedHeader},
     ids::{LegEpoch, LegId},
-    leg::Codec,
-    passed::PassedHeader,
 };
 use tandem_routing::{
     name::{CallerNumber, Name},

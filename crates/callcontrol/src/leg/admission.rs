@@ -4,10 +4,12 @@
 //! until then.
 
 use tandem_cluster::{
+    calls::{
+        leg::{DialogStage, Endpoint, Transport as LegTransport},
+        trunk::AdmitTrunkCall,
+    },
     command::{AdmitCall, Command, LegEnd, Outcome, Rejection, Reply},
-    drill::TEST_NUMBERS,
-    leg::{DialogStage, Endpoint, Transport as LegTransport},
-    trunk::AdmitTrunkCall,
+    drills::TEST_NUMBERS,
     view::Goal,
 };
 use tandem_routing::{

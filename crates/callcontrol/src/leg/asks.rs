@@ -3,9 +3,11 @@
 use std::{collections::VecDeque, time::Instant};
 
 use tandem_cluster::{
-    conversation::{AgentRequest, PhoneAsks, Refusal, RequestId, Target},
+    calls::{
+        conversation::{AgentRequest, PhoneAsks, Refusal, RequestId, Target},
+        leg::LegRole,
+    },
     ids::LegId,
-    leg::LegRole,
 };
 use tandem_routing::name::CallerNumber;
 use tandem_sip::message::StatusCode;

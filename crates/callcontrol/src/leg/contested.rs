@@ -6,8 +6,8 @@
 use std::time::Instant;
 
 use tandem_cluster::{
-    alone::Contested, command::LegEnd, ids::LegId, leg::LegRole, limits::CSEQ_LEFT_TO_A_SITE,
-    view::LegView,
+    alone::Contested, calls::leg::LegRole, command::LegEnd, ids::LegId,
+    limits::CSEQ_LEFT_TO_A_SITE, view::LegView,
 };
 use tandem_sip::message::StatusCode;
 

@@ -6,9 +6,11 @@
 use std::net::SocketAddr;
 
 use tandem_cluster::{
+    calls::{
+        passed::PassedHeader,
+        trunk::{Dials, TrunkInvite},
+    },
     limits::DIALOG_TEXT_LEN_MAX,
-    passed::PassedHeader,
-    trunk::{Dials, TrunkInvite},
 };
 use tandem_routing::{name::Name, trunk::ShownIn};
 use tandem_sip::{

@@ -3,7 +3,7 @@
 //! The 183 is reliable if the carrier supports that (RFC 3262). The INVITE's transaction cannot move to another node, so
 //! the leg dies with its owner, and the queue reserves the caller's place.
 
-use tandem_cluster::{command::LegEnd, leg::EndCause, view::Goal};
+use tandem_cluster::{calls::leg::EndCause, command::LegEnd, view::Goal};
 use tandem_sip::{
     dialog::{OkRetransmission, OkStep},
     message::{HeaderName, Method, Request, Response, StatusCode},

@@ -5,7 +5,7 @@
 
 use std::{sync::Arc, time::Instant};
 
-use tandem_cluster::leg::{Protection, Transport};
+use tandem_cluster::calls::leg::{Protection, Transport};
 use tandem_routing::trunk::Encryption as Policy;
 use tandem_sip::{
     prng::Prng,

@@ -1,6 +1,6 @@
 //! Ends legs, because the log says so or because this node decides it.
 
-use tandem_cluster::{command::LegEnd, leg::EndCause, outgoing::CallResult, view::Goal};
+use tandem_cluster::{calls::leg::EndCause, command::LegEnd, outgoing::CallResult, view::Goal};
 use tandem_sip::{
     dialog::{Dialog, RequestParts, Security},
     message::{HeaderName, Method, Reason, Request, Response, StatusCode},

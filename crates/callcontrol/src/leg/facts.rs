@@ -4,11 +4,13 @@
 //! node takes over the leg.
 
 use tandem_cluster::{
+    calls::{
+        conversation::ReturnReport,
+        leg::LegRole,
+        passed::{PassedIn, Passes},
+    },
     command::{Answered, Command, LegEnd, LegFact, Outcome, Rejection, Reply, Report, Ringing},
-    conversation::ReturnReport,
-    leg::LegRole,
     outgoing::OutgoingCommand,
-    passed::{PassedIn, Passes},
 };
 use tandem_routing::{command::DeclineCause, time::ClusterTime};
 use tandem_sip::message::StatusCode;

@@ -11,7 +11,7 @@
 //!
 //! Section 9.1 lets a CANCEL follow only a provisional response. That went to the lost node, so we cancel without it.
 
-use tandem_cluster::{command::LegEnd, ids::LegId, leg::Invitation, limits::CSEQ_BLOCK};
+use tandem_cluster::{calls::leg::Invitation, command::LegEnd, ids::LegId, limits::CSEQ_BLOCK};
 use tandem_routing::name::Name;
 use tandem_sip::{
     dialog::RequestParts,

@@ -5,8 +5,8 @@
 //! acted on. Keys that are no command never reach the log.
 
 use tandem_cluster::{
-    conversation::{AgentRequest, RequestId},
-    visit::VisitEvent,
+    calls::conversation::{AgentRequest, RequestId},
+    visits::VisitEvent,
 };
 use tandem_sip::{
     message::{Request, StatusCode},

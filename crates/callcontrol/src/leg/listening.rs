@@ -9,9 +9,9 @@
 use std::time::Instant;
 
 use tandem_cluster::{
+    calls::phone::{Code, PhoneCommand, SpokenMessage},
     command::Command,
     ids::ContactId,
-    phone::{Code, PhoneCommand, SpokenMessage},
 };
 use tandem_flow::{
     limits::LISTENER_CHOOSES_MS,

@@ -6,15 +6,14 @@
 use std::{collections::BTreeSet, net::SocketAddr, sync::Arc};
 
 use tandem_cluster::{
+    calls::leg::{Codec, EndCause, Endpoint, LegPhase, MediaDirection},
     command::LegEnd,
     hearing::is_deaf,
     ids::LegEpoch,
-    leg::{Codec, EndCause, Endpoint, LegPhase, MediaDirection},
     node::RelayRecord,
     outgoing::CallResult,
-    playing::Listens,
     view::{Bridge, Goal},
-    visit::VisitEvent,
+    visits::{VisitEvent, playing::Listens},
 };
 use tandem_routing::name::Name;
 use tandem_sip::{

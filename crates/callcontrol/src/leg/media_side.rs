@@ -6,8 +6,8 @@ use std::{
 };
 
 use tandem_cluster::{
+    calls::leg::{Codec, Endpoint, MediaDirection, StreamOrigin},
     ids::LegId,
-    leg::{Codec, Endpoint, MediaDirection, StreamOrigin},
     node::RelayRecord,
 };
 use tandem_routing::name::Name;

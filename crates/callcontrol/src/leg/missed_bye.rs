@@ -1,6 +1,6 @@
 //! Says BYE again to a phone that was out of reach when its call ended. It would show the call until its user hangs up.
 
-use tandem_cluster::leg::{LegRole, Transport};
+use tandem_cluster::calls::leg::{LegRole, Transport};
 use tandem_routing::ids::AgentId;
 use tandem_sip::{
     dialog::RequestParts,

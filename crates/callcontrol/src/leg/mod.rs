@@ -48,9 +48,11 @@ use std::{
 };
 
 use tandem_cluster::{
+    calls::{
+        leg::{Control, Endpoint, LegRole, StreamOrigin, Transport},
+        passed::PassedHeader,
+    },
     ids::{AgentId, LegEpoch, LegId, OfferNumber},
-    leg::{Control, Endpoint, LegRole, StreamOrigin, Transport},
-    passed::PassedHeader,
     view::{Goal, LegView},
 };
 use tandem_routing::{

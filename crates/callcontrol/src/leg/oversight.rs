@@ -1,6 +1,6 @@
 //! Tells a caller's relay what to record and who listens, reports a pause once the relay has stopped, and beeps for the agent.
 
-use tandem_cluster::oversight::OversightView;
+use tandem_cluster::recording::monitoring::OversightView;
 use tandem_routing::{name::Name, time::ClusterTime};
 
 use super::{AudioState, Leg, TimerKind, facts::Fact, media::peer_at};

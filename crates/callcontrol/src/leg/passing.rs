@@ -12,9 +12,11 @@
 //! privacy was asked for.
 
 use tandem_cluster::{
-    leg::{LegRole, Transport},
+    calls::{
+        leg::{LegRole, Transport},
+        passed::{PassedHeader, PassedIn, PassedName},
+    },
     limits::{PASSED_BYTES_MAX, PASSED_HEADERS_MAX},
-    passed::{PassedHeader, PassedIn, PassedName},
     signalling::Shown,
 };
 use tandem_routing::versions::{LOOPS_SINCE, PASS_PRIVATE_SINCE};

@@ -7,12 +7,14 @@ use std::{collections::BTreeMap, time::Instant};
 
 use subtle::ConstantTimeEq;
 use tandem_cluster::{
+    calls::{
+        conversation::{SecondCall, Target},
+        leg::{DialogRecord, MediaRecord},
+        phone::{Code, PhoneCommand},
+    },
     command::{Command, LegEnd, Outcome, Reply},
-    conversation::{SecondCall, Target},
     ids::{AgentId, PhoneId, TenantId},
-    leg::{DialogRecord, MediaRecord},
-    oversight::SUPERVISE_CODE,
-    phone::{Code, PhoneCommand},
+    recording::monitoring::SUPERVISE_CODE,
     seal,
 };
 use tandem_sip::message::StatusCode;

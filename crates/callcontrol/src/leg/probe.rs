@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use tandem_cluster::{
+    calls::leg::{MediaDirection, Transport},
     command::LegEnd,
-    leg::{MediaDirection, Transport},
 };
 use tandem_sip::{
     dialog::RequestParts,

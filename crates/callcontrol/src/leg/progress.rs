@@ -2,7 +2,7 @@
 //! with its changes by UPDATE (RFC 3311).
 
 use bytes::Bytes;
-use tandem_cluster::leg::MediaDirection;
+use tandem_cluster::calls::leg::MediaDirection;
 use tandem_sip::{
     dialog::{Dialog, RequestParts, Security},
     message::{HeaderName, Method, Request, Response, StatusCode},

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use tandem_cluster::{
-    leg::{
+    calls::leg::{
         Codec, DialogRecord, DialogStage, End, Endpoint, MediaDirection, MediaRecord, Protection,
         SdpOrigin, SessionTimer,
     },

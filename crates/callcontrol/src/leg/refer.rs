@@ -5,8 +5,10 @@
 
 use bytes::Bytes;
 use tandem_cluster::{
-    conversation::{AgentRequest, RequestId},
-    leg::EndCause,
+    calls::{
+        conversation::{AgentRequest, RequestId},
+        leg::EndCause,
+    },
     view::Goal,
 };
 use tandem_sip::{

@@ -2,7 +2,7 @@
 
 use std::{net::SocketAddr, time::Duration};
 
-use tandem_cluster::{command::LegEnd, leg::Transport, node::Duty};
+use tandem_cluster::{calls::leg::Transport, command::LegEnd, node::Duty};
 use tandem_sip::{
     dialog::{Dialog, DialogRole, RequestParts, glare_retry_wait, session_timer},
     message::{HeaderName, Method, Request, Response, StatusCode},

@@ -4,8 +4,8 @@
 //! the carrier has accepted it. The takeover's re-INVITE brings further NOTIFYs here (RFC 5057 section 5.4).
 
 use tandem_cluster::{
+    calls::conversation::{Return, ReturnNews, ReturnReport, ReturnStep},
     command::LegEnd,
-    conversation::{Return, ReturnNews, ReturnReport, ReturnStep},
     ids::Ordinal,
     view::Goal,
 };

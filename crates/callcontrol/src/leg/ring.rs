@@ -11,9 +11,11 @@ use std::{net::SocketAddr, time::Duration};
 
 use bytes::Bytes;
 use tandem_cluster::{
-    binding::PhoneTarget,
+    calls::{
+        binding::PhoneTarget,
+        leg::{Invitation, LegRole, Transport as LegTransport},
+    },
     command::LegEnd,
-    leg::{Invitation, LegRole, Transport as LegTransport},
     view::{Goal, LegView, Ring},
 };
 use tandem_routing::command::DeclineCause;
@@ -65,7 +67,7 @@ impl Core {
         };
         let mut sip = SipSide::new(now, transport, peer, reach, description);
         sip.timer_policy = self.settings.session_timer;
-        let codec = ring.codec.unwrap_or(tandem_cluster::leg::Codec::Pcmu);
+        let codec = ring.codec.unwrap_or(tandem_cluster::calls::leg::Codec::Pcmu);
         let (id, epoch) = (view.leg.id, view.leg.epoch);
         let media = MediaSide::new(self.home_relay(), codec, now, epoch, &mut self.prng);
         self.set_timer(id, TimerKind::Ring, now.instant + Duration::from_millis(ring.ring.0));

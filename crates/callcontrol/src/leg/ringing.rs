@@ -5,7 +5,7 @@
 //! phones share its Call-ID and tag, as if a proxy had forked it. A phone whose response matters moves to the
 //! first place in [`Invite`], so the rest of call control deals with one phone at a time.
 
-use tandem_cluster::binding::PhoneTarget;
+use tandem_cluster::calls::binding::PhoneTarget;
 use tandem_sip::{
     message::{HeaderName, Reason, Request, Response, StatusCode},
     transaction::{ClientTx, Hop},

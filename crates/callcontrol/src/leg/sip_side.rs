@@ -3,7 +3,7 @@
 use std::{net::SocketAddr, time::Instant};
 
 use bytes::Bytes;
-use tandem_cluster::leg::{Endpoint, Transport};
+use tandem_cluster::calls::leg::{Endpoint, Transport};
 use tandem_sip::{
     dialog::{
         AckKeeper, Dialog, Glare, OkRetransmission,

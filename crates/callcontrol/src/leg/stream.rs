@@ -9,8 +9,8 @@
 use std::time::{Duration, Instant};
 
 use tandem_cluster::{
+    calls::leg::{MediaDirection, StreamOrigin},
     ids::LegEpoch,
-    leg::{MediaDirection, StreamOrigin},
 };
 use tandem_routing::time::ClusterTime;
 use tandem_sip::prng::Prng;
@@ -158,7 +158,7 @@ fn sends(direction: MediaDirection) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use tandem_cluster::{leg::Codec, node::RelayRecord};
+    use tandem_cluster::{calls::leg::Codec, node::RelayRecord};
     use tandem_sip::auth::WallSeconds;
 
     use super::*;
@@ -169,7 +169,7 @@ mod tests {
     }
 
     fn relay() -> RelayRecord {
-        let at = tandem_cluster::leg::Endpoint { address: "192.0.2.1".into(), port: 1 };
+        let at = tandem_cluster::calls::leg::Endpoint { address: "192.0.2.1".into(), port: 1 };
         RelayRecord { id: "r1".parse().unwrap(), control: at.clone(), link: at }
     }
 

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use tandem_cluster::{
-    leg::{Endpoint, MediaDirection, StreamOrigin},
+    calls::leg::{Endpoint, MediaDirection, StreamOrigin},
     node::RelayRecord,
 };
 use tandem_routing::name::Name;
@@ -231,7 +231,7 @@ impl Core {
         media.asking.take().map(|ticket| self.tickets.remove(&ticket));
         let (from_id, to) = (from.id.clone(), media.relay.id.clone());
         self.note(Note::MediaHandedOver { leg: leg.id, from: from_id, to });
-        self.hear(leg, tandem_cluster::visit::VisitEvent::KeysLost, 0);
+        self.hear(leg, tandem_cluster::visits::VisitEvent::KeysLost, 0);
         from
     }
 }

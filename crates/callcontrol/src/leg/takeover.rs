@@ -14,9 +14,9 @@
 //! `home` has what happens when the peer accepts only another node, and `isolation` when the leg stays on its relay.
 
 use tandem_cluster::{
+    calls::leg::{Codec, Control, EndingFrom, LegPhase, LegRole, Transport},
     command::LegEnd,
     ids::OfferNumber,
-    leg::{Codec, Control, EndingFrom, LegPhase, LegRole, Transport},
     view::LegView,
 };
 use tandem_sip::{

@@ -7,8 +7,8 @@
 use std::collections::BTreeSet;
 
 use tandem_cluster::{
+    calls::leg::{Control, LegRole},
     ids::LegId,
-    leg::{Control, LegRole},
     view::{Goal, LegView},
 };
 

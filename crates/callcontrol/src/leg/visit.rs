@@ -12,9 +12,9 @@ use std::{
     time::Duration,
 };
 
-use tandem_cluster::{
+use tandem_cluster::visits::{
+    HeardSoFar, VisitEvent, VisitReport,
     playing::{Listens, Question, VisitView},
-    visit::{HeardSoFar, VisitEvent, VisitReport},
 };
 use tandem_flow::{
     play::Audio,

@@ -2,7 +2,7 @@
 
 use hmac::{Hmac, KeyInit, Mac};
 use tandem_cluster::{
-    binding::{Credential, credential_context},
+    calls::binding::{Credential, credential_context},
     seal::{ClusterKey, open},
 };
 use tandem_routing::name::Name;

@@ -20,9 +20,9 @@ use std::{
 };
 
 use tandem_cluster::{
+    calls::phone::PhoneCommand,
     command::{Command, Outcome, Rejection},
     ids::PhoneId,
-    phone::PhoneCommand,
 };
 use tandem_routing::name::Name;
 use tandem_sip::{

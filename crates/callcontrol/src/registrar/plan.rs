@@ -3,9 +3,11 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use tandem_cluster::{
-    binding::{Binding, PhoneTarget},
+    calls::{
+        binding::{Binding, PhoneTarget},
+        leg::Owner,
+    },
     command::{Command, PutBinding},
-    leg::Owner,
 };
 use tandem_routing::time::Millis;
 use tandem_sip::message::{

@@ -3,12 +3,12 @@
 use std::net::SocketAddr;
 
 use tandem_cluster::{
-    emergency::EmergencyCall,
+    calls::trunk::{Health, Registration},
     ids::NodeId,
     machine::Machine,
     node::Node,
+    outgoing::emergency::EmergencyCall,
     seal::Sealed,
-    trunk::{Health, Registration},
 };
 use tandem_routing::trunk::Trunk;
 

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use tandem_cluster::trunk::Registration;
+use tandem_cluster::calls::trunk::Registration;
 use tandem_routing::trunk::{HostName, ShownIn, Transport};
 use tandem_sip::message::{HeaderName, Response, StatusCode};
 

@@ -15,7 +15,7 @@ mod trial;
 
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Instant};
 
-use tandem_cluster::{command::Command, seal, trunk::password_context};
+use tandem_cluster::{calls::trunk::password_context, command::Command, seal};
 use tandem_routing::{
     name::Name,
     trunk::{Identity, Transport as TrunkTransport, Trunk},

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use tandem_cluster::trunk::Health;
+use tandem_cluster::calls::trunk::Health;
 use tandem_routing::name::Name;
 use tandem_sip::{
     message::{Method, Response, StatusCode},

@@ -11,7 +11,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use tandem_cluster::trunk::Registration;
+use tandem_cluster::calls::trunk::Registration;
 use tandem_sip::{
     message::{
         CallId, Contacts, HeaderName, Method, NameAddr, Request, Response, StatusCode, escape_user,

@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, net::SocketAddr, time::Instant};
 
-use tandem_cluster::leg::Endpoint;
+use tandem_cluster::calls::leg::Endpoint;
 use tandem_routing::{name::Name, trunk::ShownIn};
 use tandem_sip::{
     message::{HeaderName, Method, NameAddr, Request, Response, StatusCode, allow_value},

@@ -1,6 +1,6 @@
 //! A site serves alone, with the calls and phones that it had before.
 
-use tandem_cluster::{alone::Evidence, command::Command, conversation::AgentRequest};
+use tandem_cluster::{alone::Evidence, calls::conversation::AgentRequest, command::Command};
 use tandem_routing::{
     command::Command as QueueCommand,
     entity::LoginState,

@@ -1,7 +1,7 @@
 //! Audio that comes from another address than the SDP names: what relays accept, and what is logged.
 
 use tandem_callcontrol::io::{MediaEvent, Note};
-use tandem_cluster::leg::Endpoint;
+use tandem_cluster::calls::leg::Endpoint;
 
 use crate::world::{
     World,

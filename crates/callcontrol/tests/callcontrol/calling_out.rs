@@ -2,8 +2,8 @@
 
 use tandem_callcontrol::io::{Source, Tone};
 use tandem_cluster::{
+    calls::conversation::{Refusal, Target},
     command::{Outcome, Rejection, Reply},
-    conversation::{Refusal, Target},
     ids::Ordinal,
     outgoing::{CallResult, OutgoingCommand},
 };

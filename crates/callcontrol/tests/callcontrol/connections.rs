@@ -1,7 +1,7 @@
 //! Phones on streams: they can be reached only by the node that holds their connection.
 
 use tandem_callcontrol::io::Note;
-use tandem_cluster::leg::Control;
+use tandem_cluster::calls::leg::Control;
 
 use crate::world::{
     World,

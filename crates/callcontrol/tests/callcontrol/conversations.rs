@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use tandem_callcontrol::io::{Source, Tone};
 use tandem_cluster::{
+    calls::conversation::{AgentRequest, Refusal, Target},
     command::{Command, Rejection},
-    conversation::{AgentRequest, Refusal, Target},
 };
 use tandem_routing::{
     command::{Command as QueueCommand, QueueSpec, Readiness},

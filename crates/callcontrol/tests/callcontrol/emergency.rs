@@ -4,11 +4,12 @@ use std::{net::SocketAddr, num::NonZeroU32};
 
 use tandem_callcontrol::io::{Note, Source, Tone};
 use tandem_cluster::{
+    calls::{leg::MediaDirection, phone::PhoneCommand},
     command::Command,
-    emergency::{EmergencyCall, EmergencyKind, Progress},
-    leg::MediaDirection,
-    outgoing::{CallResult, OutgoingCommand},
-    phone::PhoneCommand,
+    outgoing::{
+        CallResult, OutgoingCommand,
+        emergency::{EmergencyCall, EmergencyKind, Progress},
+    },
 };
 use tandem_routing::{settings::Kind, time::UtcMillis};
 

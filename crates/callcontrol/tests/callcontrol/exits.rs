@@ -1,8 +1,8 @@
 //! No forbidden number reaches a carrier (invariant S4): every door, times every spelling, under every kind of ban.
 
 use tandem_cluster::{
+    calls::conversation::{AgentRequest, Target},
     command::Command,
-    conversation::{AgentRequest, Target},
     ids::ContactId,
     outgoing::OutgoingCommand,
 };

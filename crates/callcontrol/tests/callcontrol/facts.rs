@@ -160,7 +160,7 @@ fn a_conversation_without_a_quorum() {
     assert_eq!(world.connected(), 1);
     assert_talks(&world);
     let direction = world.caller_leg("carol").unwrap().media().unwrap().direction;
-    assert_eq!(direction, tandem_cluster::leg::MediaDirection::ReceiveOnly, "it was told");
+    assert_eq!(direction, tandem_cluster::calls::leg::MediaDirection::ReceiveOnly, "it was told");
     over(&mut world);
 }
 

@@ -5,11 +5,13 @@ use tandem_callcontrol::{
     limits::PIN_TRIES_MAX,
 };
 use tandem_cluster::{
-    binding::PhoneTarget,
+    calls::{
+        binding::PhoneTarget,
+        leg::{Owner, Transport},
+        phone::{PhoneCommand, pin_context},
+    },
     command::{Command, PutBinding},
     ids::NodeId,
-    leg::{Owner, Transport},
-    phone::{PhoneCommand, pin_context},
     seal::{ClusterKey, seal},
 };
 use tandem_routing::{

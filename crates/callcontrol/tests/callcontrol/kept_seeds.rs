@@ -3,7 +3,7 @@
 //! These runs cannot be written as its plans, because their actions and the network's losses are drawn from one
 //! generator. For the same reason, any change to the order of the draws below loses them.
 
-use tandem_cluster::{ids::NodeId, leg::Control};
+use tandem_cluster::{calls::leg::Control, ids::NodeId};
 
 use crate::world::{
     World,

@@ -1,10 +1,12 @@
 //! A node dies at each step of a call that Tandem makes. Whoever answers must not stay on a line with nobody.
 
 use tandem_cluster::{
+    calls::{
+        conversation::{AgentRequest, Target},
+        leg::LegPhase,
+    },
     command::Command,
-    conversation::{AgentRequest, Target},
-    leg::LegPhase,
-    oversight::{Mode, SupervisorRequest},
+    recording::monitoring::{Mode, SupervisorRequest},
 };
 use tandem_routing::{
     command::{Command as QueueCommand, Readiness},

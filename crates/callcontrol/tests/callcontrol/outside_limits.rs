@@ -1,8 +1,8 @@
 //! The limits of outside calls: how many at once, how many minutes a day, and how long each.
 
 use tandem_cluster::{
+    calls::conversation::Refusal,
     command::{Outcome, Rejection},
-    conversation::Refusal,
     outgoing::Limit,
 };
 use tandem_routing::{

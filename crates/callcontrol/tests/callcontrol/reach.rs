@@ -2,9 +2,9 @@
 
 use tandem_callcontrol::io::Note;
 use tandem_cluster::{
+    calls::leg::LegRole,
     command::{Command, DutySpec},
     ids::NodeId,
-    leg::LegRole,
 };
 use tandem_routing::{
     command::{Command as QueueCommand, Readiness},

@@ -2,8 +2,8 @@
 
 use tandem_callcontrol::{io::Note, limits::TAKEOVERS_PER_PEER_MAX};
 use tandem_cluster::{
+    calls::leg::{Control, Leg},
     ids::NodeId,
-    leg::{Control, Leg},
 };
 
 use crate::world::{

@@ -13,9 +13,9 @@ use tandem_routing::{
 
 use super::{Absence, Figure, FormerStandby, Past, Sums};
 use crate::{
+    calls::leg::{Control, EndingFrom, Leg, LegPhase, LegRole},
     command::LegEnd,
     ids::{ContactId, LegId, NodeId, Ordinal, SiteId, TenantId},
-    leg::{Control, EndingFrom, Leg, LegPhase, LegRole},
     limits::{CSEQ_LEFT_TO_A_SITE, WITHHELD_MAX},
     machine::Machine,
     recording::RecordedDay,

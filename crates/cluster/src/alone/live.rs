@@ -15,14 +15,16 @@ use super::{
 };
 use crate::{
     batch::encoded_len,
-    binding::Binding,
+    calls::{
+        binding::Binding,
+        leg::{Control, EndCause, Leg, LegRole, Owner},
+        phone::Seat,
+    },
     command::Rejection,
     ids::{AgentId, ContactId, LegId, Ordinal, SiteId},
-    leg::{Control, EndCause, Leg, LegRole, Owner},
     machine::Machine,
-    phone::Seat,
     recording::Recording,
-    visit::RecordedPart,
+    visits::RecordedPart,
 };
 
 /// A call takes about as long to apply as so many facts.

@@ -39,9 +39,9 @@ pub use self::{
     succession::FormerStandby,
 };
 use crate::{
+    calls::leg::Owner,
     command::{Command, Outcome, RegisterNode, Rejection, Reply},
     ids::{Ordinal, SiteId},
-    leg::Owner,
     machine::Machine,
 };
 

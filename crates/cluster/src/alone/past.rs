@@ -24,7 +24,7 @@ use crate::{
     machine::{Applied, Machine},
     outgoing::OutgoingSums,
     recording::{RecordedDay, Recording},
-    visit::{EndedVisit, VisitInterval},
+    visits::{EndedVisit, VisitInterval},
 };
 
 const FORMAT: u8 = 1;

@@ -12,9 +12,11 @@ use tandem_routing::{
 };
 
 use crate::{
-    binding::Binding,
+    calls::{
+        binding::Binding,
+        leg::{Owner, Transport},
+    },
     ids::{AgentId, PhoneId, SiteId},
-    leg::{Owner, Transport},
     machine::Machine,
     rows::rows,
 };

@@ -10,8 +10,8 @@ use tandem_routing::{
 
 use super::lane;
 use crate::{
+    calls::leg::Owner,
     ids::{AgentId, ContactId, LegId, NodeId, Ordinal, SiteId, TenantId},
-    leg::Owner,
     limits::{STINTS_KEPT, TAKEOVER_WORK_MAX},
     machine::Machine,
     node::{Node, NodeState},

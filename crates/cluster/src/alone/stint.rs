@@ -19,17 +19,19 @@ use tandem_routing::{
 use super::{Evidence, Step};
 use crate::{
     access::{AccessCommand, Token},
-    binding::Binding,
+    calls::{
+        binding::Binding,
+        leg::{EndCause, Leg, LegRole, Owner},
+        phone::PhoneCommand,
+    },
     command::{Command, Envelope, LegEnd, LegFact, Rejection},
     history::HistoryCommand,
     ids::{ContactId, GroupId, LegId, NodeId, Ordinal, SiteId, TenantId},
-    leg::{EndCause, Leg, LegRole, Owner},
     limits::TOKENS_ALONE_MS,
     loading::LoadError,
     machine::{Applied, Machine},
     node::{Node, NodeState, Verdict},
     outgoing::OutgoingCommand,
-    phone::PhoneCommand,
     rows::rows,
 };
 

@@ -5,10 +5,12 @@ use std::cmp::Reverse;
 use tandem_routing::{command::Event, entity::DeviceState, name::Name, versions::REACH_SINCE};
 
 use crate::{
-    binding::{Binding, Credential, PhoneTarget},
+    calls::{
+        binding::{Binding, Credential, PhoneTarget},
+        leg::Transport,
+    },
     command::{Outcome, PutBinding, Rejection, Reply},
     ids::{AgentId, PhoneId, TenantId},
-    leg::Transport,
     limits::{BINDINGS_PER_AGENT_MAX, DIALOG_TEXT_LEN_MAX},
     machine::Machine,
     seal::Sealed,

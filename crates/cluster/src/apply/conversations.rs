@@ -13,17 +13,19 @@ use tandem_routing::{
 };
 
 use crate::{
-    command::{LegFact, Outcome, Rejection, Reply},
-    conversation::{
-        AgentRequest, Conversation, LastRequests, Party, PhoneAsks, Purpose, Refusal, RequestId,
-        ReturnStep, SecondCall, Stage, Target, ThirdParty,
+    calls::{
+        conversation::{
+            AgentRequest, Conversation, LastRequests, Party, PhoneAsks, Purpose, Refusal,
+            RequestId, ReturnStep, SecondCall, Stage, Target, ThirdParty,
+        },
+        leg::{Control, EndCause, Leg, LegPhase, LegRole, Owner},
+        records::Records,
     },
+    command::{LegFact, Outcome, Rejection, Reply},
     ids::{AgentId, ContactId, LegEpoch, LegId, QueueId, TenantId},
-    leg::{Control, EndCause, Leg, LegPhase, LegRole, Owner},
     machine::Machine,
     outgoing::{Callee, OutgoingCall},
-    oversight::SUPERVISE_CODE,
-    records::Records,
+    recording::monitoring::SUPERVISE_CODE,
 };
 
 /// A call in which an agent talks.
@@ -574,7 +576,7 @@ impl Machine {
     }
 
     /// The agent's phone may have held the call before the log connected it. Older versions missed that hold.
-    pub(super) fn follow_early_hold(&mut self, contact: ContactId) {
+    pub(crate) fn follow_early_hold(&mut self, contact: ContactId) {
         if self.header().machine_version >= CONVERSATIONS_SINCE {
             self.follow_hold(contact);
         }

@@ -16,7 +16,7 @@ impl Machine {
         events: &mut Vec<Event>,
     ) -> Outcome {
         let (node, epoch) = (envelope.node, envelope.epoch);
-        let proposer = crate::leg::Owner { node, epoch };
+        let proposer = crate::calls::leg::Owner { node, epoch };
         command.check_version(self.header().machine_version)?;
         self.check_allowed_alone(command)?;
         match command {

@@ -7,9 +7,9 @@ use tandem_routing::{
 };
 
 use crate::{
+    calls::leg::{Control, LegPhase, LegRole, Owner},
     command::{LegEnd, LegFact, Outcome, Reply},
     ids::{ContactId, LegId, OfferNumber},
-    leg::{Control, LegPhase, LegRole, Owner},
     machine::Machine,
 };
 
@@ -133,7 +133,7 @@ impl Machine {
         self.queue.requeue(contact, caller, phone, events);
     }
 
-    pub(super) fn caller_leg(&self, contact: ContactId) -> CallerLeg {
+    pub(crate) fn caller_leg(&self, contact: ContactId) -> CallerLeg {
         let held = self
             .callers_leg(contact)
             .is_some_and(|leg| leg.control == Control::Held && self.is_current_epoch(leg.owner));

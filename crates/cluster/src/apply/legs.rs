@@ -11,17 +11,19 @@ use tandem_routing::{
 
 use crate::{
     alone::Proof,
+    calls::{
+        conversation::Stage,
+        leg::{
+            Control, DialogRecord, DialogStage, EndCause, EndingFrom, Invitation, Leg, LegPhase,
+            LegRole, Owner,
+        },
+        records::Records,
+    },
     command::{AdmitCall, Answered, LegFact, Outcome, Rejection, Reply, Report, Ringing},
-    conversation::Stage,
     history::EndedContact,
     ids::{AgentId, ContactId, LegEpoch, LegId, OfferNumber, TenantId},
-    leg::{
-        Control, DialogRecord, DialogStage, EndCause, EndingFrom, Invitation, Leg, LegPhase,
-        LegRole, Owner,
-    },
     limits::{DIALOG_TEXT_LEN_MAX, LEGS_MAX, ROUTE_SET_MAX},
     machine::Machine,
-    records::Records,
 };
 
 impl Machine {

@@ -1,7 +1,6 @@
 //! What each command does, by family. Each function checks before it changes anything.
 
 mod bindings;
-pub(crate) mod callbacks;
 mod configuration;
 mod conversations;
 mod dispatch;
@@ -12,7 +11,5 @@ mod parties;
 mod returns;
 mod seats;
 mod takeover;
-pub(crate) mod trunks;
-pub(crate) mod visits;
 
 pub(crate) use self::legs::renew;

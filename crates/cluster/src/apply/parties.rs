@@ -5,10 +5,12 @@ use tandem_routing::{AgentPhone, command::Event, entity::EndReason};
 
 use super::legs::renew;
 use crate::{
+    calls::{
+        conversation::{Party, Purpose, Return, Stage, ThirdParty},
+        leg::{EndCause, EndingFrom, Leg, LegPhase, LegRole},
+    },
     command::{Answered, LegEnd, Outcome, Rejection, Reply},
-    conversation::{Party, Purpose, Return, Stage, ThirdParty},
     ids::{ContactId, LegId, OfferNumber},
-    leg::{EndCause, EndingFrom, Leg, LegPhase, LegRole},
     machine::Machine,
 };
 

@@ -16,10 +16,12 @@ use tandem_routing::{
 };
 
 use crate::{
+    calls::{
+        conversation::{Refusal, Return, ReturnNews, ReturnReport, ReturnStep, Stage},
+        leg::{EndCause, Leg, LegRole, Owner},
+    },
     command::{LegEnd, LegFact, Outcome, Reply},
-    conversation::{Refusal, Return, ReturnNews, ReturnReport, ReturnStep, Stage},
     ids::ContactId,
-    leg::{EndCause, Leg, LegRole, Owner},
     limits::RETURN_ACCEPTED_WITHIN_MS,
     machine::Machine,
 };

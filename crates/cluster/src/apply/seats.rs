@@ -8,11 +8,11 @@ use tandem_routing::{
 };
 
 use crate::{
+    calls::phone::{Code, PhoneCommand, Pin, Seat},
     command::{Outcome, Rejection, Reply},
     ids::{AgentId, PhoneId, TenantId},
     limits::{DIALOG_TEXT_LEN_MAX, SEATS_PER_AGENT_MAX},
     machine::Machine,
-    phone::{Code, PhoneCommand, Pin, Seat},
 };
 
 impl Machine {

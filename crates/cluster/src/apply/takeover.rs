@@ -11,9 +11,9 @@ use tandem_routing::{
 };
 
 use crate::{
+    calls::leg::{Control, EndCause, EndingFrom, Leg, LegPhase, LegRole, Owner},
     command::{LegFact, Outcome, Rejection, Reply},
     ids::{NodeId, PhoneId, SiteId},
-    leg::{Control, EndCause, EndingFrom, Leg, LegPhase, LegRole, Owner},
     limits::{CSEQ_BLOCK, SDP_VERSION_BLOCK},
     machine::Machine,
     node::{Node, RelayRecord},

@@ -13,16 +13,18 @@ use tandem_routing::{
 use super::Thing;
 use crate::{
     access::{AccessCommand, Author, Grant, NewSecret, Proof, Right, UserKey, bounds::host_of},
+    calls::{
+        conversation::{AgentRequest, Target},
+        phone::PhoneCommand,
+    },
     command::{AdmitNode, Command, Reply},
     configuration::owner,
-    conversation::{AgentRequest, Target},
-    drill::{DrillCommand, DrillId, Progress, Step},
+    drills::{DrillCommand, DrillId, Progress, Step},
     history::HistoryCommand,
     ids::{ContactId, NodeId, TenantId},
     machine::Machine,
     node::Duty,
     outgoing::OutgoingCommand,
-    phone::PhoneCommand,
     prompt::PromptCommand,
     recording::{RecordingCommand, Stretch},
     schedule::{Phase, ScheduleCommand},

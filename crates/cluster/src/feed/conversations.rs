@@ -19,9 +19,11 @@ use super::{
     derive::{Noting, latest},
 };
 use crate::{
-    conversation::{Party, Purpose, ThirdParty},
+    calls::{
+        conversation::{Party, Purpose, ThirdParty},
+        leg::LegRole,
+    },
     ids::{AgentId, ContactId},
-    leg::LegRole,
 };
 
 /// Whom an agent consults. Appended to, never reordered.

@@ -11,11 +11,9 @@ use tandem_routing::{
 
 use super::{ConsultationStep, Consulted};
 use crate::{
-    emergency::EmergencyCall,
     ids::{ContactId, OfferNumber, Ordinal},
-    outgoing::{About, Limit, PromiseStep},
-    oversight::SupervisorRequest,
-    recording::RecordingEvent,
+    outgoing::{About, Limit, PromiseStep, emergency::EmergencyCall},
+    recording::{RecordingEvent, monitoring::SupervisorRequest},
 };
 
 /// What happened. Appended to, never reordered: the position is the encoding. A new field is a new variant.

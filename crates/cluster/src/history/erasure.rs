@@ -17,7 +17,7 @@ use crate::{
     limits::ERASURES_MAX,
     machine::Machine,
     rows::rows,
-    visit::EndedVisit,
+    visits::EndedVisit,
 };
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

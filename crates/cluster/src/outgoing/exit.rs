@@ -14,20 +14,22 @@ use tandem_routing::{
     versions::OUTGOING_SINCE,
 };
 
-use super::CallResult;
+use super::{CallResult, callbacks::socket};
 use crate::{
     alone::Past,
-    apply::{callbacks::socket, trunks::Among},
-    binding::PhoneTarget,
-    conversation::Refusal,
+    calls::{
+        binding::PhoneTarget,
+        conversation::Refusal,
+        leg::{Control, Invitation, Leg, LegPhase, LegRole, Owner, Transport},
+        records::Records,
+        trunk::TrunkLeg,
+        trunking::Among,
+    },
     feed::What,
     ids::{AgentId, ContactId, LegEpoch, LegId, SiteId, TenantId},
-    leg::{Control, Invitation, Leg, LegPhase, LegRole, Owner, Transport},
     limits::LIMIT_REPORTED_MS,
     machine::Machine,
-    records::Records,
     rows::rows,
-    trunk::TrunkLeg,
 };
 
 const MINUTE_MS: u64 = 60_000;

@@ -6,9 +6,11 @@ use serde::{Deserialize, Serialize};
 use tandem_routing::{Listening, command::Event};
 
 use crate::{
-    conversation::Refusal,
+    calls::{
+        conversation::Refusal,
+        leg::{Control, Leg, LegPhase, LegRole},
+    },
     ids::{AgentId, LegId, TenantId},
-    leg::{Control, Leg, LegPhase, LegRole},
     machine::Machine,
     rows::rows,
 };

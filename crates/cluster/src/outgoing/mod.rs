@@ -3,7 +3,9 @@
 //! `placing` has agents' own calls, and `internal` what differs when both ends are agents. `exit` is the one way to an
 //! outside number, with its rules and limits. `promises` has callbacks for a chosen time, and `counting` the figures.
 
+pub(crate) mod callbacks;
 mod counting;
+pub mod emergency;
 mod exit;
 mod internal;
 mod placing;
@@ -17,6 +19,7 @@ use tandem_routing::{
     time::UtcMillis,
 };
 
+use self::emergency::EmergencyCall;
 pub(crate) use self::exit::OutgoingCall;
 pub use self::{
     counting::{OutgoingInterval, OutgoingSums},
@@ -26,11 +29,9 @@ pub use self::{
     promises::{Promise, PromiseStep},
 };
 use crate::{
+    calls::{conversation::Target, leg::Owner},
     command::{LegFact, Outcome},
-    conversation::Target,
-    emergency::EmergencyCall,
     ids::{ContactId, Ordinal, TenantId},
-    leg::Owner,
     machine::Machine,
     rows::rows,
 };

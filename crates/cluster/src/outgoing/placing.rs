@@ -10,13 +10,15 @@ use tandem_routing::{
 
 use super::{About, CallKind, CallResult, InternalLeg, Outgoing, OutgoingCall};
 use crate::{
+    calls::{
+        conversation::{Refusal, SecondCall, Target},
+        leg::{Control, EndCause, Leg, LegPhase, LegRole, Owner},
+        records::Records,
+    },
     command::{LegFact, Outcome, Rejection, Reply},
-    conversation::{Refusal, SecondCall, Target},
     feed::What,
     ids::{AgentId, ContactId, LegEpoch, OfferNumber, QueueId, TenantId},
-    leg::{Control, EndCause, Leg, LegPhase, LegRole, Owner},
     machine::Machine,
-    records::Records,
 };
 
 /// A target, looked up.

@@ -13,8 +13,8 @@ use tandem_routing::{
 
 use super::{About, CallKind, Outgoing};
 use crate::{
+    calls::conversation::Refusal,
     command::{Outcome, Rejection, Reply},
-    conversation::Refusal,
     feed::{What, latest},
     ids::{AgentId, ContactId, Ordinal, QueueId, TenantId},
     limits::{PROMISED_AHEAD_MS_MAX, PROMISES_MAX, PROMISES_PER_TENANT_MAX},

@@ -25,7 +25,7 @@ use crate::{
         PROMPT_UPLOAD_IDLE_MS, PROMPTS_BYTES_MAX, PROMPTS_MAX,
     },
     machine::Machine,
-    visit::ANNOUNCEMENT_PROMPT,
+    visits::ANNOUNCEMENT_PROMPT,
 };
 
 impl Machine {

@@ -12,16 +12,18 @@ use super::{
     About, DAY_MS, MOVE_TAKES, Missed, Progress, RecordedDay, Recording, RecordingCommand,
     RecordingEvent, Scene, UnfitStore,
     catalog::{Fact, Made, Stored},
+    monitoring::Oversight,
 };
 use crate::{
+    calls::{
+        conversation::Stage,
+        leg::{EndCause, Leg, LegPhase},
+    },
     command::{Outcome, Rejection, Reply},
-    conversation::Stage,
     feed::What,
     ids::{ContactId, NodeId, TenantId},
-    leg::{EndCause, Leg, LegPhase},
     limits::{SCENES_MAX, STORED_PER_COMMAND_MAX},
     machine::Machine,
-    oversight::Oversight,
 };
 
 impl Machine {

@@ -6,8 +6,8 @@
 mod apply;
 pub mod catalog;
 mod keepers;
+pub mod monitoring;
 mod outages;
-mod voicemail;
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
@@ -17,7 +17,6 @@ use tandem_routing::{
     time::{ClusterTime, Millis, UtcMillis},
 };
 
-pub use self::voicemail::{MessagePart, StoredMessage, StoredPart};
 use crate::{
     ids::{ContactId, NodeId, TenantId},
     machine::Machine,

@@ -2,10 +2,10 @@
 
 use crate::common::{Sim, TENANT, name};
 use tandem_cluster::{
+    calls::leg::{Control, LegPhase},
     command::{Command, LegEnd, Report},
     history::EndedContact,
     ids::LegId,
-    leg::{Control, LegPhase},
     view::Goal,
 };
 use tandem_routing::{

@@ -2,14 +2,16 @@
 
 use tandem_cluster::{
     alone::{Asked, MergeCommand, Past, Start, fact_key},
-    binding::PhoneTarget,
+    calls::{
+        binding::PhoneTarget,
+        conversation::{AgentRequest, Target},
+        leg::{LegPhase, Transport},
+        phone::PhoneCommand,
+    },
     command::{Command, LegEnd, LegFact, PutBinding, RegisterNode, Rejection, Reply, Report},
-    conversation::{AgentRequest, Target},
     ids::{AgentId, LegId, NodeId, SiteId},
-    leg::{LegPhase, Transport},
     limits::SUCCESSION_AFTER_MS,
     machine::{Applied, Machine},
-    phone::PhoneCommand,
 };
 use tandem_routing::{
     command::Command as QueueCommand,

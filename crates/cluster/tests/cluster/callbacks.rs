@@ -2,9 +2,9 @@
 
 use crate::common::{Sim, TENANT, answered, dialog, endpoint, media, name};
 use tandem_cluster::{
+    calls::leg::{EndCause, EndingFrom, Leg, LegPhase, LegRole},
     command::{Answered, Command, Evidence, LegEnd, Rejection, Reply},
     ids::{LegId, NodeId, OfferNumber},
-    leg::{EndCause, EndingFrom, Leg, LegPhase, LegRole},
     view::Goal,
 };
 use tandem_routing::{

@@ -3,17 +3,19 @@
 use std::collections::BTreeMap;
 
 use tandem_cluster::{
-    binding::PhoneTarget,
+    calls::{
+        binding::PhoneTarget,
+        leg::{
+            Codec, DialogRecord, DialogStage, End, Endpoint, Leg, LegRole, MediaDirection,
+            MediaRecord, Owner, Protection, SdpOrigin, StreamOrigin, Transport,
+        },
+    },
     command::{
         AdmitCall, AdmitNode, Answered, Batch, Command, Envelope, Evidence, LegFact, Outcome,
         PutBinding, RegisterNode, Reply, decode_outcome,
     },
     feed::FeedRow,
     ids::{BootId, ClusterId, DiskId, Epoch, GroupId, LegId, NodeId, OfferNumber, TenantId},
-    leg::{
-        Codec, DialogRecord, DialogStage, End, Endpoint, Leg, LegRole, MediaDirection, MediaRecord,
-        Owner, Protection, SdpOrigin, StreamOrigin, Transport,
-    },
     machine::{Applied, MACHINE_VERSION, Machine},
     node::RelayRecord,
 };

@@ -2,11 +2,13 @@
 
 use crate::common::{Sim, TENANT, name};
 use tandem_cluster::{
+    calls::{
+        conversation::{AgentRequest, Refusal, Target},
+        leg::{LegRole, MediaDirection, MediaRecord},
+    },
     command::{Command, LegEnd, Outcome, Rejection, Report},
-    conversation::{AgentRequest, Refusal, Target},
     feed::{Consulted, What},
     ids::ContactId,
-    leg::{LegRole, MediaDirection, MediaRecord},
 };
 use tandem_routing::{
     command::{

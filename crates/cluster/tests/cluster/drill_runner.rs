@@ -1,7 +1,7 @@
 //! What the runner of a drill decides, for given answers of its node.
 
 use tandem_cluster::{
-    drill::{Check, DrillCommand, Kind, Minute, Phase, RunOrder, Runner, Sight, Step, Verdict},
+    drills::{Check, DrillCommand, Kind, Minute, Phase, RunOrder, Runner, Sight, Step, Verdict},
     ids::NodeId,
 };
 use tandem_routing::time::{ClusterTime, Millis};

@@ -2,7 +2,7 @@
 
 use tandem_cluster::{
     command::{Command, Outcome, Rejection, Reply},
-    drill::{DrillCommand, DrillId, DrillRejection, Kind, Phase, Progress, Step, Verdict, Window},
+    drills::{DrillCommand, DrillId, DrillRejection, Kind, Phase, Progress, Step, Verdict, Window},
     ids::NodeId,
     limits::DRILLS_KEPT,
 };

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::common::{GROUP, Sim, TENANT, name};
 use proptest::prelude::*;
 use tandem_cluster::{
+    calls::leg::{Control, Leg, LegPhase, LegRole, Transport},
     command::{Batch, Command, Evidence, LegEnd, Report},
     feed::{At, Begin, FeedRow, Page, Reader, Record, What},
     ids::{LegId, NodeId},
-    leg::{Control, Leg, LegPhase, LegRole, Transport},
     machine::{Effect, Machine},
 };
 use tandem_routing::{

@@ -2,9 +2,9 @@
 
 use crate::common::{GROUP, Sim, TENANT, admission, answered, dialog, name, registration};
 use tandem_cluster::{
+    calls::leg::{LegPhase, Transport},
     command::{Command, Evidence, Rejection, Report},
     ids::{LegId, NodeId, OfferNumber, Ordinal, TenantId},
-    leg::{LegPhase, Transport},
     limits::TAKEOVER_WORK_MAX,
     seal::Sealed,
 };

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::common::{GROUP, Sim, TENANT, admission, name, registration};
 use proptest::prelude::*;
 use tandem_cluster::{
+    calls::leg::{Control, EndCause, EndingFrom, LegPhase, Transport},
     command::{Command, Envelope, LegEnd, RegisterNode, Rejection, Reply, Report},
     history::EndedContact,
     ids::{DiskId, Epoch, LegEpoch, NodeId},
-    leg::{Control, EndCause, EndingFrom, LegPhase, Transport},
     limits::{DIGEST_EVERY, REPLY_ROW_BYTES, TAKEOVER_WORK_MAX, WINDOW_MAX},
     machine::{Effect, Hooks, Machine},
     node::Header,
@@ -374,7 +374,7 @@ fn a_conversation_survives_its_owners() {
         let leg = sim.leg(mine).clone();
         assert_ne!(leg.owner, old.owner);
         assert_eq!(leg.epoch, LegEpoch(2));
-        let reserved = |leg: &tandem_cluster::leg::Leg| {
+        let reserved = |leg: &tandem_cluster::calls::leg::Leg| {
             let dialog = leg.dialog().unwrap();
             (dialog.local_cseq_reserved, dialog.sdp_version_reserved)
         };

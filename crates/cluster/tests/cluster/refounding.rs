@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::common::{GROUP, Sim, TENANT, admission, name, registration};
 use tandem_cluster::{
+    calls::leg::LegPhase,
     command::{AdmitNode, Command, RegisterNode, Rejection, Reply},
     ids::{ClusterId, DiskId, NodeId},
-    leg::LegPhase,
     machine::Machine,
     node::NodeState,
     refounding::Calls,

@@ -2,11 +2,13 @@
 
 use crate::common::{Sim, TENANT, name};
 use tandem_cluster::{
+    calls::{
+        leg::{LegPhase, LegRole},
+        trunk::{Health, Registration},
+    },
     command::{Command, LegEnd, Rejection},
     ids::{LegId, NodeId},
-    leg::{LegPhase, LegRole},
     seal::Sealed,
-    trunk::{Health, Registration},
 };
 use tandem_routing::{
     command::{Command as QueueCommand, QueueSpec, Rejection as QueueRejection},

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, builder::PossibleValuesParser};
 use serde::Deserialize;
-use tandem_cluster::drill::Kind;
+use tandem_cluster::drills::Kind;
 use tandem_proto::api::v1 as api;
 
 use crate::{CliError, config::files};

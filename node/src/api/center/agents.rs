@@ -1,9 +1,9 @@
 //! `Agents`: who they are, and their states.
 
 use tandem_cluster::{
+    calls::phone::{PhoneCommand, pin_context},
     command::Command,
     limits::IDEMPOTENCY_KEY_LEN_MAX,
-    phone::{PhoneCommand, pin_context},
 };
 use tandem_proto::api::v1::{
     self as api, AgentStateReply, ExtendWrapUpRequest, ListAgentsReply, ListAgentsRequest,

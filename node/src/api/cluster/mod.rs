@@ -12,8 +12,8 @@ use openraft::type_config::async_runtime::watch::WatchReceiver;
 use tandem_callcontrol::limits::LEGS_MAX;
 use tandem_cluster::{
     audit::{self, Note, Thing},
+    calls::leg::Transport,
     ids::{NodeId, TenantId},
-    leg::Transport,
     machine::Machine,
     node::{NodeState, Verdict},
 };

@@ -2,11 +2,13 @@
 
 use std::time::Instant;
 use tandem_cluster::{
+    calls::{
+        conversation::{AgentRequest, Party, Purpose, Stage, Target},
+        leg::LegRole,
+    },
     command::Command,
-    conversation::{AgentRequest, Party, Purpose, Stage, Target},
     ids::ContactId,
-    leg::LegRole,
-    oversight::SupervisorRequest,
+    recording::monitoring::SupervisorRequest,
 };
 use tandem_proto::api::v1::{
     self as api, ConversationReply, ConversationRequest, ThirdPartyRequest,

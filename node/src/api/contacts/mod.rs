@@ -17,7 +17,7 @@ use tandem_cluster::{
     history::EndedContact,
     ids::{ContactId, GroupId, Ordinal},
     machine::{Machine, history_key},
-    visit::VisitState,
+    visits::VisitState,
 };
 use tandem_proto::api::v1::{
     self as api, AddContactReply, AddContactRequest, AnswerContactReply, AnswerContactRequest,

@@ -3,9 +3,9 @@
 use std::time::Instant;
 
 use tandem_cluster::{
+    calls::leg::LegPhase,
     ids::ContactId,
-    leg::LegPhase,
-    oversight::{Consent, Observer, SupervisorRequest, Wish},
+    recording::monitoring::{Consent, Observer, SupervisorRequest, Wish},
 };
 use tandem_proto::api::v1 as api;
 use tandem_routing::entity::{Channel, Contact};

@@ -2,7 +2,7 @@
 
 use tandem_cluster::{
     ids::ContactId,
-    visit::{EndedVisit, Visit, VisitState},
+    visits::{EndedVisit, Visit, VisitState},
 };
 use tandem_flow::{play::Audio, trail::Mark, walk::CallFacts};
 use tandem_proto::api::v1 as api;

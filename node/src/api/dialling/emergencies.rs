@@ -11,9 +11,9 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use tandem_cluster::{
+use tandem_cluster::outgoing::{
+    CallResult, OutgoingCommand,
     emergency::{EmergencyCall, Progress},
-    outgoing::{CallResult, OutgoingCommand},
 };
 use tandem_proto::api::v1 as api;
 use tandem_routing::{name::Name, time::Millis};

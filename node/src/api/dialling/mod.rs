@@ -5,7 +5,7 @@ pub(crate) mod emergencies;
 mod verdict;
 
 use tandem_cluster::{
-    command::Reply, conversation::Target, ids::Ordinal, outgoing::OutgoingCommand,
+    calls::conversation::Target, command::Reply, ids::Ordinal, outgoing::OutgoingCommand,
 };
 use tandem_proto::api::v1::{self as api, call_request, promise_request};
 use tandem_routing::{

@@ -1,7 +1,7 @@
 //! `Dialling.Test`: what would become of a number, by the same functions that decide in the log.
 
 use tandem_cluster::{
-    conversation::{Refusal, Target},
+    calls::conversation::{Refusal, Target},
     outgoing::{Callee, Placing},
 };
 use tandem_proto::api::v1::DialTestReply;

@@ -5,7 +5,7 @@ mod wire;
 use sha2::{Digest, Sha256};
 use tandem_cluster::{
     command::{Command, Rejection, Reply},
-    drill::{Carrier, Drill, DrillCommand, DrillId, DrillRejection, Kind, Step, TestCalls},
+    drills::{Carrier, Drill, DrillCommand, DrillId, DrillRejection, Kind, Step, TestCalls},
     machine::Machine,
 };
 use tandem_drill::report::{self, Report};

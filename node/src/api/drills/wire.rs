@@ -1,7 +1,7 @@
 //! Drills as the API takes and shows them.
 
 use tandem_cluster::{
-    drill::{Drill, DrillSchedule, Kind, Progress, Risks, Step, Targets},
+    drills::{Drill, DrillSchedule, Kind, Progress, Risks, Step, Targets},
     ids::TenantId,
     machine::Machine,
 };

@@ -1,13 +1,15 @@
 //! Records of the feed as the API says them.
 
 use tandem_cluster::{
-    emergency::{EmergencyCall, Progress},
     feed::{
         ConsultationStep, Consulted, FeedRow, FlowExit, OverflowCause, Recipient, Record, Standing,
         Thing, What,
     },
     ids::ContactId,
-    outgoing::{About, PromiseStep},
+    outgoing::{
+        About, PromiseStep,
+        emergency::{EmergencyCall, Progress},
+    },
     recording::{Missed, RecordingEvent},
 };
 use tandem_proto::api::v1::{CallerNumbers, Event};

@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 
 use tandem_cluster::{
-    test_call::{Ending, Happening, PAUSE, Played, Script, TestCall, TestCallError},
-    visit::ANNOUNCEMENT_PROMPT,
+    flow_test::{Ending, Happening, PAUSE, Played, Script, TestCall, TestCallError},
+    visits::ANNOUNCEMENT_PROMPT,
 };
 use tandem_flow::{speech::Language, trail::Mark};
 use tandem_proto::api::v1::{self as api, test_flow_request::When};

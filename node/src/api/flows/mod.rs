@@ -6,7 +6,7 @@ pub(crate) mod statistics;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use tandem_cluster::{command::Command, test_call::TestCall, visit::Visit};
+use tandem_cluster::{command::Command, flow_test::TestCall, visits::Visit};
 use tandem_flow::{
     graph::{Flow, Step},
     walk::{ChangeEffect, Phase},

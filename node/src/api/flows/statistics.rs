@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, ops::ControlFlow};
 
-use tandem_cluster::visit::{Counts, Subject, VisitInterval};
+use tandem_cluster::visits::{Counts, Subject, VisitInterval};
 use tandem_proto::api::v1 as api;
 use tandem_routing::{command::Rejection, ids::TenantId, table::Row};
 use tonic::Status;

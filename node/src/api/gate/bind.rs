@@ -4,8 +4,8 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use prost::encoding::{self, DecodeContext};
 use tandem_cluster::{
     access::Role,
+    calls::leg::{LegPhase, LegRole},
     ids::{ContactId, TenantId},
-    leg::{LegPhase, LegRole},
     machine::Machine,
 };
 use tandem_routing::{entity::ContactState, name::Name};

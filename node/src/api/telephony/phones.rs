@@ -1,6 +1,6 @@
 //! `Phones`: those that are no agent's own.
 
-use tandem_cluster::{command::Command, phone::PhoneCommand};
+use tandem_cluster::{calls::phone::PhoneCommand, command::Command};
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
     command::Command as QueueCommand,

@@ -3,11 +3,11 @@
 use futures_util::future::join_all;
 use tandem_cluster::{
     audit::Thing,
+    calls::trunk::{Health, Registration, password_context},
     command::Command,
     ids::{NodeId, TenantId},
     machine::Machine,
     node::Node,
-    trunk::{Health, Registration, password_context},
 };
 use tandem_proto::api::v1 as api;
 use tandem_routing::{

@@ -1,15 +1,15 @@
 //! A machine for tests of what the API reads.
 
 use tandem_cluster::{
+    calls::leg::{
+        Codec, DialogRecord, DialogStage, End, Endpoint, MediaDirection, MediaRecord, Protection,
+        SdpOrigin, StreamOrigin, Transport,
+    },
     command::{
         AdmitCall, AdmitNode, Batch, Command, Envelope, Outcome, RegisterNode, Reply,
         decode_outcome,
     },
     ids::{BootId, ClusterId, DiskId, Epoch, GroupId, LegEpoch, LegId, NodeId, TenantId},
-    leg::{
-        Codec, DialogRecord, DialogStage, End, Endpoint, MediaDirection, MediaRecord, Protection,
-        SdpOrigin, StreamOrigin, Transport,
-    },
     machine::{MACHINE_VERSION, Machine},
 };
 use tandem_routing::{

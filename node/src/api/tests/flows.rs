@@ -1,11 +1,11 @@
 //! What the API says of flows and their callers.
 
 use tandem_cluster::{
+    calls::leg::Endpoint,
     command::{Command, LegEnd, LegFact},
+    flow_test::TestCall,
     ids::{ContactId, LegEpoch, LegId},
-    leg::Endpoint,
-    test_call::TestCall,
-    visit::{EndedVisit, HeardSoFar, VisitEvent, VisitReport},
+    visits::{EndedVisit, HeardSoFar, VisitEvent, VisitReport},
 };
 use tandem_proto::api::v1::{self as api, test_flow_request::When};
 use tandem_routing::{

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tandem_cluster::{access::Webhook, emergency::EmergencyCall, ids::TenantId};
+use tandem_cluster::{access::Webhook, ids::TenantId, outgoing::emergency::EmergencyCall};
 use tandem_proto::api::v1 as api;
 
 use super::message::{Endpoint, Message};

@@ -4,12 +4,12 @@ use std::{sync::Arc, time::Duration};
 
 use tandem_cluster::{
     access::Origin,
+    calls::leg::Owner,
     command::{Command, DutySpec},
-    emergency::{EmergencyCall, Progress},
     ids::NodeId,
-    leg::Owner,
     machine::Machine,
     node::{Node, RelayRecord},
+    outgoing::emergency::{EmergencyCall, Progress},
 };
 use tandem_proto::{api::v1 as api, relay::v1::DescribeRequest};
 use tonic::Status;

@@ -1,9 +1,9 @@
 //! Builds the records that describe a node to the log and to Raft's membership.
 
 use tandem_cluster::{
+    calls::leg::Endpoint,
     command::AdmitNode,
     ids::{DiskId, NodeId},
-    leg::Endpoint,
 };
 use tandem_raft_store::{self as store, NodeRecord};
 use tonic::Status;

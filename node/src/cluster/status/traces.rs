@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use tandem_cluster::{
+    calls::leg::LegRole,
     ids::{ContactId, LegId, NodeId},
-    leg::LegRole,
     node::{Node, NodeState},
 };
 use tandem_common::telemetry::quality;

@@ -9,7 +9,7 @@ use tandem_cluster::{
     ids::{ContactId, Ordinal},
     machine::history_key,
     recording::{RecordedDay, RecordingCommand, Stretch},
-    visit::EndedVisit,
+    visits::EndedVisit,
 };
 use tandem_raft_store::{Order, Row, StoreError};
 

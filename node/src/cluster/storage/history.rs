@@ -15,7 +15,7 @@ use tandem_cluster::{
     ids::{ContactId, DiskId, NodeId, SiteId},
     machine::Machine,
     recording::catalog::{self, Fact},
-    visit::EndedVisit,
+    visits::EndedVisit,
 };
 use tandem_proto::cluster::v1 as wire;
 use tandem_raft_store::{Row, StoreError, StoreHandle};

@@ -12,7 +12,7 @@ use tandem_cluster::{
     ids::{ContactId, GroupId, Ordinal},
     limits::AUDIT_KEPT_MS,
     machine::history_key,
-    visit::EndedVisit,
+    visits::EndedVisit,
 };
 use tandem_raft_store::{Row, StoreError, StoreHandle};
 use tandem_routing::time::{ClusterTime, Millis, UtcMillis};

@@ -3,8 +3,8 @@
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use tandem_cluster::{
+    calls::leg::{Endpoint, Owner},
     command::Command,
-    leg::{Endpoint, Owner},
 };
 
 use crate::{

@@ -7,10 +7,10 @@ use std::{
 };
 
 use tandem_cluster::{
+    calls::leg::{Endpoint, Transport},
     command::{Command, RegisterNode, Rejection, Reply},
     ids::{BootId, Epoch, NodeId},
     leader::{BEHIND_MS, LeaseDecision},
-    leg::{Endpoint, Transport},
     machine::MACHINE_VERSION,
     node::{NodeState, RelayRecord, SipEndpoint},
 };

@@ -8,12 +8,12 @@ use tandem_bench::{
     plan::Dice,
 };
 use tandem_cluster::{
-    command::{AdmitCall, AdmitNode, Batch, Command, Envelope, LegEnd, LegFact, RegisterNode},
-    ids::{BootId, ClusterId, DiskId, Epoch, GroupId, LegEpoch, LegId, NodeId, Ordinal},
-    leg::{
+    calls::leg::{
         Codec, DialogRecord, DialogStage, End, Endpoint, MediaDirection, MediaRecord, Protection,
         SdpOrigin, SessionTimer, StreamOrigin, Transport,
     },
+    command::{AdmitCall, AdmitNode, Batch, Command, Envelope, LegEnd, LegFact, RegisterNode},
+    ids::{BootId, ClusterId, DiskId, Epoch, GroupId, LegEpoch, LegId, NodeId, Ordinal},
     limits::{BATCH_COMMANDS_MAX, LEG_IDS_PER_RESERVATION_MAX},
     machine::{MACHINE_VERSION, Machine},
     node::RelayRecord,

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tandem_cluster::{
+    calls::leg::{LegPhase, LegRole},
     history::EndedContact,
-    leg::{LegPhase, LegRole},
     machine::Machine,
 };
 use tandem_routing::{

@@ -1,7 +1,7 @@
 //! What can happen in a plan: what people do, what operators do, what fails.
 
 use serde::{Deserialize, Serialize};
-use tandem_cluster::drill::{Kind, Phase};
+use tandem_cluster::drills::{Kind, Phase};
 
 use super::{
     conversations::{Means, Wish},

@@ -1,7 +1,7 @@
 //! Plans in which agents call out while things fail.
 
 use serde::{Deserialize, Serialize};
-use tandem_cluster::{conversation::Target, outgoing::OutgoingCommand};
+use tandem_cluster::{calls::conversation::Target, outgoing::OutgoingCommand};
 use tandem_routing::{name::CallerNumber, settings::Kind};
 
 use super::{

@@ -2,9 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 use tandem_cluster::{
+    calls::{
+        conversation::{AgentRequest, Target},
+        leg::{LegPhase, LegRole},
+    },
     command::Command,
-    conversation::{AgentRequest, Target},
-    leg::{LegPhase, LegRole},
 };
 use tandem_routing::{entity::ContactState, name::CallerNumber};
 

@@ -2,7 +2,7 @@
 
 use tandem_cluster::{
     command::Command,
-    drill::{DrillCommand, Kind, Phase, Step as DrillStep},
+    drills::{DrillCommand, Kind, Phase, Step as DrillStep},
 };
 use tandem_routing::{entity::SiteState, time::Millis};
 

@@ -4,10 +4,10 @@ use std::{cmp::Reverse, collections::BTreeMap};
 
 use serde::{Deserialize, Serialize};
 use tandem_cluster::{
+    calls::leg::Endpoint,
     command::Command,
     ids::LegId,
-    leg::Endpoint,
-    visit::{Subject, Visit, VisitState},
+    visits::{Subject, Visit, VisitState},
 };
 use tandem_flow::walk::Phase;
 use tandem_routing::settings::Kind;

@@ -2,12 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 use tandem_cluster::{
+    calls::{conversation::AgentRequest, leg::LegRole},
     command::Command,
-    conversation::AgentRequest,
     ids::ContactId,
-    leg::LegRole,
-    oversight::{SUPERVISE_CODE, SupervisorRequest},
-    visit::VisitState,
+    recording::monitoring::{SUPERVISE_CODE, SupervisorRequest},
+    visits::VisitState,
 };
 use tandem_routing::{entity::ContactState, settings::Kind};
 

@@ -8,7 +8,7 @@ use std::{
 
 use serde::Serialize;
 use tandem_callcontrol::io::NoOutcome;
-use tandem_cluster::drill::Phase;
+use tandem_cluster::drills::Phase;
 use tandem_routing::{
     command::{NumberSpec, QueueSpec},
     entity::{EndReason, SiteChoice},

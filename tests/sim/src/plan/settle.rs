@@ -2,10 +2,12 @@
 //! is served or gone, who talks is heard, and when all have hung up nothing is left over.
 
 use tandem_cluster::{
-    binding::PhoneTarget,
+    calls::{
+        binding::PhoneTarget,
+        leg::{Control, Leg, LegPhase, LegRole, Owner},
+    },
     command::{Command, DutySpec, PutBinding, Rejection},
     ids::NodeId,
-    leg::{Control, Leg, LegPhase, LegRole, Owner},
 };
 use tandem_routing::{
     command::{Command as QueueCommand, Readiness},

@@ -3,9 +3,9 @@
 //! When the faults are over, the trunk must be registered without a gap, carry a call, and outlive its node.
 
 use tandem_cluster::{
+    calls::trunk::{Registration, password_context},
     command::Command,
     seal::{ClusterKey, seal},
-    trunk::{Registration, password_context},
 };
 use tandem_routing::{command::Command as QueueCommand, settings::Kind};
 

@@ -2,9 +2,9 @@
 
 use tandem_callcontrol::{credential_context, credential_secret};
 use tandem_cluster::{
+    calls::leg::Leg,
     command::Command,
     ids::LegId,
-    leg::Leg,
     seal::{ClusterKey, Sealed, seal},
 };
 use tandem_routing::{

@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tandem_cluster::{
-    emergency::{EmergencyCall, Progress},
+    calls::leg::{LegPhase, LegRole},
     ids::{ContactId, LegId},
-    leg::{LegPhase, LegRole},
     machine::Machine,
-    outgoing::CallKind,
+    outgoing::{
+        CallKind,
+        emergency::{EmergencyCall, Progress},
+    },
 };
 use tandem_routing::entity::{NotReadyReason, WorkState};
 

@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 
 use tandem_callcontrol::io::Source;
 use tandem_cluster::{
-    binding::PhoneTarget,
+    calls::{
+        binding::PhoneTarget,
+        leg::{Endpoint, Leg, LegRole, Owner},
+    },
     command::Command,
     ids::{AgentId, NodeId},
-    leg::{Endpoint, Leg, LegRole, Owner},
 };
 use tandem_routing::{
     command::{AgentSpec, Command as QueueCommand, NumberSpec, QueueSpec, Readiness},

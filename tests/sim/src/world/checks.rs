@@ -27,10 +27,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use tandem_callcontrol::io::{Load, Note, Peer, Source};
 use tandem_cluster::{
     alone::Evidence,
+    calls::{
+        conversation::Stage,
+        leg::{Control, Leg, LegPhase, LegRole, MediaDirection, Owner},
+    },
     command::{self, Command, Envelope, Outcome, Rejection},
-    conversation::Stage,
     ids::{AgentId, Epoch, LegEpoch, LegId, NodeId},
-    leg::{Control, Leg, LegPhase, LegRole, MediaDirection, Owner},
     machine::Machine,
 };
 use tandem_routing::{

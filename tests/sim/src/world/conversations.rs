@@ -5,10 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tandem_callcontrol::io::Source;
 use tandem_cluster::{
+    calls::{
+        conversation::{Purpose, Stage},
+        leg::{Control, Leg, LegPhase, LegRole, MediaDirection},
+    },
     command::{Command, Envelope, LegEnd},
-    conversation::{Purpose, Stage},
     ids::{ContactId, LegId},
-    leg::{Control, Leg, LegPhase, LegRole, MediaDirection},
     machine::Machine,
     view::Goal,
 };

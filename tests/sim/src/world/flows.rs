@@ -6,9 +6,7 @@ use tandem_callcontrol::io::{Input, NoOutcome, Secrets, Ticket};
 use tandem_cluster::{
     command::{Command, Outcome, Reply},
     ids::LegId,
-    playing::Question,
-    recording::StoredPart,
-    visit::{Visit, VisitEvent},
+    visits::{StoredPart, Visit, VisitEvent, playing::Question},
 };
 use tandem_flow::{
     first_set,

@@ -3,9 +3,9 @@
 
 use tandem_callcontrol::io::Input;
 use tandem_cluster::{
+    calls::leg::Owner,
     command::Command,
     ids::{Epoch, LegId, NodeId},
-    leg::Owner,
     machine::Effect,
 };
 

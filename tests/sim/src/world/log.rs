@@ -8,16 +8,18 @@ use std::{
 
 use tandem_cluster::{
     alone::MergeCommand,
-    binding::PhoneTarget,
+    calls::{
+        binding::PhoneTarget,
+        leg::{Endpoint, Owner, Transport},
+    },
     command::{
         AdmitNode, Batch, Command, Envelope, LegFact, Outcome, PutBinding, RegisterNode,
         decode_outcome,
     },
     ids::{BootId, ClusterId, DiskId, Epoch, GroupId, NodeId, TenantId},
-    leg::{Endpoint, Owner, Transport},
     machine::{Applied, MACHINE_VERSION, Machine},
     node::{RelayRecord, SipEndpoint},
-    visit::VisitReport,
+    visits::VisitReport,
 };
 use tandem_routing::{
     digest::Digest,

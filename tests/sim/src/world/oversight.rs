@@ -12,14 +12,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tandem_callcontrol::io::{OversightSpec, Peer, Source};
 use tandem_cluster::{
-    conversation::Stage,
+    calls::{
+        conversation::Stage,
+        leg::{Leg, LegPhase, LegRole, MediaDirection},
+    },
     ids::{ContactId, LegId, Ordinal},
-    leg::{Leg, LegPhase, LegRole, MediaDirection},
     machine::Machine,
     outgoing::CallKind,
-    oversight::{Mode, Observer, Oversight},
-    recording::Recording,
-    visit::{Visit, VisitState},
+    recording::{
+        Recording,
+        monitoring::{Mode, Observer, Oversight},
+    },
+    visits::{Visit, VisitState},
 };
 use tandem_flow::trail::Mark;
 use tandem_routing::{

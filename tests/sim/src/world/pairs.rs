@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use tandem_cluster::{
-    conversation::Stage,
+    calls::{
+        conversation::Stage,
+        leg::{Leg, LegRole, Transport},
+    },
     ids::ContactId,
-    leg::{Leg, LegRole, Transport},
     machine::Machine,
 };
 

@@ -8,8 +8,8 @@ use std::{
 
 use tandem_callcontrol::io::{MediaEvent, MediaOperation, MediaReply, SessionSpec};
 use tandem_cluster::{
+    calls::leg::{Endpoint, MediaDirection},
     ids::{LegEpoch, LegId},
-    leg::{Endpoint, MediaDirection},
     node::RelayRecord,
 };
 

@@ -3,7 +3,7 @@
 use tandem_callcontrol::io::{Source, Tone};
 use tandem_cluster::{
     limits::{LOOP_ROUNDS_WITHHELD_MAX, MESSAGES_PER_CALLER_MAX, TRANSFERS_PER_CALLER_MAX},
-    visit::VisitState,
+    visits::VisitState,
 };
 use tandem_flow::{play::Piece, trail::Mark};
 use tandem_routing::{

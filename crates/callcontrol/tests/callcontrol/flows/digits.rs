@@ -1,9 +1,9 @@
 //! Collected digits, open and secret, while nodes and relays fail.
 
 use tandem_cluster::{
+    calls::leg::Control,
     command::{Command, DutySpec},
     ids::NodeId,
-    leg::Control,
 };
 use tandem_flow::{trail::Mark, walk::Phase};
 

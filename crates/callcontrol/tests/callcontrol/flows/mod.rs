@@ -6,7 +6,7 @@ mod messages;
 mod steps;
 mod waiting;
 
-use tandem_cluster::visit::{Visit, VisitState};
+use tandem_cluster::visits::{Visit, VisitState};
 use tandem_flow::trail::Mark;
 use tandem_routing::{entity::Contact, settings::Kind};
 

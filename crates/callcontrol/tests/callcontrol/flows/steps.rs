@@ -5,7 +5,7 @@ use tandem_cluster::{
     command::{Command, DutySpec},
     ids::NodeId,
     limits::{PHRASE_MS_MAX, VISIT_BACKSTOP_MS},
-    visit::VisitState,
+    visits::VisitState,
 };
 use tandem_flow::{
     limits::SILENT_STEPS_MAX,

@@ -1,6 +1,6 @@
 //! What callers hear in a queue, how they leave it, and their rating.
 
-use tandem_cluster::{command::Command, limits::ANNOUNCED_PER_ENTRY_MAX, visit::VisitState};
+use tandem_cluster::{command::Command, limits::ANNOUNCED_PER_ENTRY_MAX, visits::VisitState};
 use tandem_flow::{speech::Phrase, trail::Mark};
 use tandem_routing::{entity::EndReason, settings::Kind};
 

@@ -16,9 +16,9 @@ use std::{
 use sha2::{Digest, Sha256};
 use tandem_callcontrol::settings::Settings;
 use tandem_cluster::{
+    calls::trunk::{TrunkStatus, password_context},
     command::Command,
     seal::{ClusterKey, seal},
-    trunk::{TrunkStatus, password_context},
 };
 use tandem_routing::{
     command::Command as QueueCommand,

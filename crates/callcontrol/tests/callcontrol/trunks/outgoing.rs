@@ -2,9 +2,11 @@
 
 use tandem_callcontrol::io::{MediaEvent, SessionSpec, Source};
 use tandem_cluster::{
+    calls::{
+        conversation::{AgentRequest, Target},
+        leg::{LegRole, MediaDirection},
+    },
     command::Command as ClusterCommand,
-    conversation::{AgentRequest, Target},
-    leg::{LegRole, MediaDirection},
 };
 use tandem_routing::{
     command::Command,

@@ -1,8 +1,8 @@
 //! A trunk's registration, at carriers that answer in all the ways that are allowed.
 
 use tandem_cluster::{
+    calls::trunk::{Health, Registration},
     ids::NodeId,
-    trunk::{Health, Registration},
 };
 use tandem_routing::{
     command::Command,

@@ -2,8 +2,8 @@
 
 use tandem_callcontrol::io::Source;
 use tandem_cluster::{
+    calls::conversation::{AgentRequest, Refusal, Target},
     command::{Command, Rejection},
-    conversation::{AgentRequest, Refusal, Target},
 };
 use tandem_routing::{
     entity::{ContactState, EndReason},

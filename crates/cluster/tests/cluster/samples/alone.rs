@@ -9,11 +9,13 @@ use tandem_cluster::{
         EarlierBinding, Evidence, Figure, FormerStandby, HourBefore, MergeCommand, Merged, Part,
         Past, Rows, Stage, Standby, Step, Stint, Sums,
     },
-    binding::{Binding, PhoneTarget},
+    calls::{
+        binding::{Binding, PhoneTarget},
+        leg::{Owner, Transport},
+        phone::PhoneCommand,
+    },
     command::{Command, RegisterNode, Rejection, Reply},
     ids::{AgentId, ContactId, Epoch, LegId, NodeId, OfferNumber, Ordinal, SiteId},
-    leg::{Owner, Transport},
-    phone::PhoneCommand,
     recording::RecordedDay,
 };
 use tandem_routing::time::{ClusterTime, Millis, UtcMillis};

@@ -2,14 +2,16 @@
 
 use crate::common::{GROUP, Sim, TENANT, admission, answered, dialog, media, name, registration};
 use tandem_cluster::{
-    binding::PhoneTarget,
+    calls::{
+        binding::PhoneTarget,
+        leg::{Owner, Transport},
+    },
     command::{
         AdmitCall, Command, DutySpec, Evidence, LegEnd, LegFact, PutBinding, RegisterNode, Report,
         Ringing,
     },
     configuration::{ApplyConfiguration, Document},
     ids::{AgentId, ClusterId, ContactId, Epoch, LegEpoch, LegId, NodeId, OfferNumber, Ordinal},
-    leg::{Owner, Transport},
     seal::Sealed,
 };
 use tandem_routing::{

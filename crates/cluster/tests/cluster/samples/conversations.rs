@@ -4,15 +4,18 @@ use std::fmt::Debug;
 
 use serde::{Serialize, de::DeserializeOwned};
 use tandem_cluster::{
-    command::{Command, LegFact, Outcome, Rejection, Reply},
-    conversation::{
-        AgentRequest, Conversation, LastRequests, Party, PhoneAsks, Purpose, Refusal, RequestId,
-        Return, ReturnNews, ReturnReport, ReturnStep, SecondCall, Stage, Target, ThirdParty,
+    calls::{
+        conversation::{
+            AgentRequest, Conversation, LastRequests, Party, PhoneAsks, Purpose, Refusal,
+            RequestId, Return, ReturnNews, ReturnReport, ReturnStep, SecondCall, Stage, Target,
+            ThirdParty,
+        },
+        leg::{EndCause, LegRole},
+        phone::{Code, PhoneCommand, Pin, Seat},
     },
+    command::{Command, LegFact, Outcome, Rejection, Reply},
     feed::{ConsultationStep, Consulted, Recipient, What},
     ids::{AgentId, ContactId, LegEpoch, LegId, OfferNumber, Ordinal, PhoneId, QueueId},
-    leg::{EndCause, LegRole},
-    phone::{Code, PhoneCommand, Pin, Seat},
     seal::Sealed,
 };
 use tandem_routing::{

@@ -3,13 +3,13 @@
 use std::fmt::Debug;
 
 use tandem_cluster::{
+    calls::leg::Owner,
     command::{Batch, Command, Outcome, Reply},
-    drill::{
+    drills::{
         Carrier, Cast, Drill, DrillCommand, DrillId, DrillRejection, DrillSchedule, Fault, Kind,
         Line, Phase, Progress, Risks, Step, StepId, StepReport, Targets, TestCalls, Turn, Verdict,
     },
     ids::{Epoch, NodeId, Ordinal},
-    leg::Owner,
     seal::Sealed,
 };
 use tandem_routing::{

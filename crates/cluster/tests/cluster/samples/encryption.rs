@@ -1,9 +1,9 @@
 //! Samples of what machine version 12 has brought: encrypted legs, and secrets that are sealed anew.
 
 use tandem_cluster::{
+    calls::leg::{DialogRecord, Protection, Transport},
     command::{Batch, Command, LegFact, Ringing},
     ids::{LegEpoch, LegId, Ordinal},
-    leg::{DialogRecord, Protection, Transport},
     seal::Sealed,
     secrets::Resealed,
 };

@@ -4,14 +4,14 @@ use std::fmt::Debug;
 
 use serde::{Serialize, de::DeserializeOwned};
 use tandem_cluster::{
+    calls::conversation::{Refusal, Target},
     command::{Command, LegFact, Rejection, Reply},
-    conversation::{Refusal, Target},
-    emergency::{EmergencyCall, EmergencyKind, EmergencyOrigin, Progress},
     feed::What,
     ids::{AgentId, ContactId, LegEpoch, LegId, NodeId, Ordinal, QueueId},
     outgoing::{
         About, CallKind, CallResult, InternalLeg, Limit, Outgoing, OutgoingCommand,
         OutgoingInterval, OutgoingSums, OutsideLeg, Promise, PromiseStep, Usage,
+        emergency::{EmergencyCall, EmergencyKind, EmergencyOrigin, Progress},
     },
 };
 use tandem_routing::{

@@ -5,18 +5,20 @@ use std::fmt::Debug;
 use serde::{Serialize, de::DeserializeOwned};
 use tandem_cluster::{
     access::Proof,
+    calls::{
+        conversation::{AgentRequest, Refusal},
+        leg::LegRole,
+    },
     command::{Command, LegFact, Rejection},
-    conversation::{AgentRequest, Refusal},
     feed::What,
     ids::{AgentId, ContactId, LegEpoch, LegId, NodeId, Ordinal},
-    leg::LegRole,
-    oversight::{Consent, Mode, Observer, Oversight, Pause, SupervisorRequest, Wish},
     recording::{
         About, Missed, Progress, RecordedDay, Recording, RecordingCommand, RecordingEvent, Scene,
-        StoredMessage, StoredPart, Stretch, Unfit, UnfitStore,
+        Stretch, Unfit, UnfitStore,
         catalog::{self, Fact, Made, Stored},
+        monitoring::{Consent, Mode, Observer, Oversight, Pause, SupervisorRequest, Wish},
     },
-    visit::{HeardSoFar, VisitEvent, VisitReport, VisitState},
+    visits::{HeardSoFar, StoredMessage, StoredPart, VisitEvent, VisitReport, VisitState},
 };
 use tandem_routing::{
     name::CallerNumber,

@@ -1,15 +1,17 @@
 //! Samples of the commands and rows for trunks and passed headers.
 
 use tandem_cluster::{
+    calls::{
+        leg::Transport,
+        passed::{Passed, PassedHeader, PassedIn, PassedName, Passes},
+        trunk::{
+            AdmitTrunkCall, Dials, Health, Registration, TrunkInvite, TrunkLeg, TrunkPassword,
+            TrunkReport, password_context,
+        },
+    },
     command::{AdmitCall, Command, LegFact, Rejection, Reply, encode_outcome},
     ids::{ContactId, Epoch, LegEpoch, LegId, NodeId, Ordinal},
-    leg::Transport,
-    passed::{Passed, PassedHeader, PassedIn, PassedName, Passes},
     seal::Sealed,
-    trunk::{
-        AdmitTrunkCall, Dials, Health, Registration, TrunkInvite, TrunkLeg, TrunkPassword,
-        TrunkReport, password_context,
-    },
 };
 use tandem_routing::{
     name::CallerNumber,

@@ -1,13 +1,15 @@
 //! Samples of what call flows, announcements and voicemail write.
 
 use tandem_cluster::{
+    calls::{
+        leg::EndCause,
+        passed::PassedName,
+        phone::{Code, SpokenMessage},
+    },
     command::{Command, LegFact, Rejection, Reply},
     feed::{FlowExit, Thing, What},
     ids::{ContactId, LegEpoch, LegId, Ordinal, QueueId},
-    leg::EndCause,
-    passed::PassedName,
-    phone::{Code, SpokenMessage},
-    visit::{
+    visits::{
         Announcement, Counts, EndedVisit, HeardSoFar, RecordedPart, Subject, Visit, VisitEvent,
         VisitInterval, VisitReport, VisitState, VoicemailDraft, Waiting,
     },

@@ -7,9 +7,9 @@ use std::{
 };
 
 use tandem_cluster::{
+    calls::leg::{Leg, LegRole},
     history::EndedContact,
     ids::{AgentId, ContactId, NodeId},
-    leg::{Leg, LegRole},
     limits::CSEQ_BLOCK,
     machine::{Applied, Effect, Machine},
 };

@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use tandem_cluster::{
-    drill::{Act, DrillCommand, FaultOrder, LocalFault, Phase, Progress, Window},
+    calls::leg::Owner,
+    drills::{Act, DrillCommand, FaultOrder, LocalFault, Phase, Progress, Window},
     ids::{NodeId, Ordinal},
-    leg::Owner,
 };
 
 use super::{World, leader::JUDGE_EVERY, relay_of};

@@ -3,10 +3,10 @@
 //! No test calls are made, and no obstacle is found, so faults also strike a center that a node would spare.
 
 use tandem_cluster::{
+    calls::leg::Owner,
     command::Command,
-    drill::{Check, DrillCommand, Kind, Phase, RunOrder, Runner, Sight, StepId, Verdict},
+    drills::{Check, DrillCommand, Kind, Phase, RunOrder, Runner, Sight, StepId, Verdict},
     ids::NodeId,
-    leg::Owner,
     limits::STEADY_MS,
 };
 use tandem_routing::time::Millis;

@@ -10,7 +10,7 @@ use std::{
     net::SocketAddr,
 };
 
-use tandem_cluster::leg::Transport;
+use tandem_cluster::calls::leg::Transport;
 
 use crate::world::text::{Msg, Sdp};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tandem_cluster::visit::{Visit, VisitEvent, VisitReport, VisitState};
+use tandem_cluster::visits::{Visit, VisitEvent, VisitReport, VisitState};
 use tandem_flow::walk::{HIDDEN, Phase};
 
 /// Where a press arrived.

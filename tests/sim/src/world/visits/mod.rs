@@ -22,12 +22,14 @@ use std::{
 
 use tandem_cluster::{
     alone,
+    calls::{
+        conversation::Stage,
+        leg::{EndCause, Leg, LegPhase, LegRole},
+    },
     command::{Command, LegFact},
-    conversation::Stage,
     ids::{ContactId, LegEpoch, LegId, QueueId},
-    leg::{EndCause, Leg, LegPhase, LegRole},
     machine::{Applied, Machine},
-    visit::{EndedVisit, Visit, VisitEvent, VisitReport, VisitState},
+    visits::{EndedVisit, Visit, VisitEvent, VisitReport, VisitState},
 };
 use tandem_flow::{
     graph::Action,

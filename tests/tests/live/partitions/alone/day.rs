@@ -18,12 +18,12 @@ use anyhow::Result;
 use tandem_chaos::cluster::{Api, CITIES};
 use tandem_cluster::{
     alone::{Asked, fact_key},
-    command::{AdmitCall, Answered, Command, LegEnd, LegFact, Reply, decode_outcome},
-    ids::{GroupId, LegEpoch, LegId, TenantId},
-    leg::{
+    calls::leg::{
         Codec, DialogRecord, DialogStage, End, LegRole, MediaDirection, MediaRecord, Protection,
         SdpOrigin, StreamOrigin, Transport,
     },
+    command::{AdmitCall, Answered, Command, LegEnd, LegFact, Reply, decode_outcome},
+    ids::{GroupId, LegEpoch, LegId, TenantId},
     loading::Loading,
     machine::Machine,
     node::RelayRecord,

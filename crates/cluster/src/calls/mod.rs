@@ -1,0 +1,14 @@
+//! The room of calls: legs, conversations, phones and trunks.
+//!
+//! It has their rows, and the changes that concern no other room. The commands for a call concern several rooms, so they
+//! are in `apply/`.
+
+pub mod binding;
+pub mod conversation;
+pub mod leg;
+pub mod passed;
+pub mod phone;
+pub mod reach;
+pub mod records;
+pub mod trunk;
+pub(crate) mod trunking;

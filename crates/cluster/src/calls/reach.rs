@@ -1,0 +1,122 @@
+//! Which node can reach a phone or carrier. A phone behind a NAT admits only the node that it has sent to, and some
+//! carriers talk to one site only.
+
+use std::net::SocketAddr;
+
+use tandem_routing::{
+    settings::{Kind, Value, center::KEEP_CONVERSATIONS_MS},
+    time::Millis,
+    versions::REACH_SINCE,
+};
+
+use super::{
+    binding::PhoneTarget,
+    leg::{DialogRecord, Leg, LegPhase, Owner, Transport},
+};
+use crate::{
+    ids::{AgentId, NodeId, TenantId},
+    machine::Machine,
+    node::Node,
+};
+
+/// The running node that the peer of a leg has talked to by itself.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Home {
+    pub node: NodeId,
+    /// The newest registration of the phone that is in the call.
+    pub phone: Option<PhoneTarget>,
+}
+
+impl Machine {
+    /// The home of a leg that was taken over, or is ending.
+    pub(crate) fn home_of(&self, leg: &Leg) -> Option<Home> {
+        let is_where_it_began = leg.epoch.0 == 1 && !matches!(leg.phase, LegPhase::Ending { .. });
+        if is_where_it_began || self.header().machine_version < REACH_SINCE {
+            return None;
+        }
+        let dialog = leg.dialog()?;
+        let phone = self.agent_on(leg).and_then(|agent| self.phone_in_call(agent, &dialog));
+        let node = match (&phone, &leg.invitation) {
+            (Some(phone), _) => self.nodes.get(&phone.edge.node),
+            (None, Some(invitation)) => self.nodes.get(&invitation.by.node),
+            (None, None) => {
+                let has_address = |node: &&Node| {
+                    node.is_member()
+                        && node.sip.iter().any(|sip| sip.at.address == dialog.sdp_origin.address)
+                };
+                let mut nodes = self.nodes.iter().filter(has_address);
+                // Of nodes that share an address, nobody knows which one took the call.
+                nodes.next().filter(|_| nodes.next().is_none())
+            }
+        };
+        node.filter(|node| node.is_up() && !self.is_apart(node))
+            .map(|node| Home { node: node.id, phone })
+    }
+
+    /// Another phone of the agent would answer that it knows no such call, which ends the call. So a phone with a new
+    /// port is recognised only if the agent has no other.
+    fn phone_in_call(&self, agent: AgentId, dialog: &DialogRecord) -> Option<PhoneTarget> {
+        let bindings = self.bindings_of(agent);
+        let host = |socket: &str| socket.parse::<SocketAddr>().ok().map(|socket| socket.ip());
+        let is_in_call = |phone: &&PhoneTarget| {
+            let is_only_one = bindings.len() == 1
+                && phone.transport == dialog.transport
+                && host(&phone.source) == host(&dialog.peer_address)
+                && without_port(&phone.contact_uri) == without_port(&dialog.remote_target);
+            phone.source == dialog.peer_address
+                || phone.contact_uri == dialog.remote_target
+                || is_only_one
+        };
+        bindings.iter().map(|binding| &binding.target).find(is_in_call).cloned()
+    }
+
+    /// For how long the site of a leg's relay wants its conversations left there after a takeover.
+    pub(crate) fn stay_of(&self, leg: &Leg) -> Option<Millis> {
+        if leg.epoch.0 == 1 {
+            return None;
+        }
+        let site = self.queue.sites().get(&self.node_of_relay(&leg.media()?.relay)?.site)?;
+        let stay =
+            self.queue.extra(Kind::Site, TenantId::CLUSTER, &site.name, &KEEP_CONVERSATIONS_MS);
+        stay.and_then(Value::as_whole).map(Millis)
+    }
+
+    /// The node at which a phone has registered, if it can reach the phone. A NAT admits it also after its restart.
+    pub(crate) fn edge_of(&self, phone: &PhoneTarget) -> Option<Owner> {
+        if self.is_current_epoch(phone.edge) {
+            return Some(phone.edge);
+        }
+        if phone.transport != Transport::Udp || self.header().machine_version < REACH_SINCE {
+            return None;
+        }
+        let node = self.nodes.get(&phone.edge.node).filter(|node| node.is_up())?;
+        Some(Owner { node: node.id, epoch: node.epoch })
+    }
+
+    /// The failed phones that this node would ring, and therefore checks; each agent's newest first.
+    #[must_use]
+    pub fn phones_to_check(&self, node: NodeId) -> Vec<(AgentId, PhoneTarget)> {
+        if self.header().machine_version < REACH_SINCE {
+            return Vec::new();
+        }
+        let checked = self.queue.agents_waiting_for_phone().filter_map(|agent| {
+            let phone = self.phone_of(agent.id)?;
+            let by = self.edge_of(&phone).or_else(|| self.pick_node(agent.site))?;
+            (by.node == node).then_some((agent.id, by))
+        });
+        let phones = checked.flat_map(|(agent, by)| {
+            let all = self.bindings_of(agent).into_iter().map(|row| &row.target);
+            let reached = all.filter(move |it| it.transport == Transport::Udp || it.edge == by);
+            reached.map(move |phone| (agent, phone.clone()))
+        });
+        phones.collect()
+    }
+}
+
+/// A SIP URI up to its host.
+fn without_port(uri: &str) -> &str {
+    let uri = uri.split(';').next().unwrap_or(uri);
+    uri.rsplit_once(':')
+        .filter(|(_, port)| port.parse::<u16>().is_ok())
+        .map_or(uri, |(rest, _)| rest)
+}

@@ -1,0 +1,133 @@
+//! What an agent asks about their call's recording, and their call for help.
+
+use tandem_routing::{name::Name, time::ClusterTime};
+
+use super::{Consent, Pause, Wish};
+use crate::{
+    calls::{conversation::Refusal, leg::Owner},
+    command::{LegFact, Outcome, Rejection, Reply},
+    feed::What,
+    ids::{AgentId, ContactId, TenantId},
+    machine::Machine,
+    recording::Missed,
+};
+
+impl Machine {
+    /// Begins the recording, or goes on with it after a pause.
+    pub(crate) fn record_on_request(&mut self, id: ContactId) -> Result<(), Refusal> {
+        let row = self.oversights.get(&id);
+        if row.is_some_and(|row| row.pause.is_some()) {
+            self.end_pause(id);
+            return Ok(());
+        }
+        if self.recordings.get(&id).is_some_and(|row| !row.is_ended()) {
+            return Ok(());
+        }
+        let (Some(contact), Some(_)) = (self.queue.contacts().get(&id).cloned(), self.rules_of(id))
+        else {
+            return Err(Refusal::QueueDoesNotRecord);
+        };
+        if row.is_some_and(|row| row.consent == Consent::Declined) {
+            return Err(Refusal::CallerHasDeclined);
+        }
+        match self.obstacle_to_recording(contact.tenant) {
+            Some(Missed::Quota) => return Err(Refusal::RecordingQuotaIsUsed),
+            Some(_) => return Err(Refusal::NoStore),
+            None => {}
+        }
+        self.begin_notice_in_talk(&contact);
+        self.update_oversight(id, |row| (row.wish, row.cue) = (Wish::Due, row.cue.wrapping_add(1)));
+        Ok(())
+    }
+
+    /// Begins a pause, or gives a running one its full time again.
+    pub(crate) fn begin_pause(&mut self, id: ContactId) {
+        let queue =
+            self.queue.contacts().get(&id).and_then(|row| self.queue.queues().get(&row.queue));
+        let since = self.now();
+        let until = since + self.queue.pause_max(queue.expect("a contact has a queue"));
+        self.update_oversight(id, |row| {
+            row.pause = Some(match row.pause {
+                Some(running) => {
+                    row.cue = row.cue.wrapping_add(running.is_confirmed.into());
+                    Pause { until, ..running }
+                }
+                None => Pause { since, until, is_confirmed: false },
+            });
+        });
+    }
+
+    pub(crate) fn end_pause(&mut self, id: ContactId) {
+        if self.oversights.get(&id).is_some_and(|row| row.pause.is_some()) {
+            self.update_oversight(id, |row| (row.pause, row.cue) = (None, row.cue.wrapping_add(1)));
+        }
+    }
+
+    /// The relay of a caller's leg has stopped for the pause that began at this time.
+    pub(crate) fn leg_paused(&mut self, proposer: Owner, fact: &LegFact<ClusterTime>) -> Outcome {
+        let id = self.owned(proposer, fact)?.contact;
+        let pause = self.oversights.get(&id).and_then(|row| row.pause);
+        if let Some(pause) = pause.filter(|pause| pause.since == fact.fact && !pause.is_confirmed) {
+            let confirmed = Pause { is_confirmed: true, ..pause };
+            self.update_oversight(id, |row| {
+                (row.pause, row.cue) = (Some(confirmed), row.cue.wrapping_add(1))
+            });
+        }
+        Ok(Reply::Done)
+    }
+
+    pub(crate) fn ask_for_help(&mut self, id: ContactId, agent: AgentId) {
+        let now = self.now();
+        let is_new = self.oversights.get(&id).is_none_or(|row| row.help.is_none());
+        self.update_oversight(id, |row| {
+            (row.help, row.cue) = (row.help.or(Some(now)), row.cue.wrapping_add(1))
+        });
+        let contact = self.queue.contacts().get(&id).expect("the agent talks");
+        let (tenant, queue) = (
+            contact.tenant,
+            self.queue.queues().get(&contact.queue).expect("a contact has a queue").name.clone(),
+        );
+        if is_new {
+            self.tell_feed(
+                tenant,
+                What::HelpAsked { contact: id, queue, agent: self.name_for(tenant, agent) },
+            );
+        }
+    }
+
+    /// An agent's name as a tenant may know it; `None` for one whom another tenant has lent.
+    pub(crate) fn name_for(&self, tenant: TenantId, agent: AgentId) -> Option<Name> {
+        self.queue
+            .agents()
+            .get(&agent)
+            .filter(|row| row.tenant == tenant)
+            .map(|row| row.name.clone())
+    }
+
+    /// Refuses a caller whose conversation could not go on. `named` is the queue that their flow has chosen.
+    pub(crate) fn check_recordable(
+        &self,
+        called: &Name,
+        named: Option<(TenantId, &str)>,
+    ) -> Result<(), Rejection> {
+        let queue = match named {
+            Some((tenant, name)) => {
+                name.parse().ok().and_then(|name| self.queue.queue_named(tenant, &name))
+            }
+            None => self
+                .queue
+                .numbers()
+                .get(called)
+                .and_then(|number| self.queue.queues().get(&number.queue)),
+        };
+        match queue {
+            Some(queue)
+                if self.queue.recording_rules(queue).is_some_and(|rules| rules.is_required)
+                    && self.obstacle_to_recording(queue.tenant).is_some() =>
+            {
+                Err(Rejection::CallMustBeRecordable(queue.name.clone()))
+            }
+            _ => Ok(()),
+        }
+    }
+}

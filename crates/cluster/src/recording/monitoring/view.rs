@@ -1,0 +1,154 @@
+//! What recordings and supervisors mean for each leg of a call.
+//!
+//! |mode|the supervisor hears|and is heard by|
+//! |---|---|---|
+//! |listen|the mix from the caller's relay|nobody|
+//! |whisper|the same|the agent|
+//! |join|the caller, and whom the caller hears|the same|
+//!
+//! In a pause the caller's relay sends no mix, and a supervisor who has joined is cut off from both: the agent's relay
+//! may not have heard of the pause.
+
+use tandem_routing::time::ClusterTime;
+
+use super::{Mode, Observer, Oversight};
+use crate::{
+    calls::{
+        conversation::Purpose,
+        leg::{Leg, LegPhase, LegRole},
+    },
+    hearing::is_deaf,
+    ids::{ContactId, LegId, NodeId},
+    machine::Machine,
+    recording::Progress,
+    view::{Bridge, Goal},
+};
+
+/// What a leg's owner does for the recording and the supervisors of its call.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct OversightView {
+    pub capture: Option<Capture>,
+    /// They get the mix of what the caller says and hears.
+    pub listeners: Vec<Bridge>,
+    /// The parties that this leg hears, and that must not hear it.
+    pub one_way: Vec<LegId>,
+    /// The supervisors among the parties who hear this leg.
+    pub joined: Vec<LegId>,
+    /// The beginning of a pause that the owner is to report once the relay has stopped.
+    pub unconfirmed_pause: Option<ClusterTime>,
+    /// The agent hears a beep when this changes.
+    pub cue: u32,
+}
+
+/// A recording as the caller's relay makes it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Capture {
+    pub contact: ContactId,
+    /// When it would have begun if it had never stood still.
+    pub began: ClusterTime,
+    pub keepers: Vec<NodeId>,
+    pub is_paused: bool,
+}
+
+impl Machine {
+    /// Adds the supervisors to an established leg's goal.
+    pub(crate) fn oversee(&self, leg: &Leg, goal: &mut Goal) -> Option<Box<OversightView>> {
+        let row = self.oversights.get(&leg.contact)?;
+        let mut view = OversightView::default();
+        let is_callers = leg.role == LegRole::Caller;
+        let is_agents = self.agents_leg(leg.contact).is_some_and(|agents| agents.id == leg.id);
+        if is_callers {
+            view.capture = self.capture_of(row);
+            view.unconfirmed_pause =
+                row.pause.filter(|pause| !pause.is_confirmed).map(|pause| pause.since);
+        }
+        // A leg that still rings must know it too, or it would beep for what happened before.
+        if matches!(leg.role, LegRole::Agent { .. }) {
+            view.cue = row.cue;
+        }
+        if leg.phase != LegPhase::Active {
+            return Some(Box::new(view));
+        }
+        for observer in self.observers_of(leg.contact) {
+            let joined = self.joined_by(row, observer);
+            if observer.leg == leg.id {
+                *goal = self.observers_goal(row, observer, joined, &mut view);
+            } else if let Some(bridge) = self.observers_bridge(observer) {
+                if joined.contains(&leg.id) {
+                    view.joined.push(bridge.leg);
+                    add_party(goal, bridge);
+                } else if is_callers && !row.is_paused() {
+                    view.listeners.push(bridge);
+                } else if is_agents && observer.mode != Mode::Listen {
+                    view.one_way.push(bridge.leg);
+                    add_party(goal, bridge);
+                }
+            }
+        }
+        Some(Box::new(view))
+    }
+
+    fn capture_of(&self, row: &Oversight) -> Option<Capture> {
+        let recording = self.recordings.get(&row.contact)?;
+        let Progress::Running { since } = recording.progress else { return None };
+        let began = ClusterTime(since.0.saturating_sub(recording.before.0));
+        Some(Capture {
+            contact: row.contact,
+            began,
+            keepers: recording.keepers.clone(),
+            is_paused: row.is_paused(),
+        })
+    }
+
+    fn observers_bridge(&self, observer: &Observer) -> Option<Bridge> {
+        // A phone that holds the call may play music into it.
+        self.bridge(self.legs.get(&observer.leg).filter(|leg| leg.phase == LegPhase::Active)?)
+            .filter(|bridge| !is_deaf(bridge.media.direction))
+    }
+
+    /// The legs with which a supervisor talks both ways. While the caller is held, or in a pause, there are none.
+    fn joined_by(&self, row: &Oversight, observer: &Observer) -> Vec<LegId> {
+        let id = row.contact;
+        if observer.mode != Mode::Join
+            || row.is_paused()
+            || self.is_on_hold(id)
+            || self.aside_of(id).is_some()
+        {
+            return Vec::new();
+        }
+        let third = self.third_of(id).filter(|third| third.purpose == Purpose::ThreeWay);
+        let agent =
+            third.and_then(|third| third.second_call).or(self.agents_leg(id).map(|leg| leg.id));
+        [self.callers_leg(id).map(|leg| leg.id), agent, third.and_then(|third| third.party.leg())]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
+    fn observers_goal(
+        &self,
+        row: &Oversight,
+        observer: &Observer,
+        mut legs: Vec<LegId>,
+        view: &mut OversightView,
+    ) -> Goal {
+        if legs.is_empty() {
+            view.one_way.extend(self.callers_leg(observer.contact).map(|leg| leg.id));
+            legs.clone_from(&view.one_way);
+            if observer.mode == Mode::Whisper || (observer.mode == Mode::Join && !row.is_paused()) {
+                legs.extend(self.agents_leg(observer.contact).map(|leg| leg.id));
+            }
+        }
+        Goal::Confer(legs.into_iter().filter_map(|leg| self.bridge(self.legs.get(&leg)?)).collect())
+    }
+}
+
+fn add_party(goal: &mut Goal, party: Bridge) {
+    match goal {
+        Goal::Talk(other) => *goal = Goal::Confer(vec![(**other).clone(), party]),
+        Goal::Confer(others) => others.push(party),
+        Goal::Silence => *goal = Goal::Confer(vec![party]),
+        // The leg hears a tone or music, which cannot be mixed.
+        _ => {}
+    }
+}

@@ -1,0 +1,188 @@
+//! A visit as the owner of its leg sees it: what to play, which keys to report, and whom to ask.
+
+use std::collections::BTreeMap;
+
+use tandem_flow::{
+    graph::Action,
+    limits::LEAD_MS,
+    play::{Piece, Play, Start, Then},
+    speech::Language,
+    trail::Personal,
+    walk::{Phase, Speech, SpeechEnd},
+};
+use tandem_routing::{
+    flows::Treatment,
+    name::{CallerNumber, Name},
+};
+
+use super::{HeardSoFar, Visit, VisitState};
+use crate::{
+    access::{AllowedHost, bounds::host_of},
+    calls::leg::{Leg, LegPhase},
+    ids::ContactId,
+    machine::Machine,
+};
+
+/// What the owner of a caller's leg must do for the caller's visit.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct VisitView {
+    /// What the caller hears while their leg's goal is [`Goal::Treat`](crate::view::Goal::Treat).
+    pub play: Play,
+    pub heard: HeardSoFar,
+    pub listens: Listens,
+    /// True while digits are typed that a lost key would falsify.
+    pub is_typing: bool,
+    /// True while digits of a secret step may still come.
+    pub may_type_secret: bool,
+    /// The secret digits that the owner must have: of which step, and how many.
+    pub secrets: Vec<(String, u8)>,
+    pub question: Option<Question>,
+    /// The count of an `ask` whose step has left the flow. The caller goes on once the log hears that no answer comes.
+    pub void_ask: Option<u16>,
+    /// True when the caller must be answered, although their number lets them wait unanswered.
+    pub needs_answer: bool,
+}
+
+/// The keys that the log wants to know of.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Listens {
+    To(Vec<char>),
+    ToAll,
+    /// Every key counts, in a step that collects open digits.
+    ToDigits,
+    /// To all, but the digits of this step stay with the owner, behind the `typed` that the log has counted.
+    ToSecret {
+        step: String,
+        typed: u8,
+    },
+}
+
+/// What an `ask` step sends.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Question {
+    /// Counts the call's `ask` steps.
+    pub ask: u16,
+    /// The same for each repetition of this request, by whichever node.
+    pub key: String,
+    pub url: String,
+    pub tenant: Name,
+    /// The host of the URL, with the token that is sent there.
+    pub host: AllowedHost,
+    pub timeout_ms: u32,
+    /// The answers that the step knows.
+    pub answers: Vec<String>,
+    pub contact: ContactId,
+    pub flow: String,
+    pub step: String,
+    pub caller: CallerNumber,
+    pub called: Name,
+    pub language: Language,
+    pub attributes: BTreeMap<String, Personal>,
+}
+
+impl Machine {
+    pub(crate) fn visit_of(&self, leg: &Leg) -> Option<&Visit> {
+        let visit = self.visits.get(&leg.contact)?;
+        (visit.leg == leg.id && leg.phase == LegPhase::Active).then_some(visit)
+    }
+
+    pub(crate) fn visit_view(&self, leg: &Leg) -> Option<Box<VisitView>> {
+        let visit = self.visit_of(leg)?;
+        let (walk, treatment) = (&visit.walk, self.treatment_of(visit.contact));
+        let listens = match (&visit.state, walk.phase) {
+            (VisitState::Flow, Phase::Choosing) | (VisitState::Rating { .. }, _) => Listens::ToAll,
+            (VisitState::Flow, Phase::Typing) => Listens::ToDigits,
+            (VisitState::Flow, Phase::TypingSecret) => {
+                Listens::ToSecret { step: walk.step.clone(), typed: walk.typed_count() }
+            }
+            (VisitState::Waiting(_), _) => {
+                let exit_keys = treatment.iter().flat_map(|treatment| treatment.exit_keys.keys());
+                Listens::To(exit_keys.copied().chain(self.decline_key(visit)).collect())
+            }
+            (VisitState::Notice, _) => Listens::To(self.decline_key(visit).into_iter().collect()),
+            _ if self.may_skip_greeting(visit) => Listens::To(vec!['#']),
+            _ => Listens::To(Vec::new()),
+        };
+        let is_in_line = matches!(visit.state, VisitState::Waiting(_) | VisitState::Talking);
+        let then = if is_in_line { self.music(visit, treatment) } else { Then::Silence };
+        let (pieces, lead_ms) =
+            visit.speech.as_ref().map(|speech| self.pieces(visit, speech)).unwrap_or_default();
+        let question = self.question(visit);
+        Some(Box::new(VisitView {
+            play: Play { serial: visit.serial, start: Start::AfterLast, pieces, lead_ms, then },
+            heard: visit.heard,
+            listens,
+            is_typing: !walk.typed.0.is_empty() && walk.phase != Phase::Interrupted,
+            may_type_secret: visit.may_type_secret,
+            secrets: walk.secrets_held(),
+            void_ask: (is_asking(visit) && question.is_none()).then_some(walk.asks),
+            question,
+            needs_answer: matches!(
+                visit.state,
+                VisitState::Flow | VisitState::Voicemail(_) | VisitState::Calling { .. }
+            ) || self.hears_notice(visit),
+        }))
+    }
+
+    /// What the queue of a live contact does for its callers.
+    pub(crate) fn treatment_of(&self, contact: ContactId) -> Option<&Treatment> {
+        let queue = self.queue.queues().get(&self.queue.contacts().get(&contact)?.queue)?;
+        self.queue.treatment(queue).map(|treatment| &**treatment)
+    }
+
+    fn music(&self, visit: &Visit, treatment: Option<&Treatment>) -> Then {
+        let sound = |name: &String| self.sound(visit.tenant, &visit.walk.known.language, name);
+        let music: Vec<_> =
+            treatment.iter().flat_map(|treatment| &treatment.music).filter_map(sound).collect();
+        if music.is_empty() { Then::Tune } else { Then::Music(music) }
+    }
+
+    /// The pieces of a speech, and how early their end is to be reported.
+    fn pieces(&self, visit: &Visit, speech: &Speech) -> (Vec<Piece>, u32) {
+        let language = &visit.walk.known.language;
+        let names = speech.phrases.iter().flat_map(|phrase| phrase.prompts(language));
+        let sounds = names.filter_map(|name| self.sound(visit.tenant, language, &name));
+        let mut pieces: Vec<Piece> = sounds.map(Piece::Sound).collect();
+        match speech.end {
+            SpeechEnd::GoesOn => {
+                // A relay reports the end of pieces only.
+                pieces.extend(pieces.is_empty().then_some(Piece::Pause { ms: 20 }));
+                return (pieces, LEAD_MS);
+            }
+            SpeechEnd::Pause { ms } => pieces.push(Piece::Pause { ms }),
+            SpeechEnd::Record { ms } => pieces.extend([Piece::Beep, Piece::Record { ms }]),
+        }
+        (pieces, 0)
+    }
+
+    fn question(&self, visit: &Visit) -> Option<Question> {
+        let walk = &visit.walk;
+        if !is_asking(visit) {
+            return None;
+        }
+        let step = self.queue.flow_named(visit.tenant, &walk.flow)?.step(&walk.step)?;
+        let Action::Ask(ask) = &step.action else { return None };
+        let key = (visit.tenant, host_of(&ask.url).unwrap_or_default());
+        let token = self.allowed_hosts.get(&key).and_then(|row| row.token.clone());
+        Some(Question {
+            tenant: self.tenant_name(visit.tenant)?,
+            host: AllowedHost { tenant: key.0, host: key.1, token },
+            ask: walk.asks,
+            key: format!("{}-{}-{}", self.header().cluster, visit.contact, walk.asks + 1),
+            url: ask.url.clone(),
+            timeout_ms: ask.timeout_ms,
+            answers: ask.answers.keys().cloned().collect(),
+            contact: visit.contact,
+            flow: walk.flow.clone(),
+            step: walk.step.clone(),
+            caller: visit.caller.clone(),
+            called: visit.called.clone(),
+            language: walk.known.language.clone(),
+            attributes: walk.known.attributes.clone(),
+        })
+    }
+}
+
+fn is_asking(visit: &Visit) -> bool {
+    visit.state == VisitState::Flow && visit.walk.phase == Phase::Asking
+}
