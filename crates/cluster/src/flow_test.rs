@@ -32,9 +32,7 @@ use crate::{
     ids::{LegEpoch, LegId, OfferNumber, TenantId},
     machine::Machine,
     node::Header,
-    visits::{
-        Announcement, HeardSoFar, Visit, VisitEvent, VisitReport, VisitState, playing::Listens,
-    },
+    visits::{HeardSoFar, Visit, VisitEvent, VisitReport, VisitState, playing::Listens},
 };
 
 /// Among the keys of a script: the caller lets one wait run out.
@@ -116,10 +114,8 @@ impl TestCall {
         machine.put_header(Header { machine_version, ..real.header() });
         machine.nodes = real.nodes.clone();
         machine.outbound_trunks = real.outbound_trunks.clone();
-        machine.trunk_reports = real.trunk_reports.clone();
-        if let Some(row) = real.announcement(tenant) {
-            machine.announcements.insert(Announcement { telling: None, ..row.clone() });
-        }
+        machine.copy_trunk_reports(real);
+        machine.copy_announcement(real, tenant);
         Self { machine, tenant }
     }
 
@@ -361,7 +357,7 @@ impl Call {
         fact: T,
         command: fn(LegFact<T>) -> Command,
     ) -> Result<(), Rejection> {
-        let &Leg { owner, epoch, .. } = self.machine.legs.get(&leg).expect("no leg has ended");
+        let &Leg { owner, epoch, .. } = self.machine.legs().get(&leg).expect("no leg has ended");
         self.apply(owner, command(LegFact { leg, epoch, fact }))
     }
 
@@ -479,7 +475,7 @@ impl Call {
 
     fn result(self) -> Played {
         let (state, known) = (&self.machine.queue, self.known());
-        let leg = self.machine.legs.get(&self.leg);
+        let leg = self.machine.legs().get(&self.leg);
         let priority = match leg.and_then(|leg| state.contacts().get(&leg.contact)) {
             Some(contact) => contact.priority,
             // A caller who waits in no queue is shown with the priority that they would have had.
@@ -495,11 +491,11 @@ impl Call {
     // --- the caller's rows ---------------------------------------------------------------------------
 
     fn leg(&self) -> &Leg {
-        self.machine.legs.get(&self.leg).expect("the call was admitted, and no leg has ended")
+        self.machine.legs().get(&self.leg).expect("the call was admitted, and no leg has ended")
     }
 
     fn visit(&self) -> Option<&Visit> {
-        self.machine.visits.get(&self.machine.legs.get(&self.leg)?.contact)
+        self.machine.visits().get(&self.machine.legs().get(&self.leg)?.contact)
     }
 
     fn queue(&self) -> Option<&Queue> {

@@ -34,12 +34,12 @@ impl Machine {
             Some(_) => return Some(Goal::Treat),
             None => {}
         }
-        let third = match self.conversations.get(&leg.contact)?.stage {
+        let third = match self.conversations().get(&leg.contact)?.stage {
             Stage::Talking => return None,
             Stage::Holding => return Some(if is_caller { Goal::Treat } else { Goal::Silence }),
             Stage::Outside(party) => {
                 let other =
-                    if is_caller { self.legs.get(&party) } else { self.callers_leg(leg.contact) };
+                    if is_caller { self.legs().get(&party) } else { self.callers_leg(leg.contact) };
                 return Some(
                     other.and_then(|other| self.bridge(other)).map_or(Goal::Treat, Goal::talk),
                 );
@@ -69,7 +69,7 @@ impl Machine {
         match party {
             Party::Queued(_) => Goal::Treat,
             Party::Ringing { leg, .. } => {
-                self.early_media(self.legs.get(&leg)).unwrap_or(Goal::RingBack)
+                self.early_media(self.legs().get(&leg)).unwrap_or(Goal::RingBack)
             }
             Party::Answered(leg) => self.bridge_to(Some(leg)).map_or(Goal::Silence, Goal::talk),
         }
@@ -83,7 +83,8 @@ impl Machine {
     /// The agent's leg that waits for this outgoing call. Relays pass audio only between legs that name each other.
     pub(crate) fn listener_of(&self, outgoing: &Leg) -> Option<Bridge> {
         let contact = outgoing.contact;
-        let agent = match (outgoing.role, self.conversations.get(&contact).map(|row| &row.stage)) {
+        let agent = match (outgoing.role, self.conversations().get(&contact).map(|row| &row.stage))
+        {
             (LegRole::Caller, _) => {
                 self.index.leg_by_offer.get(&self.being_called_for(contact)?).copied()
             }
@@ -105,7 +106,7 @@ impl Machine {
     }
 
     fn bridge_to(&self, leg: Option<LegId>) -> Option<Bridge> {
-        self.bridge(self.legs.get(&leg?)?)
+        self.bridge(self.legs().get(&leg?)?)
     }
 
     /// True while a caller who has an agent hears music.
@@ -114,7 +115,7 @@ impl Machine {
             let media = self.agents_leg(contact).and_then(Leg::media);
             media.is_some_and(|media| is_deaf(media.direction))
         };
-        match self.conversations.get(&contact).map_or(&Stage::Talking, |row| &row.stage) {
+        match self.conversations().get(&contact).map_or(&Stage::Talking, |row| &row.stage) {
             Stage::Talking
             | Stage::Third(ThirdParty {
                 purpose: Purpose::Consult, second_call: Some(_), ..

@@ -1,11 +1,12 @@
 //! The replicated machine of Tandem.
 //!
-//! [`machine::Machine`] combines the queue with the envelope that makes commands apply exactly once
-//! ([`command`]), node states and epochs ([`node`]), legs ([`leg`]), registrations ([`binding`]), sealed
-//! secrets ([`seal`]), the versioned configuration ([`configuration`]), users ([`access`]) and the [`audit`]. It knows SIP and media only as
-//! these records, and nothing of Raft: the log hands it entries.
+//! [`machine::Machine`] combines the queue with the envelope that makes commands apply exactly once ([`command`]), node
+//! states and epochs ([`node`]), sealed secrets ([`seal`]), the versioned [`configuration`] and the [`audit`]. It knows SIP and
+//! media only as records, and nothing of Raft: the log hands it entries.
 //!
-//! Where to look: `apply/` has the commands, and [`view`] tells the owner of a leg what to do.
+//! Its features are rooms: [`access`], [`calls`], [`drills`], [`outgoing`], [`recording`], [`visits`] and [`alone`]. Only a
+//! room's own files touch its tables. A room may ask any other, but it imports and changes only those before it in this list.
+//! `apply/` has the steps that concern several rooms, and [`view`] tells the owner of a leg what to do.
 
 pub mod access;
 pub mod alone;
@@ -41,6 +42,7 @@ mod apply;
 mod conversion;
 mod declared;
 mod index;
+mod names;
 mod once;
 mod prompt_users;
 mod rejection;

@@ -12,6 +12,7 @@ use std::{
     panic::{AssertUnwindSafe, catch_unwind},
 };
 
+pub use tandem_routing::versions::MACHINE_VERSION;
 use tandem_routing::{
     command::Event,
     digest::Digest,
@@ -43,7 +44,7 @@ use crate::{
     feed::{Draft, FeedHead},
     figures::{NumberInterval, OpenQuarter, refusals::RefusedCalls},
     history::{EndedContact, clock::FormerClock, erasure::Erasure, record::Passage},
-    ids::{Epoch, GroupId, LegId, NodeId, PhoneId},
+    ids::{Epoch, GroupId, LegId, NodeId},
     index::Index,
     limits::{DIGEST_EVERY, TAKEOVER_WORK_MAX},
     node::{Checkpoint, Duty, Header, IdempotencyRow, Node, OutboundTrunk, ReplyRow, Window},
@@ -60,8 +61,6 @@ use crate::{
     schedule::Schedule,
     visits::{Announcement, RecordedPart, StoredMessage, Visit, VisitInterval},
 };
-
-pub use tandem_routing::versions::MACHINE_VERSION;
 
 /// What one entry came to.
 #[derive(Debug, Default)]
@@ -279,36 +278,6 @@ impl Machine {
         self.nodes.get(&node).filter(|row| row.is_member()).map(|row| row.duty)
     }
 
-    /// All live legs.
-    #[must_use]
-    pub fn legs(&self) -> &Table<Leg> {
-        &self.legs
-    }
-
-    /// Calls whose agent has held, consulted or transferred.
-    #[must_use]
-    pub fn conversations(&self) -> &Table<Conversation> {
-        &self.conversations
-    }
-
-    /// The legs that pass a configured trunk.
-    #[must_use]
-    pub fn trunk_legs(&self) -> &Table<TrunkLeg> {
-        &self.trunk_legs
-    }
-
-    /// All bindings.
-    #[must_use]
-    pub fn bindings(&self) -> &Table<Binding> {
-        &self.bindings
-    }
-
-    /// All credentials.
-    #[must_use]
-    pub fn credentials(&self) -> &Table<Credential> {
-        &self.credentials
-    }
-
     /// Versions of the configuration that are kept, the oldest first.
     #[must_use]
     pub fn configuration(&self) -> &Table<ConfigurationVersion> {
@@ -356,41 +325,6 @@ impl Machine {
     #[must_use]
     pub fn node_of_relay(&self, relay: &tandem_routing::name::Name) -> Option<&Node> {
         self.index.node_by_relay.get(relay).and_then(|id| self.nodes.get(id))
-    }
-
-    /// Legs that this owner has, in id order.
-    pub fn legs_owned_by(&self, owner: crate::calls::leg::Owner) -> impl Iterator<Item = &Leg> {
-        let ids = self.index.legs_by_owner.get(&owner);
-        ids.into_iter().flatten().filter_map(|(_, id)| self.legs.get(id))
-    }
-
-    /// Legs of this contact, in id order.
-    pub fn legs_of(&self, contact: crate::ids::ContactId) -> impl Iterator<Item = &Leg> {
-        self.index.legs_of(contact).filter_map(|id| self.legs.get(&id))
-    }
-
-    /// Agents' PINs.
-    #[must_use]
-    pub fn pins(&self) -> &Table<Pin> {
-        &self.pins
-    }
-
-    /// Bindings of this phone.
-    pub fn bindings_at(&self, phone: PhoneId) -> impl Iterator<Item = &Binding> {
-        let first = (phone, String::new());
-        let rows = self.bindings.iter_from(&first).take_while(|row| row.phone == phone);
-        rows.collect::<Vec<_>>().into_iter()
-    }
-
-    /// Bindings of all phones at which this agent sits, the newest first.
-    #[must_use]
-    pub fn bindings_of(&self, agent: crate::ids::AgentId) -> Vec<&Binding> {
-        let phones = std::iter::once(agent.into()).chain(self.seats_of(agent));
-        let mut found: Vec<&Binding> = phones.flat_map(|phone| self.bindings_at(phone)).collect();
-        found.sort_by(|a, b| {
-            b.written.cmp(&a.written).then_with(|| a.target.contact_uri.cmp(&b.target.contact_uri))
-        });
-        found
     }
 }
 
@@ -538,7 +472,7 @@ impl Machine {
         let mut changed = BTreeSet::new();
         let mut contacts: BTreeSet<_> = self.queue.touched_contacts().collect();
         self.add_touched(&mut contacts, &mut changed);
-        contacts.extend(changed.iter().filter_map(|id| self.legs.get(id)).map(|leg| leg.contact));
+        contacts.extend(changed.iter().filter_map(|id| self.legs().get(id)).map(|leg| leg.contact));
         for contact in contacts {
             changed.extend(self.index.legs_of(contact));
         }

@@ -71,7 +71,7 @@ impl Machine {
             self.log_everybody_out();
             self.end_calls(calls);
         }
-        let legs: Vec<LegId> = self.legs.iter().map(|leg| leg.id).collect();
+        let legs: Vec<LegId> = self.legs().iter().map(|leg| leg.id).collect();
         for leg in legs {
             self.update_leg(leg, |leg| leg.epoch.0 += OWNERSHIPS_PASSED);
         }
@@ -89,7 +89,7 @@ impl Machine {
     /// Takes over who was in a call when a later state of the same cluster was written, to hang up: this state, a backup,
     /// does not know them, and they would hear the tune for ever.
     pub fn learn_calls(&mut self, later: &Self) {
-        for leg in later.legs.iter() {
+        for leg in later.legs().iter() {
             self.remove_leg(leg.id);
             self.insert_leg(leg.clone());
             self.end_leg(leg.id, EndCause::Failed);
@@ -139,9 +139,9 @@ impl Machine {
             }
         }
         // Callers in flows, and those who were transferred to outside numbers, have no contact.
-        let transferred = self.conversations.iter().map(|row| row.contact);
+        let transferred = self.conversations().iter().map(|row| row.contact);
         let others: Vec<ContactId> =
-            transferred.chain(self.visits.iter().map(|row| row.contact)).collect();
+            transferred.chain(self.visits().iter().map(|row| row.contact)).collect();
         for contact in others {
             self.end_legs(contact, EndCause::Failed);
             self.close_conversation(contact, &mut Vec::new());

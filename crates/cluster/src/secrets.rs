@@ -34,7 +34,7 @@ pub struct Resealed {
 }
 
 /// A row with secrets.
-trait Secretive: Row + Clone {
+pub(crate) trait Secretive: Row + Clone {
     /// Both list the secrets in the same order.
     fn secrets(&self) -> impl Iterator<Item = &Sealed>;
     fn secrets_mut(&mut self) -> impl Iterator<Item = &mut Sealed>;
@@ -112,7 +112,7 @@ fn listed<R: Secretive>(table: &Table<R>, machine: &Machine) -> Vec<(Vec<u8>, Se
     all.filter_map(|(row, secret)| Some((row.context(secret, machine)?, secret.clone()))).collect()
 }
 
-fn replace<R: Secretive>(table: &mut Table<R>, new: &BTreeMap<[u8; 24], &Sealed>) {
+pub(crate) fn replace<R: Secretive>(table: &mut Table<R>, new: &BTreeMap<[u8; 24], &Sealed>) {
     let is_meant = |row: &&R| row.secrets().any(|secret| new.contains_key(&secret.nonce));
     for mut row in table.iter().filter(is_meant).cloned().collect::<Vec<_>>() {
         for secret in row.secrets_mut() {
@@ -129,13 +129,13 @@ impl Machine {
     #[must_use]
     pub fn secrets(&self) -> Vec<(Vec<u8>, Sealed)> {
         [
-            listed(&self.credentials, self),
-            listed(&self.pins, self),
-            listed(&self.trunk_passwords, self),
-            listed(&self.users, self),
-            listed(&self.provider, self),
-            listed(&self.allowed_hosts, self),
-            listed(&self.webhooks, self),
+            listed(self.credentials(), self),
+            listed(self.pins(), self),
+            listed(self.trunk_passwords(), self),
+            listed(self.users(), self),
+            listed(self.provider_table(), self),
+            listed(self.allowed_hosts(), self),
+            listed(self.webhooks(), self),
         ]
         .concat()
     }
@@ -145,13 +145,8 @@ impl Machine {
             return Err(Rejection::Malformed("too many secrets are sealed anew at once".into()));
         }
         let new = all.iter().map(|one| (one.nonce_before, &one.sealed)).collect();
-        replace(&mut self.credentials, &new);
-        replace(&mut self.pins, &new);
-        replace(&mut self.trunk_passwords, &new);
-        replace(&mut self.users, &new);
-        replace(&mut self.provider, &new);
-        replace(&mut self.allowed_hosts, &new);
-        replace(&mut self.webhooks, &new);
+        self.reseal_phones_and_trunks(&new);
+        self.reseal_access(&new);
         Ok(Reply::Done)
     }
 }

@@ -75,8 +75,8 @@ impl Leg {
 
 impl Machine {
     pub(crate) fn sip_view(&self, leg: &Leg) -> SipView {
-        let trunk = self.trunk_legs.get(&leg.id).cloned();
-        let is_internal = self.internal_legs.contains(&leg.id);
+        let trunk = self.trunk_legs().get(&leg.id).cloned();
+        let is_internal = self.internal_legs().contains(&leg.id);
         let view =
             SipView { trunk, is_internal, passed: self.passed_to(leg), ..SipView::default() };
         if leg.phase != LegPhase::Inviting {
@@ -138,7 +138,7 @@ impl Machine {
 
     /// An entry that the caller has corrected is left out.
     fn typed(&self, contact: ContactId) -> Vec<Personal> {
-        let Some(visit) = self.visits.get(&contact) else { return Vec::new() };
+        let Some(visit) = self.visits().get(&contact) else { return Vec::new() };
         let mut typed = Vec::new();
         for (_, mark) in &visit.trail {
             if let Mark::Typed(digits) = mark

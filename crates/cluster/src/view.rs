@@ -122,7 +122,7 @@ impl Machine {
     /// What the owner of this leg should make true; `None` when the leg is over.
     #[must_use]
     pub fn view(&self, id: LegId) -> Option<LegView> {
-        let leg = self.legs.get(&id)?;
+        let leg = self.legs().get(&id)?;
         let mut goal = match (&leg.phase, leg.role) {
             (LegPhase::Ending { from, cause }, _) => Goal::End { from: *from, cause: *cause },
             (LegPhase::Inviting, _) => self.ring_goal(leg),
@@ -137,7 +137,7 @@ impl Machine {
             .map(|transport| self.sip_of(leg.invitation.as_ref()?.by.node, transport));
         let callback_key = self.callback_key(leg);
         let other_phones = self.other_phones(leg);
-        let done = self.conversations.get(&leg.contact).map(|row| row.done);
+        let done = self.conversations().get(&leg.contact).map(|row| row.done);
         let done = done.filter(|done| done.leg == id).unwrap_or_default();
         let sip = self.sip_view(leg);
         Some(LegView {

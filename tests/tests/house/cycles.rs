@@ -12,10 +12,10 @@ use super::{
     root,
 };
 
-type Sources = BTreeMap<String, String>;
+pub(crate) type Sources = BTreeMap<String, String>;
 
-fn sources() -> Sources {
-    let folder = root().join("node/src");
+pub(crate) fn sources_in(folder: &str) -> Sources {
+    let folder = root().join(folder);
     let read = |file: std::path::PathBuf| {
         let name = file.strip_prefix(&folder).ok()?.to_str()?.to_owned();
         Some((name, fs::read_to_string(file).unwrap()))
@@ -67,7 +67,7 @@ fn cycle(sources: &Sources) -> Option<String> {
 // Goal: the node's cluster code has no import cycle; one that is planted in the real sources is found and named.
 #[test]
 fn the_parts_of_the_cluster_form_no_cycle() {
-    let mut sources = sources();
+    let mut sources = sources_in("node/src");
     if let Some(cycle) = cycle(&sources) {
         panic!(
             "an import cycle runs through node/src/cluster: {cycle}. Move the shared type to the lower part, or pass \

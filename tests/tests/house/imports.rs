@@ -32,6 +32,13 @@ pub(crate) fn graph(files: &BTreeMap<String, String>) -> Graph {
     modules.iter().map(targets).collect()
 }
 
+/// The full path of each name that a file without submodules imports.
+pub(crate) fn names(text: &str) -> BTreeMap<String, Path> {
+    let mut modules = Modules::new();
+    read(&BTreeMap::new(), &Path::new(), &tokens(text), &mut modules);
+    modules.remove(&Path::new()).unwrap().names
+}
+
 fn read<'a>(
     files: &BTreeMap<String, String>,
     name: &Path,
@@ -154,7 +161,7 @@ fn item_length(tokens: &[&str]) -> usize {
 }
 
 /// Names, `::` and single signs, without comments and literals.
-fn tokens(mut text: &str) -> Vec<&str> {
+pub(crate) fn tokens(mut text: &str) -> Vec<&str> {
     let mut tokens = Vec::new();
     while let Some(first) = text.chars().next() {
         if let Some(length) = comment_or_literal(text) {

@@ -15,6 +15,7 @@ mod imports;
 mod limits;
 mod manual;
 mod purity;
+mod rooms;
 
 use std::{fs, path::PathBuf};
 

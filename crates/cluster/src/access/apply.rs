@@ -1,11 +1,13 @@
 //! Carries out the changes of users, tokens, hosts and webhooks.
 
+use std::collections::BTreeMap;
+
 use tandem_routing::{command::Command as QueueCommand, name::Name, table::Row, time::UtcMillis};
 
 use super::{
     AccessCommand, AccessRejection, AllowedHost, Author, Delivery, DeliveryReport, Grant,
-    NewSecret, Proof, Provider, RoleRule, Token, TokenDigest, User, UserKey, WebAddress, Webhook,
-    WebhookSpec,
+    NewSecret, Proof, Provider, RoleRule, Token, TokenDigest, User, UserKey, VersionAuthors,
+    WebAddress, Webhook, WebhookSpec,
     bounds::{host_of, hosts_of_flow},
 };
 use crate::{
@@ -13,12 +15,13 @@ use crate::{
     feed::At,
     ids::{NodeId, TenantId},
     limits::{
-        HOSTS_MAX, OLD_SECRET_MS, SESSION_MS, SESSIONS_MAX, SESSIONS_PER_USER_MAX,
-        TOKENS_PER_TENANT_MAX, USERS_MAX, USERS_PER_TENANT_MAX, WEBHOOKS_MAX,
-        WEBHOOKS_PER_TENANT_MAX,
+        CONFIGURATION_NAMES_KEPT, HOSTS_MAX, OLD_SECRET_MS, SESSION_MS, SESSIONS_MAX,
+        SESSIONS_PER_USER_MAX, TOKENS_PER_TENANT_MAX, USERS_MAX, USERS_PER_TENANT_MAX,
+        WEBHOOKS_MAX, WEBHOOKS_PER_TENANT_MAX,
     },
     machine::Machine,
     seal::Sealed,
+    secrets,
 };
 
 /// Expired sessions that each new one removes.
@@ -60,10 +63,7 @@ impl Machine {
                 }
                 self.end_sessions(&holder, None);
             }
-            AccessCommand::SignOut(session) => {
-                self.remove_token(*session);
-                self.keep_for_merge(&crate::alone::Past::SignedOut(*session));
-            }
+            AccessCommand::SignOut(session) => self.remove_token(*session),
             AccessCommand::EndSessions(key) => self.end_sessions_of_person(key)?,
             AccessCommand::SetProvider(provider) => self.set_provider(provider.as_ref())?,
             AccessCommand::PutHost(host) => self.put_host(host)?,
@@ -370,6 +370,38 @@ impl Machine {
         if let Some(provider) = provider {
             self.provider.insert(provider);
         }
+    }
+
+    pub(crate) fn shorten_tokens_to(&mut self, end: UtcMillis) {
+        for token in self.tokens.iter().filter(|row| row.expires > end).cloned().collect::<Vec<_>>()
+        {
+            self.index.remove_token(&token);
+            let token = Token { expires: end, ..token };
+            self.index.add_token(&token);
+            self.tokens.insert(token);
+        }
+    }
+
+    pub(crate) fn add_version_author(&mut self, author: &Author) {
+        let Some(first) = self.configuration.iter().next_back().map(|row| row.first) else {
+            return;
+        };
+        let mut authors = self.authors_of_version(first).to_vec();
+        authors.retain(|known| known != author);
+        authors.push(author.clone());
+        authors.drain(..authors.len().saturating_sub(CONFIGURATION_NAMES_KEPT));
+        self.version_authors.insert(VersionAuthors { first, authors });
+    }
+
+    pub(crate) fn forget_version_authors(&mut self, first: u64) {
+        self.version_authors.remove(&first);
+    }
+
+    pub(crate) fn reseal_access(&mut self, new: &BTreeMap<[u8; 24], &Sealed>) {
+        secrets::replace(&mut self.users, new);
+        secrets::replace(&mut self.provider, new);
+        secrets::replace(&mut self.allowed_hosts, new);
+        secrets::replace(&mut self.webhooks, new);
     }
 }
 

@@ -200,4 +200,8 @@ impl Machine {
     pub fn authors_of_version(&self, first: u64) -> &[Author] {
         self.version_authors.get(&first).map_or(&[], |row| &row.authors)
     }
+
+    pub(crate) fn provider_table(&self) -> &Table<Provider> {
+        &self.provider
+    }
 }

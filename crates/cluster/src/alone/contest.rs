@@ -282,7 +282,7 @@ impl Machine {
                         self.is_current_epoch(other.owner) && other.is_asked_since(since);
                     self.site_of_audio(other) == Some(site) && !has_leapt
                 };
-                row.legs.retain(|it| is_same_side || !self.legs.get(it).is_some_and(is_due));
+                row.legs.retain(|it| is_same_side || !self.legs().get(it).is_some_and(is_due));
                 let absence = self.absence_of(site).map_or(row.absence, |absence| absence.id);
                 row = Contest { site, absence, evidence: Evidence::None, step: Step::Open, ..row };
             }
@@ -312,7 +312,7 @@ impl Machine {
                 && !leg.is_asked_since(since)
                 && self.site_of_audio(leg) == Some(site)
         };
-        let Some(leg) = self.legs.get(&id).filter(is_due).cloned() else { return false };
+        let Some(leg) = self.legs().get(&id).filter(is_due).cloned() else { return false };
         self.contest(leg, events);
         self.ask_again(id, Leap::NONE, events);
         true
@@ -366,7 +366,7 @@ impl Machine {
     pub(super) fn leave_contests(&mut self, site: SiteId) -> Vec<Contest> {
         let own = self.contests.iter().filter(|row| self.is_with_standby(row, site));
         let is_majoritys =
-            |id: &LegId| self.legs.get(id).is_some_and(|leg| self.site_of(leg.owner) != site);
+            |id: &LegId| self.legs().get(id).is_some_and(|leg| self.site_of(leg.owner) != site);
         for leg in own.flat_map(|row| row.legs.clone()).filter(is_majoritys).collect::<Vec<_>>() {
             self.update_leg(leg, |row| {
                 if let Some(mut dialog) = row.dialog() {
@@ -400,7 +400,7 @@ impl Machine {
         let has_dialog = |leg: &&Leg| {
             leg.stands() || matches!(leg.phase, LegPhase::Ending { from: EndingFrom::Active, .. })
         };
-        let Some(leg) = self.legs.get(&id).filter(has_dialog).cloned() else { return };
+        let Some(leg) = self.legs().get(&id).filter(has_dialog).cloned() else { return };
         self.leap(id, by);
         self.hand_over(&leg, leg.owner, events);
     }
@@ -425,7 +425,7 @@ impl Machine {
             return Proof::Stands;
         };
         let is_due = self.is_alone() && row.step == Step::Open;
-        let stands = |id: &LegId| self.legs.get(id).is_some_and(Leg::stands);
+        let stands = |id: &LegId| self.legs().get(id).is_some_and(Leg::stands);
         let legs: Vec<LegId> = row.legs.iter().copied().filter(|id| is_due && stands(id)).collect();
         self.set_evidence(contact, Evidence::Heard);
         if legs.is_empty() {
@@ -440,7 +440,7 @@ impl Machine {
     /// The audio of a caller has stopped, so the other side may have moved them.
     pub(crate) fn doubt_again(&mut self, id: LegId, events: &mut Vec<Event>) {
         let is_heard = |leg: &&Leg| leg.stands() && self.contested(leg) == Some(Contested::Heard);
-        let Some(contact) = self.legs.get(&id).filter(is_heard).map(|leg| leg.contact) else {
+        let Some(contact) = self.legs().get(&id).filter(is_heard).map(|leg| leg.contact) else {
             return;
         };
         let since = self.now();
@@ -555,7 +555,7 @@ impl Machine {
         // Its owner may have given the leg up at the relay's fence, and the site may have raised the peer's CSeq.
         let is_sure = row.evidence == Evidence::Heard && row.claims == 0;
         let is_due = |id: &LegId| {
-            self.legs.get(id).is_some_and(|leg| {
+            self.legs().get(id).is_some_and(|leg| {
                 leg.contact == contact && (!is_sure || leg.control != Control::Held)
             })
         };

@@ -60,12 +60,12 @@ impl Machine {
             self.queue.contacts().get(&row.contact).map(|it| (it.is_waiting(), it.wait_key()))
         });
         let calls = contests.into_iter().map(|row| Part::Call(self.rows_of_call(row)));
-        let voicemail = self.recorded.iter().map(|row| Part::Voicemail(self.rows().with([row])));
+        let voicemail = self.recorded().iter().map(|row| Part::Voicemail(self.rows().with([row])));
         let free =
             self.queue.agents().iter().filter(|row| !row.has_call() && !self.queue.is_away(row.id));
         let agents = free.map(|row| Part::Agent(self.with_agent(self.rows(), row)));
         let (mut steps, mut parts, mut size) = (Vec::new(), Vec::new(), (0, 0));
-        for part in self.bindings.iter().map(phone).chain(calls).chain(voicemail).chain(agents) {
+        for part in self.bindings().iter().map(phone).chain(calls).chain(voicemail).chain(agents) {
             if !MergeCommand::has_room(size.0, size.1) {
                 steps.push(MergeCommand::Live {
                     stint: stint.id,
@@ -93,7 +93,7 @@ impl Machine {
     fn with_agent(&self, rows: Rows, agent: &Agent) -> Rows {
         rows.with([agent])
             .with(self.bindings_of(agent.id))
-            .with(self.seats_of(agent.id).filter_map(|phone| self.seats.get(&phone)))
+            .with(self.seats_of(agent.id).filter_map(|phone| self.seats().get(&phone)))
     }
 
     fn rows_of_call(&self, contest: &Contest) -> Rows {
@@ -132,10 +132,8 @@ impl Machine {
 
     /// Removes a leg that the other side has, and charges nobody for it.
     pub(super) fn drop_leg(&mut self, id: LegId) {
-        if let Some(tenant) = self.legs.get(&id).map(|leg| leg.tenant) {
-            self.outside_legs.remove(&(tenant, id));
-            self.remove_leg(id);
-        }
+        self.waive_outside_leg(id);
+        self.remove_leg(id);
     }
 }
 
@@ -213,7 +211,7 @@ impl Machine {
             return;
         }
         row.target.edge = edge.unwrap_or(row.target.edge);
-        match self.bindings.get(&row.key()) {
+        match self.bindings().get(&row.key()) {
             Some(known) if known.written > row.written => {
                 return self.keep_as_earlier(row, known.target.edge);
             }
@@ -226,9 +224,8 @@ impl Machine {
     fn take_voicemail(&mut self, row: RecordedPart) {
         let is_merged =
             self.contests.get(&row.contact).is_some_and(|contest| contest.step == Step::Merged);
-        if is_merged && self.visits.contains(&row.contact) && !self.recorded.contains(&row.key()) {
-            self.index.add_recorded(&row);
-            self.recorded.insert(row);
+        if is_merged {
+            self.add_missing_part(row);
         }
     }
 
@@ -333,7 +330,7 @@ impl Machine {
         }
         // The caller may have gone on under another id here.
         let caller = legs.iter().find(|leg| leg.role == LegRole::Caller && leg.stands());
-        let rival = caller.and_then(|leg| self.legs.get(&leg.id)).map_or(id, |leg| leg.contact);
+        let rival = caller.and_then(|leg| self.legs().get(&leg.id)).map_or(id, |leg| leg.contact);
         let is_new = merged.is_new(site, id);
         let claim =
             Claim { evidence: theirs.evidence, is_live: contact.is_some() || caller.is_some() };
@@ -398,7 +395,7 @@ impl Machine {
             self.end_contact(rival, EndReason::LegLost, events);
         }
         for leg in
-            stale.into_iter().filter_map(|leg| self.legs.get(&leg).cloned()).collect::<Vec<_>>()
+            stale.into_iter().filter_map(|leg| self.legs().get(&leg).cloned()).collect::<Vec<_>>()
         {
             self.hand_over(&leg, standby, events);
         }
@@ -418,7 +415,7 @@ impl Machine {
                     .get(&leg.contact)
                     .is_some_and(|row| row.earlier.is_some() && row.evidence == Evidence::None)
         };
-        let later = theirs.legs.iter().filter_map(|leg| self.legs.get(leg)).filter(is_unheard);
+        let later = theirs.legs.iter().filter_map(|leg| self.legs().get(leg)).filter(is_unheard);
         for (leg, contact) in later.map(|leg| (leg.id, leg.contact)).collect::<Vec<_>>() {
             self.drop_leg(leg);
             self.close_conversation(contact, events);
@@ -511,7 +508,7 @@ impl Machine {
             }
             // The site has ended those that it knew and could reach. The other phones are hung up.
             let audio = self
-                .legs
+                .legs()
                 .get(&leg)
                 .filter(|row| row.role != LegRole::Caller)
                 .and_then(|row| self.site_of_audio(row));
@@ -526,7 +523,7 @@ impl Machine {
         self.follow_internal_legs(events);
         let mut stale = Vec::new();
         for mut leg in legs {
-            let known = self.legs.get(&leg.id).cloned();
+            let known = self.legs().get(&leg.id).cloned();
             let is_overtaken = known.as_ref().is_some_and(|known| known.epoch >= leg.epoch);
             let is_older = !(stint.0..lane(self.site_of(standby)).end).contains(&leg.id.ordinal.0);
             let was_ended = known.is_none() && (is_older || was_contested(&leg.id));
@@ -538,7 +535,7 @@ impl Machine {
             }
             if let (Some(known), Some(dialog)) = (&known, leg.dialog()) {
                 let mut records = known.records.clone();
-                crate::apply::renew(&mut records, &dialog);
+                crate::calls::records::renew(&mut records, &dialog);
                 leg.records.set_dialog(&records.dialog().unwrap_or(dialog));
             }
             leg.epoch = known.map_or(leg.epoch, |known| known.epoch.max(leg.epoch));

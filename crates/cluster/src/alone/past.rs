@@ -8,7 +8,7 @@ use tandem_routing::{
     entity::{AgentInterval, QueueInterval, SiteInterval},
     limits::{INTERVAL_MS, INTERVALS_KEPT_MS},
     name::Name,
-    table::{Row, RowChange, TableTag, Was, row_key, table_byte},
+    table::{RowChange, TableTag, Was, row_key, table_byte},
     time::{ClusterTime, Millis, UtcMillis},
 };
 
@@ -238,7 +238,7 @@ impl Machine {
                 (
                     contact,
                     vec![Past::Rows(
-                        self.rows().with(contact.and_then(|id| self.recordings.get(&id))),
+                        self.rows().with(contact.and_then(|id| self.recordings().get(&id))),
                     )],
                 )
             }
@@ -259,7 +259,7 @@ impl Machine {
         if let Some(open) = self.open_quarter() {
             self.write_quarter(open.start, open.begins, self.now());
         }
-        let visits: Vec<&VisitInterval> = self.visit_intervals.iter().collect();
+        let visits: Vec<&VisitInterval> = self.visit_intervals().iter().collect();
         let fact = |some: &[&VisitInterval]| Past::Rows(self.rows().with(some.iter().copied()));
         for fact in visits.chunks(PER_FACT_MAX).map(fact).collect::<Vec<_>>() {
             self.keep_for_merge(&fact);
@@ -271,8 +271,8 @@ impl Machine {
         self.keep_hour_before();
         self.queue.forget_figures();
         self.number_intervals.clear();
-        self.outgoing_intervals.clear();
-        self.visit_intervals.clear();
+        self.forget_outgoing_figures();
+        self.forget_visit_figures();
     }
 
     pub(super) fn dated(&self, figures: Vec<Figure>) -> Past {
@@ -299,8 +299,7 @@ impl Machine {
             Past::Rows(rows) => {
                 let (recordings, visits) = (rows.all::<Recording>()?, rows.all::<VisitInterval>()?);
                 for row in recordings {
-                    self.add_to_catalog(row.made(self.now()));
-                    self.recordings.insert(row);
+                    self.take_ended_recording(row);
                 }
                 visits.into_iter().for_each(|row| self.add_visits(row));
             }
@@ -313,14 +312,6 @@ impl Machine {
             Past::SignedOut(session) => self.remove_token(*session),
         }
         Ok(())
-    }
-
-    fn add_visits(&mut self, mut row: VisitInterval) {
-        row.start = self.queue.interval_at(row.start + Millis(INTERVAL_MS / 2));
-        if let Some(known) = self.visit_intervals.get(&row.key()) {
-            row.counts.add(&known.counts);
-        }
-        self.visit_intervals.insert(row);
     }
 
     /// A quarter that is over is in the history already, so it gets a further block there.

@@ -38,7 +38,7 @@ impl Machine {
     /// Keeps the binding that `new` is about to replace, if another site has granted it.
     pub(crate) fn keep_earlier_binding(&mut self, new: &Binding) {
         if let Some(binding) =
-            self.bindings.get(&new.key()).filter(|row| row.target.edge != new.target.edge)
+            self.bindings().get(&new.key()).filter(|row| row.target.edge != new.target.edge)
         {
             self.keep_as_earlier(binding.clone(), new.target.edge);
             self.earlier_bindings.remove(&(new.key(), self.site_of(new.target.edge)));
@@ -76,7 +76,7 @@ impl Machine {
         events: &mut Vec<Event>,
     ) {
         let key = ((phone, uri.to_owned()), self.site_of(edge));
-        if self.bindings.get(&key.0).is_some_and(|row| row.target.edge == edge) {
+        if self.bindings().get(&key.0).is_some_and(|row| row.target.edge == edge) {
             self.lapse_binding(phone, uri, events);
         } else if self.earlier_bindings.get(&key).is_some_and(|row| row.binding.target.edge == edge)
         {
@@ -95,7 +95,7 @@ impl Machine {
         let Some(next) = running.max_by_key(|row| row.written).cloned() else {
             return self.remove_binding_row(phone, uri, events);
         };
-        let lapsed = self.bindings.get(&next.key()).expect("an earlier binding has a later one");
+        let lapsed = self.bindings().get(&next.key()).expect("an earlier binding has a later one");
         let lapsed = (next.key(), self.site_of(lapsed.target.edge));
         self.put_binding_row(next);
         self.earlier_bindings.remove(&lapsed);
@@ -164,7 +164,7 @@ impl Machine {
             self.leave_agent(*agent, site, events);
             self.queue.set_device(*agent, DeviceState::Unregistered, events);
         }
-        let changed = self.bindings.iter().filter_map(|row| {
+        let changed = self.bindings().iter().filter_map(|row| {
             let is_foreign =
                 self.agent_at(row.phone).is_some_and(|agent| self.queue.is_away(agent.id));
             let own = if is_foreign { None } else { self.granted_by(site, row) };

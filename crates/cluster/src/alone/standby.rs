@@ -338,7 +338,7 @@ impl Machine {
             && let Some((site, since, first)) = self.next_to_contest()
         {
             let mut legs: Vec<LegId> =
-                self.legs.iter_from(&first).take(ROWS_PER_STEP + 1).map(|leg| leg.id).collect();
+                self.legs().iter_from(&first).take(ROWS_PER_STEP + 1).map(|leg| leg.id).collect();
             let next = legs.get(ROWS_PER_STEP).copied();
             legs.truncate(ROWS_PER_STEP);
             legs.retain(|leg| self.contest_in_place(*leg, (site, since), events));

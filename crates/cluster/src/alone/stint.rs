@@ -18,7 +18,7 @@ use tandem_routing::{
 
 use super::{Evidence, Step};
 use crate::{
-    access::{AccessCommand, Token},
+    access::AccessCommand,
     calls::{
         binding::Binding,
         leg::{EndCause, Leg, LegRole, Owner},
@@ -222,11 +222,7 @@ impl Machine {
             }
         }
         // The cluster finishes those that have ended.
-        for id in
-            self.recordings.iter().filter(|row| row.is_ended()).map(Row::key).collect::<Vec<_>>()
-        {
-            self.recordings.remove(&id);
-        }
+        self.forget_ended_recordings();
     }
 
     /// An agent who waits in a queue for a colleague returns to their caller. That wait has no leg that could show who has it.
@@ -239,25 +235,14 @@ impl Machine {
     /// The ids under which there is a contact or a leg.
     pub(super) fn live_ids(&self) -> BTreeSet<(ContactId, TenantId)> {
         let contacts = self.queue.contacts().iter().map(|row| (row.id, row.tenant));
-        contacts.chain(self.legs.iter().map(|leg| (leg.contact, leg.tenant))).collect()
+        contacts.chain(self.legs().iter().map(|leg| (leg.contact, leg.tenant))).collect()
     }
 
     /// The site gets its share of what is left of today's minutes, and trusts credentials only for a while.
     fn keep_own_share(&mut self, utc: UtcMillis) {
-        let sites = self.queue.sites().len().max(1) as u64;
-        for key in
-            self.usages.iter().filter(|row| row.agent.is_none()).map(Row::key).collect::<Vec<_>>()
-        {
-            self.usages.update(&key, |row| row.lasted.0 = row.lasted.0.div_ceil(sites));
-        }
+        self.divide_usages_among_sites();
         let end = UtcMillis(utc.0.max(self.queue.utc().unwrap_or_default().0) + TOKENS_ALONE_MS);
-        for token in self.tokens.iter().filter(|row| row.expires > end).cloned().collect::<Vec<_>>()
-        {
-            self.index.remove_token(&token);
-            let token = Token { expires: end, ..token };
-            self.index.add_token(&token);
-            self.tokens.insert(token);
-        }
+        self.shorten_tokens_to(end);
     }
 
     /// Begins an account of each live contact that has none.
@@ -353,7 +338,7 @@ impl Machine {
         self.reset_window(node, owner.epoch);
         self.outbound_trunks.update(&node, |row| row.epoch = owner.epoch);
         let is_connected = |row: &&Binding| start.has_served && row.target.edge == before;
-        for mut row in self.bindings.iter().filter(is_connected).cloned().collect::<Vec<_>>() {
+        for mut row in self.bindings().iter().filter(is_connected).cloned().collect::<Vec<_>>() {
             row.target.edge = owner;
             self.put_binding_row(row);
         }
@@ -389,10 +374,7 @@ impl Machine {
             self.end_legs(contact, EndCause::PeerLost);
         }
         for (owner, fact) in far {
-            self.outside_legs.remove(&(
-                self.legs.get(&fact.leg).map(|leg| leg.tenant).unwrap_or_default(),
-                fact.leg,
-            ));
+            self.waive_outside_leg(fact.leg);
             let ended = self.leg_ended(owner, &fact, events);
             debug_assert!(ended.is_ok(), "the leg is there");
         }

@@ -138,7 +138,7 @@ impl Machine {
             let going = self.configuration.iter().min_by_key(|row| Reverse(share(row.tenant)));
             let Some(first) = going.map(|row| row.first) else { break };
             self.configuration.remove(&first);
-            self.version_authors.remove(&first);
+            self.forget_version_authors(first);
         }
     }
 

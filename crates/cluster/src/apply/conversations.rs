@@ -2,21 +2,21 @@
 //! or a party leaves.
 
 use tandem_routing::{
-    Destination, Hold,
+    Destination,
     command::{Event, Rejection as QueueRejection},
     entity::{Channel, Contact, ContactState, EndReason, WorkState},
     limits::OFFER_BACKSTOP_MS,
     name::{CallerNumber, Name},
     settings::{Door, Exit},
     time::Millis,
-    versions::{CONVERSATIONS_SINCE, OUTGOING_SINCE, PLAIN_REFER_SINCE, RECORDING_SINCE},
+    versions::{OUTGOING_SINCE, PLAIN_REFER_SINCE, RECORDING_SINCE},
 };
 
 use crate::{
     calls::{
         conversation::{
-            AgentRequest, Conversation, LastRequests, Party, PhoneAsks, Purpose, Refusal,
-            RequestId, ReturnStep, SecondCall, Stage, Target, ThirdParty,
+            AgentRequest, LastRequests, Party, PhoneAsks, Purpose, Refusal, RequestId, ReturnStep,
+            SecondCall, Stage, Target, ThirdParty,
         },
         leg::{Control, EndCause, Leg, LegPhase, LegRole, Owner},
         records::Records,
@@ -79,7 +79,7 @@ impl Machine {
         if leg.phase != LegPhase::Active {
             return Err(Rejection::LegPhaseMustFit { leg: fact.leg });
         }
-        if let Some(row) = self.internal_legs.get(&fact.leg)
+        if let Some(row) = self.internal_legs().get(&fact.leg)
             && matches!(
                 fact.fact.ask,
                 AgentRequest::Hold | AgentRequest::Transfer(_) | AgentRequest::Consult(_)
@@ -113,7 +113,7 @@ impl Machine {
 
     /// Remembers a request from a phone. False when it was carried out before.
     fn note_ask(&mut self, contact: ContactId, leg: LegId, id: RequestId) -> bool {
-        let known = self.conversations.get(&contact).map(|row| row.done);
+        let known = self.conversations().get(&contact).map(|row| row.done);
         let before = known
             .filter(|done| done.leg == leg)
             .unwrap_or(LastRequests { leg, ..LastRequests::default() });
@@ -267,7 +267,7 @@ impl Machine {
 
     /// True when the agent has two calls and one of them has this Call-ID. Phones send the REFER in either.
     fn is_agents_call(&self, id: ContactId, third: ThirdParty, call_id: &str) -> bool {
-        let Some(second) = third.second_call.and_then(|leg| self.legs.get(&leg)) else {
+        let Some(second) = third.second_call.and_then(|leg| self.legs().get(&leg)) else {
             return false;
         };
         let mut dialogs = self.agents_leg(id).into_iter().chain([second]).filter_map(Leg::dialog);
@@ -279,7 +279,7 @@ impl Machine {
         if third.second_call.is_none() || self.header().machine_version < PLAIN_REFER_SINCE {
             return false;
         }
-        let leg = third.party.leg().and_then(|leg| self.legs.get(&leg));
+        let leg = third.party.leg().and_then(|leg| self.legs().get(&leg));
         match (self.look_up_for(call, target), third.party) {
             (Ok(Callee::Agent(id)), _) => leg
                 .is_some_and(|leg| matches!(leg.role, LegRole::Agent { agent, .. } if agent == id)),
@@ -408,7 +408,7 @@ impl Machine {
             Callee::Agent(colleague) => self.call_colleague(call, colleague, purpose, events)?,
             Callee::Outside(number) => self.call_outside(call, number)?,
         };
-        let ring = self.legs.get(&leg).map_or(Millis(0), |leg| self.ring_time(leg));
+        let ring = self.legs().get(&leg).map_or(Millis(0), |leg| self.ring_time(leg));
         Ok(Party::Ringing { leg, until: self.queue.now() + ring + Millis(OFFER_BACKSTOP_MS) })
     }
 
@@ -451,7 +451,7 @@ impl Machine {
         // A call between agents has no number that was called.
         let queue =
             self.queue.queues().get(&call.queue).filter(|queue| {
-                queue.name == contact.called && self.outgoing.contains(&contact.id)
+                queue.name == contact.called && self.outgoing().contains(&contact.id)
             });
         let shown = queue
             .and_then(|queue| self.queue.shown_number(queue))
@@ -514,7 +514,7 @@ impl Machine {
         let leaves = |leg: &&Leg| leg.role != LegRole::Caller && leg.id != party;
         let leaving: Vec<LegId> = self.legs_of(id).filter(leaves).map(|leg| leg.id).collect();
         leaving.into_iter().for_each(|leg| self.end_leg(leg, EndCause::Transferred));
-        if self.legs.get(&party).is_some_and(|leg| leg.role == LegRole::Outside) {
+        if self.legs().get(&party).is_some_and(|leg| leg.role == LegRole::Outside) {
             self.set_stage(id, Stage::Outside(party));
             self.end_contact(id, EndReason::Transferred, events);
         } else {
@@ -525,60 +525,4 @@ impl Machine {
     }
 
     // --- rows ------------------------------------------------------------------------------------------
-
-    pub(crate) fn third_of(&self, contact: ContactId) -> Option<ThirdParty> {
-        self.conversations.get(&contact)?.third()
-    }
-
-    /// The established leg of the agent who has a contact.
-    pub(crate) fn agents_leg(&self, contact: ContactId) -> Option<&Leg> {
-        let ContactState::Connected { offer, .. } = self.queue.contacts().get(&contact)?.state
-        else {
-            return None;
-        };
-        let leg = self.legs.get(self.index.leg_by_offer.get(&offer)?)?;
-        (leg.phase == LegPhase::Active).then_some(leg)
-    }
-
-    pub(super) fn set_stage(&mut self, contact: ContactId, stage: Stage) {
-        self.update_conversation(contact, |row| row.stage = stage);
-        self.follow_hold(contact);
-    }
-
-    /// Changes the row of a live contact's conversation, which it creates if there is none.
-    pub(super) fn update_conversation(
-        &mut self,
-        contact: ContactId,
-        change: impl FnOnce(&mut Conversation),
-    ) {
-        let fresh = || {
-            let tenant = self.queue.contacts().get(&contact)?.tenant;
-            Some(Conversation {
-                contact,
-                tenant,
-                stage: Stage::Talking,
-                done: LastRequests::default(),
-            })
-        };
-        let Some(mut row) = self.conversations.get(&contact).cloned().or_else(fresh) else {
-            return;
-        };
-        self.index.remove_conversation(&row);
-        change(&mut row);
-        self.index.add_conversation(&row);
-        self.conversations.insert(row);
-    }
-
-    /// Tells the queue whether a caller is on hold, for statistics and supervisors.
-    pub(crate) fn follow_hold(&mut self, contact: ContactId) {
-        let hold = if self.is_on_hold(contact) { Hold::Begins } else { Hold::Ends };
-        self.queue.set_hold(contact, hold);
-    }
-
-    /// The agent's phone may have held the call before the log connected it. Older versions missed that hold.
-    pub(crate) fn follow_early_hold(&mut self, contact: ContactId) {
-        if self.header().machine_version >= CONVERSATIONS_SINCE {
-            self.follow_hold(contact);
-        }
-    }
 }

@@ -1,9 +1,12 @@
 //! Hands each command to its family.
 
-use tandem_routing::command::Event;
+use tandem_routing::{command::Event, time::UtcMillis};
 
 use crate::{
+    access::AccessCommand,
+    alone::Past,
     command::{Command, Envelope, Outcome, Reply},
+    ids::NodeId,
     machine::Machine,
 };
 
@@ -90,7 +93,7 @@ impl Machine {
             Command::LegSilent(fact) => self.leg_silent(proposer, fact, events),
             Command::Attributed(attributed) => self.run_attributed(envelope, attributed, events),
             Command::Access(command) => {
-                self.access_command(node, command, self.queue.utc().unwrap_or_default())
+                self.run_access(node, command, self.queue.utc().unwrap_or_default())
             }
             Command::History(command) => self.history_command(node, command),
             Command::Schedule(command) => self.schedule_command(command, events),
@@ -108,5 +111,19 @@ impl Machine {
             Reply::Queue(tandem_routing::command::Reply::Done) => Reply::Done,
             other => other,
         })
+    }
+
+    /// Who signs out at a lone site stays signed out after its merge.
+    pub(crate) fn run_access(
+        &mut self,
+        proposer: NodeId,
+        command: &AccessCommand,
+        utc: UtcMillis,
+    ) -> Outcome {
+        let reply = self.access_command(proposer, command, utc)?;
+        if let AccessCommand::SignOut(session) = command {
+            self.keep_for_merge(&Past::SignedOut(*session));
+        }
+        Ok(reply)
     }
 }

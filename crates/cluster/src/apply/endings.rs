@@ -2,7 +2,7 @@
 
 use tandem_routing::{
     AgentPhone, CallerLeg,
-    command::{Command as QueueCommand, DeclineCause, Event},
+    command::{DeclineCause, Event},
     entity::{ContactState, EndReason, Unreached},
 };
 
@@ -113,42 +113,14 @@ impl Machine {
     /// The deserted caller did not respond in time. The agent is freed, and the caller waits unconfirmed
     /// until they respond.
     pub(crate) fn deserted_for_long(&mut self, caller: LegId, events: &mut Vec<Event>) {
-        let Some((contact, control)) = self.legs.get(&caller).map(|leg| (leg.contact, leg.control))
+        let Some((contact, control)) =
+            self.legs().get(&caller).map(|leg| (leg.contact, leg.control))
         else {
             return;
         };
         if let Control::Deserted { since } = control {
             self.update_leg(caller, |leg| leg.control = Control::Recovering { since });
             self.queue.requeue(contact, CallerLeg::Silent, AgentPhone::Answers, events);
-        }
-    }
-
-    pub(crate) fn requeue(
-        &mut self,
-        contact: ContactId,
-        phone: AgentPhone,
-        events: &mut Vec<Event>,
-    ) {
-        let caller = self.caller_leg(contact);
-        self.queue.requeue(contact, caller, phone, events);
-    }
-
-    pub(crate) fn caller_leg(&self, contact: ContactId) -> CallerLeg {
-        let held = self
-            .callers_leg(contact)
-            .is_some_and(|leg| leg.control == Control::Held && self.is_current_epoch(leg.owner));
-        if held { CallerLeg::Held } else { CallerLeg::InDoubt }
-    }
-
-    pub(crate) fn end_contact(
-        &mut self,
-        contact: ContactId,
-        reason: EndReason,
-        events: &mut Vec<Event>,
-    ) {
-        let end = QueueCommand::End { contact, reason };
-        if let Err(rejection) = self.queue.apply(self.group, &end, events) {
-            debug_assert!(false, "a live contact can be ended: {rejection}");
         }
     }
 }

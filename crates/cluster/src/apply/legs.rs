@@ -1,29 +1,28 @@
-//! Legs: admits calls, applies their owners' reports, and updates legs after events in the queue.
+//! Legs: admits calls, and applies their owners' reports.
 
 use tandem_routing::{
     AgentPhone,
-    command::{Command as QueueCommand, DeclineCause, Enqueue, Event, OfferEnd},
-    entity::{Agent, Channel, Contact, ContactState, DeviceState, EndReason, Unreached},
-    name::{CallerNumber, Name},
+    command::{Command as QueueCommand, DeclineCause, Enqueue, Event},
+    entity::{ContactState, Unreached},
     time::Millis,
     versions::UNBRIDGED_SINCE,
 };
 
 use crate::{
-    alone::Proof,
+    alone::{Past, Proof},
     calls::{
-        conversation::Stage,
         leg::{
-            Control, DialogRecord, DialogStage, EndCause, EndingFrom, Invitation, Leg, LegPhase,
-            LegRole, Owner,
+            Control, DialogRecord, DialogStage, EndCause, EndingFrom, Leg, LegPhase, LegRole, Owner,
         },
-        records::Records,
+        passed::{Passed, check_passed},
+        records::{Records, renew},
+        trunk::{AdmitTrunkCall, TrunkLeg},
     },
     command::{AdmitCall, Answered, LegFact, Outcome, Rejection, Reply, Report, Ringing},
-    history::EndedContact,
-    ids::{AgentId, ContactId, LegEpoch, LegId, OfferNumber, TenantId},
+    ids::{ContactId, LegEpoch, LegId, OfferNumber, TenantId},
     limits::{DIALOG_TEXT_LEN_MAX, LEGS_MAX, ROUTE_SET_MAX},
     machine::Machine,
+    visits::Visit,
 };
 
 impl Machine {
@@ -59,7 +58,7 @@ impl Machine {
         if let Some(visit) = visit {
             self.begin_visit(visit, events);
         }
-        let contact = self.legs.get(&call.leg).map_or(contact, |leg| leg.contact);
+        let contact = self.legs().get(&call.leg).map_or(contact, |leg| leg.contact);
         if self.is_answered_by_agent(&call.called) {
             let early = DialogRecord { stage: DialogStage::Early, ..call.dialog.clone() };
             self.update_leg(call.leg, |leg| leg.records.set_dialog(&early));
@@ -101,10 +100,10 @@ impl Machine {
         if leg.group != self.group || !is_reserved {
             return Err(Rejection::Malformed("the leg's id was never reserved".into()));
         }
-        if self.legs.contains(&leg) {
+        if self.legs().contains(&leg) {
             return Err(Rejection::LegPhaseMustFit { leg });
         }
-        if self.legs.len() >= LEGS_MAX {
+        if self.legs().len() >= LEGS_MAX {
             return Err(Rejection::LimitReached { what: "legs".into(), limit: LEGS_MAX as u64 });
         }
         Ok(())
@@ -244,7 +243,7 @@ impl Machine {
     ) -> Outcome {
         self.take_report(proposer, fact)?;
         let Some((role, contact, before)) =
-            self.legs.get(&fact.leg).map(|leg| (leg.role, leg.contact, leg.control))
+            self.legs().get(&fact.leg).map(|leg| (leg.role, leg.contact, leg.control))
         else {
             return Ok(Reply::Done);
         };
@@ -326,261 +325,64 @@ impl Machine {
         Ok(())
     }
 
-    // --- what follows from the queue's events ------------------------------------------------------
-
-    /// Updates the legs for the queue's events from `from` on. This runs inside the same command, so an offer
-    /// and its leg appear in one entry. Each event is composed once, and its effect on legs is repeatable.
-    pub(crate) fn compose(&mut self, from: usize, events: &mut Vec<Event>) {
-        let mut next = from;
-        while let Some(event) = events.get(next).cloned() {
-            next += 1;
-            match event {
-                Event::OfferMade { offer, contact, agent } => {
-                    self.open_agent_leg(offer, contact, agent, events);
-                }
-                Event::OfferEnded { offer, how, .. } => self.close_offer(offer, how),
-                Event::ContactEnded { contact, reason } => {
-                    self.close_contact(&contact, reason, events)
-                }
-                Event::ContactRequeued { contact, .. } => {
-                    self.end_agent_legs(contact, EndCause::PeerLost);
-                    self.close_conversation(contact, events);
-                }
-                Event::CallbackPromised(contact) => {
-                    self.end_callers_legs(contact, EndCause::CallbackPromised);
-                }
-                Event::CallbackBegun { contact, agent, offer } => {
-                    self.call_out(contact, agent, offer, events);
-                }
-                Event::CallbackFailed { contact, .. } => {
-                    self.end_agent_legs(contact, EndCause::NotReached);
-                    self.end_callers_legs(contact, EndCause::NotReached);
-                }
-                Event::CallerReturned(contact) => self.stop_calling(contact),
-                Event::ContactConnected { contact, offer, .. } => {
-                    self.outgoing_answered(contact);
-                    self.colleague_found(contact, offer, events);
-                }
-                Event::ColleagueReleased(contact) => self.third_failed(contact, events),
-                Event::CallFailed { contact, why } => self.placed_call_failed(contact, why),
-                Event::CallerReached(_)
-                | Event::ContactPlaced(_)
-                | Event::ContactEnqueued(_)
-                | Event::ContactMoved { .. }
-                | Event::ContactTransferred { .. }
-                | Event::ContactUnconfirmed(_)
-                | Event::ContactConfirmed(_)
-                | Event::ContactOverflowed { .. }
-                | Event::PlanStepped(_)
-                | Event::AgentChanged(_) => {}
-            }
-        }
-    }
-
-    fn open_agent_leg(
-        &mut self,
-        offer: OfferNumber,
-        contact: ContactId,
-        agent: AgentId,
-        events: &mut Vec<Event>,
-    ) {
-        if self.index.leg_by_offer.contains_key(&offer) || !self.queue.offers().contains(&offer) {
-            return;
-        }
-        if !self.may_call_back(contact, agent) {
-            return self.queue.unreached(contact, Unreached::NotCalled, events);
-        }
-        let (Some(row), Some(call)) =
-            (self.queue.agents().get(&agent), self.queue.contacts().get(&contact))
-        else {
-            return;
-        };
-        if call.channel != Channel::Voice {
-            // A written contact rings no phone; the agent answers through the API.
-            return;
-        }
-
-        match self.invitation(row, call.caller.clone(), call.called.clone()) {
-            Some(invitation) => {
-                self.ring_agent(row.tenant, contact, LegRole::Agent { agent, offer }, invitation);
-            }
-            None => self.withdraw(offer, contact, agent, events),
-        }
-    }
-
-    /// The invitation of an agent's phone; `None` when no node can reach one.
-    pub(crate) fn invitation(
-        &self,
-        agent: &Agent,
-        caller: CallerNumber,
-        called: Name,
-    ) -> Option<Invitation> {
-        let target = self.phone_of(agent.id)?;
-        let by = self.edge_of(&target).or_else(|| self.pick_node(agent.site))?;
-        Some(Invitation { target, agent: agent.name.clone(), caller, called, by })
-    }
-
-    pub(crate) fn ring_agent(
-        &mut self,
-        tenant: TenantId,
-        contact: ContactId,
-        role: LegRole,
-        invitation: Invitation,
-    ) -> LegId {
-        let id = LegId { group: self.group, ordinal: self.queue.reserve_ordinals(1) };
-        self.insert_leg(Leg {
-            id,
-            tenant,
-            contact,
-            role,
-            owner: invitation.by,
-            epoch: LegEpoch(1),
-            control: Control::Held,
-            phase: LegPhase::Inviting,
-            invitation: Some(Box::new(invitation)),
-            records: Records::default(),
-        });
-        id
-    }
-
-    /// No node can ring the agent's phone. If its connection died with a node, the agent stays ready and gets
-    /// offers again once the phone registers.
-    fn withdraw(
-        &mut self,
-        offer: OfferNumber,
-        contact: ContactId,
-        agent: AgentId,
-        events: &mut Vec<Event>,
-    ) {
-        let device = self.queue.agents().get(&agent).map(|row| row.device);
-        if device == Some(DeviceState::Recovering) || !self.bindings_of(agent).is_empty() {
-            self.queue.offer_owner_lost(offer, events);
-        } else {
-            self.decline(offer, contact, DeclineCause::DeviceFailed, events);
-        }
-    }
-
-    fn close_offer(&mut self, offer: OfferNumber, how: OfferEnd) {
-        let Some(&leg) = self.index.leg_by_offer.get(&offer) else { return };
-        if self.legs.get(&leg).is_some_and(|leg| leg.phase == LegPhase::Inviting) {
-            match how {
-                OfferEnd::Accepted => {}
-                OfferEnd::Expired | OfferEnd::Declined(_) => {
-                    self.end_leg(leg, EndCause::NotAnswered);
-                }
-                OfferEnd::AnsweredElsewhere => self.end_leg(leg, EndCause::AnsweredElsewhere),
-                OfferEnd::ContactGone | OfferEnd::OwnerLost | OfferEnd::Withdrawn => {
-                    self.end_leg(leg, EndCause::OfferWithdrawn);
-                }
-            }
-        }
-    }
-
-    fn close_contact(&mut self, contact: &Contact, reason: EndReason, events: &mut Vec<Event>) {
-        let cause = match reason {
-            EndReason::Abandoned | EndReason::CallerHungUp | EndReason::AgentHungUp => {
-                EndCause::PeerHungUp
-            }
-            EndReason::WaitedTooLong | EndReason::Overflowed => EndCause::WaitedTooLong,
-            EndReason::Operator => EndCause::Operator,
-            EndReason::LegLost | EndReason::CallerGone => EndCause::PeerLost,
-            EndReason::Failed | EndReason::TurnedAway => EndCause::Failed,
-            EndReason::NotReached => EndCause::NotReached,
-            EndReason::Transferred | EndReason::Consultation | EndReason::ExitKey => {
-                EndCause::OfferWithdrawn
-            }
-        };
-        let stage = self.conversations.get(&contact.id).map(|row| &row.stage);
-        if !matches!(stage, Some(Stage::Outside(_))) {
-            if self.caller_stays(contact, reason, events) {
-                self.end_agent_legs(contact.id, cause);
-            } else {
-                self.end_legs(contact.id, cause);
-            }
-            self.conversation_ended(contact.id, events);
-        }
-        let ended = self.queue.now();
-        if !self.history.iter().any(|row| row.contact.id == contact.id) {
-            self.history.push(EndedContact {
-                contact: contact.clone(),
-                reason,
-                ended,
-                record: None,
-            });
-        }
-    }
-
-    pub(crate) fn end_agent_legs(&mut self, contact: ContactId, cause: EndCause) {
-        let legs: Vec<LegId> = self
-            .legs_of(contact)
-            .filter(|leg| leg.role != LegRole::Caller)
-            .map(|leg| leg.id)
-            .collect();
-        legs.into_iter().for_each(|leg| self.end_leg(leg, cause));
-    }
-
-    /// Tells the owner to end a leg, unless it is ending already.
-    pub(crate) fn end_leg(&mut self, id: LegId, cause: EndCause) {
-        self.update_leg(id, |leg| {
-            let from = match leg.phase {
-                LegPhase::Inviting => EndingFrom::Inviting,
-                LegPhase::Active => EndingFrom::Active,
-                LegPhase::Ending { .. } => return,
-            };
-            leg.phase = LegPhase::Ending { from, cause };
-        });
-    }
-
-    // --- rows with their indexes ---------------------------------------------------------------------
-
-    pub(crate) fn owned<T>(&self, proposer: Owner, fact: &LegFact<T>) -> Result<&Leg, Rejection> {
-        self.legs
-            .get(&fact.leg)
-            .filter(|leg| leg.owner == proposer && leg.epoch == fact.epoch)
-            .ok_or(Rejection::LegMustBeOwned { leg: fact.leg, epoch: fact.epoch })
-    }
-
-    pub(crate) fn insert_leg(&mut self, leg: Leg) {
-        self.index.add_leg(&leg);
-        self.legs.insert(leg);
-    }
-
-    pub(crate) fn update_leg(&mut self, id: LegId, change: impl FnOnce(&mut Leg)) {
-        if let Some(before) = self.legs.get(&id) {
-            self.index.remove_leg(before);
-        }
-        self.legs.update(&id, change);
-        if let Some(after) = self.legs.get(&id) {
-            self.index.add_leg(after);
-        }
-    }
-
+    /// Removes a leg, and charges its time if it went outside.
     pub(crate) fn remove_leg(&mut self, id: LegId) {
-        if let Some(leg) = self.legs.remove(&id) {
-            self.index.remove_leg(leg);
-            let (contact, tenant) = (leg.contact, leg.tenant);
-            self.forget_passed(contact, id);
-            self.release_outside_leg((tenant, id));
-        }
-        if let Some(row) = self.trunk_legs.remove(&id) {
-            self.index.remove_trunk_leg(row);
+        let Some(tenant) = self.delete_leg(id) else { return };
+        if let Some((agent, lasted)) = self.release_outside_leg((tenant, id)) {
+            self.keep_for_merge(&Past::Minutes { tenant, agent, day: self.today(), lasted });
         }
     }
-}
 
-/// Stores a reported dialog. Reservations never shrink, because a delayed report can arrive after a newer
-/// one.
-pub(crate) fn renew(known: &mut Records, told: &DialogRecord) {
-    let mut now = told.clone();
-    if let Some(before) = known.dialog() {
-        now.local_cseq_reserved = now.local_cseq_reserved.max(before.local_cseq_reserved);
-        now.sdp_version_reserved = now.sdp_version_reserved.max(before.sdp_version_reserved);
-        // RFC 3261 section 12.2.2: within one dialog the peer's numbers only rise.
-        if (&now.call_id, &now.remote_tag) == (&before.call_id, &before.remote_tag) {
-            now.remote_cseq = now.remote_cseq.max(before.remote_cseq);
+    pub(crate) fn admit_trunk_call(
+        &mut self,
+        proposer: Owner,
+        admit: &AdmitTrunkCall,
+        age: Millis,
+        events: &mut Vec<Event>,
+    ) -> Outcome {
+        check_passed(&admit.passed)?;
+        // A trunk that was removed a moment ago has no limit left.
+        let trunk = admit.trunk.as_ref().and_then(|name| self.queue.trunk_named(name));
+        if let Some(full) = trunk.filter(|trunk| !self.has_room(trunk)) {
+            return Err(Rejection::TrunkMustHaveRoom(full.name.clone()));
         }
+        let reply = self.admit_call(proposer, &admit.call, age, events)?;
+        let Some(leg) = self.legs().get(&admit.call.leg) else { return Ok(reply) };
+        let tenant = leg.tenant;
+        if !admit.passed.is_empty() {
+            self.put_passed(Passed::of_invite(leg, admit.passed.clone()));
+        }
+        if let Some(trunk) = admit.trunk.clone() {
+            self.put_trunk_leg(TrunkLeg { leg: admit.call.leg, tenant, trunk, invite: None });
+        }
+        Ok(reply)
     }
-    known.set_dialog(&now);
+
+    /// A caller pressed a key while they waited.
+    pub(crate) fn leg_pressed(
+        &mut self,
+        proposer: Owner,
+        fact: &LegFact<char>,
+        events: &mut Vec<Event>,
+    ) -> Outcome {
+        let leg = self.owned(proposer, fact)?.clone();
+        if self.callback_key(&leg) != Some(fact.fact) {
+            // A different key, or the key no longer applies.
+            return Ok(Reply::Done);
+        }
+        let reply = self.promise_callback(leg.contact, None, events)?;
+        self.mark_callback_key(leg.contact, fact.fact);
+        Ok(reply)
+    }
+
+    /// A caller goes on under another id, in every room.
+    pub(crate) fn move_caller(&mut self, visit: &mut Visit, to: ContactId) {
+        self.move_passed(visit.contact, to);
+        self.pass_refusal_on(visit.contact, to);
+        self.pass_contest_on(visit.contact, to);
+        self.update_leg(visit.leg, |row| row.contact = to);
+        visit.contact = to;
+    }
 }
 
 fn check_dialog(dialog: &DialogRecord) -> Result<(), Rejection> {

@@ -1,4 +1,4 @@
-//! Nodes: admission, epochs, machine versions and digests. Also the commands that go straight to the queue.
+//! Nodes: admission, epochs, machine versions and digests.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,6 @@ use tandem_routing::{
 use crate::{
     command::{AdmitNode, DutySpec, Outcome, RegisterNode, Rejection, Reply},
     ids::{ClusterId, DiskId, Epoch, LegId, NodeId},
-    index::Expiry,
     limits::{CHECKPOINTS_MAX, ENDPOINTS_MAX, LEG_IDS_PER_RESERVATION_MAX, NODES_MAX},
     machine::{Effect, Machine},
     node::{Checkpoint, Duty, Header, Node, NodeState, Verdict},
@@ -268,71 +267,6 @@ impl Machine {
         check_count(count)?;
         let ordinal = self.queue.reserve_ordinals(count);
         Ok(Reply::LegIds { first: LegId { group: self.group, ordinal } })
-    }
-
-    pub(crate) fn run_queue(&mut self, command: &QueueCommand, events: &mut Vec<Event>) -> Outcome {
-        let leaver = match command {
-            QueueCommand::RemoveAgent { tenant, agent } => {
-                self.queue.agent_named(*tenant, agent).map(|row| row.id)
-            }
-            _ => None,
-        };
-        let removed_phone = self.queue.phone_removed_by(command);
-        self.queue.check_letter_case(command).map_err(Rejection::Queue)?;
-        let before = events.len();
-        let goes_on = self.only_goes_on(command);
-        let taken = self.queue.apply(self.group, command, events);
-        if let (Err(rejection), QueueCommand::EnqueueWritten { enqueue, .. }) = (&taken, command) {
-            self.queue.count_refused(&enqueue.called, rejection);
-        }
-        let reply = taken.map_err(Rejection::Queue)?;
-        if let Err(missing) = self.check_prompts_named(std::slice::from_ref(command)) {
-            self.queue.undo();
-            events.truncate(before);
-            return Err(missing);
-        }
-        if let Some(agent) = leaver {
-            self.forget_agent(agent, events);
-        }
-        if let Some(phone) = removed_phone {
-            self.forget_phone(phone, events);
-        }
-        self.release_away_agent(command, events);
-        self.forget_removed_trunk(command);
-        self.leave_site_to_its_admin(command);
-        self.forget_removed_tenants_prompts(command);
-        self.forget_removed_tenants_access(command);
-        if !goes_on {
-            self.count_configured(command, &events[before..]);
-        }
-        Ok(Reply::Queue(reply))
-    }
-
-    /// Handles due deadlines, first the queue's and then the cluster's, within the entry's remaining steps.
-    pub(crate) fn expire_due(&mut self, events: &mut Vec<Event>) -> Outcome {
-        let done = self.run_queue(&QueueCommand::ExpireDue, events);
-        if self.drain_deadline().is_some_and(|at| at <= self.queue.now()) {
-            self.reopen_drained_site(events);
-        }
-        self.keep_due_promises(events);
-        while let Some((at, expiry)) = self.index.expiries.first().cloned() {
-            if at > self.queue.now() || !self.queue.take_step() {
-                break;
-            }
-            match &expiry {
-                Expiry::Binding(phone, uri) => self.lapse_binding(*phone, uri, events),
-                Expiry::Idempotency(key) => self.remove_idempotency(key),
-                Expiry::Deserted(caller) => self.deserted_for_long(*caller, events),
-                Expiry::Third(contact) => self.third_failed(*contact, events),
-                Expiry::Return(contact) => self.return_failed(*contact, events),
-                Expiry::Sound(id) => self.expire_sound(*id),
-                Expiry::Pause(contact) => self.end_pause(*contact),
-                Expiry::Visit(contact) => self.visit_due(*contact, events),
-                Expiry::Announcement(tenant) => self.tell_waiting_callers(*tenant),
-            }
-            self.index.expiries.remove(&(at, expiry));
-        }
-        done
     }
 
     pub(crate) fn put_node(&mut self, node: Node) {

@@ -1,16 +1,16 @@
 //! What follows when a third party answers, or when a party leaves a conversation. Invariant S3 rests here: the caller
 //! always has somebody who can hear them, or a place in line.
 
-use tandem_routing::{AgentPhone, command::Event, entity::EndReason};
+use tandem_routing::{AgentPhone, command::Event};
 
-use super::legs::renew;
 use crate::{
     calls::{
         conversation::{Party, Purpose, Return, Stage, ThirdParty},
         leg::{EndCause, EndingFrom, Leg, LegPhase, LegRole},
+        records::renew,
     },
     command::{Answered, LegEnd, Outcome, Rejection, Reply},
-    ids::{ContactId, LegId, OfferNumber},
+    ids::{ContactId, OfferNumber},
     machine::Machine,
 };
 
@@ -44,7 +44,7 @@ impl Machine {
             row.phase = phase;
         });
         if self.rings_for_flow(leg.contact, leg.id).is_some()
-            || self.observers.contains(&(leg.contact, leg.id))
+            || self.observers().contains(&(leg.contact, leg.id))
         {
             return Ok(Reply::Done);
         }
@@ -85,7 +85,7 @@ impl Machine {
     /// caller and one agent.
     pub(super) fn party_left(&mut self, leg: &Leg, how: LegEnd, events: &mut Vec<Event>) -> bool {
         let id = leg.contact;
-        let Some(conversation) = self.conversations.get(&id) else { return false };
+        let Some(conversation) = self.conversations().get(&id) else { return false };
         let third = match conversation.stage {
             Stage::Third(third) if leg.role != LegRole::Caller => third,
             Stage::Returning(Return { step, .. }) => {
@@ -194,34 +194,11 @@ impl Machine {
         self.queue.dismiss_colleague(id, events);
     }
 
-    /// Forgets a conversation. Its legs are left to the caller of this function.
-    pub(crate) fn close_conversation(&mut self, id: ContactId, events: &mut Vec<Event>) {
-        let Some(row) = self.conversations.remove(&id).cloned() else { return };
-        self.index.remove_conversation(&row);
-        if let Some(third) = row.third() {
-            self.leave_line(third, events);
-        }
-    }
-
-    fn leave_line(&mut self, third: ThirdParty, events: &mut Vec<Event>) {
-        if let Party::Queued(waiting) = third.party
-            && self.queue.contacts().contains(&waiting)
-        {
-            self.end_contact(waiting, EndReason::Consultation, events);
-        }
-    }
-
     /// A contact has ended, which may have been a conversation's or have waited for a consultation.
     pub(super) fn conversation_ended(&mut self, id: ContactId, events: &mut Vec<Event>) {
         match self.index.consultations.get(&id) {
             Some(&served) => self.third_failed(served, events),
             None => self.close_conversation(id, events),
         }
-    }
-
-    /// Tells the owners to end all legs of a contact.
-    pub(crate) fn end_legs(&mut self, contact: ContactId, cause: EndCause) {
-        let legs: Vec<LegId> = self.legs_of(contact).map(|leg| leg.id).collect();
-        legs.into_iter().for_each(|leg| self.end_leg(leg, cause));
     }
 }

@@ -28,7 +28,7 @@ use crate::{
 
 impl Machine {
     pub(crate) fn return_of(&self, contact: ContactId) -> Option<&Return> {
-        match &self.conversations.get(&contact)?.stage {
+        match &self.conversations().get(&contact)?.stage {
             Stage::Returning(it) => Some(it),
             _ => None,
         }
@@ -43,7 +43,8 @@ impl Machine {
     }
 
     fn returns_by(&self, leg: &Leg) -> ReturnsBy {
-        let trunk = self.trunk_legs.get(&leg.id).and_then(|row| self.queue.trunk_named(&row.trunk));
+        let trunk =
+            self.trunk_legs().get(&leg.id).and_then(|row| self.queue.trunk_named(&row.trunk));
         trunk.map_or(ReturnsBy::Never, |trunk| trunk.returns_by)
     }
 

@@ -3,12 +3,12 @@
 use tandem_routing::{
     Listening,
     command::{Command as QueueCommand, Event, Readiness, Rejection as QueueRejection},
-    entity::{Agent, DeviceState, LoginState},
+    entity::LoginState,
     name::Name,
 };
 
 use crate::{
-    calls::phone::{Code, PhoneCommand, Pin, Seat},
+    calls::phone::{Code, PhoneCommand, Pin},
     command::{Outcome, Rejection, Reply},
     ids::{AgentId, PhoneId, TenantId},
     limits::{DIALOG_TEXT_LEN_MAX, SEATS_PER_AGENT_MAX},
@@ -16,25 +16,6 @@ use crate::{
 };
 
 impl Machine {
-    /// The agent who sits at a phone.
-    #[must_use]
-    pub fn agent_at(&self, phone: PhoneId) -> Option<&Agent> {
-        let agent = self.seats.get(&phone).map_or(AgentId(phone.0), |seat| seat.agent);
-        self.queue.agents().get(&agent)
-    }
-
-    /// The shared phones at which an agent sits.
-    pub fn seats_of(&self, agent: AgentId) -> impl Iterator<Item = PhoneId> {
-        let seats = self.index.seats.range((agent, PhoneId::default())..);
-        seats.take_while(move |(of, _)| *of == agent).map(|(_, phone)| *phone)
-    }
-
-    /// The tenant of a shared phone or of an agent's own; `None` when there is no such phone.
-    pub(crate) fn tenant_of_phone(&self, phone: PhoneId) -> Option<TenantId> {
-        let shared = self.queue.phone_by_id(phone).map(|row| row.tenant);
-        shared.or_else(|| self.agent_at(phone).map(|row| row.tenant))
-    }
-
     pub(crate) fn phone_command(
         &mut self,
         command: &PhoneCommand,
@@ -49,7 +30,7 @@ impl Machine {
                 if sealed.bytes.len() > DIALOG_TEXT_LEN_MAX {
                     return Err(Rejection::Malformed("the PIN is too long".into()));
                 }
-                self.pins.insert(Pin { tenant: *tenant, agent, sealed: sealed.clone() });
+                self.put_pin(Pin { tenant: *tenant, agent, sealed: sealed.clone() });
                 Ok(Reply::Done)
             }
             PhoneCommand::Seat { tenant, phone, agent } => {
@@ -76,11 +57,6 @@ impl Machine {
     fn shared_phone(&self, tenant: TenantId, name: &Name) -> Result<PhoneId, Rejection> {
         let phone = self.queue.phone_named(tenant, name).map(|row| row.id);
         phone.ok_or_else(|| Rejection::Queue(QueueRejection::PhoneMustExist(name.clone())))
-    }
-
-    pub(crate) fn agent_id(&self, tenant: TenantId, name: &Name) -> Result<AgentId, Rejection> {
-        let agent = self.queue.agent_named(tenant, name).map(|row| row.id);
-        agent.ok_or_else(|| Rejection::Queue(QueueRejection::AgentMustExist(name.clone())))
     }
 
     fn dialled(&mut self, phone: PhoneId, code: Code, events: &mut Vec<Event>) -> Outcome {
@@ -144,30 +120,5 @@ impl Machine {
             self.run_queue(&QueueCommand::LogOut { tenant, agent }, events)?;
         }
         Ok(())
-    }
-
-    pub(crate) fn leave_seats(&mut self, agent: AgentId, events: &mut Vec<Event>) {
-        let phones: Vec<PhoneId> = self.seats_of(agent).collect();
-        phones.into_iter().for_each(|phone| self.seat(phone, None, events));
-    }
-
-    pub(crate) fn seat(&mut self, phone: PhoneId, agent: Option<AgentId>, events: &mut Vec<Event>) {
-        let before = self.seats.remove(&phone).map(|seat| seat.agent);
-        if let Some(before) = before {
-            self.index.seats.remove(&(before, phone));
-        }
-        if let (Some(agent), Some(tenant)) = (agent, self.tenant_of_phone(phone)) {
-            self.index.seats.insert((agent, phone));
-            self.seats.insert(Seat { tenant, phone, agent });
-        }
-        // The agent who leaves comes first, so that no offer goes to them at a phone that is no longer theirs.
-        if let Some(before) = before.filter(|before| self.bindings_of(*before).is_empty()) {
-            self.queue.set_device(before, DeviceState::Unregistered, events);
-        }
-        if let Some(agent) = agent
-            && self.bindings_at(phone).next().is_some()
-        {
-            self.queue.set_device(agent, DeviceState::Registered, events);
-        }
     }
 }

@@ -107,7 +107,7 @@ impl Machine {
     fn next_orphan(&self) -> Option<Leg> {
         let mut owners = self.index.legs_by_owner.iter();
         let (_, legs) = owners.find(|(owner, _)| !self.is_current_epoch(**owner))?;
-        legs.first().and_then(|(_, id)| self.legs.get(id)).cloned()
+        legs.first().and_then(|(_, id)| self.legs().get(id)).cloned()
     }
 
     pub(crate) fn hand_over(&mut self, leg: &Leg, owner: Owner, events: &mut Vec<Event>) {

@@ -17,12 +17,12 @@ use tandem_routing::{
 use self::subject::Subject;
 use crate::{
     access::{
-        AccessCommand, AccessRejection, Attributed, Author, Origin, VersionAuthors,
+        AccessCommand, AccessRejection, Attributed, Origin,
         bounds::{host_of, hosts_in},
     },
     command::{Command, Envelope, Outcome},
     ids::{GroupId, Ordinal, TenantId},
-    limits::{AUDIT_FIELDS_BYTES_MAX, AUDIT_THINGS_COMPARED_MAX, CONFIGURATION_NAMES_KEPT},
+    limits::{AUDIT_FIELDS_BYTES_MAX, AUDIT_THINGS_COMPARED_MAX},
     machine::Machine,
 };
 
@@ -188,7 +188,7 @@ impl Machine {
         let utc = self.queue.utc().unwrap_or(origin.utc);
 
         let reply = match command {
-            Command::Access(access) => self.access_command(envelope.node, access, utc),
+            Command::Access(access) => self.run_access(envelope.node, access, utc),
             _ => self.run(envelope, command, events),
         }?;
 
@@ -285,16 +285,5 @@ impl Machine {
             None if tenant == TenantId::DEFAULT => TenantId::DEFAULT_NAME.parse().ok(),
             None => None,
         }
-    }
-
-    fn add_version_author(&mut self, author: &Author) {
-        let Some(first) = self.configuration.iter().next_back().map(|row| row.first) else {
-            return;
-        };
-        let mut authors = self.authors_of_version(first).to_vec();
-        authors.retain(|known| known != author);
-        authors.push(author.clone());
-        authors.drain(..authors.len().saturating_sub(CONFIGURATION_NAMES_KEPT));
-        self.version_authors.insert(VersionAuthors { first, authors });
     }
 }

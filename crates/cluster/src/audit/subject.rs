@@ -307,7 +307,7 @@ impl Machine {
                 Subject::New(Thing::named("drill", "", [steps(asked)]))
             }
             DrillCommand::BeginScheduled(name) => {
-                let asked = &self.drill_schedules.get(name)?.steps;
+                let asked = &self.drill_schedules().get(name)?.steps;
                 Subject::New(Thing::named("drill", "", [steps(asked)]))
             }
             DrillCommand::Stop { .. } | DrillCommand::EndStep { .. } => {
@@ -339,7 +339,7 @@ impl Machine {
 
     fn tenant_of_contact(&self, id: ContactId) -> TenantId {
         let queued = self.queue.contacts().get(&id).map(|row| row.tenant);
-        let visiting = || self.visits.get(&id).map(|row| row.tenant);
+        let visiting = || self.visits().get(&id).map(|row| row.tenant);
         let calling = || self.legs_of(id).next().map(|leg| leg.tenant);
         queued.or_else(visiting).or_else(calling).unwrap_or(TenantId::CLUSTER)
     }
@@ -466,7 +466,7 @@ impl Machine {
                     Author { tenant: *tenant, proof: Proof::Token, name: name.to_string() };
                 (*tenant, Subject::Token(holder))
             }
-            Asked::SignOut(session) => match self.tokens.get(session) {
+            Asked::SignOut(session) => match self.tokens().get(session) {
                 Some(token) => (token.holder.tenant, named("user", &token.holder.name, [])),
                 None => (TenantId::CLUSTER, named("user", "", [])),
             },
@@ -508,7 +508,7 @@ impl Machine {
                 values
             }
             Subject::Drill(id) => {
-                let drill = self.drills.get(id)?;
+                let drill = self.drills().get(id)?;
                 let sha256 = match &drill.progress {
                     Progress::Running(_) => "",
                     Progress::Over { report_sha256, .. } => report_sha256,
@@ -543,7 +543,7 @@ impl Machine {
                 values([("prompt", text(&self.announcement(*tenant)?.prompt))])
             }
             Subject::User(key, _) => {
-                let user = self.users.get(key)?;
+                let user = self.users().get(key)?;
                 let mut all = self.grant_values(&user.grant);
                 all.extend(values([("second_factor", Value::Flag(user.second_factor.is_some()))]));
                 all
@@ -571,10 +571,10 @@ impl Machine {
                 ])
             }
             Subject::Host(tenant, host, _) => {
-                self.allowed_hosts.get(&(*tenant, host.clone())).map(|_| Values::new())?
+                self.allowed_hosts().get(&(*tenant, host.clone())).map(|_| Values::new())?
             }
             Subject::Webhook(tenant, name, _) => {
-                let row = self.webhooks.get(&(*tenant, name.clone()))?;
+                let row = self.webhooks().get(&(*tenant, name.clone()))?;
                 // Many receivers take a secret in the path or the query, so only a change of them shows.
                 let digest = row_hash(&[], row.url.as_bytes()) >> 112;
                 values([

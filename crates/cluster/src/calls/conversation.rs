@@ -319,7 +319,7 @@ pub enum Refusal {
     #[error(transparent)]
     Banned(tandem_routing::settings::Ban),
     #[error("{} has reached the limit for outside calls; try later, or raise --{}", agent.as_ref().map_or("the tenant".to_owned(), |name| format!("agent {name}")), limit.word())]
-    LimitIsReached { limit: crate::outgoing::Limit, agent: Option<Name> },
+    LimitIsReached { limit: super::outside::Limit, agent: Option<Name> },
     #[error(
         "agent {0} is in a call, or their phone rings; try again afterwards, or use `tandem contact consult`"
     )]

@@ -99,7 +99,7 @@ pub enum EndCause {
     /// The caller's flow, voicemail or rating has come to its end.
     FlowOver,
     /// The call that an agent has placed has not come about. They hear why before we hang up.
-    CallFailed(crate::outgoing::CallResult),
+    CallFailed(super::outside::CallResult),
 }
 
 /// Whether the owner has the peer's word that the dialog lives.

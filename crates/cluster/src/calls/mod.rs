@@ -5,9 +5,13 @@
 
 pub mod binding;
 pub mod conversation;
+mod conversation_rows;
 pub mod leg;
+mod leg_rows;
+pub(crate) mod outside;
 pub mod passed;
 pub mod phone;
+mod phone_rows;
 pub mod reach;
 pub mod records;
 pub mod trunk;

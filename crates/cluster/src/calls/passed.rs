@@ -140,6 +140,17 @@ impl Machine {
             self.passed.update(&contact, |row| row.bye = None);
         }
     }
+
+    pub(crate) fn put_passed(&mut self, row: Passed) {
+        self.passed.insert(row);
+    }
+
+    /// A caller who goes on under another id keeps their headers.
+    pub(crate) fn move_passed(&mut self, from: ContactId, to: ContactId) {
+        if let Some(row) = self.passed.remove(&from).cloned() {
+            self.passed.insert(Passed { contact: to, ..row });
+        }
+    }
 }
 
 pub(crate) fn check_passed(headers: &[PassedHeader]) -> Result<(), Rejection> {

@@ -10,12 +10,13 @@ use tandem_flow::play::SoundId;
 use tandem_routing::{
     name::Name,
     row_map::Ordered,
-    table::{Row, TableTag},
+    table::{Row, Table, TableTag},
 };
 
 use super::leg::Owner;
 use crate::{
     ids::{AgentId, ContactId, PhoneId, TenantId},
+    machine::Machine,
     seal::Sealed,
 };
 
@@ -135,5 +136,11 @@ impl Row for Pin {
     }
     fn write_key(key: &AgentId, to: &mut Vec<u8>) {
         to.extend_from_slice(&key.0.to_be_bytes());
+    }
+}
+
+impl Machine {
+    pub(crate) fn seats(&self) -> &Table<Seat> {
+        &self.seats
     }
 }

@@ -100,3 +100,18 @@ impl<'de> Deserialize<'de> for Records {
         Ok(Self { bytes: encode::to_bytes(&records).into() })
     }
 }
+
+/// Stores a reported dialog. Reservations never shrink, because a delayed report can arrive after a newer
+/// one.
+pub(crate) fn renew(known: &mut Records, told: &DialogRecord) {
+    let mut now = told.clone();
+    if let Some(before) = known.dialog() {
+        now.local_cseq_reserved = now.local_cseq_reserved.max(before.local_cseq_reserved);
+        now.sdp_version_reserved = now.sdp_version_reserved.max(before.sdp_version_reserved);
+        // RFC 3261 section 12.2.2: within one dialog the peer's numbers only rise.
+        if (&now.call_id, &now.remote_tag) == (&before.call_id, &before.remote_tag) {
+            now.remote_cseq = now.remote_cseq.max(before.remote_cseq);
+        }
+    }
+    known.set_dialog(&now);
+}

@@ -1,14 +1,17 @@
 //! What the cluster knows about the trunks of its configuration besides their settings: passwords, the calls on them,
 //! and what each node finds out about them.
 
-use std::fmt::{self, Debug};
+use std::{
+    fmt::{self, Debug},
+    net::{IpAddr, SocketAddr},
+};
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
     entity::contact_bytes,
     name::Name,
     row_map::Ordered,
-    table::{Row, TableTag},
+    table::{Row, Table, TableTag},
     time::ClusterTime,
 };
 
@@ -19,6 +22,7 @@ use super::{
 use crate::{
     command::AdmitCall,
     ids::{ContactId, Epoch, LegId, NodeId, TenantId},
+    machine::Machine,
     seal::Sealed,
 };
 
@@ -190,5 +194,16 @@ impl Row for TrunkPassword {
     }
     fn write_key(trunk: &Name, to: &mut Vec<u8>) {
         to.extend_from_slice(trunk.as_str().as_bytes());
+    }
+}
+
+pub(crate) fn socket(at: &Endpoint) -> Option<SocketAddr> {
+    let address: IpAddr = at.address.parse().ok()?;
+    (at.port > 0).then_some(SocketAddr::new(address, at.port))
+}
+
+impl Machine {
+    pub(crate) fn trunk_passwords(&self) -> &Table<TrunkPassword> {
+        &self.trunk_passwords
     }
 }

@@ -1,20 +1,16 @@
 //! Configured trunks: which trunk and node take an outgoing call, which node registers, and how many calls fit.
 
 use tandem_routing::{
-    command::{Command as QueueCommand, Event, Rejection as QueueRejection},
+    command::{Command as QueueCommand, Rejection as QueueRejection},
     name::Name,
-    time::Millis,
+    table::Table,
     trunk::Trunk,
     versions::OTHERS_TRY_SINCE,
 };
 
 use super::{
     leg::{LegPhase, Owner},
-    passed::{Passed, check_passed},
-    trunk::{
-        AdmitTrunkCall, Dials, Health, Registration, TrunkLeg, TrunkPassword, TrunkReport,
-        TrunkStatus,
-    },
+    trunk::{Dials, Health, Registration, TrunkLeg, TrunkPassword, TrunkReport, TrunkStatus},
 };
 use crate::{
     command::{LegFact, Outcome, Rejection, Reply},
@@ -90,7 +86,7 @@ impl Machine {
         self.index.calls_by_trunk.get(trunk).copied().unwrap_or_default()
     }
 
-    fn has_room(&self, trunk: &Trunk) -> bool {
+    pub(crate) fn has_room(&self, trunk: &Trunk) -> bool {
         self.calls_on(&trunk.name) < trunk.calls_max as usize
     }
 
@@ -147,30 +143,6 @@ impl Machine {
             self.is_current_epoch(*owner) && self.nodes.get(&owner.node).is_some_and(fits)
         });
         near.or_else(|| self.pick_node_that(site, fits))
-    }
-
-    pub(crate) fn admit_trunk_call(
-        &mut self,
-        proposer: Owner,
-        admit: &AdmitTrunkCall,
-        age: Millis,
-        events: &mut Vec<Event>,
-    ) -> Outcome {
-        check_passed(&admit.passed)?;
-        // A trunk that was removed a moment ago has no limit left.
-        let trunk = admit.trunk.as_ref().and_then(|name| self.queue.trunk_named(name));
-        if let Some(full) = trunk.filter(|trunk| !self.has_room(trunk)) {
-            return Err(Rejection::TrunkMustHaveRoom(full.name.clone()));
-        }
-        let reply = self.admit_call(proposer, &admit.call, age, events)?;
-        let Some(leg) = self.legs.get(&admit.call.leg) else { return Ok(reply) };
-        if !admit.passed.is_empty() {
-            self.passed.insert(Passed::of_invite(leg, admit.passed.clone()));
-        }
-        if let Some(trunk) = admit.trunk.clone() {
-            self.put_trunk_leg(TrunkLeg { leg: leg.id, tenant: leg.tenant, trunk, invite: None });
-        }
-        Ok(reply)
     }
 
     pub(crate) fn leg_dials(&mut self, proposer: Owner, fact: &LegFact<Box<Dials>>) -> Outcome {
@@ -243,6 +215,16 @@ impl Machine {
         for node in self.nodes.iter() {
             self.trunk_reports.remove(&(node.id, trunk.clone()));
         }
+    }
+
+    /// The legs that pass a configured trunk.
+    #[must_use]
+    pub fn trunk_legs(&self) -> &Table<TrunkLeg> {
+        &self.trunk_legs
+    }
+
+    pub(crate) fn copy_trunk_reports(&mut self, from: &Self) {
+        self.trunk_reports = from.trunk_reports.clone();
     }
 }
 

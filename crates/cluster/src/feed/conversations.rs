@@ -81,7 +81,7 @@ fn consultation(talk: Option<Talk<'_>>) -> Option<ThirdParty> {
 impl<'a> Noting<'a> {
     pub(super) fn conversation_changes(&self) -> Vec<Change<'a>> {
         let (contacts, conversations) =
-            (self.machine.queue.contacts(), &self.machine.conversations);
+            (self.machine.queue.contacts(), self.machine.conversations());
         if self.machine.header().machine_version < CONVERSATIONS_SINCE {
             return Vec::new();
         }
@@ -158,7 +158,7 @@ impl<'a> Noting<'a> {
                 Consulted::Queue(self.queue(latest(self.machine.queue.contacts(), &waiting)?.queue))
             }
             Party::Ringing { leg, .. } | Party::Answered(leg) => {
-                match latest(&self.machine.legs, &leg)?.role {
+                match latest(self.machine.legs(), &leg)?.role {
                     LegRole::Agent { agent, .. } => Consulted::Agent(self.agent_name(agent).0),
                     _ => Consulted::Outside,
                 }

@@ -33,6 +33,7 @@ pub use self::{
 use crate::{
     ids::{GroupId, TenantId},
     limits::{FEED_ROW_BYTES_MAX, FEED_ROW_RECORDS_MAX},
+    machine::Machine,
 };
 
 /// Format of [`FeedRow`] that this program writes.
@@ -311,5 +312,13 @@ mod tests {
             let damaged = &value[..value.len() - 1];
             assert_eq!(FeedRow::read(GroupId(0), &row.key, damaged), None);
         }
+    }
+}
+
+impl Machine {
+    pub(crate) fn tell_feed(&mut self, tenant: TenantId, what: What) {
+        let row =
+            if tenant == TenantId::DEFAULT { None } else { self.queue.tenants().get(&tenant) };
+        self.feed.push(&Record { tenant, tenant_name: row.map(|row| row.name.clone()), what });
     }
 }

@@ -196,7 +196,7 @@ impl Machine {
             Subject::QueuesCalls | Subject::AgentsCalls => {
                 let from = (start, place.subject as u8, TenantId(0), String::new());
                 let rows = self
-                    .outgoing_intervals
+                    .outgoing_intervals()
                     .iter_from(&from)
                     .take_while(|row| (row.start, row.subject) == (from.0, from.1));
                 place.blocks(

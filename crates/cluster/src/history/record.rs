@@ -16,7 +16,7 @@ use crate::{
     ids::{AgentId, ContactId, QueueId, TenantId},
     limits::RECORD_ENTRIES_MAX,
     machine::Machine,
-    outgoing::About,
+    outgoing::{About, OutgoingSums},
     rows::rows,
 };
 
@@ -158,7 +158,11 @@ impl Machine {
             self.history.iter().rposition(|row| row.contact.id == id && row.record.is_none());
         if let Some(at) = found {
             let mut record = self.record_of(&self.history[at]);
-            record.outgoing = self.close_outgoing(id, self.history[at].reason, record.way.talked());
+            let closed = self.close_outgoing(id, self.history[at].reason, record.way.talked());
+            if let Some((about, Some(sums))) = &closed {
+                self.count_own_call(self.history[at].contact.tenant, id, about, sums);
+            }
+            record.outgoing = closed.map(|(about, _)| about);
             let EndedContact { contact, reason, ended, .. } = &self.history[at];
             let (tenant, called) = (contact.tenant, contact.called.clone());
             let target =
@@ -193,5 +197,18 @@ impl Machine {
     fn talk(&self, tenant: TenantId, agent: AgentId, lasted: Millis) -> Talk {
         let own = latest(self.queue.agents(), &agent).filter(|row| row.tenant == tenant);
         Talk { agent: own.map(|row| row.name.clone()), lasted }
+    }
+
+    fn count_own_call(
+        &mut self,
+        tenant: TenantId,
+        id: ContactId,
+        about: &About,
+        sums: &OutgoingSums,
+    ) {
+        self.count_of(id, Figure::new(tenant, &about.queue, Sums::QueuesCalls(sums.clone())));
+        if let Some(agent) = &about.agent {
+            self.count_of(id, Figure::new(tenant, agent, Sums::AgentsCalls(sums.clone())));
+        }
     }
 }

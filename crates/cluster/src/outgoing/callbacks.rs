@@ -3,8 +3,6 @@
 //! The queue keeps the promise and the caller's place (`crates/routing/src/apply/callback.rs`). When an agent
 //! answers, this module creates a leg to the caller, through a trunk at the agent's site if there is one.
 
-use std::net::{IpAddr, SocketAddr};
-
 use tandem_routing::{
     command::{Command as QueueCommand, Event, Rejection as QueueRejection},
     entity::{Contact, ContactState, Unreached},
@@ -14,12 +12,13 @@ use tandem_routing::{
 
 use super::{CallKind, OutgoingCall};
 use crate::{
-    apply::renew,
     calls::{
         conversation::Refusal,
         leg::{EndCause, EndingFrom, Endpoint, Leg, LegPhase, LegRole, Owner},
+        records::renew,
+        trunk::socket,
     },
-    command::{Answered, LegFact, Outcome, Rejection, Reply},
+    command::{Answered, Outcome, Rejection, Reply},
     ids::{AgentId, ContactId, LegId, OfferNumber},
     machine::Machine,
     node::OutboundTrunk,
@@ -60,23 +59,6 @@ impl Machine {
         let owner = |row: &OutboundTrunk| Owner { node: row.node, epoch: row.epoch };
         self.outbound_trunks.iter().any(|row| self.is_current_epoch(owner(row)))
             || self.has_outbound_trunk()
-    }
-
-    /// A caller pressed a key while they waited.
-    pub(crate) fn leg_pressed(
-        &mut self,
-        proposer: Owner,
-        fact: &LegFact<char>,
-        events: &mut Vec<Event>,
-    ) -> Outcome {
-        let leg = self.owned(proposer, fact)?.clone();
-        if self.callback_key(&leg) != Some(fact.fact) {
-            // A different key, or the key no longer applies.
-            return Ok(Reply::Done);
-        }
-        let reply = self.promise_callback(leg.contact, None, events)?;
-        self.mark_callback_key(leg.contact, fact.fact);
-        Ok(reply)
     }
 
     /// Promises a callback if some node can call out. An unknown contact is rejected as unknown, even when no
@@ -121,21 +103,6 @@ impl Machine {
         (!contact.caller.is_withheld()).then_some(key)
     }
 
-    /// The leg of a contact's caller. Skips a leg that is ending, because the caller may have called again.
-    pub(crate) fn callers_leg(&self, contact: ContactId) -> Option<&Leg> {
-        self.legs_of(contact).find(|leg| {
-            leg.role == LegRole::Caller && !matches!(leg.phase, LegPhase::Ending { .. })
-        })
-    }
-
-    /// The offer that the agent accepted, while the contact's caller is being called back.
-    pub(crate) fn being_called_for(&self, contact: ContactId) -> Option<OfferNumber> {
-        match self.queue.contacts().get(&contact)?.state {
-            ContactState::Calling { offer, .. } => Some(offer),
-            _ => None,
-        }
-    }
-
     /// Calls the caller after an agent accepted a callback: from the node of the agent's leg, or else from
     /// the nearest node with an outbound trunk.
     pub(crate) fn call_out(
@@ -153,7 +120,7 @@ impl Machine {
         if self.callers_leg(id).is_some() {
             return;
         }
-        let agent_leg = self.index.leg_by_offer.get(&offer).and_then(|leg| self.legs.get(leg));
+        let agent_leg = self.index.leg_by_offer.get(&offer).and_then(|leg| self.legs().get(leg));
         let call = OutgoingCall {
             exit: callback_exit(contact, Some(agent)),
             contact: id,
@@ -190,7 +157,7 @@ impl Machine {
     pub(crate) fn call_goal(&self, leg: &Leg) -> Option<Goal> {
         let contact = self.queue.contacts().get(&leg.contact)?;
         let ContactState::Calling { offer, .. } = contact.state else { return None };
-        let agents_leg = self.index.leg_by_offer.get(&offer).and_then(|leg| self.legs.get(leg));
+        let agents_leg = self.index.leg_by_offer.get(&offer).and_then(|leg| self.legs().get(leg));
         let media = agents_leg.and_then(Leg::media);
         Some(Goal::Ring(Box::new(Ring {
             invitation: leg.invitation.clone()?,
@@ -245,23 +212,12 @@ impl Machine {
         }
     }
 
-    pub(crate) fn end_callers_legs(&mut self, contact: ContactId, cause: EndCause) {
-        let legs = self.legs_of(contact).filter(|leg| leg.role == LegRole::Caller);
-        let legs: Vec<LegId> = legs.map(|leg| leg.id).collect();
-        legs.into_iter().for_each(|leg| self.end_leg(leg, cause));
-    }
-
     /// The caller called in again, so our call to them is cancelled.
     pub(crate) fn stop_calling(&mut self, contact: ContactId) {
         let ours = |leg: &&Leg| leg.role == LegRole::Caller && leg.phase == LegPhase::Inviting;
         let legs: Vec<LegId> = self.legs_of(contact).filter(ours).map(|leg| leg.id).collect();
         legs.into_iter().for_each(|leg| self.end_leg(leg, EndCause::OfferWithdrawn));
     }
-}
-
-pub(crate) fn socket(at: &Endpoint) -> Option<SocketAddr> {
-    let address: IpAddr = at.address.parse().ok()?;
-    (at.port > 0).then_some(SocketAddr::new(address, at.port))
 }
 
 fn callback_exit(contact: &Contact, agent: Option<AgentId>) -> Exit {

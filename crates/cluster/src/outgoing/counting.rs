@@ -5,13 +5,12 @@ use tandem_routing::{
     entity::EndReason,
     limits::{INTERVAL_MS, INTERVAL_OFF_MS},
     name::Name,
-    table::Row,
+    table::{Row, Table},
     time::{ClusterTime, Millis},
 };
 
 use super::{About, CallKind, CallResult, Outgoing};
 use crate::{
-    alone::{self, Figure},
     feed::What,
     figures::block::{Subject, Sums},
     ids::{ContactId, TenantId},
@@ -55,13 +54,13 @@ impl Sums for OutgoingSums {
 }
 
 impl Machine {
-    /// Counts a contact that has ended, if it was outgoing. Returns what its record says about that.
+    /// Closes a contact that has ended, if it was outgoing. Returns what its record says about that, and its figures.
     pub(crate) fn close_outgoing(
         &mut self,
         contact: ContactId,
         reason: EndReason,
         talk: Millis,
-    ) -> Option<About> {
+    ) -> Option<(About, Option<OutgoingSums>)> {
         let Outgoing { tenant, mut about, .. } = self.outgoing.remove(&contact)?.clone();
         let result = *about.result.get_or_insert(match reason {
             EndReason::Abandoned
@@ -87,16 +86,9 @@ impl Machine {
                 OutgoingSums { internal: 1, internal_talk: talk, ..<_>::default() }
             }
             // Its queue counts it among the callbacks.
-            CallKind::Promised => return Some(about),
+            CallKind::Promised => return Some((about, None)),
         };
-        self.count_of(
-            contact,
-            Figure::new(tenant, &about.queue, alone::Sums::QueuesCalls(sums.clone())),
-        );
-        if let Some(agent) = &about.agent {
-            self.count_of(contact, Figure::new(tenant, agent, alone::Sums::AgentsCalls(sums)));
-        }
-        Some(about)
+        Some((about, Some(sums)))
     }
 
     pub(crate) fn count_outgoing(
@@ -127,5 +119,13 @@ impl Machine {
             self.outgoing_intervals.remove(&key);
         }
         self.outgoing_intervals.insert(row);
+    }
+
+    pub(crate) fn forget_outgoing_figures(&mut self) {
+        self.outgoing_intervals.clear();
+    }
+
+    pub(crate) fn outgoing_intervals(&self) -> &Table<OutgoingInterval> {
+        &self.outgoing_intervals
     }
 }

@@ -14,15 +14,15 @@ use tandem_routing::{
     versions::OUTGOING_SINCE,
 };
 
-use super::{CallResult, callbacks::socket};
+use super::CallResult;
 use crate::{
-    alone::Past,
     calls::{
         binding::PhoneTarget,
         conversation::Refusal,
         leg::{Control, Invitation, Leg, LegPhase, LegRole, Owner, Transport},
+        outside::Limit,
         records::Records,
-        trunk::TrunkLeg,
+        trunk::{TrunkLeg, socket},
         trunking::Among,
     },
     feed::What,
@@ -76,28 +76,11 @@ pub struct Usage {
     pub results: BTreeMap<CallResult, u64>,
 }
 
-/// Appended to, never reordered.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Limit {
-    Calls,
-    Minutes,
-}
-
 rows! {
     OutsideLeg by (TenantId, LegId): |row| (row.tenant, (row.tenant, row.leg)), |(_, leg)| leg.ordinal.0.to_be_bytes();
     Usage by (TenantId, Option<AgentId>):
         |row| (row.tenant, (row.tenant, row.agent)),
         |(_, agent)| agent.iter().flat_map(|agent| agent.0.to_be_bytes());
-}
-
-impl Limit {
-    #[must_use]
-    pub const fn word(self) -> &'static str {
-        match self {
-            Self::Calls => "outside-calls-max",
-            Self::Minutes => "outside-minutes-max",
-        }
-    }
 }
 
 impl Usage {
@@ -327,16 +310,22 @@ impl Machine {
         }
     }
 
-    /// Gives back what a leg had reserved, and charges its time.
-    pub(crate) fn release_outside_leg(&mut self, key: (TenantId, LegId)) {
-        let Some(row) =
-            self.outside_legs.remove(&key).cloned().filter(|row| row.answered.is_some())
-        else {
-            return;
-        };
-        let (tenant, agent, day, lasted) = (row.tenant, row.agent, self.today(), self.lasted(&row));
-        self.charge(tenant, agent, lasted);
-        self.keep_for_merge(&Past::Minutes { tenant, agent, day, lasted });
+    /// Gives back what a leg had reserved. If it was answered, charges its time, and returns who pays for how long.
+    pub(crate) fn release_outside_leg(
+        &mut self,
+        key: (TenantId, LegId),
+    ) -> Option<(Option<AgentId>, Millis)> {
+        let row = self.outside_legs.remove(&key).cloned().filter(|row| row.answered.is_some())?;
+        let lasted = self.lasted(&row);
+        self.charge(row.tenant, row.agent, lasted);
+        Some((row.agent, lasted))
+    }
+
+    /// Gives back what a leg had reserved, and charges nobody, because another side has the leg.
+    pub(crate) fn waive_outside_leg(&mut self, id: LegId) {
+        if let Some(tenant) = self.legs().get(&id).map(|leg| leg.tenant) {
+            self.outside_legs.remove(&(tenant, id));
+        }
     }
 
     /// Adds the time of a call that has ended to today's.
@@ -403,6 +392,15 @@ impl Machine {
             self.usages.iter().filter(|row| is_gone(self, row)).map(Row::key).collect::<Vec<_>>()
         {
             self.usages.remove(&key);
+        }
+    }
+
+    pub(crate) fn divide_usages_among_sites(&mut self) {
+        let sites = self.queue.sites().len().max(1) as u64;
+        for key in
+            self.usages.iter().filter(|row| row.agent.is_none()).map(Row::key).collect::<Vec<_>>()
+        {
+            self.usages.update(&key, |row| row.lasted.0 = row.lasted.0.div_ceil(sites));
         }
     }
 }

@@ -3,7 +3,7 @@
 //! Only a contact's agent can hold and transfer. So when the other one asks for that, the two change sides first.
 
 use serde::{Deserialize, Serialize};
-use tandem_routing::{Listening, command::Event};
+use tandem_routing::{Listening, command::Event, table::Table};
 
 use crate::{
     calls::{
@@ -48,7 +48,7 @@ impl Machine {
             .internal_legs
             .range((agent, LegId::default())..)
             .take_while(|(of, _)| *of == agent);
-        own.filter_map(|(_, leg)| self.legs.get(leg))
+        own.filter_map(|(_, leg)| self.legs().get(leg))
             .find(|leg| !matches!(leg.phase, LegPhase::Ending { .. }))
     }
 
@@ -69,10 +69,14 @@ impl Machine {
             return;
         }
         let composed = events.len();
-        let changed: Vec<InternalLeg> =
-            self.legs.changed().filter_map(|(id, _)| self.internal_legs.get(id)).copied().collect();
+        let changed: Vec<InternalLeg> = self
+            .legs()
+            .changed()
+            .filter_map(|(id, _)| self.internal_legs.get(id))
+            .copied()
+            .collect();
         for InternalLeg { leg, agent, .. } in changed {
-            if !self.legs.contains(&leg) {
+            if !self.legs().contains(&leg) {
                 self.remove_internal_leg(leg);
             }
             if self.internal_leg_of(agent).is_none() {
@@ -117,5 +121,9 @@ impl Machine {
     pub(crate) fn is_internal(&self, contact: crate::ids::ContactId) -> bool {
         !self.internal_legs.is_empty()
             && self.callers_leg(contact).is_some_and(|leg| self.internal_legs.contains(&leg.id))
+    }
+
+    pub(crate) fn internal_legs(&self) -> &Table<InternalLeg> {
+        &self.internal_legs
     }
 }

@@ -13,8 +13,8 @@ mod promises;
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
-    command::{DeclineCause, Event},
-    entity::{Unreached, contact_bytes},
+    command::Event,
+    entity::contact_bytes,
     name::{CallerNumber, Name},
     time::UtcMillis,
 };
@@ -23,11 +23,12 @@ use self::emergency::EmergencyCall;
 pub(crate) use self::exit::OutgoingCall;
 pub use self::{
     counting::{OutgoingInterval, OutgoingSums},
-    exit::{Limit, OutsideLeg, Usage},
+    exit::{OutsideLeg, Usage},
     internal::InternalLeg,
     placing::{Callee, Placing},
     promises::{Promise, PromiseStep},
 };
+pub use crate::calls::outside::{CallResult, Limit};
 use crate::{
     calls::{conversation::Target, leg::Owner},
     command::{LegFact, Outcome},
@@ -89,20 +90,6 @@ pub enum CallKind {
     Promised,
 }
 
-/// What has become of an attempt to call somebody. Appended to, never reordered.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum CallResult {
-    Answered,
-    /// They were busy, or declined.
-    Busy,
-    NotAnswered,
-    WrongNumber,
-    /// The carrier, a node or a phone has failed, or a rule has changed while the agent's phone rang.
-    Failed,
-    /// The agent has hung up first, or has not answered their own phone.
-    Cancelled,
-}
-
 rows! {
     Outgoing by ContactId: |row| (row.tenant, row.contact), |id| contact_bytes(*id);
 }
@@ -116,46 +103,6 @@ impl CallKind {
             Self::Internal => "internal",
             Self::Promised => "promised",
         }
-    }
-}
-
-impl CallResult {
-    pub const ALL: [Self; 6] = [
-        Self::Answered,
-        Self::Busy,
-        Self::NotAnswered,
-        Self::WrongNumber,
-        Self::Failed,
-        Self::Cancelled,
-    ];
-
-    #[must_use]
-    pub const fn word(self) -> &'static str {
-        match self {
-            Self::Answered => "answered",
-            Self::Busy => "busy",
-            Self::NotAnswered => "not-answered",
-            Self::WrongNumber => "wrong-number",
-            Self::Failed => "failed",
-            Self::Cancelled => "cancelled",
-        }
-    }
-}
-
-impl From<Unreached> for CallResult {
-    fn from(why: Unreached) -> Self {
-        match why {
-            Unreached::NotAnswered => Self::NotAnswered,
-            Unreached::Refused | Unreached::Busy => Self::Busy,
-            Unreached::Unreachable | Unreached::NotCalled | Unreached::OwnerLost => Self::Failed,
-            Unreached::AgentGone => Self::Cancelled,
-        }
-    }
-}
-
-impl From<DeclineCause> for CallResult {
-    fn from(cause: DeclineCause) -> Self {
-        Unreached::from(cause).into()
     }
 }
 

@@ -251,7 +251,7 @@ impl Machine {
         else {
             return Err(Refusal::NoConversation);
         };
-        let own_leg = self.index.leg_by_offer.get(&offer).and_then(|leg| self.legs.get(leg));
+        let own_leg = self.index.leg_by_offer.get(&offer).and_then(|leg| self.legs().get(leg));
         let (row, own_leg) =
             self.queue.agents().get(&agent).zip(own_leg).ok_or(Refusal::NoConversation)?;
         let (name, site, shown, leg, owner) =

@@ -198,16 +198,12 @@ impl Machine {
             let orphans = self.prompts.iter().filter(|row| !self.has_tenant(row.tenant));
             let orphans: Vec<_> = orphans.map(Row::key).collect();
             orphans.iter().for_each(|key| self.drop_prompt(key));
-            let announcing = self.announcements.iter().map(|row| row.tenant);
+            let announcing = self.announcements().iter().map(|row| row.tenant);
             let gone: Vec<TenantId> =
                 announcing.filter(|tenant| !self.has_tenant(*tenant)).collect();
             gone.into_iter().for_each(|tenant| self.set_announcement(tenant, None));
             self.forget_usages(|machine, row| !machine.has_tenant(row.tenant));
         }
-    }
-
-    pub(crate) fn has_tenant(&self, tenant: TenantId) -> bool {
-        tenant == TenantId::DEFAULT || self.queue.tenants().contains(&tenant)
     }
 
     fn drop_prompt(&mut self, key: &<Prompt as Row>::Key) {

@@ -4,14 +4,14 @@ use tandem_routing::{
     command::Event,
     entity::{Contact, ContactState, EndReason},
     settings::{RecordingRules, center::QUOTA_RECORDINGS_S},
-    table::{RowChange, Was},
+    table::{Row, RowChange, Was},
     time::Millis,
 };
 
 use super::{
     About, DAY_MS, MOVE_TAKES, Missed, Progress, RecordedDay, Recording, RecordingCommand,
     RecordingEvent, Scene, UnfitStore,
-    catalog::{Fact, Made, Stored},
+    catalog::{Fact, Stored},
     monitoring::Oversight,
 };
 use crate::{
@@ -126,7 +126,7 @@ impl Machine {
     /// `None` when the contact is over, unless its caller still talks with an outside party.
     fn scene_of(&self, id: ContactId, tenant: TenantId) -> Option<Scene> {
         let Some(contact) = self.queue.contacts().get(&id) else {
-            return matches!(self.conversations.get(&id)?.stage, Stage::Outside(_))
+            return matches!(self.conversations().get(&id)?.stage, Stage::Outside(_))
                 .then_some(Scene::Outside);
         };
         Some(match contact.state {
@@ -151,11 +151,6 @@ impl Machine {
             (row.before, row.progress) = (made.length, Progress::Ended { at: now })
         });
         self.add_to_catalog(made);
-    }
-
-    pub(crate) fn add_to_catalog(&mut self, made: Made) {
-        self.count_recorded_of(made.about.contact, made.about.share(made.length));
-        self.add_fact(made.about.contact, &Fact::Made(made));
     }
 
     pub(crate) fn count_recorded(&mut self, mut day: RecordedDay) {
@@ -228,7 +223,7 @@ impl Machine {
         self.add_fact(contact, &Fact::Stored(stored.clone()));
     }
 
-    fn add_fact(&mut self, contact: ContactId, fact: &Fact) {
+    pub(crate) fn add_fact(&mut self, contact: ContactId, fact: &Fact) {
         let (key, value) = fact.stored(contact, self.queue.counters().ordinal, self.now());
         self.history_rows.push(RowChange { key, value: Some(value), was: Was::Present });
     }
@@ -240,5 +235,19 @@ impl Machine {
         event: RecordingEvent,
     ) {
         self.tell_feed(tenant, What::Recording { contact, event });
+    }
+
+    pub(crate) fn forget_ended_recordings(&mut self) {
+        for id in
+            self.recordings.iter().filter(|row| row.is_ended()).map(Row::key).collect::<Vec<_>>()
+        {
+            self.recordings.remove(&id);
+        }
+    }
+
+    /// Takes a recording that has ended at a lone site.
+    pub(crate) fn take_ended_recording(&mut self, row: Recording) {
+        self.add_to_catalog(row.made(self.now()));
+        self.recordings.insert(row);
     }
 }

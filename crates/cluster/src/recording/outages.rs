@@ -35,7 +35,7 @@ impl Machine {
             return;
         }
         let goes_on =
-            self.queue.contacts().contains(&contact) || self.conversations.contains(&contact);
+            self.queue.contacts().contains(&contact) || self.conversations().contains(&contact);
         if goes_on || !self.recordings.get(&contact).is_some_and(Recording::is_running) {
             return;
         }

@@ -27,14 +27,14 @@ pub(crate) enum Aside {
 
 impl Machine {
     pub(crate) fn aside_of(&self, id: ContactId) -> Option<Aside> {
-        if self.oversights.get(&id)?.collects {
+        if self.oversights().get(&id)?.collects {
             return Some(Aside::Collect);
         }
         (self.visits.get(&id)?.state == VisitState::Notice).then_some(Aside::Notice)
     }
 
     fn consent_of(&self, id: ContactId) -> Consent {
-        self.oversights.get(&id).map_or(Consent::Untold, |row| row.consent)
+        self.oversights().get(&id).map_or(Consent::Untold, |row| row.consent)
     }
 
     pub(crate) fn hears_notice(&self, visit: &Visit) -> bool {

@@ -20,10 +20,7 @@ use tandem_routing::{
 
 use super::{EndedVisit, HeardSoFar, Visit, VisitEvent, VisitReport, VisitState};
 use crate::{
-    calls::{
-        leg::{EndCause, Leg, LegPhase, Owner},
-        passed::Passed,
-    },
+    calls::leg::{EndCause, Leg, LegPhase, Owner},
     command::{LegFact, Outcome, Reply},
     ids::{ContactId, LegId, TenantId},
     limits::{PHRASE_MS_MAX, VISIT_BACKSTOP_MS},
@@ -216,7 +213,8 @@ impl Machine {
             return;
         }
         for _ in 0..ROUNDS_MAX {
-            let legs = self.legs.changed().filter_map(|(id, before)| self.legs.get(id).or(before));
+            let legs =
+                self.legs().changed().filter_map(|(id, before)| self.legs().get(id).or(before));
             let ids: BTreeSet<ContactId> = legs
                 .map(|leg| leg.contact)
                 .chain(self.queue.contacts().changed().map(|(id, _)| *id))
@@ -358,16 +356,6 @@ impl Machine {
         let (state, continued_as) = (left_behind, Some(id));
         self.put_visit(Visit { state, continued_as, speech: None, until: None, ..visit.clone() });
         self.move_caller(visit, id);
-    }
-
-    pub(super) fn move_caller(&mut self, visit: &mut Visit, to: ContactId) {
-        if let Some(row) = self.passed.remove(&visit.contact).cloned() {
-            self.passed.insert(Passed { contact: to, ..row });
-        }
-        self.pass_refusal_on(visit.contact, to);
-        self.pass_contest_on(visit.contact, to);
-        self.update_leg(visit.leg, |row| row.contact = to);
-        visit.contact = to;
     }
 }
 

@@ -1,11 +1,15 @@
 //! Notes what happens to a caller: in their trail, in the statistics and in the feed.
 
 use tandem_flow::trail::Mark;
-use tandem_routing::{limits::INTERVALS_KEPT_MS, table::Row, time::Millis};
+use tandem_routing::{
+    limits::{INTERVAL_MS, INTERVALS_KEPT_MS},
+    table::Row,
+    time::Millis,
+};
 
 use super::{Counts, Subject, Visit, VisitInterval, VisitState};
 use crate::{
-    feed::{FlowExit, Record, What},
+    feed::{FlowExit, What},
     ids::TenantId,
     limits::{TRAIL_MAX, VISIT_INTERVALS_MAX},
     machine::Machine,
@@ -117,9 +121,15 @@ impl Machine {
         self.tell_feed(visit.tenant, What::FlowLeft { contact, flow, step, how, lasted });
     }
 
-    pub(crate) fn tell_feed(&mut self, tenant: TenantId, what: What) {
-        let row =
-            if tenant == TenantId::DEFAULT { None } else { self.queue.tenants().get(&tenant) };
-        self.feed.push(&Record { tenant, tenant_name: row.map(|row| row.name.clone()), what });
+    pub(crate) fn add_visits(&mut self, mut row: VisitInterval) {
+        row.start = self.queue.interval_at(row.start + Millis(INTERVAL_MS / 2));
+        if let Some(known) = self.visit_intervals.get(&row.key()) {
+            row.counts.add(&known.counts);
+        }
+        self.visit_intervals.insert(row);
+    }
+
+    pub(crate) fn forget_visit_figures(&mut self) {
+        self.visit_intervals.clear();
     }
 }

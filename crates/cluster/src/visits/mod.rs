@@ -28,7 +28,7 @@ use tandem_flow::{
 use tandem_routing::{
     entity::contact_bytes,
     name::{CallerNumber, Name},
-    table::{TableTag, row_key},
+    table::{Table, TableTag, row_key},
     time::{ClusterTime, Millis},
 };
 
@@ -346,5 +346,13 @@ impl Machine {
         let first = (contact, 0);
         let parts = self.recorded.iter_from(&first).take_while(|row| row.contact == contact);
         Audio(parts.flat_map(|row| &row.audio.0).copied().collect())
+    }
+
+    pub(crate) fn recorded(&self) -> &Table<RecordedPart> {
+        &self.recorded
+    }
+
+    pub(crate) fn announcements(&self) -> &Table<Announcement> {
+        &self.announcements
     }
 }

@@ -163,7 +163,7 @@ impl Machine {
         let step = self.queue.flow_named(visit.tenant, &walk.flow)?.step(&walk.step)?;
         let Action::Ask(ask) = &step.action else { return None };
         let key = (visit.tenant, host_of(&ask.url).unwrap_or_default());
-        let token = self.allowed_hosts.get(&key).and_then(|row| row.token.clone());
+        let token = self.allowed_hosts().get(&key).and_then(|row| row.token.clone());
         Some(Question {
             tenant: self.tenant_name(visit.tenant)?,
             host: AllowedHost { tenant: key.0, host: key.1, token },

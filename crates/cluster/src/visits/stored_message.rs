@@ -49,7 +49,7 @@ impl Machine {
     /// `None` when the audio that this leg records goes through the log.
     #[must_use]
     pub fn next_message_part(&self, leg: LegId) -> Option<MessagePart> {
-        let visit = self.visit_of(self.legs.get(&leg)?)?;
+        let visit = self.visit_of(self.legs().get(&leg)?)?;
         let VisitState::Voicemail(VoicemailDraft { queue: Some(_), parts, length, .. }) =
             visit.state
         else {

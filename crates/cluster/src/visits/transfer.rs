@@ -12,10 +12,7 @@ use tandem_routing::{
 
 use super::{Visit, VisitState, flow::Line, follow::stop_playback};
 use crate::{
-    calls::{
-        conversation::{Conversation, LastRequests, Stage},
-        leg::{EndCause, LegPhase, LegRole},
-    },
+    calls::leg::{EndCause, LegPhase, LegRole},
     ids::{ContactId, LegId, TenantId},
     limits::{LOOP_ROUNDS_WITHHELD_MAX, TRANSFERS_PER_CALLER_MAX},
     machine::Machine,
@@ -102,7 +99,7 @@ impl Machine {
             shown: visit.called.clone(),
             agent: visit.called.clone(),
             site,
-            near: self.legs.get(&visit.leg).map(|leg| leg.owner),
+            near: self.legs().get(&visit.leg).map(|leg| leg.owner),
         })
         .ok()
     }
@@ -159,17 +156,11 @@ impl Machine {
         id: LegId,
         events: &mut Vec<Event>,
     ) {
-        match self.legs.get(&id).map(|leg| (&leg.phase, leg.epoch.0)) {
+        match self.legs().get(&id).map(|leg| (&leg.phase, leg.epoch.0)) {
             // Only its first owner can make a phone ring.
             Some((LegPhase::Inviting, 1)) => {}
             Some((LegPhase::Active, _)) => {
-                let (contact, tenant, stage) = (visit.contact, visit.tenant, Stage::Outside(id));
-                self.conversations.insert(Conversation {
-                    contact,
-                    tenant,
-                    stage,
-                    done: LastRequests::default(),
-                });
+                self.connect_outside(visit.tenant, visit.contact, id);
                 self.mark(visit, Mark::Transferred);
                 (visit.state, visit.until) = (VisitState::Talking, None);
             }

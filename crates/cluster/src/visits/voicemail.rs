@@ -12,6 +12,7 @@ use tandem_routing::{
     Comes,
     command::Event,
     settings::center::QUOTA_VOICEMAIL_S,
+    table::Row,
     time::Millis,
     versions::{CALLER_LIMITS_SINCE, PATIENCE_SINCE, POLISHED_SINCE},
 };
@@ -240,5 +241,13 @@ impl Machine {
             part += 1;
         }
         audio
+    }
+
+    /// Adds a part that was spoken at a lone site, unless its visit is over.
+    pub(crate) fn add_missing_part(&mut self, row: RecordedPart) {
+        if self.visits.contains(&row.contact) && !self.recorded.contains(&row.key()) {
+            self.index.add_recorded(&row);
+            self.recorded.insert(row);
+        }
     }
 }

@@ -138,7 +138,7 @@ impl Machine {
             outlook.place = self.queue.place_to_tell(contact, queue, waiting.place_told);
         }
         let callback_key = || {
-            if self.can_call_out() { self.callback_key(self.legs.get(&visit.leg)?) } else { None }
+            if self.can_call_out() { self.callback_key(self.legs().get(&visit.leg)?) } else { None }
         };
         let mut phrases = Vec::new();
         for part in &treatment.announced {
@@ -239,5 +239,12 @@ impl Machine {
             self.put_visit(visit);
         }
         self.set_announcement(tenant, Some(Announcement { telling, ..row }));
+    }
+
+    /// Takes another machine's announcement, without its round through the waiting callers.
+    pub(crate) fn copy_announcement(&mut self, from: &Self, tenant: TenantId) {
+        if let Some(row) = from.announcement(tenant) {
+            self.announcements.insert(Announcement { telling: None, ..row.clone() });
+        }
     }
 }

@@ -1,13 +1,10 @@
-//! Keeps recordings and supervisors in step with the calls that a command has changed.
-
-use std::collections::BTreeSet;
+//! Decides whether a call is recorded, by its queue's rules and its caller's consent.
 
 use tandem_routing::{
     command::Event,
     digest::row_hash,
     entity::{Channel, Contact, ContactState, contact_bytes},
     settings::{Recorded, RecordingRules},
-    versions::RECORDING_SINCE,
 };
 
 use super::{Consent, Oversight, Wish};
@@ -26,58 +23,6 @@ fn is_drawn(contact: ContactId, recorded: Recorded) -> bool {
 }
 
 impl Machine {
-    pub(crate) fn follow_oversight(&mut self, events: &mut Vec<Event>) {
-        if self.header().machine_version < RECORDING_SINCE {
-            return;
-        }
-        let contacts = self.queue.contacts();
-        let connected = contacts
-            .changed()
-            .filter_map(|(id, _)| contacts.get(id))
-            .filter(|row| self.begins_recorded_talk(row));
-        let mut ids: BTreeSet<ContactId> = connected.map(|row| row.id).collect();
-        if !self.oversights.is_empty() {
-            let legs = self.legs.changed().filter_map(|(id, before)| self.legs.get(id).or(before));
-            let changed = (legs.map(|leg| leg.contact))
-                .chain(contacts.changed().map(|(id, _)| *id))
-                .chain(self.visits.changed().map(|(id, _)| *id))
-                .chain(self.conversations.changed().map(|(id, _)| *id))
-                .chain(self.oversights.changed().map(|(id, _)| *id));
-            ids.extend(changed.filter(|id| self.oversights.contains(id)));
-            // This also finds the calls that a restore has ended.
-            if self.nodes.changed().next().is_some() || self.unfit_stores.changed().next().is_some()
-            {
-                ids.extend(self.oversights.iter().map(|row| row.contact));
-            }
-            if !self.observers.is_empty() {
-                let agents: BTreeSet<_> =
-                    self.queue.agents().changed().map(|(id, _)| *id).collect();
-                ids.extend(
-                    self.observers
-                        .iter()
-                        .filter(|row| agents.contains(&row.agent))
-                        .map(|row| row.contact),
-                );
-            }
-        }
-        for id in ids {
-            let composed = events.len();
-            self.follow_call(id, events);
-            if events.len() > composed {
-                self.compose(composed, events);
-                self.follow_visits(events);
-                // A call that was ended here has only now lost its legs.
-                self.follow_call(id, events);
-            }
-        }
-    }
-
-    /// True for a call that an agent of a queue that records has got in this entry.
-    fn begins_recorded_talk(&self, row: &Contact) -> bool {
-        matches!(row.state, ContactState::Connected { since, .. } if since == self.now())
-            && self.rules_of(row.id).is_some()
-    }
-
     /// How the queue of a live call records. Calls between agents are never recorded.
     pub(crate) fn rules_of(&self, id: ContactId) -> Option<RecordingRules> {
         let contact = self
@@ -88,29 +33,6 @@ impl Machine {
         self.queue.recording_rules(self.queue.queues().get(&contact.queue)?)
     }
 
-    fn follow_call(&mut self, id: ContactId, events: &mut Vec<Event>) {
-        if let Some(contact) = self.queue.contacts().get(&id).cloned() {
-            if self.begins_recorded_talk(&contact) {
-                self.begin_notice_in_talk(&contact);
-                if self.rules_of(id).is_some_and(|rules| is_drawn(id, rules.recorded)) {
-                    self.wish_recording(id);
-                }
-            }
-            self.follow_aside(&contact);
-            self.begin_if_due(&contact, events);
-        }
-        self.follow_observers(id, events);
-        self.follow_recording(id, events);
-        let is_recorded = self.recordings.get(&id).is_some_and(|row| !row.is_ended());
-        let is_needed = is_recorded
-            || self.queue.contacts().contains(&id)
-            || self.observers_of(id).next().is_some()
-            || (self.has_declined(id) && self.line_of(id).is_some());
-        if !is_needed && let Some(row) = self.oversights.remove(&id) {
-            self.index.remove_oversight(row);
-        }
-    }
-
     pub(super) fn wish_recording(&mut self, id: ContactId) {
         self.update_oversight(id, |row| {
             if row.wish == Wish::None {
@@ -119,7 +41,7 @@ impl Machine {
         });
     }
 
-    fn begin_if_due(&mut self, contact: &Contact, events: &mut Vec<Event>) {
+    pub(crate) fn begin_if_due(&mut self, contact: &Contact, events: &mut Vec<Event>) {
         let id = contact.id;
         let Some(row) = self.oversights.get(&id).filter(|row| row.wish == Wish::Due) else {
             return;
@@ -206,5 +128,22 @@ impl Machine {
             self.tell_of_recording(row.tenant, contact, event);
         }
         self.oversights.insert(row);
+    }
+
+    pub(crate) fn forget_needless_oversight(&mut self, id: ContactId) {
+        let is_recorded = self.recordings.get(&id).is_some_and(|row| !row.is_ended());
+        let is_needed = is_recorded
+            || self.queue.contacts().contains(&id)
+            || self.observers_of(id).next().is_some()
+            || (self.has_declined(id) && self.line_of(id).is_some());
+        if !is_needed && let Some(row) = self.oversights.remove(&id) {
+            self.index.remove_oversight(row);
+        }
+    }
+
+    pub(crate) fn draw_recording(&mut self, id: ContactId) {
+        if self.rules_of(id).is_some_and(|rules| is_drawn(id, rules.recorded)) {
+            self.wish_recording(id);
+        }
     }
 }

@@ -144,4 +144,8 @@ impl Machine {
         let rows = self.observers.iter_from(&first).take_while(|row| row.contact == contact);
         rows.collect::<Vec<_>>().into_iter()
     }
+
+    pub(crate) fn observers(&self) -> &Table<Observer> {
+        &self.observers
+    }
 }

@@ -194,7 +194,7 @@ impl Machine {
                 self.observers.insert(Observer { mode, ..observer });
             }
             SupervisorRequest::TakeOver => {
-                if self.legs.get(&leg).is_none_or(|row| row.phase != LegPhase::Active) {
+                if self.legs().get(&leg).is_none_or(|row| row.phase != LegPhase::Active) {
                     return Err(Refusal::NotAnsweredYet);
                 }
                 self.check_plain_talk(contact)?;
@@ -216,7 +216,7 @@ impl Machine {
     }
 
     /// Forgets the supervisors whose legs are over, and greets those who have just come.
-    pub(super) fn follow_observers(&mut self, id: ContactId, events: &mut Vec<Event>) {
+    pub(crate) fn follow_observers(&mut self, id: ContactId, events: &mut Vec<Event>) {
         for observer in self.observers_of(id).cloned().collect::<Vec<_>>() {
             // Their agent is removed, or they have made themselves ready and got a call.
             if !self
@@ -224,14 +224,14 @@ impl Machine {
                 .agents()
                 .get(&observer.agent)
                 .is_some_and(|row| row.has_room(Channel::Voice))
-                && self.legs.contains(&observer.leg)
+                && self.legs().contains(&observer.leg)
             {
                 self.end_leg(observer.leg, EndCause::PeerHungUp);
             }
-            let before = self.legs.changed().find(|(leg, _)| **leg == observer.leg);
+            let before = self.legs().changed().find(|(leg, _)| **leg == observer.leg);
             let is_new =
                 before.is_some_and(|(_, row)| row.is_none_or(|row| row.phase != LegPhase::Active));
-            match self.legs.get(&observer.leg).map(|leg| &leg.phase) {
+            match self.legs().get(&observer.leg).map(|leg| &leg.phase) {
                 Some(LegPhase::Active) if is_new && !self.is_being_merged(id) => {
                     let beeps = self.queue.tells_agents(observer.tenant);
                     self.update_oversight(id, |row| {

@@ -2,44 +2,16 @@
 
 use tandem_routing::{name::Name, time::ClusterTime};
 
-use super::{Consent, Pause, Wish};
+use super::Pause;
 use crate::{
-    calls::{conversation::Refusal, leg::Owner},
+    calls::leg::Owner,
     command::{LegFact, Outcome, Rejection, Reply},
     feed::What,
     ids::{AgentId, ContactId, TenantId},
     machine::Machine,
-    recording::Missed,
 };
 
 impl Machine {
-    /// Begins the recording, or goes on with it after a pause.
-    pub(crate) fn record_on_request(&mut self, id: ContactId) -> Result<(), Refusal> {
-        let row = self.oversights.get(&id);
-        if row.is_some_and(|row| row.pause.is_some()) {
-            self.end_pause(id);
-            return Ok(());
-        }
-        if self.recordings.get(&id).is_some_and(|row| !row.is_ended()) {
-            return Ok(());
-        }
-        let (Some(contact), Some(_)) = (self.queue.contacts().get(&id).cloned(), self.rules_of(id))
-        else {
-            return Err(Refusal::QueueDoesNotRecord);
-        };
-        if row.is_some_and(|row| row.consent == Consent::Declined) {
-            return Err(Refusal::CallerHasDeclined);
-        }
-        match self.obstacle_to_recording(contact.tenant) {
-            Some(Missed::Quota) => return Err(Refusal::RecordingQuotaIsUsed),
-            Some(_) => return Err(Refusal::NoStore),
-            None => {}
-        }
-        self.begin_notice_in_talk(&contact);
-        self.update_oversight(id, |row| (row.wish, row.cue) = (Wish::Due, row.cue.wrapping_add(1)));
-        Ok(())
-    }
-
     /// Begins a pause, or gives a running one its full time again.
     pub(crate) fn begin_pause(&mut self, id: ContactId) {
         let queue =
@@ -93,15 +65,6 @@ impl Machine {
                 What::HelpAsked { contact: id, queue, agent: self.name_for(tenant, agent) },
             );
         }
-    }
-
-    /// An agent's name as a tenant may know it; `None` for one whom another tenant has lent.
-    pub(crate) fn name_for(&self, tenant: TenantId, agent: AgentId) -> Option<Name> {
-        self.queue
-            .agents()
-            .get(&agent)
-            .filter(|row| row.tenant == tenant)
-            .map(|row| row.name.clone())
     }
 
     /// Refuses a caller whose conversation could not go on. `named` is the queue that their flow has chosen.

@@ -102,7 +102,7 @@ impl Machine {
 
     fn observers_bridge(&self, observer: &Observer) -> Option<Bridge> {
         // A phone that holds the call may play music into it.
-        self.bridge(self.legs.get(&observer.leg).filter(|leg| leg.phase == LegPhase::Active)?)
+        self.bridge(self.legs().get(&observer.leg).filter(|leg| leg.phase == LegPhase::Active)?)
             .filter(|bridge| !is_deaf(bridge.media.direction))
     }
 
@@ -139,7 +139,9 @@ impl Machine {
                 legs.extend(self.agents_leg(observer.contact).map(|leg| leg.id));
             }
         }
-        Goal::Confer(legs.into_iter().filter_map(|leg| self.bridge(self.legs.get(&leg)?)).collect())
+        Goal::Confer(
+            legs.into_iter().filter_map(|leg| self.bridge(self.legs().get(&leg)?)).collect(),
+        )
     }
 }
 

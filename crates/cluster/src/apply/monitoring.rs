@@ -1,0 +1,122 @@
+//! Keeps recordings, their notices and supervisors in step with the calls that a command has changed.
+
+use std::collections::BTreeSet;
+
+use tandem_routing::{
+    command::Event,
+    entity::{Contact, ContactState},
+    versions::RECORDING_SINCE,
+};
+
+use crate::{
+    calls::conversation::Refusal,
+    ids::ContactId,
+    machine::Machine,
+    recording::{
+        Missed,
+        catalog::{Fact, Made},
+        monitoring::{Consent, Wish},
+    },
+};
+
+impl Machine {
+    pub(crate) fn follow_oversight(&mut self, events: &mut Vec<Event>) {
+        if self.header().machine_version < RECORDING_SINCE {
+            return;
+        }
+        let contacts = self.queue.contacts();
+        let connected = contacts
+            .changed()
+            .filter_map(|(id, _)| contacts.get(id))
+            .filter(|row| self.begins_recorded_talk(row));
+        let mut ids: BTreeSet<ContactId> = connected.map(|row| row.id).collect();
+        if !self.oversights().is_empty() {
+            let legs =
+                self.legs().changed().filter_map(|(id, before)| self.legs().get(id).or(before));
+            let changed = (legs.map(|leg| leg.contact))
+                .chain(contacts.changed().map(|(id, _)| *id))
+                .chain(self.visits().changed().map(|(id, _)| *id))
+                .chain(self.conversations().changed().map(|(id, _)| *id))
+                .chain(self.oversights().changed().map(|(id, _)| *id));
+            ids.extend(changed.filter(|id| self.oversights().contains(id)));
+            // This also finds the calls that a restore has ended.
+            if self.nodes.changed().next().is_some()
+                || self.unfit_stores().changed().next().is_some()
+            {
+                ids.extend(self.oversights().iter().map(|row| row.contact));
+            }
+            if !self.observers().is_empty() {
+                let agents: BTreeSet<_> =
+                    self.queue.agents().changed().map(|(id, _)| *id).collect();
+                ids.extend(
+                    self.observers()
+                        .iter()
+                        .filter(|row| agents.contains(&row.agent))
+                        .map(|row| row.contact),
+                );
+            }
+        }
+        for id in ids {
+            let composed = events.len();
+            self.follow_call(id, events);
+            if events.len() > composed {
+                self.compose(composed, events);
+                self.follow_visits(events);
+                // A call that was ended here has only now lost its legs.
+                self.follow_call(id, events);
+            }
+        }
+    }
+
+    /// True for a call that an agent of a queue that records has got in this entry.
+    fn begins_recorded_talk(&self, row: &Contact) -> bool {
+        matches!(row.state, ContactState::Connected { since, .. } if since == self.now())
+            && self.rules_of(row.id).is_some()
+    }
+
+    fn follow_call(&mut self, id: ContactId, events: &mut Vec<Event>) {
+        if let Some(contact) = self.queue.contacts().get(&id).cloned() {
+            if self.begins_recorded_talk(&contact) {
+                self.begin_notice_in_talk(&contact);
+                self.draw_recording(id);
+            }
+            self.follow_aside(&contact);
+            self.begin_if_due(&contact, events);
+        }
+        self.follow_observers(id, events);
+        self.follow_recording(id, events);
+        self.forget_needless_oversight(id);
+    }
+
+    /// Begins the recording, or goes on with it after a pause.
+    pub(crate) fn record_on_request(&mut self, id: ContactId) -> Result<(), Refusal> {
+        let row = self.oversights().get(&id);
+        if row.is_some_and(|row| row.pause.is_some()) {
+            self.end_pause(id);
+            return Ok(());
+        }
+        if self.recordings().get(&id).is_some_and(|row| !row.is_ended()) {
+            return Ok(());
+        }
+        let (Some(contact), Some(_)) = (self.queue.contacts().get(&id).cloned(), self.rules_of(id))
+        else {
+            return Err(Refusal::QueueDoesNotRecord);
+        };
+        if row.is_some_and(|row| row.consent == Consent::Declined) {
+            return Err(Refusal::CallerHasDeclined);
+        }
+        match self.obstacle_to_recording(contact.tenant) {
+            Some(Missed::Quota) => return Err(Refusal::RecordingQuotaIsUsed),
+            Some(_) => return Err(Refusal::NoStore),
+            None => {}
+        }
+        self.begin_notice_in_talk(&contact);
+        self.update_oversight(id, |row| (row.wish, row.cue) = (Wish::Due, row.cue.wrapping_add(1)));
+        Ok(())
+    }
+
+    pub(crate) fn add_to_catalog(&mut self, made: Made) {
+        self.count_recorded_of(made.about.contact, made.about.share(made.length));
+        self.add_fact(made.about.contact, &Fact::Made(made));
+    }
+}
