@@ -204,8 +204,8 @@ impl CallControl {
 
     /// The lease is back under the same epoch, so the recordings that were paused for safety go on.
     fn end_doubts(&mut self) {
-        for leg in self.legs.values_mut().filter(|leg| leg.oversight.is_unsure) {
-            leg.oversight.is_unsure = false;
+        for leg in self.legs.values_mut().filter(|leg| leg.monitoring.is_unsure) {
+            leg.monitoring.is_unsure = false;
             self.core.sync_media(leg);
         }
     }
@@ -581,7 +581,7 @@ impl Core {
                 self.end(now, leg, cause);
             }
             _ => {
-                self.follow_cue(now, leg);
+                self.follow_beeps(now, leg);
                 self.follow_visit(leg);
                 self.end_stay_if_over(now, leg);
                 self.sync_media(leg);

@@ -398,12 +398,12 @@ pub struct SessionSpec {
     pub recorded: RecordedSpec,
     /// Present for an encrypted leg.
     pub srtp: Option<Box<SrtpSpec>>,
-    pub oversight: Option<Box<OversightSpec>>,
+    pub monitoring: Option<Box<MonitoringSpec>>,
 }
 
 /// Who gets a leg's audio in one direction only.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct OversightSpec {
+pub struct MonitoringSpec {
     pub capture: Option<tandem_cluster::recording::monitoring::Capture>,
     /// They get the mix of what the peer says and hears.
     pub listeners: Vec<Peer>,
@@ -486,7 +486,7 @@ pub enum Source {
     Tone(Tone),
     /// Prompts, and what follows them.
     Play(Box<Play>),
-    /// What these parties say, mixed if there are several. They hear this leg too, unless [`OversightSpec::one_way`] names them.
+    /// What these parties say, mixed if there are several. They hear this leg too, unless [`MonitoringSpec::one_way`] names them.
     Peers(Vec<Peer>),
 }
 

@@ -310,7 +310,7 @@ pub const WRONG_FOR_NAME_EVERY: Duration = Duration::from_secs(60);
 pub const FLOW_TIMER_S: u32 = 25;
 
 /// How long an agent hears the beep that confirms a pause, or tells of a supervisor.
-pub const CUE_LASTS: Duration = Duration::from_millis(300);
+pub const BEEP_LASTS: Duration = Duration::from_millis(300);
 
 /// How long an agent hears why their call has not come about, before we hang up.
 pub const FAILURE_TONE: Duration = Duration::from_secs(3);

@@ -25,7 +25,7 @@ use crate::{
     node::{IdempotencyRow, Node},
     outgoing::InternalLeg,
     prompt::Sound,
-    recording::monitoring::Oversight,
+    recording::monitoring::CallMonitoring,
     visits::{Announcement, RecordedPart, StoredMessage, Visit},
 };
 
@@ -118,7 +118,7 @@ indexed! {
     IdempotencyRow: add_idempotency;
     InternalLeg: add_internal_leg, remove_internal_leg;
     Node: add_node;
-    Oversight: add_oversight, remove_oversight;
+    CallMonitoring: add_monitoring, remove_monitoring;
     RecordedPart: add_recorded, remove_recorded;
     Seat: add_seat;
     Sound: add_sound;
@@ -254,11 +254,11 @@ impl Index {
         self.add_voicemail(tenant, before.saturating_sub(bytes));
     }
 
-    pub(crate) fn add_oversight(&mut self, row: &Oversight) {
+    pub(crate) fn add_monitoring(&mut self, row: &CallMonitoring) {
         self.expiries.extend(row.pause.map(|pause| (pause.until, Expiry::Pause(row.contact))));
     }
 
-    pub(crate) fn remove_oversight(&mut self, row: &Oversight) {
+    pub(crate) fn remove_monitoring(&mut self, row: &CallMonitoring) {
         if let Some(pause) = row.pause {
             self.expiries.remove(&(pause.until, Expiry::Pause(row.contact)));
         }

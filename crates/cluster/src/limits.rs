@@ -281,9 +281,9 @@ const _: () =
 
 /// Supervisors in one conversation. Only one of them may speak.
 /// At the limit: a further one is refused.
-pub const OBSERVERS_MAX: usize = 4;
+pub const SUPERVISORS_MAX: usize = 4;
 
-const _: () = assert!(OBSERVERS_MAX <= tandem_rtp::limits::PEERS_MAX);
+const _: () = assert!(SUPERVISORS_MAX <= tandem_rtp::limits::PEERS_MAX);
 
 /// Agents, holds and waits that a recording notes.
 /// At the limit: later ones are not marked.

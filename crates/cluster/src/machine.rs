@@ -56,7 +56,7 @@ use crate::{
     prompt::{Part, Prompt, Sound},
     recording::{
         RecordedDay, Recording, UnfitStore,
-        monitoring::{Observer, Oversight},
+        monitoring::{CallMonitoring, Supervisor},
     },
     schedule::Schedule,
     visits::{Announcement, RecordedPart, StoredMessage, Visit, VisitInterval},
@@ -187,8 +187,8 @@ machine_tables! {
             step_reports: StepReport { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
             drill_schedules: DrillSchedule { alone: Read, erasure: NoCaller, index: Plain, call: None },
             test_calls: TestCalls { alone: Read, erasure: NoCaller, index: Plain, call: None },
-            oversights: Oversight { alone: Merged, erasure: NoCaller, index: Indexed, call: Some(Whole, Left, Told) },
-            observers: Observer { alone: Merged, erasure: NoCaller, index: Plain, call: Some(Whole, Left, Told) },
+            monitorings: CallMonitoring { alone: Merged, erasure: NoCaller, index: Indexed, call: Some(Whole, Left, Told) },
+            supervisors: Supervisor { alone: Merged, erasure: NoCaller, index: Plain, call: Some(Whole, Left, Told) },
             recordings: Recording { alone: Merged, erasure: Passing, index: Plain, call: Some(Unless(Recording::is_ended), Removed, Told) },
             recorded_days: RecordedDay { alone: Local, erasure: NoCaller, index: Plain, call: None },
             unfit_stores: UnfitStore { alone: Read, erasure: NoCaller, index: Plain, call: None },
@@ -457,7 +457,7 @@ impl Machine {
         self.settle_absences(events);
         self.compose(composed, events);
         self.follow_visits(events);
-        self.follow_oversight(events);
+        self.follow_monitoring(events);
         self.follow_internal_legs(events);
         self.keep_records(events.get(event_count..).unwrap_or_default());
         self.withhold_figures();

@@ -33,7 +33,7 @@ pub struct Schedule {
     pub obstacle: Option<String>,
 }
 
-/// Appended to, never reordered.
+/// Where a schedule stands with its plan. Stored, so only append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
     Waiting,
@@ -41,7 +41,7 @@ pub enum Phase {
     Applied(Option<Ordinal>),
 }
 
-/// Appended to, never reordered.
+/// A change of a schedule. Stored, so only append.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ScheduleCommand {
     /// One that is applied stays so until its calendar closes.

@@ -21,7 +21,7 @@ use crate::{
     ids::{LegId, NodeId, OfferNumber},
     machine::Machine,
     node::RelayRecord,
-    recording::monitoring::OversightView,
+    recording::monitoring::MonitoringView,
     signalling::SipView,
     visits::{VisitState, playing::VisitView},
 };
@@ -47,7 +47,7 @@ pub struct LegView {
     pub done: LastRequests,
     pub sip: SipView,
     pub visit: Option<Box<VisitView>>,
-    pub oversight: Option<Box<OversightView>>,
+    pub monitoring: Option<Box<MonitoringView>>,
     /// Where the leg goes if its peer does not answer a new owner. A change of it alone brings no new view.
     pub home: Option<Box<Home>>,
     /// For how long a new owner leaves a conversation on a relay that it cannot reach.
@@ -131,7 +131,7 @@ impl Machine {
                 _ => self.agent_goal(leg),
             }),
         };
-        let oversight = self.oversee(leg, &mut goal);
+        let monitoring = self.monitor(leg, &mut goal);
         let relay = leg.media().and_then(|media| self.relay_record(&media.relay));
         let [inviter, inviter_tls] = [Transport::Udp, Transport::Tls]
             .map(|transport| self.sip_of(leg.invitation.as_ref()?.by.node, transport));
@@ -151,7 +151,7 @@ impl Machine {
             done,
             sip,
             visit: self.visit_view(leg),
-            oversight,
+            monitoring,
             was_offered: self.queue.contacts().get(&leg.contact).is_some_and(|row| row.offers > 0),
             home: self.home_of(leg).map(Box::new),
             stay: self.stay_of(leg),

@@ -21,7 +21,7 @@ const CNAME: &str = "tandem";
 
 /// A session without its owner.
 pub(super) fn session(spec: &SessionSpec, now: ClusterTime) -> wire::Session {
-    let oversight = spec.oversight.as_deref();
+    let oversight = spec.monitoring.as_deref();
     let peer = |named: &Peer| wire::Peer {
         one_way: oversight.is_some_and(|oversight| oversight.one_way.contains(&named.leg)),
         ..peer(named)
@@ -303,7 +303,7 @@ pub(super) mod tests {
             source: Source::Silence,
             srtp: None,
             message: None,
-            oversight: None,
+            monitoring: None,
             keys: Default::default(),
             recorded: Default::default(),
         }

@@ -74,7 +74,7 @@ async fn due_here(core: &Core) -> Vec<(Made, Millis)> {
 
 /// A caller can decline while they wait or hear the notice. The state forgets that when they hang up.
 fn may_be_declined(machine: &Machine, made: &Made) -> bool {
-    let oversight = machine.oversights().get(&made.about.contact);
+    let oversight = machine.monitorings().get(&made.about.contact);
     let has_listened = made.scenes.len() == SCENES_MAX
         || matches!(made.scenes.last(), Some((_, Scene::Queue(_) | Scene::Flow)));
     let queues = machine.queue().queues().iter().filter(|row| row.tenant == made.about.tenant);

@@ -193,7 +193,7 @@ impl Core {
             done: LastRequests::default(),
             sip: SipView { is_internal, ..SipView::default() },
             visit: None,
-            oversight: None,
+            monitoring: None,
             home: None,
             stay: None,
             length_max: None,

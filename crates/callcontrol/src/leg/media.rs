@@ -350,7 +350,7 @@ impl Core {
         if self.replace_lost_relay(now, leg) {
             return;
         }
-        leg.oversight.is_unsure = !self.may_act(now);
+        leg.monitoring.is_unsure = !self.may_act(now);
         leg.media.told = None;
         let logged = leg.logged_stream();
         leg.media.hand_stream_over(now, leg.epoch, logged, &mut self.prng);
@@ -497,7 +497,7 @@ fn wanted(leg: &Leg) -> SessionSpec {
         message: leg.played_message(),
         keys: leg.key_spec(),
         recorded: leg.recorded_spec(),
-        oversight: leg.oversight_spec(&media.relay.id),
+        monitoring: leg.monitoring_spec(&media.relay.id),
         srtp: media.encryption.spec(&media.encryption.ours),
     }
 }

@@ -21,7 +21,7 @@ pub(crate) mod listening;
 pub(crate) mod media;
 mod media_side;
 pub(crate) mod missed_bye;
-pub(crate) mod oversight;
+pub(crate) mod monitoring;
 pub(crate) mod passing;
 pub(crate) mod phone_calls;
 pub(crate) mod probe;
@@ -306,7 +306,7 @@ pub(crate) struct Leg {
     pub(crate) asks: PhoneRequests,
     pub(crate) keys: Keys,
     pub(crate) visit: VisitSide,
-    pub(crate) oversight: oversight::OversightSide,
+    pub(crate) monitoring: monitoring::MonitoringSide,
     /// What the phone dialled, if it made this call.
     pub(crate) dialled: Option<Box<Dialled>>,
 }
@@ -363,7 +363,7 @@ impl Leg {
             asks: PhoneRequests::default(),
             keys: Keys::default(),
             visit: VisitSide::default(),
-            oversight: oversight::OversightSide::default(),
+            monitoring: monitoring::MonitoringSide::default(),
             dialled: None,
         }
     }

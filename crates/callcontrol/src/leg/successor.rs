@@ -108,7 +108,7 @@ impl Core {
             direction: without_sending(wanted.direction),
             origin,
             srtp: leg.media.encryption.spec(&keys),
-            oversight: leg.oversight_spec(&relay.id),
+            monitoring: leg.monitoring_spec(&relay.id),
             // A playing would run out there before the caller can hear it.
             source: Some(source(leg, &relay.id))
                 .filter(|it| !matches!(it, Source::Play(_)))

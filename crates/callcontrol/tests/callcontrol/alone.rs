@@ -235,7 +235,7 @@ fn a_pause_waits_for_the_caller() {
     let mut world = left_alone(1, false);
     let contact = world.caller_leg("carol").unwrap().contact;
     let is_confirmed = |w: &World| {
-        w.lone(1).unwrap().copy.oversights().get(&contact).unwrap().pause.unwrap().is_confirmed
+        w.lone(1).unwrap().copy.monitorings().get(&contact).unwrap().pause.unwrap().is_confirmed
     };
     world.ask(1, Command::Converse { contact, ask: AgentRequest::PauseRecording }, 1_000);
     world.run(2_000);

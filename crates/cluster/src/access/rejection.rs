@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use tandem_routing::name::Name;
 
-/// Appended to, never reordered.
+/// Why a change of access is refused. Stored, so only append.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum AccessRejection {
     #[error("the tenant has been removed meanwhile; `tandem tenant list` shows the tenants")]

@@ -84,7 +84,7 @@ pub enum Evidence {
     Foreign,
 }
 
-/// Appended to, never reordered.
+/// How far the dispute over a call has come. Stored, so only append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Step {
     Open,

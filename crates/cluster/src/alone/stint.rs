@@ -61,7 +61,7 @@ pub struct Stint {
     pub contacts: u64,
 }
 
-/// Appended to, never reordered.
+/// How far a stint has come. Stored, so only append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stage {
     Open,

@@ -7,7 +7,7 @@ use tandem_routing::{
     entity::{Channel, Contact, ContactState, EndReason, WorkState},
     limits::OFFER_BACKSTOP_MS,
     name::{CallerNumber, Name},
-    settings::{Door, Exit},
+    settings::{CallCause, OutsideCallRequest},
     time::Millis,
     versions::{OUTGOING_SINCE, PLAIN_REFER_SINCE, RECORDING_SINCE},
 };
@@ -40,10 +40,15 @@ struct Call {
 
 impl Machine {
     /// An agent who dials a queue does not gain its rights.
-    fn exit_of(&self, call: &Call) -> Exit {
+    fn exit_of(&self, call: &Call) -> OutsideCallRequest {
         let own = || self.queue.calls_for(self.queue.agents().get(&call.agent)?).map(|row| row.id);
         let queue = if self.is_internal(call.contact) { own() } else { Some(call.queue) };
-        Exit { door: Door::Transfer, tenant: call.tenant, queue, agent: Some(call.agent) }
+        OutsideCallRequest {
+            cause: CallCause::Transfer,
+            tenant: call.tenant,
+            queue,
+            agent: Some(call.agent),
+        }
     }
 
     /// An operator or application asks, for a contact's agent.
@@ -91,7 +96,7 @@ impl Machine {
         let is_main = self.agents_leg(contact).is_some_and(|main| main.id == fact.leg);
         if let LegRole::Supervisor { .. } = role {
             // A key that is reported again asks for a mode again, which changes nothing.
-            let done = self.observer_asks(contact, fact.leg, &fact.fact.ask, events);
+            let done = self.supervisor_asks(contact, fact.leg, &fact.fact.ask, events);
             return Ok(done.map_or_else(Reply::Refused, |()| Reply::Done));
         }
         if !is_main && !matches!(role, LegRole::SecondCall { .. }) {
@@ -139,7 +144,7 @@ impl Machine {
             && let Some(number) = text.expose().strip_prefix(SUPERVISE_CODE)
             && self.header().machine_version >= RECORDING_SINCE
         {
-            let admitted = self.admit_observer(proposer, second, number, events);
+            let admitted = self.admit_supervisor(proposer, second, number, events);
             return admitted
                 .map(|contact| Reply::CallAdmitted { contact })
                 .map_err(Rejection::Conversation);

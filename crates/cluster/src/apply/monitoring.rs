@@ -15,12 +15,12 @@ use crate::{
     recording::{
         Missed,
         catalog::{Fact, Made},
-        monitoring::{Consent, Wish},
+        monitoring::{Consent, RecordingState},
     },
 };
 
 impl Machine {
-    pub(crate) fn follow_oversight(&mut self, events: &mut Vec<Event>) {
+    pub(crate) fn follow_monitoring(&mut self, events: &mut Vec<Event>) {
         if self.header().machine_version < RECORDING_SINCE {
             return;
         }
@@ -30,26 +30,26 @@ impl Machine {
             .filter_map(|(id, _)| contacts.get(id))
             .filter(|row| self.begins_recorded_talk(row));
         let mut ids: BTreeSet<ContactId> = connected.map(|row| row.id).collect();
-        if !self.oversights().is_empty() {
+        if !self.monitorings().is_empty() {
             let legs =
                 self.legs().changed().filter_map(|(id, before)| self.legs().get(id).or(before));
             let changed = (legs.map(|leg| leg.contact))
                 .chain(contacts.changed().map(|(id, _)| *id))
                 .chain(self.visits().changed().map(|(id, _)| *id))
                 .chain(self.conversations().changed().map(|(id, _)| *id))
-                .chain(self.oversights().changed().map(|(id, _)| *id));
-            ids.extend(changed.filter(|id| self.oversights().contains(id)));
+                .chain(self.monitorings().changed().map(|(id, _)| *id));
+            ids.extend(changed.filter(|id| self.monitorings().contains(id)));
             // This also finds the calls that a restore has ended.
             if self.nodes.changed().next().is_some()
                 || self.unfit_stores().changed().next().is_some()
             {
-                ids.extend(self.oversights().iter().map(|row| row.contact));
+                ids.extend(self.monitorings().iter().map(|row| row.contact));
             }
-            if !self.observers().is_empty() {
+            if !self.supervisors().is_empty() {
                 let agents: BTreeSet<_> =
                     self.queue.agents().changed().map(|(id, _)| *id).collect();
                 ids.extend(
-                    self.observers()
+                    self.supervisors()
                         .iter()
                         .filter(|row| agents.contains(&row.agent))
                         .map(|row| row.contact),
@@ -83,14 +83,14 @@ impl Machine {
             self.follow_aside(&contact);
             self.begin_if_due(&contact, events);
         }
-        self.follow_observers(id, events);
+        self.follow_supervisors(id, events);
         self.follow_recording(id, events);
-        self.forget_needless_oversight(id);
+        self.forget_needless_monitoring(id);
     }
 
     /// Begins the recording, or goes on with it after a pause.
     pub(crate) fn record_on_request(&mut self, id: ContactId) -> Result<(), Refusal> {
-        let row = self.oversights().get(&id);
+        let row = self.monitorings().get(&id);
         if row.is_some_and(|row| row.pause.is_some()) {
             self.end_pause(id);
             return Ok(());
@@ -111,7 +111,10 @@ impl Machine {
             None => {}
         }
         self.begin_notice_in_talk(&contact);
-        self.update_oversight(id, |row| (row.wish, row.cue) = (Wish::Due, row.cue.wrapping_add(1)));
+        self.update_monitoring(id, |row| {
+            row.recording = RecordingState::AwaitsNotice;
+            row.beep();
+        });
         Ok(())
     }
 

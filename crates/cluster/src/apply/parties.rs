@@ -44,7 +44,7 @@ impl Machine {
             row.phase = phase;
         });
         if self.rings_for_flow(leg.contact, leg.id).is_some()
-            || self.observers().contains(&(leg.contact, leg.id))
+            || self.supervisors().contains(&(leg.contact, leg.id))
         {
             return Ok(Reply::Done);
         }

@@ -10,7 +10,7 @@ use tandem_routing::{
     entity::{Contact, ContactState, EndReason},
     limits::OFFER_BACKSTOP_MS,
     name::{CallerNumber, Name},
-    settings::{Door, Exit},
+    settings::{CallCause, OutsideCallRequest},
     time::Millis,
     trunk::ReturnsBy,
 };
@@ -62,8 +62,8 @@ impl Machine {
         {
             return Err(Refusal::NoRedirect);
         }
-        let exit = Exit {
-            door: Door::Transfer,
+        let exit = OutsideCallRequest {
+            cause: CallCause::Transfer,
             tenant: contact.tenant,
             queue: Some(contact.queue),
             agent: None,

@@ -57,7 +57,7 @@ impl From<DeclineCause> for CallResult {
     }
 }
 
-/// Appended to, never reordered.
+/// A limit on outside calls. Stored, so only append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Limit {
     Calls,

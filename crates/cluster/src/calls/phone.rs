@@ -42,7 +42,7 @@ pub fn pin_context(tenant: TenantId, agent: &Name) -> Vec<u8> {
     format!("tandem/pin/1/{}/{agent}", tenant.0).into_bytes()
 }
 
-/// Appended to, never reordered.
+/// A change of a shared phone or a PIN, or a feature code. Stored, so only append.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PhoneCommand {
     /// Stores what a shared phone proves itself with, as for an agent's own.

@@ -65,7 +65,7 @@ pub struct Drill {
     pub progress: Progress,
 }
 
-/// Appended to, never reordered.
+/// How far a drill has come. Stored, so only append.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Progress {
     Running(Box<Turn>),
@@ -112,7 +112,7 @@ impl Phase {
     }
 }
 
-/// Appended to, never reordered.
+/// How a drill has gone. Stored, so only append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Verdict {
     Passed,
@@ -145,7 +145,7 @@ rows! {
     StepReport by StepId: |row| (TenantId::CLUSTER, row.id), |id| id.drill.0.to_be_bytes().into_iter().chain([id.step]);
 }
 
-/// Appended to, never reordered.
+/// A change of a drill, a schedule or the test calls. Stored, so only append.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DrillCommand {
     Begin {
@@ -190,7 +190,7 @@ pub enum DrillCommand {
     RemoveSchedule(Name),
 }
 
-/// Appended to, never reordered.
+/// Why a command about drills is refused. Stored, so only append.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum DrillRejection {
     #[error("drill {0} is still running; wait for it, or end it with `tandem drill stop`")]

@@ -22,7 +22,7 @@ use crate::{
 /// A shorter fault would hardly be noticed.
 const HOLD_MS_MIN: u64 = 1_000;
 
-/// Appended to, never reordered.
+/// The failure that a drill rehearses. Stored, so only append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Kind {
     LeaderMove,

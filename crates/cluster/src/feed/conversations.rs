@@ -35,7 +35,7 @@ pub enum Consulted {
     Outside,
 }
 
-/// Appended to, never reordered.
+/// What has happened in a consultation. Stored, so only append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ConsultationStep {
     Begun,

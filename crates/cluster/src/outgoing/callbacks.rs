@@ -7,7 +7,7 @@ use tandem_routing::{
     command::{Command as QueueCommand, Event, Rejection as QueueRejection},
     entity::{Contact, ContactState, Unreached},
     name::CallerNumber,
-    settings::{Door, Exit},
+    settings::{CallCause, OutsideCallRequest},
 };
 
 use super::{CallKind, OutgoingCall};
@@ -220,6 +220,11 @@ impl Machine {
     }
 }
 
-fn callback_exit(contact: &Contact, agent: Option<AgentId>) -> Exit {
-    Exit { door: Door::Callback, tenant: contact.tenant, queue: Some(contact.queue), agent }
+fn callback_exit(contact: &Contact, agent: Option<AgentId>) -> OutsideCallRequest {
+    OutsideCallRequest {
+        cause: CallCause::Callback,
+        tenant: contact.tenant,
+        queue: Some(contact.queue),
+        agent,
+    }
 }

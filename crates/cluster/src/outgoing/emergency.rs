@@ -51,7 +51,7 @@ pub struct EmergencyOrigin {
     pub return_to: Option<PhoneTarget>,
 }
 
-/// Appended to, never reordered.
+/// What an emergency call is for. Stored, so only append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EmergencyKind {
     Emergency,

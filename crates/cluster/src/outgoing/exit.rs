@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, net::SocketAddr};
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
     name::{CallerNumber, Name},
-    settings::{Ban, Door, Exit, Grant, OutsideLimits},
+    settings::{Ban, CallCause, Grant, OutsideCallRequest, OutsideLimits},
     table::{Row, Table},
     time::{ClusterTime, Millis},
     versions::OUTGOING_SINCE,
@@ -38,7 +38,7 @@ const CALLS_SHARED_EXACTLY: u64 = 8;
 
 /// A call to an outside number.
 pub(crate) struct OutgoingCall {
-    pub(crate) exit: Exit,
+    pub(crate) exit: OutsideCallRequest,
     pub(crate) contact: ContactId,
     pub(crate) role: LegRole,
     pub(crate) number: CallerNumber,
@@ -106,13 +106,17 @@ impl Machine {
     ///
     /// # Errors
     /// The rule that forbids it.
-    pub fn check_exit(&self, exit: Exit, number: &CallerNumber) -> Result<Grant, Refusal> {
+    pub fn check_exit(
+        &self,
+        exit: OutsideCallRequest,
+        number: &CallerNumber,
+    ) -> Result<Grant, Refusal> {
         if !number.is_dialable() {
             return Err(Refusal::UnknownTarget);
         }
         let queue = exit.queue.and_then(|id| self.queue.queues().get(&id));
-        self.queue.judge_exit(exit, number).map_err(|ban| match (ban, exit.door, queue) {
-            (Ban::NotGranted(_) | Ban::NoCountry, Door::Transfer, Some(queue)) => {
+        self.queue.judge_exit(exit, number).map_err(|ban| match (ban, exit.cause, queue) {
+            (Ban::NotGranted(_) | Ban::NoCountry, CallCause::Transfer, Some(queue)) => {
                 Refusal::NumberIsNotAllowed(queue.name.clone())
             }
             (ban, ..) => Refusal::Banned(ban),
@@ -123,7 +127,7 @@ impl Machine {
     ///
     /// # Errors
     /// The limit that leaves no room for one.
-    pub fn outside_room(&self, exit: Exit) -> Result<Millis, Refusal> {
+    pub fn outside_room(&self, exit: OutsideCallRequest) -> Result<Millis, Refusal> {
         let mut length = self.queue.outside_call_max(exit.tenant);
         let first = (exit.tenant, LegId::default());
         for agent in self.payers(exit) {
@@ -155,7 +159,7 @@ impl Machine {
     }
 
     /// The tenant, and the agent unless they are lent.
-    fn payers(&self, exit: Exit) -> impl Iterator<Item = Option<AgentId>> + use<> {
+    fn payers(&self, exit: OutsideCallRequest) -> impl Iterator<Item = Option<AgentId>> + use<> {
         let own = exit
             .agent
             .filter(|id| self.queue.agents().get(id).is_some_and(|row| row.tenant == exit.tenant));
@@ -163,7 +167,7 @@ impl Machine {
     }
 
     /// A call that the carrier makes for us could not be counted.
-    pub(crate) fn has_outside_limits(&self, exit: Exit) -> bool {
+    pub(crate) fn has_outside_limits(&self, exit: OutsideCallRequest) -> bool {
         self.payers(exit)
             .any(|agent| self.queue.outside_limits(exit.tenant, agent) != OutsideLimits::default())
     }
@@ -171,7 +175,7 @@ impl Machine {
     /// Checks rules and limits, and reports a limit that refuses the call.
     pub(crate) fn admit_exit(
         &mut self,
-        exit: Exit,
+        exit: OutsideCallRequest,
         number: &CallerNumber,
     ) -> Result<Millis, Refusal> {
         self.check_exit(exit, number)?;
@@ -330,7 +334,9 @@ impl Machine {
 
     /// Adds the time of a call that has ended to today's.
     pub(crate) fn charge(&mut self, tenant: TenantId, agent: Option<AgentId>, lasted: Millis) {
-        for agent in self.payers(Exit { door: Door::Agent, tenant, queue: None, agent }) {
+        for agent in
+            self.payers(OutsideCallRequest { cause: CallCause::Agent, tenant, queue: None, agent })
+        {
             let (day, lasted) = (self.today(), self.lasted_today(tenant, agent) + lasted);
             self.update_usage(tenant, agent, |usage| (usage.day, usage.lasted) = (day, lasted));
         }

@@ -101,7 +101,7 @@ impl Machine {
             .iter()
             .all(|leg| leg.control == Control::Held && leg.phase == LegPhase::Active)
             && own.tenant == other.tenant
-            && self.observers_of(id).next().is_none()
+            && self.supervisors_of(id).next().is_none()
             && self.queue.agents().get(&agent).is_some_and(|row| !row.has_call());
         let colleague =
             is_plain.then(|| self.agent_on(other)).flatten().ok_or(Refusal::NotTheirCaller)?;

@@ -37,7 +37,7 @@ use crate::{
     rows::rows,
 };
 
-/// Appended to, never reordered.
+/// A request or report about a call that the center makes. Stored, so only append.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OutgoingCommand {
     /// Rings an agent's phone, and calls the target when they have answered. Without a queue, it is for their usual one.
@@ -80,7 +80,7 @@ pub struct About {
     pub result: Option<CallResult>,
 }
 
-/// Appended to, never reordered.
+/// What an outgoing call is for. Stored, so only append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CallKind {
     Outside,

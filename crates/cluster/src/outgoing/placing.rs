@@ -5,7 +5,7 @@ use tandem_routing::{
     command::{DeclineCause, Event, Rejection as QueueRejection},
     entity::{Agent, Channel, Contact, ContactState, Queue, Unreached},
     name::{CallerNumber, Name},
-    settings::{Door, Exit},
+    settings::{CallCause, OutsideCallRequest},
 };
 
 use super::{About, CallKind, CallResult, InternalLeg, Outgoing, OutgoingCall};
@@ -33,7 +33,7 @@ pub enum Callee {
 #[derive(Debug, Clone)]
 pub struct Placing {
     pub callee: Callee,
-    pub exit: Exit,
+    pub exit: OutsideCallRequest,
     /// The queue for which it is made.
     pub queue: QueueId,
     pub parties: Parties,
@@ -71,8 +71,8 @@ impl Machine {
             }
         };
         let queue = queue.ok_or(Refusal::NoQueueToCallFor)?;
-        let exit = Exit {
-            door: Door::Agent,
+        let exit = OutsideCallRequest {
+            cause: CallCause::Agent,
             tenant: agent.tenant,
             queue: Some(queue.id),
             agent: Some(agent.id),
@@ -258,8 +258,12 @@ impl Machine {
             (row.name.clone(), row.site, contact.called.clone(), own_leg.id, own_leg.owner);
         match self.look_up([tenant; 2], target)? {
             Callee::Outside(number) => {
-                let exit =
-                    Exit { door: Door::Agent, tenant, queue: Some(queue), agent: Some(agent) };
+                let exit = OutsideCallRequest {
+                    cause: CallCause::Agent,
+                    tenant,
+                    queue: Some(queue),
+                    agent: Some(agent),
+                };
                 let role = LegRole::Caller;
                 self.dial_out(OutgoingCall {
                     exit,

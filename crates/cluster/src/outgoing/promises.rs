@@ -6,7 +6,7 @@ use tandem_routing::{
     command::{Event, Rejection as QueueRejection},
     entity::Queue,
     name::{CallerNumber, Name},
-    settings::{Door, Exit},
+    settings::{CallCause, OutsideCallRequest},
     table::{Row, Table},
     time::{ClusterTime, UtcMillis},
 };
@@ -34,7 +34,7 @@ pub struct Promise {
     pub shown: Name,
 }
 
-/// Appended to, never reordered.
+/// What has happened to a promised callback. Stored, so only append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PromiseStep {
     Made,
@@ -96,7 +96,8 @@ impl Machine {
         let named = queue.map(|name| self.queue_for_calls(tenant, row, name)).transpose()?;
         let queue =
             named.or_else(|| self.queue.calls_for(row?)).ok_or(Refusal::NoQueueToCallFor)?;
-        let exit = Exit { door: Door::Agent, tenant, queue: Some(queue.id), agent };
+        let exit =
+            OutsideCallRequest { cause: CallCause::Agent, tenant, queue: Some(queue.id), agent };
         self.check_exit(exit, number)?;
         // Whoever takes the callback pays for it, so somebody who may call nobody could have others call.
         if agent.is_some() && self.queue.outside_limits(tenant, agent).calls == Some(0) {
@@ -186,8 +187,8 @@ impl Machine {
             .queues()
             .get(&row.queue)
             .filter(|it| it.retiring.is_none() && late_ms < it.rules.callback.within.0)?;
-        let exit = Exit {
-            door: Door::Agent,
+        let exit = OutsideCallRequest {
+            cause: CallCause::Agent,
             tenant: row.tenant,
             queue: Some(row.queue),
             agent: row.agent,

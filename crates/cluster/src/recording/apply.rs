@@ -12,7 +12,7 @@ use super::{
     About, DAY_MS, MOVE_TAKES, Missed, Progress, RecordedDay, Recording, RecordingCommand,
     RecordingEvent, Scene, UnfitStore,
     catalog::{Fact, Stored},
-    monitoring::Oversight,
+    monitoring::CallMonitoring,
 };
 use crate::{
     calls::{
@@ -93,7 +93,7 @@ impl Machine {
             row.scenes.push((length, scene));
         }
         if let Some(media) = self.line_of(id).and_then(Leg::media) {
-            let is_paused = self.oversights.get(&id).is_some_and(Oversight::is_paused);
+            let is_paused = self.monitorings.get(&id).is_some_and(CallMonitoring::is_paused);
             row.follow_relay(media.relay, if is_paused { length } else { length + MOVE_TAKES });
         }
         row.keepers = self.keepers_for(tenant, id, &row.keepers);

@@ -17,7 +17,7 @@ const FORMAT: u8 = 1;
 /// A hold that was asked for in time must be in the log before any node deletes the recording.
 const DELETED_AFTER_MS: u64 = 10_000;
 
-/// Appended to, never reordered.
+/// What the catalog learns about a recording. Stored, so only append.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Fact {
     Made(Made),

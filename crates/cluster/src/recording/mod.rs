@@ -61,7 +61,7 @@ pub struct About {
     pub was_told: bool,
 }
 
-/// Appended to, never reordered.
+/// How far a recording has come. Stored, so only append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Progress {
     Running {
@@ -113,7 +113,7 @@ pub struct UnfitStore {
     pub cause: Unfit,
 }
 
-/// Appended to, never reordered.
+/// Why a store takes no recordings. Stored, so only append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Unfit {
     Full,
@@ -126,7 +126,7 @@ rows! {
     UnfitStore by NodeId: |row| (TenantId::CLUSTER, row.node), |node| node.0.to_be_bytes();
 }
 
-/// Appended to, never reordered.
+/// A report or request about stored recordings. Stored, so only append.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RecordingCommand {
     /// A node has compared the copies of these recordings, and made those that were missing.

@@ -27,14 +27,14 @@ pub(crate) enum Aside {
 
 impl Machine {
     pub(crate) fn aside_of(&self, id: ContactId) -> Option<Aside> {
-        if self.oversights().get(&id)?.collects {
+        if self.monitorings().get(&id)?.collects {
             return Some(Aside::Collect);
         }
         (self.visits.get(&id)?.state == VisitState::Notice).then_some(Aside::Notice)
     }
 
     fn consent_of(&self, id: ContactId) -> Consent {
-        self.oversights().get(&id).map_or(Consent::Untold, |row| row.consent)
+        self.monitorings().get(&id).map_or(Consent::Untold, |row| row.consent)
     }
 
     pub(crate) fn hears_notice(&self, visit: &Visit) -> bool {
@@ -56,7 +56,7 @@ impl Machine {
             SpeechEnd::GoesOn
         };
         self.speak(visit, Speech { phrases: prompts(&rules.notice), end });
-        self.update_oversight(id, |row| row.consent = Consent::Telling(visit.serial));
+        self.update_monitoring(id, |row| row.consent = Consent::Telling(visit.serial));
         true
     }
 
@@ -73,7 +73,7 @@ impl Machine {
 
     /// The notice has been played to its end, or was declined.
     pub(super) fn notice_is_over(&mut self, visit: &mut Visit) {
-        self.update_oversight(visit.contact, |row| {
+        self.update_monitoring(visit.contact, |row| {
             if row.consent != Consent::Declined {
                 row.consent = Consent::Told;
             }
@@ -118,7 +118,7 @@ impl Machine {
             name.as_str(),
             flow.ok_or_else(|| Refusal::Queue(QueueRejection::FlowMustExist(name.clone())))?,
         );
-        self.update_oversight(id, |row| row.collects = true);
+        self.update_monitoring(id, |row| row.collects = true);
         self.walk_on(&mut visit, Input::GoOn, events);
         self.put_visit(visit);
         Ok(())
@@ -151,7 +151,7 @@ impl Machine {
         let goes_on = is_on_the_line
             && visit.is_some_and(|visit| visit.state == VisitState::Flow || visit.may_type_secret);
         if aside == Aside::Collect && !goes_on {
-            self.update_oversight(contact.id, |row| row.collects = false);
+            self.update_monitoring(contact.id, |row| row.collects = false);
         }
     }
 }

@@ -146,7 +146,7 @@ pub struct VisitReport {
     pub news: VisitEvent,
 }
 
-/// Appended to, never reordered.
+/// What the owner of a caller's leg reports about their visit. Stored, so only append.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum VisitEvent {
     Played {

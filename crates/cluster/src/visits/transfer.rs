@@ -5,7 +5,7 @@ use tandem_routing::{
     command::Event,
     limits::OFFER_BACKSTOP_MS,
     name::CallerNumber,
-    settings::{Door, Exit},
+    settings::{CallCause, OutsideCallRequest},
     time::{ClusterTime, Millis},
     versions::{CALLER_LIMITS_SINCE, LOOPS_SINCE},
 };
@@ -92,7 +92,12 @@ impl Machine {
         }
         let site = self.queue.site_named(&visit.ingress)?.id;
         self.dial_out(OutgoingCall {
-            exit: Exit { door: Door::Flow, tenant: visit.tenant, queue: None, agent: None },
+            exit: OutsideCallRequest {
+                cause: CallCause::Flow,
+                tenant: visit.tenant,
+                queue: None,
+                agent: None,
+            },
             contact: visit.contact,
             role: LegRole::Outside,
             number,

@@ -55,7 +55,7 @@ pub use self::{
         SiteEntry, TenantEntry, TrunkEntry, normal,
     },
     fault::Fault,
-    outgoing::{Ban, Door, Exit, Grant, OutsideLimits},
+    outgoing::{Ban, CallCause, Grant, OutsideCallRequest, OutsideLimits},
     read::Answering,
     recording::{Recorded, RecordingRules},
     syntax::Syntax,

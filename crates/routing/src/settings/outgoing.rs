@@ -28,7 +28,7 @@ const SUBSCRIBER_DIGITS_MIN: usize = 7;
 
 /// Why an outside number is to be called.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Door {
+pub enum CallCause {
     /// An agent's own call, or a callback that was promised for a time.
     Agent,
     /// A consultation, a transfer or a redirect.
@@ -41,8 +41,8 @@ pub enum Door {
 
 /// For whom an outside number is to be called.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Exit {
-    pub door: Door,
+pub struct OutsideCallRequest {
+    pub cause: CallCause,
     pub tenant: TenantId,
     pub queue: Option<QueueId>,
     pub agent: Option<AgentId>,
@@ -51,7 +51,7 @@ pub struct Exit {
 /// What allows a call. A `holder` is a tenant, a queue or an agent, as `queue sales`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Grant {
-    /// The door needs none.
+    /// The cause needs none.
     Unneeded,
     Prefix {
         holder: String,
@@ -121,14 +121,18 @@ impl State {
     ///
     /// # Errors
     /// The first rule that forbids it.
-    pub fn judge_exit(&self, exit: Exit, number: &CallerNumber) -> Result<Grant, Ban> {
+    pub fn judge_exit(
+        &self,
+        exit: OutsideCallRequest,
+        number: &CallerNumber,
+    ) -> Result<Grant, Ban> {
         let (holders, text) = (self.holders(exit), number.expose());
         let list = self
             .of_tenant(exit.tenant, &center::DO_NOT_CALL)
             .and_then(|it| it.as_text()?.parse::<Name>().ok());
-        let needs_grant = match exit.door {
-            Door::Agent | Door::Transfer => true,
-            Door::Callback | Door::Flow => false,
+        let needs_grant = match exit.cause {
+            CallCause::Agent | CallCause::Transfer => true,
+            CallCause::Callback | CallCause::Flow => false,
         };
         if !text.starts_with('+') || text.starts_with("+0") {
             // No bar could recognise it.
@@ -136,7 +140,7 @@ impl State {
                 it.texts(&center::BARRED_NUMBERS).chain(it.texts(&center::BARRED_CLASSES)).count()
                     > 0
             };
-            let is_extension = exit.door == Door::Flow && text.len() < SUBSCRIBER_DIGITS_MIN;
+            let is_extension = exit.cause == CallCause::Flow && text.len() < SUBSCRIBER_DIGITS_MIN;
             let is_refused =
                 needs_grant || !is_extension && (list.is_some() || holders.iter().any(bars));
             return if is_refused { Err(Ban::NoCountry) } else { Ok(Grant::Unneeded) };
@@ -160,7 +164,7 @@ impl State {
             }
             holders.iter().try_for_each(|holder| check_bars(*holder, spelling, &classes))?;
         }
-        if needs_grant { grant(&holders, exit.door, text, classes) } else { Ok(Grant::Unneeded) }
+        if needs_grant { grant(&holders, exit.cause, text, classes) } else { Ok(Grant::Unneeded) }
     }
 
     /// Telephone networks ignore surplus digits, so a number also reaches the listed one with which it begins.
@@ -170,7 +174,10 @@ impl State {
     }
 
     /// A lent agent's own rules are those of another tenant, who does not pay for this call.
-    fn holders(&self, Exit { tenant, queue, agent, .. }: Exit) -> Vec<Holder<'_>> {
+    fn holders(
+        &self,
+        OutsideCallRequest { tenant, queue, agent, .. }: OutsideCallRequest,
+    ) -> Vec<Holder<'_>> {
         let agent = agent.and_then(|id| self.agents.get(&id)).filter(|row| row.tenant == tenant);
         let named = [
             self.tenants.get(&tenant).map(|row| (Kind::Tenant, &row.name)),
@@ -278,7 +285,7 @@ fn check_bars(holder: Holder<'_>, number: &str, classes: &[NumberClass]) -> Resu
 
 fn grant(
     holders: &[Holder<'_>],
-    door: Door,
+    cause: CallCause,
     number: &str,
     classes: Vec<NumberClass>,
 ) -> Result<Grant, Ban> {
@@ -292,11 +299,12 @@ fn grant(
     let range = premium_range(number).map_or(usize::MAX, str::len);
     // A queue's prefixes were once for transfers alone. They serve agents' own calls when the tenant has named its country.
     let has_country = holders.iter().any(|it| it.texts(&center::COUNTRIES).next().is_some());
-    for holder in
-        holders.iter().filter(|it| has_country || door == Door::Transfer || it.kind != Kind::Queue)
+    for holder in holders
+        .iter()
+        .filter(|it| has_country || cause == CallCause::Transfer || it.kind != Kind::Queue)
     {
         // Transfers by a queue's prefixes are older than the classes, and reach what they always did.
-        let is_whole = !is_premium || door == Door::Transfer && holder.kind == Kind::Queue;
+        let is_whole = !is_premium || cause == CallCause::Transfer && holder.kind == Kind::Queue;
         let mut prefixes = holder.texts(&center::OUTSIDE_NUMBERS);
         if let Some(prefix) = prefixes
             .find(|prefix| number.starts_with(prefix) && (is_whole || prefix.len() >= range))

@@ -5,7 +5,7 @@ use std::time::Instant;
 use tandem_cluster::{
     calls::leg::LegPhase,
     ids::ContactId,
-    recording::monitoring::{Consent, Observer, SupervisorRequest, Wish},
+    recording::monitoring::{Consent, RecordingState, Supervisor, SupervisorRequest},
 };
 use tandem_proto::api::v1 as api;
 use tandem_routing::entity::{Channel, Contact};
@@ -16,7 +16,7 @@ use crate::api::{Api, read::View};
 impl View<'_> {
     pub(crate) fn oversight(&self, contact: &Contact) -> Option<api::Oversight> {
         let (machine, state) = (self.machine, self.machine.queue());
-        let row = machine.oversights().get(&contact.id);
+        let row = machine.monitorings().get(&contact.id);
         let records = contact.channel == Channel::Voice
             && state
                 .queues()
@@ -33,17 +33,17 @@ impl View<'_> {
                 "paused"
             }
             _ if is_recorded => "on",
-            Some(row) if records && row.wish == Wish::Due => "notice",
+            Some(row) if records && row.recording == RecordingState::AwaitsNotice => "notice",
             _ if records => "off",
             Some(_) => "",
             None => return None,
         };
-        let supervision = |observer: &Observer| api::Supervision {
-            supervisor: self.agent_name(observer.agent),
-            mode: SupervisorRequest::Observe(observer.mode).word().to_owned(),
+        let supervision = |supervisor: &Supervisor| api::Supervision {
+            supervisor: self.agent_name(supervisor.agent),
+            mode: SupervisorRequest::Observe(supervisor.mode).word().to_owned(),
             ringing: machine
                 .legs()
-                .get(&observer.leg)
+                .get(&supervisor.leg)
                 .is_some_and(|leg| leg.phase == LegPhase::Inviting),
         };
         Some(api::Oversight {
@@ -54,7 +54,7 @@ impl View<'_> {
                 .map(|pause| pause.until.since(self.now).0),
             collecting: row.is_some_and(|row| row.collects),
             help_asked_ms: row.and_then(|row| row.help).map(|since| self.now.since(since).0),
-            supervisors: machine.observers_of(contact.id).map(supervision).collect(),
+            supervisors: machine.supervisors_of(contact.id).map(supervision).collect(),
             agents_are_told: state.tells_agents(contact.tenant),
         })
     }
@@ -72,7 +72,7 @@ impl Api {
         let waiting = async {
             self.catch_up().await?;
             loop {
-                match core.view(|replica, _| replica.0.oversights().get(&contact)?.pause) {
+                match core.view(|replica, _| replica.0.monitorings().get(&contact)?.pause) {
                     Some(pause) if pause.is_confirmed => return Ok(()),
                     Some(_) if applied.changed().await.is_ok() => {}
                     _ => {

@@ -234,7 +234,7 @@ fn supervise(
     node: Option<u64>,
 ) -> Option<()> {
     let there =
-        world.sides().flat_map(|side| side.observers_of(contact)).next().map(|row| row.agent);
+        world.sides().flat_map(|side| side.supervisors_of(contact)).next().map(|row| row.agent);
     let there = AGENTS.into_iter().find(|who| Some(world.agent_id(who)) == there);
     match (node, there) {
         (Some(node), _) => {

@@ -10,7 +10,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tandem_callcontrol::io::{OversightSpec, Peer, Source};
+use tandem_callcontrol::io::{MonitoringSpec, Peer, Source};
 use tandem_cluster::{
     calls::{
         conversation::Stage,
@@ -21,7 +21,7 @@ use tandem_cluster::{
     outgoing::CallKind,
     recording::{
         Recording,
-        monitoring::{Mode, Observer, Oversight},
+        monitoring::{CallMonitoring, Mode, Supervisor},
     },
     visits::{Visit, VisitState},
 };
@@ -67,7 +67,7 @@ pub(super) fn is_aside(visit: &Visit) -> bool {
 /// True while a caller and their agent are kept apart for that.
 pub(super) fn is_apart(machine: &Machine, contact: ContactId) -> bool {
     machine.visits().get(&contact).is_some_and(is_aside)
-        || machine.oversights().get(&contact).is_some_and(|row| row.collects)
+        || machine.monitorings().get(&contact).is_some_and(|row| row.collects)
 }
 
 pub(super) fn is_supervisors(machine: &Machine, leg: LegId) -> bool {
@@ -78,8 +78,8 @@ fn running(machine: &Machine, contact: ContactId) -> Option<&Recording> {
     machine.recordings().get(&contact).filter(|row| !row.is_ended())
 }
 
-fn observers(machine: &Machine) -> impl Iterator<Item = &Observer> {
-    machine.oversights().iter().flat_map(|row| machine.observers_of(row.contact))
+fn supervisors(machine: &Machine) -> impl Iterator<Item = &Supervisor> {
+    machine.monitorings().iter().flat_map(|row| machine.supervisors_of(row.contact))
 }
 
 fn callers_leg(machine: &Machine, contact: ContactId) -> Option<&Leg> {
@@ -99,7 +99,7 @@ impl Judge {
     pub(super) fn after_entry(&mut self, machine: &Machine) -> Vec<String> {
         let mut wrong = self.recordings(machine);
         let pauses: BTreeSet<_> = machine
-            .oversights()
+            .monitorings()
             .iter()
             .filter_map(|row| Some((row.contact, row.pause?.since)))
             .collect();
@@ -108,8 +108,8 @@ impl Judge {
             .insert(machine.stint().map(|stint| stint.id), pauses.clone())
             .unwrap_or_default();
         self.resumed.extend(before.difference(&pauses));
-        for Observer { leg, mode, .. } in
-            observers(machine).filter(|row| !self.agents.contains(&row.leg))
+        for Supervisor { leg, mode, .. } in
+            supervisors(machine).filter(|row| !self.agents.contains(&row.leg))
         {
             let widest = self.widest.entry(*leg).or_insert(*mode);
             if *widest != Mode::Join && *mode != Mode::Listen {
@@ -125,7 +125,7 @@ impl Judge {
         for agent in machine.queue().agents().iter() {
             if let WorkState::Paused { why: NotReadyReason::Code(code), .. } = &agent.work
                 && code.as_str() == "supervising"
-                && !observers(machine).any(|row| row.agent == agent.id)
+                && !supervisors(machine).any(|row| row.agent == agent.id)
             {
                 wrong.push(format!("supervising: {} is in no call", agent.name));
             }
@@ -183,8 +183,8 @@ impl<'a> Place<'a> {
         self.session.spec.leg
     }
 
-    fn oversight(self) -> Option<&'a OversightSpec> {
-        self.session.spec.oversight.as_deref()
+    fn oversight(self) -> Option<&'a MonitoringSpec> {
+        self.session.spec.monitoring.as_deref()
     }
 
     fn peers(self) -> &'a [Peer] {
@@ -236,19 +236,19 @@ pub(super) fn at_any_time(world: &mut World) {
             }
         }
     }
-    let is_paused = |row: &&Oversight| {
+    let is_paused = |row: &&CallMonitoring| {
         row.pause.is_some_and(|pause| {
             pause.is_confirmed
                 && !world.checks.oversight.resumed.contains(&(row.contact, pause.since))
         })
     };
     for side in world.sides() {
-        for row in side.oversights().iter().filter(is_paused) {
+        for row in side.monitorings().iter().filter(is_paused) {
             reached.push("pause");
             wrong.extend(in_a_pause(world, side, row));
         }
     }
-    reached.extend(machine.oversights().iter().any(|row| row.collects).then_some("collect"));
+    reached.extend(machine.monitorings().iter().any(|row| row.collects).then_some("collect"));
     world.checks.violations.append(&mut wrong);
     world.checks.oversight.reached.extend(reached);
 }
@@ -256,7 +256,7 @@ pub(super) fn at_any_time(world: &mut World) {
 fn in_a_pause(
     world: &World,
     machine: &Machine,
-    Oversight { contact, .. }: &Oversight,
+    CallMonitoring { contact, .. }: &CallMonitoring,
 ) -> Option<String> {
     let caller = callers_leg(machine, *contact)?.id;
     places(world).filter(|place| place.leg() == caller).find_map(|own| {
@@ -288,7 +288,7 @@ fn place_of<'a>(world: &'a World, leg: &Leg) -> Option<Place<'a>> {
 /// What is wrong with the relays' sessions: nothing when all has settled.
 pub(super) fn at_relays(world: &World) -> Vec<String> {
     let (machine, mut wrong) = (&world.log.machine, Vec::new());
-    for row in machine.oversights().iter() {
+    for row in machine.monitorings().iter() {
         let (id, caller) = (row.contact, callers_leg(machine, row.contact));
         let Some(caller) = caller.and_then(|leg| place_of(world, leg)) else { continue };
 
@@ -298,8 +298,9 @@ pub(super) fn at_relays(world: &World) -> Vec<String> {
         wrong.extend(
             (is != wanted).then(|| format!("V1: {id} is captured as {is:?}, not {wanted:?}")),
         );
-        wrong
-            .extend(machine.observers_of(id).filter_map(|one| supervised(world, row, one, caller)));
+        wrong.extend(
+            machine.supervisors_of(id).filter_map(|one| supervised(world, row, one, caller)),
+        );
     }
     wrong
 }
@@ -307,8 +308,8 @@ pub(super) fn at_relays(world: &World) -> Vec<String> {
 /// Compares who hears whom with the manual's table, for a call in which two people simply talk.
 fn supervised(
     world: &World,
-    row: &Oversight,
-    observer: &Observer,
+    row: &CallMonitoring,
+    supervisor: &Supervisor,
     caller: Place<'_>,
 ) -> Option<String> {
     let (machine, id) = (&world.log.machine, row.contact);
@@ -324,32 +325,34 @@ fn supervised(
         world,
         machine.legs_of(id).find(|leg| matches!(leg.role, LegRole::Agent { .. }))?,
     )?;
-    let own = place_of(world, machine.legs().get(&observer.leg)?)?;
-    let has_joined = observer.mode == Mode::Join && !row.is_paused();
+    let own = place_of(world, machine.legs().get(&supervisor.leg)?)?;
+    let has_joined = supervisor.mode == Mode::Join && !row.is_paused();
     let is = [caller.reaches(own), agent.reaches(own), own.reaches(caller), own.reaches(agent)];
     let wanted =
-        [!row.is_paused(), has_joined, has_joined, has_joined || observer.mode == Mode::Whisper];
+        [!row.is_paused(), has_joined, has_joined, has_joined || supervisor.mode == Mode::Whisper];
     (is != wanted).then(|| {
-        format!("{observer:?} hears caller and agent, and is heard by them: {is:?}, not {wanted:?}")
+        format!(
+            "{supervisor:?} hears caller and agent, and is heard by them: {is:?}, not {wanted:?}"
+        )
     })
 }
 
 /// The pauses that nobody has confirmed, although their caller's audio arrives.
 pub fn unconfirmed(world: &World) -> Vec<String> {
     let machine = &world.log.machine;
-    let is_heard = |row: &&Oversight| {
+    let is_heard = |row: &&CallMonitoring| {
         callers_leg(machine, row.contact)
             .and_then(|leg| place_of(world, leg))
             .is_some_and(|it| it.hears_its_phone(world))
     };
     let waiting =
-        machine.oversights().iter().filter(|row| row.pause.is_some_and(|it| !it.is_confirmed));
+        machine.monitorings().iter().filter(|row| row.pause.is_some_and(|it| !it.is_confirmed));
     waiting.filter(is_heard).map(|row| format!("{row:?}")).collect()
 }
 
 /// What is left when everybody has hung up. Ended recordings stay, because no store reports them here.
 pub(super) fn left_over(machine: &Machine) -> Vec<String> {
-    let rows = machine.oversights().iter().map(|row| format!("{row:?} is in the log"));
+    let rows = machine.monitorings().iter().map(|row| format!("{row:?} is in the log"));
     let running = machine.recordings().iter().filter(|row| !row.is_ended());
     rows.chain(running.map(|row| format!("{} is still recorded", row.about.contact))).collect()
 }

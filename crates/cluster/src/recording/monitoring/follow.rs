@@ -7,7 +7,7 @@ use tandem_routing::{
     settings::{Recorded, RecordingRules},
 };
 
-use super::{Consent, Oversight, Wish};
+use super::{CallMonitoring, Consent, RecordingState};
 use crate::{
     ids::ContactId,
     machine::Machine,
@@ -33,17 +33,19 @@ impl Machine {
         self.queue.recording_rules(self.queue.queues().get(&contact.queue)?)
     }
 
-    pub(super) fn wish_recording(&mut self, id: ContactId) {
-        self.update_oversight(id, |row| {
-            if row.wish == Wish::None {
-                row.wish = Wish::Due;
+    pub(super) fn want_recording(&mut self, id: ContactId) {
+        self.update_monitoring(id, |row| {
+            if row.recording == RecordingState::Unwanted {
+                row.recording = RecordingState::AwaitsNotice;
             }
         });
     }
 
     pub(crate) fn begin_if_due(&mut self, contact: &Contact, events: &mut Vec<Event>) {
         let id = contact.id;
-        let Some(row) = self.oversights.get(&id).filter(|row| row.wish == Wish::Due) else {
+        let Some(row) =
+            self.monitorings.get(&id).filter(|row| row.recording == RecordingState::AwaitsNotice)
+        else {
             return;
         };
         let Some(rules) = self.rules_of(id) else { return };
@@ -52,7 +54,7 @@ impl Machine {
             && is_told
             && matches!(contact.state, ContactState::Connected { .. })
         {
-            self.update_oversight(id, |row| row.wish = Wish::Settled);
+            self.update_monitoring(id, |row| row.recording = RecordingState::Settled);
             if !self.begin_recording(contact, &rules) && rules.is_required {
                 self.end_unrecorded(id, events);
             }
@@ -61,28 +63,29 @@ impl Machine {
 
     /// The caller has pressed the key that declines the recording.
     pub(crate) fn decline_recording(&mut self, id: ContactId) {
-        self.update_oversight(id, |row| {
-            (row.consent, row.wish) = (Consent::Declined, Wish::Settled)
+        self.update_monitoring(id, |row| {
+            row.consent = Consent::Declined;
+            row.recording = RecordingState::Settled;
         });
         self.end_recording(id);
-        if let Some(row) = self.oversights.get(&id) {
+        if let Some(row) = self.monitorings.get(&id) {
             self.tell_of_recording(row.tenant, id, RecordingEvent::Missed(Missed::Declined));
         }
     }
 
     fn has_declined(&self, id: ContactId) -> bool {
-        self.oversights.get(&id).is_some_and(|row| row.consent == Consent::Declined)
+        self.monitorings.get(&id).is_some_and(|row| row.consent == Consent::Declined)
     }
 
     /// A caller who goes on under another id has still declined.
     pub(crate) fn pass_refusal_on(&mut self, from: ContactId, to: ContactId) {
         let Some(row) =
-            self.oversights.get(&from).cloned().filter(|row| row.consent == Consent::Declined)
+            self.monitorings.get(&from).cloned().filter(|row| row.consent == Consent::Declined)
         else {
             return;
         };
-        if !self.oversights.contains(&to) {
-            self.oversights.insert(Oversight {
+        if !self.monitorings.contains(&to) {
+            self.monitorings.insert(CallMonitoring {
                 contact: to,
                 pause: None,
                 collects: false,
@@ -90,60 +93,61 @@ impl Machine {
                 ..row
             });
         }
-        self.update_oversight(to, |row| {
-            (row.consent, row.wish) = (Consent::Declined, Wish::Settled)
+        self.update_monitoring(to, |row| {
+            row.consent = Consent::Declined;
+            row.recording = RecordingState::Settled;
         });
         // This has the old row looked at, and removed.
-        self.update_oversight(from, |row| row.consent = Consent::Untold);
+        self.update_monitoring(from, |row| row.consent = Consent::Untold);
     }
 
     /// Changes a call's row, which it creates for a live contact that has none.
-    pub(crate) fn update_oversight(
+    pub(crate) fn update_monitoring(
         &mut self,
         contact: ContactId,
-        change: impl FnOnce(&mut Oversight),
+        change: impl FnOnce(&mut CallMonitoring),
     ) {
         let fresh = || {
             let tenant = self.queue.contacts().get(&contact)?.tenant;
-            Some(Oversight {
+            Some(CallMonitoring {
                 contact,
                 tenant,
                 consent: Consent::Untold,
-                wish: Wish::None,
+                recording: RecordingState::Unwanted,
                 pause: None,
                 collects: false,
                 help: None,
-                cue: 0,
+                beep_serial: 0,
             })
         };
-        let Some(mut row) = self.oversights.get(&contact).cloned().or_else(fresh) else { return };
+        let Some(mut row) = self.monitorings.get(&contact).cloned().or_else(fresh) else { return };
         let was_paused = row.is_paused();
-        self.index.remove_oversight(&row);
+        self.index.remove_monitoring(&row);
         change(&mut row);
-        self.index.add_oversight(&row);
+        self.index.add_monitoring(&row);
         if was_paused != row.is_paused()
             && self.recordings.get(&contact).is_some_and(|row| !row.is_ended())
         {
             let event = if was_paused { RecordingEvent::Resumed } else { RecordingEvent::Paused };
             self.tell_of_recording(row.tenant, contact, event);
         }
-        self.oversights.insert(row);
+        self.monitorings.insert(row);
     }
 
-    pub(crate) fn forget_needless_oversight(&mut self, id: ContactId) {
+    pub(crate) fn forget_needless_monitoring(&mut self, id: ContactId) {
         let is_recorded = self.recordings.get(&id).is_some_and(|row| !row.is_ended());
         let is_needed = is_recorded
             || self.queue.contacts().contains(&id)
-            || self.observers_of(id).next().is_some()
+            || self.supervisors_of(id).next().is_some()
             || (self.has_declined(id) && self.line_of(id).is_some());
-        if !is_needed && let Some(row) = self.oversights.remove(&id) {
-            self.index.remove_oversight(row);
+        if !is_needed && let Some(row) = self.monitorings.remove(&id) {
+            self.index.remove_monitoring(row);
         }
     }
 
     pub(crate) fn draw_recording(&mut self, id: ContactId) {
         if self.rules_of(id).is_some_and(|rules| is_drawn(id, rules.recorded)) {
-            self.wish_recording(id);
+            self.want_recording(id);
         }
     }
 }

@@ -4,16 +4,16 @@
 //! with the caller's consent and the pause. Each supervisor has a row of their own.
 
 mod follow;
-mod observers;
 mod requests;
+mod supervisors;
 mod view;
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{entity::contact_bytes, table::Table, time::ClusterTime};
 
 pub use self::{
-    observers::SUPERVISE_CODE,
-    view::{Capture, OversightView},
+    supervisors::SUPERVISE_CODE,
+    view::{Capture, MonitoringView},
 };
 use crate::{
     ids::{AgentId, ContactId, LegId, TenantId},
@@ -23,18 +23,18 @@ use crate::{
 
 /// A call that is recorded or supervised, or may become so.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Oversight {
+pub struct CallMonitoring {
     pub contact: ContactId,
     pub tenant: TenantId,
     pub consent: Consent,
-    pub wish: Wish,
+    pub recording: RecordingState,
     pub pause: Option<Pause>,
     /// True from the agent's `collect` until the caller has typed their last digit.
     pub collects: bool,
     /// Since when the agent has asked for help.
     pub help: Option<ClusterTime>,
     /// Rises each time that the agent is to hear a beep.
-    pub cue: u32,
+    pub beep_serial: u32,
 }
 
 /// What the caller knows and wants. Appended to, never reordered.
@@ -49,10 +49,10 @@ pub enum Consent {
 
 /// Whether the call is to be recorded. Appended to, never reordered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Wish {
-    None,
+pub enum RecordingState {
+    Unwanted,
     /// It begins once the caller has heard the notice.
-    Due,
+    AwaitsNotice,
     /// A contact has one recording, which has begun or could not.
     Settled,
 }
@@ -69,7 +69,7 @@ pub struct Pause {
 
 /// A supervisor in a call.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Observer {
+pub struct Supervisor {
     pub contact: ContactId,
     pub leg: LegId,
     pub tenant: TenantId,
@@ -121,12 +121,17 @@ impl SupervisorRequest {
 }
 
 rows! {
-    Oversight by ContactId: |row| (row.tenant, row.contact), |id| contact_bytes(*id);
-    Observer by (ContactId, LegId): |row| (row.tenant, (row.contact, row.leg)),
+    CallMonitoring by ContactId: |row| (row.tenant, row.contact), |id| contact_bytes(*id);
+    Supervisor by (ContactId, LegId): |row| (row.tenant, (row.contact, row.leg)),
         |(contact, leg)| contact_bytes(*contact).into_iter().chain(leg.ordinal.0.to_be_bytes());
 }
 
-impl Oversight {
+impl CallMonitoring {
+    /// Has the agent hear a beep.
+    pub(crate) fn beep(&mut self) {
+        self.beep_serial = self.beep_serial.wrapping_add(1);
+    }
+
     #[must_use]
     pub fn is_paused(&self) -> bool {
         self.pause.is_some() || self.collects
@@ -135,17 +140,17 @@ impl Oversight {
 
 impl Machine {
     #[must_use]
-    pub fn oversights(&self) -> &Table<Oversight> {
-        &self.oversights
+    pub fn monitorings(&self) -> &Table<CallMonitoring> {
+        &self.monitorings
     }
 
-    pub fn observers_of(&self, contact: ContactId) -> impl Iterator<Item = &Observer> {
+    pub fn supervisors_of(&self, contact: ContactId) -> impl Iterator<Item = &Supervisor> {
         let first = (contact, LegId::default());
-        let rows = self.observers.iter_from(&first).take_while(|row| row.contact == contact);
+        let rows = self.supervisors.iter_from(&first).take_while(|row| row.contact == contact);
         rows.collect::<Vec<_>>().into_iter()
     }
 
-    pub(crate) fn observers(&self) -> &Table<Observer> {
-        &self.observers
+    pub(crate) fn supervisors(&self) -> &Table<Supervisor> {
+        &self.supervisors
     }
 }

@@ -18,10 +18,12 @@ impl Machine {
             self.queue.contacts().get(&id).and_then(|row| self.queue.queues().get(&row.queue));
         let since = self.now();
         let until = since + self.queue.pause_max(queue.expect("a contact has a queue"));
-        self.update_oversight(id, |row| {
+        self.update_monitoring(id, |row| {
             row.pause = Some(match row.pause {
                 Some(running) => {
-                    row.cue = row.cue.wrapping_add(running.is_confirmed.into());
+                    if running.is_confirmed {
+                        row.beep();
+                    }
                     Pause { until, ..running }
                 }
                 None => Pause { since, until, is_confirmed: false },
@@ -30,19 +32,23 @@ impl Machine {
     }
 
     pub(crate) fn end_pause(&mut self, id: ContactId) {
-        if self.oversights.get(&id).is_some_and(|row| row.pause.is_some()) {
-            self.update_oversight(id, |row| (row.pause, row.cue) = (None, row.cue.wrapping_add(1)));
+        if self.monitorings.get(&id).is_some_and(|row| row.pause.is_some()) {
+            self.update_monitoring(id, |row| {
+                row.pause = None;
+                row.beep();
+            });
         }
     }
 
     /// The relay of a caller's leg has stopped for the pause that began at this time.
     pub(crate) fn leg_paused(&mut self, proposer: Owner, fact: &LegFact<ClusterTime>) -> Outcome {
         let id = self.owned(proposer, fact)?.contact;
-        let pause = self.oversights.get(&id).and_then(|row| row.pause);
+        let pause = self.monitorings.get(&id).and_then(|row| row.pause);
         if let Some(pause) = pause.filter(|pause| pause.since == fact.fact && !pause.is_confirmed) {
             let confirmed = Pause { is_confirmed: true, ..pause };
-            self.update_oversight(id, |row| {
-                (row.pause, row.cue) = (Some(confirmed), row.cue.wrapping_add(1))
+            self.update_monitoring(id, |row| {
+                row.pause = Some(confirmed);
+                row.beep();
             });
         }
         Ok(Reply::Done)
@@ -50,9 +56,10 @@ impl Machine {
 
     pub(crate) fn ask_for_help(&mut self, id: ContactId, agent: AgentId) {
         let now = self.now();
-        let is_new = self.oversights.get(&id).is_none_or(|row| row.help.is_none());
-        self.update_oversight(id, |row| {
-            (row.help, row.cue) = (row.help.or(Some(now)), row.cue.wrapping_add(1))
+        let is_new = self.monitorings.get(&id).is_none_or(|row| row.help.is_none());
+        self.update_monitoring(id, |row| {
+            row.help = row.help.or(Some(now));
+            row.beep();
         });
         let contact = self.queue.contacts().get(&id).expect("the agent talks");
         let (tenant, queue) = (

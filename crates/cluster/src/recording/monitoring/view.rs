@@ -11,7 +11,7 @@
 
 use tandem_routing::time::ClusterTime;
 
-use super::{Mode, Observer, Oversight};
+use super::{CallMonitoring, Mode, Supervisor};
 use crate::{
     calls::{
         conversation::Purpose,
@@ -26,7 +26,7 @@ use crate::{
 
 /// What a leg's owner does for the recording and the supervisors of its call.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct OversightView {
+pub struct MonitoringView {
     pub capture: Option<Capture>,
     /// They get the mix of what the caller says and hears.
     pub listeners: Vec<Bridge>,
@@ -37,7 +37,7 @@ pub struct OversightView {
     /// The beginning of a pause that the owner is to report once the relay has stopped.
     pub unconfirmed_pause: Option<ClusterTime>,
     /// The agent hears a beep when this changes.
-    pub cue: u32,
+    pub beep_serial: u32,
 }
 
 /// A recording as the caller's relay makes it.
@@ -52,9 +52,9 @@ pub struct Capture {
 
 impl Machine {
     /// Adds the supervisors to an established leg's goal.
-    pub(crate) fn oversee(&self, leg: &Leg, goal: &mut Goal) -> Option<Box<OversightView>> {
-        let row = self.oversights.get(&leg.contact)?;
-        let mut view = OversightView::default();
+    pub(crate) fn monitor(&self, leg: &Leg, goal: &mut Goal) -> Option<Box<MonitoringView>> {
+        let row = self.monitorings.get(&leg.contact)?;
+        let mut view = MonitoringView::default();
         let is_callers = leg.role == LegRole::Caller;
         let is_agents = self.agents_leg(leg.contact).is_some_and(|agents| agents.id == leg.id);
         if is_callers {
@@ -64,22 +64,22 @@ impl Machine {
         }
         // A leg that still rings must know it too, or it would beep for what happened before.
         if matches!(leg.role, LegRole::Agent { .. }) {
-            view.cue = row.cue;
+            view.beep_serial = row.beep_serial;
         }
         if leg.phase != LegPhase::Active {
             return Some(Box::new(view));
         }
-        for observer in self.observers_of(leg.contact) {
-            let joined = self.joined_by(row, observer);
-            if observer.leg == leg.id {
-                *goal = self.observers_goal(row, observer, joined, &mut view);
-            } else if let Some(bridge) = self.observers_bridge(observer) {
+        for supervisor in self.supervisors_of(leg.contact) {
+            let joined = self.joined_by(row, supervisor);
+            if supervisor.leg == leg.id {
+                *goal = self.supervisors_goal(row, supervisor, joined, &mut view);
+            } else if let Some(bridge) = self.supervisors_bridge(supervisor) {
                 if joined.contains(&leg.id) {
                     view.joined.push(bridge.leg);
                     add_party(goal, bridge);
                 } else if is_callers && !row.is_paused() {
                     view.listeners.push(bridge);
-                } else if is_agents && observer.mode != Mode::Listen {
+                } else if is_agents && supervisor.mode != Mode::Listen {
                     view.one_way.push(bridge.leg);
                     add_party(goal, bridge);
                 }
@@ -88,7 +88,7 @@ impl Machine {
         Some(Box::new(view))
     }
 
-    fn capture_of(&self, row: &Oversight) -> Option<Capture> {
+    fn capture_of(&self, row: &CallMonitoring) -> Option<Capture> {
         let recording = self.recordings.get(&row.contact)?;
         let Progress::Running { since } = recording.progress else { return None };
         let began = ClusterTime(since.0.saturating_sub(recording.before.0));
@@ -100,16 +100,16 @@ impl Machine {
         })
     }
 
-    fn observers_bridge(&self, observer: &Observer) -> Option<Bridge> {
+    fn supervisors_bridge(&self, supervisor: &Supervisor) -> Option<Bridge> {
         // A phone that holds the call may play music into it.
-        self.bridge(self.legs().get(&observer.leg).filter(|leg| leg.phase == LegPhase::Active)?)
+        self.bridge(self.legs().get(&supervisor.leg).filter(|leg| leg.phase == LegPhase::Active)?)
             .filter(|bridge| !is_deaf(bridge.media.direction))
     }
 
     /// The legs with which a supervisor talks both ways. While the caller is held, or in a pause, there are none.
-    fn joined_by(&self, row: &Oversight, observer: &Observer) -> Vec<LegId> {
+    fn joined_by(&self, row: &CallMonitoring, supervisor: &Supervisor) -> Vec<LegId> {
         let id = row.contact;
-        if observer.mode != Mode::Join
+        if supervisor.mode != Mode::Join
             || row.is_paused()
             || self.is_on_hold(id)
             || self.aside_of(id).is_some()
@@ -125,18 +125,20 @@ impl Machine {
             .collect()
     }
 
-    fn observers_goal(
+    fn supervisors_goal(
         &self,
-        row: &Oversight,
-        observer: &Observer,
+        row: &CallMonitoring,
+        supervisor: &Supervisor,
         mut legs: Vec<LegId>,
-        view: &mut OversightView,
+        view: &mut MonitoringView,
     ) -> Goal {
         if legs.is_empty() {
-            view.one_way.extend(self.callers_leg(observer.contact).map(|leg| leg.id));
+            view.one_way.extend(self.callers_leg(supervisor.contact).map(|leg| leg.id));
             legs.clone_from(&view.one_way);
-            if observer.mode == Mode::Whisper || (observer.mode == Mode::Join && !row.is_paused()) {
-                legs.extend(self.agents_leg(observer.contact).map(|leg| leg.id));
+            if supervisor.mode == Mode::Whisper
+                || (supervisor.mode == Mode::Join && !row.is_paused())
+            {
+                legs.extend(self.agents_leg(supervisor.contact).map(|leg| leg.id));
             }
         }
         Goal::Confer(

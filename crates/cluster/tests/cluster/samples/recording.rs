@@ -16,7 +16,9 @@ use tandem_cluster::{
         About, Missed, Progress, RecordedDay, Recording, RecordingCommand, RecordingEvent, Scene,
         Stretch, Unfit, UnfitStore,
         catalog::{self, Fact, Made, Stored},
-        monitoring::{Consent, Mode, Observer, Oversight, Pause, SupervisorRequest, Wish},
+        monitoring::{
+            CallMonitoring, Consent, Mode, Pause, RecordingState, Supervisor, SupervisorRequest,
+        },
     },
     visits::{HeardSoFar, StoredMessage, StoredPart, VisitEvent, VisitReport, VisitState},
 };
@@ -135,21 +137,21 @@ fn recordings_keep_their_encoding() {
     );
     let pause = Some(Pause { since: ClusterTime(1), until: ClusterTime(2), is_confirmed: true });
     check(
-        "oversight",
-        &Oversight {
+        "monitoring",
+        &CallMonitoring {
             contact,
             tenant,
             consent: Consent::Telling(4),
-            wish: Wish::Due,
+            recording: RecordingState::AwaitsNotice,
             pause,
             collects: true,
             help: Some(ClusterTime(3)),
-            cue: 5,
+            beep_serial: 5,
         },
     );
     check(
-        "observer",
-        &Observer { contact, leg: LEG, tenant, agent: AgentId(6), mode: Mode::Whisper },
+        "supervisor",
+        &Supervisor { contact, leg: LEG, tenant, agent: AgentId(6), mode: Mode::Whisper },
     );
     check(
         "small_rows",
@@ -160,8 +162,10 @@ fn recordings_keep_their_encoding() {
         ),
     );
     let ends = [Progress::OffTheLine, Progress::Ended { at: ClusterTime(8) }];
-    let (consents, wishes) =
-        ([Consent::Untold, Consent::Told, Consent::Declined], [Wish::None, Wish::Settled]);
+    let (consents, wishes) = (
+        [Consent::Untold, Consent::Told, Consent::Declined],
+        [RecordingState::Unwanted, RecordingState::Settled],
+    );
     check(
         "states",
         &(

@@ -134,8 +134,8 @@ fn rules_read_extras_with_their_defaults() {
             ["+49301234", "+44201234"].map(|number| {
                 state
                     .judge_exit(
-                        crate::settings::Exit {
-                            door: crate::settings::Door::Transfer,
+                        crate::settings::OutsideCallRequest {
+                            cause: crate::settings::CallCause::Transfer,
                             tenant: sales.tenant,
                             queue: Some(sales.id),
                             agent: None,

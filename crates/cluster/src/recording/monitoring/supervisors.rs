@@ -10,7 +10,7 @@ use tandem_routing::{
     time::Millis,
 };
 
-use super::{Mode, Observer, SupervisorRequest};
+use super::{Mode, Supervisor, SupervisorRequest};
 use crate::{
     access::{Author, Origin, Proof},
     audit::{Record, Thing, Verdict},
@@ -22,7 +22,7 @@ use crate::{
     command::{Outcome, Rejection, Reply},
     feed::What,
     ids::{AgentId, ContactId, LegEpoch, LegId, TenantId},
-    limits::OBSERVERS_MAX,
+    limits::SUPERVISORS_MAX,
     machine::Machine,
 };
 
@@ -37,7 +37,7 @@ impl Machine {
     pub(crate) fn supervise(
         &mut self,
         id: ContactId,
-        supervisor: &Name,
+        name: &Name,
         ask: SupervisorRequest,
         events: &mut Vec<Event>,
     ) -> Outcome {
@@ -46,36 +46,38 @@ impl Machine {
             .contacts()
             .get(&id)
             .ok_or(Rejection::Queue(QueueRejection::ContactMustBeLive(id)))?;
-        let agent = self.agent_id(contact.tenant, supervisor)?;
-        let known = self.observers_of(id).find(|row| row.agent == agent).cloned();
+        let agent = self.agent_id(contact.tenant, name)?;
+        let known = self.supervisors_of(id).find(|row| row.agent == agent).cloned();
         let done = match (known, ask) {
-            (Some(observer), _) => self.change_observer(observer, ask, events),
-            (None, SupervisorRequest::Observe(mode)) => self.ring_observer(id, agent, mode, events),
-            (None, _) => Err(Refusal::SupervisorIsNotInTheCall(supervisor.clone())),
+            (Some(supervisor), _) => self.change_supervisor(supervisor, ask, events),
+            (None, SupervisorRequest::Observe(mode)) => {
+                self.ring_supervisor(id, agent, mode, events)
+            }
+            (None, _) => Err(Refusal::SupervisorIsNotInTheCall(name.clone())),
         };
         done.map(|()| Reply::Done).map_err(Rejection::Conversation)
     }
 
-    fn ring_observer(
+    fn ring_supervisor(
         &mut self,
         id: ContactId,
         agent: AgentId,
         mode: Mode,
         events: &mut Vec<Event>,
     ) -> Result<(), Refusal> {
-        let tenant = self.check_observer(id, agent, mode)?;
+        let tenant = self.check_supervisor(id, agent, mode)?;
         let row = self.queue.agents().get(&agent).expect("it was found");
         let called = self.queue.contacts().get(&id).expect("it talks").called.clone();
         let invitation = self.invitation(row, CallerNumber::new("supervision"), called);
         let invitation =
             invitation.ok_or_else(|| Refusal::ColleagueHasNoPhone(row.name.clone()))?;
         let leg = self.ring_agent(tenant, id, LegRole::Supervisor { agent }, invitation);
-        self.add_observer(Observer { contact: id, leg, tenant, agent, mode }, events);
+        self.add_supervisor(Supervisor { contact: id, leg, tenant, agent, mode }, events);
         Ok(())
     }
 
     /// A supervisor's phone has dialled the code and this number. That call becomes their leg.
-    pub(crate) fn admit_observer(
+    pub(crate) fn admit_supervisor(
         &mut self,
         proposer: Owner,
         call: &SecondCall,
@@ -92,7 +94,7 @@ impl Machine {
         let colleague =
             self.queue.agent_numbered(own.tenant, number).ok_or(Refusal::UnknownTarget)?;
         let WorkState::Busy(contact) = colleague.work else { return Err(Refusal::NoConversation) };
-        let tenant = self.check_observer(contact, agent, Mode::Listen)?;
+        let tenant = self.check_supervisor(contact, agent, Mode::Listen)?;
         // A colleague who is lent talks with another tenant's caller.
         if tenant != own.tenant {
             return Err(Refusal::NoConversation);
@@ -109,22 +111,22 @@ impl Machine {
             invitation: None,
             records: Records::new(Some(&call.dialog), Some(&call.media)),
         });
-        let observer = Observer { contact, leg: call.leg, tenant, agent, mode: Mode::Listen };
-        self.audit_phone(&observer, SupervisorRequest::Observe(Mode::Listen));
-        self.add_observer(observer, events);
+        let supervisor = Supervisor { contact, leg: call.leg, tenant, agent, mode: Mode::Listen };
+        self.audit_phone(&supervisor, SupervisorRequest::Observe(Mode::Listen));
+        self.add_supervisor(supervisor, events);
         Ok(contact)
     }
 
     /// A supervisor's keys are an agent's: those that hold the caller, return to them, join all and complete a transfer.
-    pub(crate) fn observer_asks(
+    pub(crate) fn supervisor_asks(
         &mut self,
         contact: ContactId,
         leg: LegId,
         ask: &AgentRequest,
         events: &mut Vec<Event>,
     ) -> Result<(), Refusal> {
-        let observer =
-            self.observers.get(&(contact, leg)).cloned().ok_or(Refusal::NoConversation)?;
+        let supervisor =
+            self.supervisors.get(&(contact, leg)).cloned().ok_or(Refusal::NoConversation)?;
         let ask = match ask {
             AgentRequest::Resume => SupervisorRequest::Observe(Mode::Listen),
             AgentRequest::Hold => SupervisorRequest::Observe(Mode::Whisper),
@@ -132,13 +134,13 @@ impl Machine {
             AgentRequest::Complete => SupervisorRequest::TakeOver,
             _ => return Err(Refusal::NotTheirCaller),
         };
-        self.change_observer(observer.clone(), ask, events)?;
-        self.audit_phone(&observer, ask);
+        self.change_supervisor(supervisor.clone(), ask, events)?;
+        self.audit_phone(&supervisor, ask);
         Ok(())
     }
 
     /// The contact's tenant, if this agent may come into its call.
-    fn check_observer(
+    fn check_supervisor(
         &self,
         id: ContactId,
         agent: AgentId,
@@ -150,11 +152,11 @@ impl Machine {
         };
         if !row.has_room(Channel::Voice)
             || self.internal_leg_of(agent).is_some()
-            || self.observers.iter().any(|other| other.agent == agent)
+            || self.supervisors.iter().any(|other| other.agent == agent)
         {
             return Err(Refusal::SupervisorIsBusy(row.name.clone()));
         }
-        if self.observers_of(id).count() >= OBSERVERS_MAX {
+        if self.supervisors_of(id).count() >= SUPERVISORS_MAX {
             return Err(Refusal::TooManySupervisors);
         }
         self.check_speaker(id, agent, mode).map(|()| contact.tenant)
@@ -162,7 +164,7 @@ impl Machine {
 
     fn check_speaker(&self, id: ContactId, agent: AgentId, mode: Mode) -> Result<(), Refusal> {
         let another_speaks =
-            self.observers_of(id).any(|other| other.agent != agent && other.mode != Mode::Listen);
+            self.supervisors_of(id).any(|other| other.agent != agent && other.mode != Mode::Listen);
         if mode != Mode::Listen && another_speaks {
             Err(Refusal::AnotherSupervisorSpeaks)
         } else {
@@ -170,28 +172,28 @@ impl Machine {
         }
     }
 
-    fn add_observer(&mut self, observer: Observer, events: &mut Vec<Event>) {
-        let (id, agent) = (observer.contact, observer.agent);
-        self.tell_of_observer(&observer, SupervisorRequest::Observe(observer.mode));
-        self.observers.insert(observer);
+    fn add_supervisor(&mut self, supervisor: Supervisor, events: &mut Vec<Event>) {
+        let (id, agent) = (supervisor.contact, supervisor.agent);
+        self.tell_of_supervisor(&supervisor, SupervisorRequest::Observe(supervisor.mode));
+        self.supervisors.insert(supervisor);
         // The row makes the call one that is followed.
-        self.update_oversight(id, |_| {});
+        self.update_monitoring(id, |_| {});
         self.queue.pause_to_listen(agent, Listening::Supervising, SUPERVISING_MAX, events);
     }
 
-    fn change_observer(
+    fn change_supervisor(
         &mut self,
-        observer: Observer,
+        supervisor: Supervisor,
         ask: SupervisorRequest,
         events: &mut Vec<Event>,
     ) -> Result<(), Refusal> {
-        let Observer { contact, leg, agent, .. } = observer;
+        let Supervisor { contact, leg, agent, .. } = supervisor;
         match ask {
-            SupervisorRequest::Observe(mode) if mode == observer.mode => {}
+            SupervisorRequest::Observe(mode) if mode == supervisor.mode => {}
             SupervisorRequest::Observe(mode) => {
                 self.check_speaker(contact, agent, mode)?;
-                self.tell_of_observer(&observer, ask);
-                self.observers.insert(Observer { mode, ..observer });
+                self.tell_of_supervisor(&supervisor, ask);
+                self.supervisors.insert(Supervisor { mode, ..supervisor });
             }
             SupervisorRequest::TakeOver => {
                 if self.legs().get(&leg).is_none_or(|row| row.phase != LegPhase::Active) {
@@ -203,8 +205,8 @@ impl Machine {
                 {
                     return Err(Refusal::SupervisorIsBusy(row.name.clone()));
                 }
-                self.tell_of_observer(&observer, ask);
-                self.observers.remove(&(contact, leg));
+                self.tell_of_supervisor(&supervisor, ask);
+                self.supervisors.remove(&(contact, leg));
                 let offer = self.queue.call_colleague(contact, agent, events);
                 self.queue.colleague_answered(contact, events);
                 self.update_leg(leg, |row| row.role = LegRole::Agent { agent, offer });
@@ -216,49 +218,52 @@ impl Machine {
     }
 
     /// Forgets the supervisors whose legs are over, and greets those who have just come.
-    pub(crate) fn follow_observers(&mut self, id: ContactId, events: &mut Vec<Event>) {
-        for observer in self.observers_of(id).cloned().collect::<Vec<_>>() {
+    pub(crate) fn follow_supervisors(&mut self, id: ContactId, events: &mut Vec<Event>) {
+        for supervisor in self.supervisors_of(id).cloned().collect::<Vec<_>>() {
             // Their agent is removed, or they have made themselves ready and got a call.
             if !self
                 .queue
                 .agents()
-                .get(&observer.agent)
+                .get(&supervisor.agent)
                 .is_some_and(|row| row.has_room(Channel::Voice))
-                && self.legs().contains(&observer.leg)
+                && self.legs().contains(&supervisor.leg)
             {
-                self.end_leg(observer.leg, EndCause::PeerHungUp);
+                self.end_leg(supervisor.leg, EndCause::PeerHungUp);
             }
-            let before = self.legs().changed().find(|(leg, _)| **leg == observer.leg);
+            let before = self.legs().changed().find(|(leg, _)| **leg == supervisor.leg);
             let is_new =
                 before.is_some_and(|(_, row)| row.is_none_or(|row| row.phase != LegPhase::Active));
-            match self.legs().get(&observer.leg).map(|leg| &leg.phase) {
+            match self.legs().get(&supervisor.leg).map(|leg| &leg.phase) {
                 Some(LegPhase::Active) if is_new && !self.is_being_merged(id) => {
-                    let beeps = self.queue.tells_agents(observer.tenant);
-                    self.update_oversight(id, |row| {
-                        (row.help, row.cue) = (None, row.cue.wrapping_add(beeps.into()))
+                    let beeps = self.queue.tells_agents(supervisor.tenant);
+                    self.update_monitoring(id, |row| {
+                        row.help = None;
+                        if beeps {
+                            row.beep();
+                        }
                     });
                 }
                 Some(LegPhase::Active | LegPhase::Inviting) => {}
                 Some(LegPhase::Ending { .. }) | None => {
-                    self.tell_of_observer(&observer, SupervisorRequest::Leave);
-                    self.observers.remove(&(id, observer.leg));
-                    self.queue.end_listening(observer.agent, Listening::Supervising, events);
+                    self.tell_of_supervisor(&supervisor, SupervisorRequest::Leave);
+                    self.supervisors.remove(&(id, supervisor.leg));
+                    self.queue.end_listening(supervisor.agent, Listening::Supervising, events);
                 }
             }
         }
     }
 
-    fn tell_of_observer(&mut self, observer: &Observer, step: SupervisorRequest) {
-        let supervisor = self.name_for(observer.tenant, observer.agent);
+    fn tell_of_supervisor(&mut self, supervisor: &Supervisor, step: SupervisorRequest) {
+        let name = self.name_for(supervisor.tenant, supervisor.agent);
         self.tell_feed(
-            observer.tenant,
-            What::Supervision { contact: observer.contact, supervisor, step },
+            supervisor.tenant,
+            What::Supervision { contact: supervisor.contact, supervisor: name, step },
         );
     }
 
     /// What a supervisor does by phone has no author from the API, so it gets its record here.
-    fn audit_phone(&mut self, observer: &Observer, ask: SupervisorRequest) {
-        let Observer { tenant, contact, agent, .. } = *observer;
+    fn audit_phone(&mut self, supervisor: &Supervisor, ask: SupervisorRequest) {
+        let Supervisor { tenant, contact, agent, .. } = *supervisor;
         let name = self.name_for(tenant, agent).map(|name| name.to_string()).unwrap_or_default();
         let asked =
             [("supervision", Value::from(ask.word())), ("supervisor", name.as_str().into())];

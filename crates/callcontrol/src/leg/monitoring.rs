@@ -1,29 +1,29 @@
 //! Tells a caller's relay what to record and who listens, reports a pause once the relay has stopped, and beeps for the agent.
 
-use tandem_cluster::recording::monitoring::OversightView;
+use tandem_cluster::recording::monitoring::MonitoringView;
 use tandem_routing::{name::Name, time::ClusterTime};
 
 use super::{AudioState, Leg, TimerKind, facts::Fact, media::peer_at};
 use crate::{
     core::Core,
-    io::{Now, OversightSpec, Tone},
-    limits::CUE_LASTS,
+    io::{MonitoringSpec, Now, Tone},
+    limits::BEEP_LASTS,
     removals::Removals,
 };
 
 /// What the owner keeps of a leg's recording and supervisors.
 #[derive(Debug, Default)]
-pub(crate) struct OversightSide {
+pub(crate) struct MonitoringSide {
     /// The session was made while this node had no lease. A pause may have begun that it has not heard of.
     pub(crate) is_unsure: bool,
-    /// The last cue that the agent has heard. A new owner takes the log's.
-    cue: Option<u32>,
+    /// The last beep_serial that the agent has heard. A new owner takes the log's.
+    beep_serial: Option<u32>,
     reported_pause: Option<ClusterTime>,
 }
 
 impl Leg {
-    fn oversight_view(&self) -> Option<&OversightView> {
-        self.view.as_ref()?.oversight.as_deref()
+    fn monitoring_view(&self) -> Option<&MonitoringView> {
+        self.view.as_ref()?.monitoring.as_deref()
     }
 
     /// True when the caller is known to send to the leg's relay: it hears them, or they have accepted its socket. The other
@@ -43,33 +43,35 @@ impl Leg {
     }
 
     /// What a session at this relay is to do.
-    pub(crate) fn oversight_spec(&self, at: &Name) -> Option<Box<OversightSpec>> {
-        let OversightView { capture, listeners, one_way, joined, .. } = self.oversight_view()?;
+    pub(crate) fn monitoring_spec(&self, at: &Name) -> Option<Box<MonitoringSpec>> {
+        let MonitoringView { capture, listeners, one_way, joined, .. } = self.monitoring_view()?;
         let (mut capture, mut listeners, mut one_way) =
             (capture.clone(), listeners.as_slice(), one_way.clone());
-        if self.oversight.is_unsure {
+        if self.monitoring.is_unsure {
             capture.iter_mut().for_each(|capture| capture.is_paused = true);
             listeners = &[];
             one_way.extend(joined);
         }
         let listeners = listeners.iter().filter_map(|bridge| peer_at(bridge, at)).collect();
-        let spec = OversightSpec { capture, listeners, one_way };
-        (spec != OversightSpec::default()).then(|| Box::new(spec))
+        let spec = MonitoringSpec { capture, listeners, one_way };
+        (spec != MonitoringSpec::default()).then(|| Box::new(spec))
     }
 }
 
 impl Core {
-    pub(crate) fn follow_cue(&mut self, now: Now, leg: &mut Leg) {
-        let cue = leg.oversight_view().map_or(0, |view| view.cue);
-        if leg.oversight.cue.replace(cue).is_some_and(|heard| heard < cue) && leg.is_established() {
+    pub(crate) fn follow_beeps(&mut self, now: Now, leg: &mut Leg) {
+        let beep_serial = leg.monitoring_view().map_or(0, |view| view.beep_serial);
+        if leg.monitoring.beep_serial.replace(beep_serial).is_some_and(|heard| heard < beep_serial)
+            && leg.is_established()
+        {
             leg.asks.tone = Some(Tone::Done);
-            self.set_timer(leg.id, TimerKind::Tone, now.instant + CUE_LASTS);
+            self.set_timer(leg.id, TimerKind::Tone, now.instant + BEEP_LASTS);
         }
     }
 
     /// Something has happened that a pause may have waited for.
     pub(crate) fn look_at_pause(&mut self, leg: &mut Leg) {
-        if leg.oversight_view().is_some_and(|view| view.unconfirmed_pause.is_some()) {
+        if leg.monitoring_view().is_some_and(|view| view.unconfirmed_pause.is_some()) {
             self.sync_media(leg);
         }
     }
@@ -77,11 +79,11 @@ impl Core {
     /// Call this when the relay has the wanted session. Only that relay knows of the pause, so it must be the one
     /// that has the call (invariant V2).
     pub(crate) fn report_pause(&mut self, leg: &mut Leg) {
-        let Some(since) = leg.oversight_view().and_then(|view| view.unconfirmed_pause) else {
+        let Some(since) = leg.monitoring_view().and_then(|view| view.unconfirmed_pause) else {
             return;
         };
         let has_stopped = leg.sends_to_its_relay() && leg.has_one_relay(&self.removals);
-        if has_stopped && leg.oversight.reported_pause.replace(since) != Some(since) {
+        if has_stopped && leg.monitoring.reported_pause.replace(since) != Some(since) {
             self.tell(leg, Fact::Paused(since));
         }
     }
