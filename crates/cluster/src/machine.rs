@@ -19,7 +19,7 @@ use tandem_routing::{
     state::State as Queue,
     table::{RowChange, Table, TableTag, row_key},
     time::{ClusterTime, UtcMillis},
-    versions::FEED_SINCE,
+    versions::{FEED_SINCE, MISSING_ROWS_SINCE},
 };
 
 use crate::{
@@ -461,6 +461,14 @@ impl Machine {
         self.follow_internal_legs(events);
         self.keep_records(events.get(event_count..).unwrap_or_default());
         self.withhold_figures();
+    }
+
+    /// An `expect` for a row that must exist. Under older machine versions it returns `None`, so that their entries do what
+    /// they did.
+    #[track_caller]
+    pub(crate) fn expected<T>(&self, row: Option<T>, reason: &str) -> Option<T> {
+        assert!(row.is_some() || self.header().machine_version < MISSING_ROWS_SINCE, "{reason}");
+        row
     }
 
     pub(crate) fn put_header(&mut self, header: Header) {

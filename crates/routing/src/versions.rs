@@ -118,3 +118,5 @@ pub const MERGED_FEATURES_SINCE: u16 = 19;
 pub const OUTAGES_SINCE: u16 = 19;
 /// Nodes report the calls that they have answered with 503.
 pub const REFUSALS_SINCE: u16 = 19;
+/// A command that misses a row which must exist is undone and reported as a bug. Before, it went on without the row.
+pub const MISSING_ROWS_SINCE: u16 = 19;

@@ -78,9 +78,10 @@ impl Machine {
         if !self.may_call_back(contact, agent) {
             return self.queue.unreached(contact, Unreached::NotCalled, events);
         }
-        let (Some(row), Some(call)) =
-            (self.queue.agents().get(&agent), self.queue.contacts().get(&contact))
-        else {
+        let (Some(row), Some(call)) = (
+            self.expected(self.queue.agents().get(&agent), "an offer has its agent"),
+            self.expected(self.queue.contacts().get(&contact), "an offer has its contact"),
+        ) else {
             return;
         };
         if call.channel != Channel::Voice {

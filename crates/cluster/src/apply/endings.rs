@@ -113,8 +113,9 @@ impl Machine {
     /// The deserted caller did not respond in time. The agent is freed, and the caller waits unconfirmed
     /// until they respond.
     pub(crate) fn deserted_for_long(&mut self, caller: LegId, events: &mut Vec<Event>) {
-        let Some((contact, control)) =
-            self.legs().get(&caller).map(|leg| (leg.contact, leg.control))
+        let Some((contact, control)) = self
+            .expected(self.legs().get(&caller), "a leg that is due exists")
+            .map(|leg| (leg.contact, leg.control))
         else {
             return;
         };

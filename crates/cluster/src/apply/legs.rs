@@ -242,8 +242,9 @@ impl Machine {
         events: &mut Vec<Event>,
     ) -> Outcome {
         self.take_report(proposer, fact)?;
-        let Some((role, contact, before)) =
-            self.legs().get(&fact.leg).map(|leg| (leg.role, leg.contact, leg.control))
+        let Some((role, contact, before)) = self
+            .expected(self.legs().get(&fact.leg), "an owned leg exists")
+            .map(|leg| (leg.role, leg.contact, leg.control))
         else {
             return Ok(Reply::Done);
         };
@@ -347,7 +348,11 @@ impl Machine {
             return Err(Rejection::TrunkMustHaveRoom(full.name.clone()));
         }
         let reply = self.admit_call(proposer, &admit.call, age, events)?;
-        let Some(leg) = self.legs().get(&admit.call.leg) else { return Ok(reply) };
+        let Some(leg) =
+            self.expected(self.legs().get(&admit.call.leg), "an admitted call has its leg")
+        else {
+            return Ok(reply);
+        };
         let tenant = leg.tenant;
         if !admit.passed.is_empty() {
             self.put_passed(Passed::of_invite(leg, admit.passed.clone()));

@@ -66,7 +66,12 @@ impl Machine {
         if known.as_ref() != Some(&admit.region) {
             self.count_configured(&site, &[]);
         }
-        let site = self.queue.site_named(&admit.site).map(|site| site.id).unwrap_or_default();
+        let site = self
+            .expected(
+                self.queue.site_named(&admit.site).map(|site| site.id),
+                "the site was just put",
+            )
+            .unwrap_or_default();
         self.put_node(Node {
             id: admit.node,
             name: admit.name.clone(),

@@ -70,9 +70,10 @@ impl Machine {
         events: &mut Vec<Event>,
     ) {
         let Some(&contact) = self.index.consultations.get(&waited) else { return };
-        let (Some(third), Some(&leg)) =
-            (self.third_of(contact), self.index.leg_by_offer.get(&offer))
-        else {
+        let (Some(third), Some(&leg)) = (
+            self.expected(self.third_of(contact), "a consultation has its third party"),
+            self.index.leg_by_offer.get(&offer),
+        ) else {
             return;
         };
         self.update_leg(leg, |row| row.contact = contact);

@@ -138,7 +138,11 @@ impl Machine {
 
     /// False when an agent would be rung in vain for a callback.
     pub(crate) fn may_call_back(&mut self, id: ContactId, agent: AgentId) -> bool {
-        let Some(contact) = self.queue.contacts().get(&id) else { return false };
+        let Some(contact) =
+            self.expected(self.queue.contacts().get(&id), "an offer has its contact")
+        else {
+            return false;
+        };
         let Some(number) = contact.callback.as_ref().map(|callback| callback.to.clone()) else {
             return true;
         };

@@ -187,7 +187,11 @@ impl Machine {
 
     /// A visit's time has come. Where a report was due, the log goes on without it (F1).
     pub(crate) fn visit_due(&mut self, contact: ContactId, events: &mut Vec<Event>) {
-        let Some(mut visit) = self.visits.get(&contact).cloned() else { return };
+        let Some(mut visit) =
+            self.expected(self.visits.get(&contact), "a visit that is due exists").cloned()
+        else {
+            return;
+        };
         visit.until = None;
         match (&visit.state, visit.walk.phase) {
             _ if self.waits_to_hear(&visit) => visit.until = Some(self.now() + LISTEN_AGAIN_AFTER),

@@ -65,7 +65,9 @@ impl Machine {
             VisitState::Waiting(waiting) => waiting.place_told,
             _ => None,
         };
-        let name = self.queue.queues().get(&queue).map(|row| row.name.to_string());
+        let name = self
+            .expected(self.queue.queues().get(&queue), "a contact has a queue")
+            .map(|row| row.name.to_string());
         let mark = Mark::Queued { queue: name.unwrap_or_default() };
         // A caller whose agent was cut off has been greeted.
         let latest = visit.trail.iter().rfind(|(_, mark)| matches!(mark, Mark::Queued { .. }));
