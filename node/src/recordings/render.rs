@@ -32,18 +32,32 @@ struct Take {
     to: u64,
     /// The end of its last pause.
     paused_to: u64,
+    /// The end of its last piece with sound from the caller.
+    heard_to: u64,
     has_audio: bool,
 }
 
 impl Take {
-    /// True when the call has left `former` for this session, well before this position.
+    /// True when this session has the call at this position, and `other` does not.
     ///
-    /// Keepers store nothing of a relay that the log knows the call to have left. One that is cut off with that relay cannot
-    /// know, and a stored piece does not name its relay. So what such a keeper has stored is told apart here.
-    fn succeeds(&self, former: &Self, at: u64) -> bool {
+    /// Keepers store nothing of a relay that the log knows the call to have left. During a cut, each side's log names its own
+    /// relay. Then the one that hears the caller has the call, and while neither does, the later one.
+    fn hides(&self, other: &Self, at: u64) -> bool {
+        if !(self.from + MOVE_SAMPLES..=self.to).contains(&at) {
+            return false;
+        }
+        if self.from <= other.from {
+            return self.has_heard_caller_after(other);
+        }
+        if self.paused_to < self.to {
+            return !other.has_heard_caller_after(self);
+        }
         // A session notes pauses also if the call never reaches it. The former one has the call if it was resumed since.
-        let is_unused = !self.has_audio && former.paused_to > self.from;
-        self.from > former.from && (self.from + MOVE_SAMPLES..=self.to).contains(&at) && !is_unused
+        self.has_audio || other.paused_to <= self.from
+    }
+
+    fn has_heard_caller_after(&self, later: &Self) -> bool {
+        self.heard_to > later.heard_to.max(later.from) + MOVE_SAMPLES
     }
 }
 
@@ -72,13 +86,13 @@ impl Stereo {
     }
 
     /// While a call moves, two relays record it, and each direction passes one of them. So sound wins over silence.
-    /// Later, the former relay has only music or silence: it is cut off, and does not know that the call has left.
+    /// Later, the relay without the caller has only music or silence: it is cut off, and does not know where the call is.
     pub(crate) fn add(&mut self, piece: StoredPiece) {
         if !(self.given..self.end).contains(&piece.start) {
             return;
         }
         let from = piece.start - self.given;
-        let new = Take { from: piece.start, to: 0, paused_to: 0, has_audio: false };
+        let new = Take { from: piece.start, to: 0, paused_to: 0, heard_to: 0, has_audio: false };
         let own = self.takes.entry(piece.take).or_insert(new);
         own.to = piece.start + u64::from(piece.samples);
         if piece.audio.is_empty() {
@@ -86,8 +100,11 @@ impl Stereo {
         } else {
             own.has_audio = true;
         }
+        if piece.audio.iter().take(piece.samples as usize).any(|byte| !is_silence(*byte)) {
+            own.heard_to = own.to;
+        }
         let own = *own;
-        if self.takes.values().any(|other| other.succeeds(&own, piece.start)) {
+        if self.takes.values().any(|other| other.hides(&own, piece.start)) {
             return;
         }
         let (from, samples, silence) =

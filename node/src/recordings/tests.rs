@@ -186,6 +186,20 @@ fn a_former_relay_gives_way() {
     assert!(audio[2 * 24_000..].iter().all(|byte| *byte == 0x20));
 }
 
+// Goal: a later session that never hears the caller does not hide their conversation at a lone site (V1).
+#[test]
+fn the_relay_that_hears_the_caller_has_the_call() {
+    let mut stereo = Stereo::new(Millis(5_000), Vec::new());
+    stereo.add(piece(0));
+    for number in 1..10 {
+        stereo.add(piece(number));
+        let audio = [[SILENCE; 4_000], [0x20; 4_000]].concat().into();
+        stereo.add(StoredPiece { take: 2, audio, ..piece(number) });
+    }
+    let audio = stereo.chunk_before(u64::MAX).unwrap();
+    assert_eq!(audio[audio.len() - 2..], [9, 109]);
+}
+
 // Goal: the pause of a later session hides a former relay that has missed it, but not one that a lone site has resumed.
 #[test]
 fn only_a_missed_pause_hides_a_former_relay() {
