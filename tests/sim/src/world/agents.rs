@@ -105,6 +105,9 @@ impl World {
     pub fn signal_keys(&mut self, who: &str, keys: &str) -> bool {
         let Some(call) = self.call_that_is_up(who, |_| true) else { return false };
         for key in keys.chars() {
+            if let Some(leg) = self.caller_leg(who).map(|leg| leg.id) {
+                self.checks.visits.signalled(leg, key);
+            }
             let kind = [("Content-Type", "application/dtmf-relay".to_owned())];
             self.ua(who).request(call, "INFO", &kind, &format!("Signal={key}\r\nDuration=100\r\n"));
             self.run(150);

@@ -241,6 +241,7 @@ impl World {
         let (leg, epoch, node) = (leg.id, leg.epoch, leg.owner.node.0);
         let process = self.nodes.get(&node).and_then(|node| node.process.as_ref());
         let Some(process) = process.map(|process| process.number) else { return };
+        self.checks.visits.signalled(leg, key);
         let event = MediaEvent::Dtmf { key, number: 0 };
         let input = NodeInput::Plain(Input::MediaEvent { relay, leg, epoch, event });
         self.at(1, Ev::Node { node, process, input });

@@ -27,6 +27,8 @@ pub(super) struct Press {
 #[derive(Debug, Default)]
 pub(super) struct Keys {
     presses: Vec<Press>,
+    /// Keys that have passed no relay and not counted yet. They have no numbers.
+    pub signalled: Vec<char>,
     /// The steps in which any side has told the caller that keys may be lost.
     warned_in: BTreeSet<String>,
 }
@@ -80,7 +82,7 @@ impl Keys {
     }
 
     fn take(
-        &self,
+        &mut self,
         counted: &mut Counted,
         before: &Visit,
         report: &VisitReport,
@@ -101,6 +103,12 @@ impl Keys {
                         && (key == press.key || key == HIDDEN)
                 };
                 let Some(at) = open.iter().rposition(is_it) else {
+                    if let Some(at) =
+                        self.signalled.iter().position(|sent| key == *sent || key == HIDDEN)
+                    {
+                        self.signalled.remove(at);
+                        return None;
+                    }
                     return Some(format!("{key} counts twice, late, or without being pressed"));
                 };
                 let skipped = &open[..at];

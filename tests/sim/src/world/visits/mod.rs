@@ -116,6 +116,10 @@ impl Visits {
         self.keys.entry(leg).or_default().pressed(Press { key, is_secret, reached });
     }
 
+    pub(super) fn signalled(&mut self, leg: LegId, key: char) {
+        self.keys.entry(leg).or_default().signalled.push(key);
+    }
+
     /// Judges a command on its way to the log or to a copy.
     pub(super) fn proposed(&mut self, node: u64, command: &Command) -> Option<String> {
         let Command::LegVisits(LegFact { leg, fact, .. }) = command else { return None };
