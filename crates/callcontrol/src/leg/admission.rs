@@ -559,7 +559,7 @@ fn refusal(rejection: &Rejection) -> (StatusCode, &'static str) {
         Rejection::Queue(QueueRejection::QueueMustBeOpen(_)) => {
             (StatusCode::TEMPORARILY_UNAVAILABLE, "the queue is closed by its opening hours")
         }
-        // RFC 3261, 21.6.2: the callee does not recording to take it, and no other place would.
+        // RFC 3261, 21.6.2: the callee does not wish to take it, and no other place would.
         Rejection::Queue(QueueRejection::CallerMustBeWelcome(_)) => {
             (StatusCode::DECLINE, "a list of the number refuses the caller")
         }

@@ -16,7 +16,7 @@ use crate::{
 pub(crate) struct MonitoringSide {
     /// The session was made while this node had no lease. A pause may have begun that it has not heard of.
     pub(crate) is_unsure: bool,
-    /// The last beep_serial that the agent has heard. A new owner takes the log's.
+    /// The last beep that the agent has heard. A new owner takes the log's.
     beep_serial: Option<u32>,
     reported_pause: Option<ClusterTime>,
 }

@@ -124,8 +124,7 @@ fn a_restored_cluster_counts_today() {
     sim.time += 1_000;
     sim.call(1);
     let cluster = tandem_cluster::ids::ClusterId(7);
-    sim.machine =
-        sim.machine.clone().refounded(cluster, &admission(1, "lon"), Calls::Live).unwrap();
+    sim.machine = sim.reloaded().refounded(cluster, &admission(1, "lon"), Calls::Live).unwrap();
     sim.disk = sim.machine.stored_rows().collect();
     sim.register(1);
     sim.time += 100;

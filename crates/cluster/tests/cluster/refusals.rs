@@ -35,8 +35,10 @@ impl Center {
 
     fn pass(&mut self, time_ms: u64) -> UtcMillis {
         self.sim.time += time_ms;
-        // This entry writes the quarters that are over.
-        self.sim.propose(1, HistoryCommand::ReportRefused(Vec::new()).into()).unwrap();
+        // These entries write the quarters that are over. Each advances the time by an hour at most.
+        while self.sim.machine.now().0 < self.sim.time {
+            self.sim.propose(1, HistoryCommand::ReportRefused(Vec::new()).into()).unwrap();
+        }
         self.sim.machine.queue().utc().unwrap()
     }
 

@@ -40,7 +40,7 @@ const QUARTER_S: i64 = 900;
 const OUTAGE: Duration = Duration::from_secs(6);
 
 /// The tables that need no row in the state of any sample.
-const EMPTY: [&str; 11] = [
+const EMPTY: [&str; 12] = [
     // These are in the history or the journal, and the readings show them.
     "Feed",
     "Audit",
@@ -52,9 +52,10 @@ const EMPTY: [&str; 11] = [
     // These last only during an upgrade, or while a disk fails. `crates/cluster/samples` has their rows.
     "Conversion",
     "UnfitStore",
-    // These need a phone with two registrars, or a site with two nodes. `crates/cluster/samples` has their rows too.
+    // These need a phone with two registrars, a site with two nodes, or a 503. `crates/cluster/samples` has their rows too.
     "EarlierBinding",
     "FormerStandby",
+    "RefusedCalls",
 ];
 
 pub(super) fn plan(dir: &Path, programs: &Path, block: u8) -> Plan {

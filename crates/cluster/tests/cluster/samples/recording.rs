@@ -137,7 +137,7 @@ fn recordings_keep_their_encoding() {
     );
     let pause = Some(Pause { since: ClusterTime(1), until: ClusterTime(2), is_confirmed: true });
     check(
-        "monitoring",
+        "oversight",
         &CallMonitoring {
             contact,
             tenant,
@@ -150,7 +150,7 @@ fn recordings_keep_their_encoding() {
         },
     );
     check(
-        "supervisor",
+        "observer",
         &Supervisor { contact, leg: LEG, tenant, agent: AgentId(6), mode: Mode::Whisper },
     );
     check(
