@@ -12,7 +12,9 @@ pub(super) fn lines(status: &StatusReply) -> Vec<String> {
         lines.push(format!(
             "Site {site} serves no caller: it was stopped, drained or closed before the cut."
         ));
-        lines.push(format!("  `tandem site serve-alone {site}` lets this node serve them now."));
+        lines.push(format!(
+            "  To take callers now, send `tandem site serve-alone {site}` to this node."
+        ));
     }
     lines
 }
@@ -50,7 +52,8 @@ fn away(away: &AwaySite) -> [String; 5] {
             clock(*since_utc_ms)
         ),
         format!("  Agents who are not rung: {agents}. Contested contacts: {contacts}."),
-        "  `tandem agent release NAME` lets one agent be rung again.".to_owned(),
+        "  `tandem agent release NAME` ends an agent's call, and lets them be rung again."
+            .to_owned(),
         format!("  If the site is dead, `tandem site set {site} --when-cut-off refuse`"),
         "  releases all its agents and counts the withheld figures.".to_owned(),
     ]

@@ -68,7 +68,7 @@ enum Command {
     ServeAlone {
         /// Name of the site. It must have --when-cut-off serve.
         site: String,
-        /// Do not ask.
+        /// Do not ask for confirmation.
         #[arg(long)]
         yes: bool,
     },

@@ -23,8 +23,8 @@ pub(crate) enum OrderError {
         "{0} has no standby, so it cannot serve alone; when a majority answers, run `tandem site set {0} --when-cut-off serve`"
     )]
     NoStandby(Name),
-    #[error("only {standby} may serve {site} alone; send this to that node, with --node")]
-    OtherNode { site: Name, standby: Name },
+    #[error("only {standby} may serve {site} alone; send this to that node, with --node {address}")]
+    OtherNode { site: Name, standby: Name, address: String },
     #[error(
         "a majority answers, so {0} serves with the cluster; if it is drained or closed, run `tandem site open {0}`"
     )]
@@ -100,9 +100,11 @@ fn check_standby(core: &Core, site: &Name) -> Result<(), OrderError> {
                     Err(OrderError::NotUpgraded)
                 }
             }
-            Some(standby) => {
-                Err(OrderError::OtherNode { site: site.clone(), standby: standby.name.clone() })
-            }
+            Some(standby) => Err(OrderError::OtherNode {
+                site: site.clone(),
+                standby: standby.name.clone(),
+                address: standby.api_address.to_string(),
+            }),
             None => Err(OrderError::NoStandby(site.clone())),
         }
     })
