@@ -59,16 +59,12 @@ fn faults(sources: &Sources) -> Vec<String> {
     for (file, text) in sources {
         let own = room_of(file);
         for window in of_machine(text).windows(4).filter(|window| MACHINES.contains(&window[0])) {
-            match *window {
-                [_, ".", method, "("] => {
-                    if own.is_some() && changes.get(method).copied() > own {
-                        faults.push(format!("{file} calls {method} of a later room"));
-                    }
-                }
-                [_, ".", table, _] if tables.get(table).is_some_and(|room| Some(*room) != own) => {
-                    faults.push(format!("{file} touches the table {table}"));
-                }
-                _ => {}
+            let [_, ".", name, next] = *window else { continue };
+            if next == "(" && own.is_some() && changes.get(name).copied() > own {
+                faults.push(format!("{file} calls {name} of a later room"));
+            }
+            if next != "(" && tables.get(name).is_some_and(|room| Some(*room) != own) {
+                faults.push(format!("{file} touches the table {name}"));
             }
         }
     }

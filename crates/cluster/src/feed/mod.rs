@@ -248,6 +248,14 @@ impl Draft {
     }
 }
 
+impl Machine {
+    pub(crate) fn tell_feed(&mut self, tenant: TenantId, what: What) {
+        let row =
+            if tenant == TenantId::DEFAULT { None } else { self.queue.tenants().get(&tenant) };
+        self.feed.push(&Record { tenant, tenant_name: row.map(|row| row.name.clone()), what });
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -312,13 +320,5 @@ mod tests {
             let damaged = &value[..value.len() - 1];
             assert_eq!(FeedRow::read(GroupId(0), &row.key, damaged), None);
         }
-    }
-}
-
-impl Machine {
-    pub(crate) fn tell_feed(&mut self, tenant: TenantId, what: What) {
-        let row =
-            if tenant == TenantId::DEFAULT { None } else { self.queue.tenants().get(&tenant) };
-        self.feed.push(&Record { tenant, tenant_name: row.map(|row| row.name.clone()), what });
     }
 }
