@@ -2,7 +2,7 @@
 //!
 //! A caller gets a row here in a call flow, and in a queue that says more than the tune. In a flow they have a leg and a
 //! contact's id, but no contact yet. The row stays until both the leg and the contact are over, and then goes to the
-//! history. This room changes it, and [`playing`](crate::visits::playing) tells the leg's owner what follows from it.
+//! history. This room changes it, and [`playing`] tells the leg's owner what follows from it.
 
 pub(crate) mod aside;
 mod direct;
