@@ -285,7 +285,8 @@ pub(super) fn intervals(
         }) && refusals.each(look, view.machine.refused_calls(), |row| {
             let tally = row.tally;
             sites.add_to_quarter(view, tally.quarter, row.site, |sum| sum.refused += tally.calls);
-        }) && queues.show(look, &mut reply.queues, |(_, id), sum| of_queue(view, id, sum))
+        }) && queues
+            .show(look, &mut reply.queues, |(_, id), sum| of_queue(view, id, sum))
             && sites.show(look, &mut reply.sites, |key, sum| of_site(view, key, sum));
         reply.next_page_token = queues.next_page_token();
         Ok(all.then(|| std::mem::take(&mut reply)))
