@@ -112,7 +112,7 @@ enum Command {
     #[command(after_help = "Example:\n  tandem cluster serve 1")]
     Serve {
         /// Number of the node.
-        #[arg(value_name = "NODE")]
+        #[arg(value_name = "NODE", value_parser = crate::members::node_number)]
         number: u64,
     },
     /// Hand leadership to another node, without a pause in service.
@@ -121,7 +121,7 @@ enum Command {
     )]
     Transfer {
         /// Number of the node that becomes the leader.
-        #[arg(value_name = "NODE")]
+        #[arg(value_name = "NODE", value_parser = crate::members::node_number)]
         to: u64,
     },
 }

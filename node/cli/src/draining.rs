@@ -17,7 +17,7 @@ const MOVED_WITHIN: Duration = Duration::from_secs(10);
 #[derive(Debug, Args)]
 pub(super) struct Drain {
     /// Number of the node.
-    #[arg(value_name = "NODE")]
+    #[arg(value_name = "NODE", value_parser = crate::members::node_number)]
     number: u64,
     /// Wait until the node has no calls left, and show how many remain.
     #[arg(long)]

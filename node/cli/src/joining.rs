@@ -31,7 +31,7 @@ pub(super) struct Join {
 #[derive(Debug, Args)]
 pub(super) struct Replace {
     /// Number of the node to replace.
-    #[arg(value_name = "NODE")]
+    #[arg(value_name = "NODE", value_parser = crate::members::node_number)]
     number: u64,
     /// Cluster address of the new node (`listen` in its `[cluster]` table).
     #[arg(value_name = "HOST:PORT", value_parser = host_and_port)]

@@ -16,11 +16,16 @@ use tandem_node::api::cluster::quorum::{self, Change};
 #[derive(Debug, Args)]
 pub(super) struct OfMember {
     /// Number of the node.
-    #[arg(value_name = "NODE")]
+    #[arg(value_name = "NODE", value_parser = node_number)]
     pub(super) number: u64,
     /// Show the quorum before and after, and change nothing.
     #[arg(long)]
     pub(super) dry_run: bool,
+}
+
+pub(crate) fn node_number(text: &str) -> Result<u64, &'static str> {
+    text.parse()
+        .or(Err("give the node's number, which `tandem cluster status` shows beside its name"))
 }
 
 /// A member that shall leave for ever.

@@ -476,6 +476,7 @@ async fn wrong_addresses_are_named() {
         (&["cluster", "join", &api], &api, 1, "no cluster address"),
         (&["cluster", "join", &raft], &api, 1, "the node that you asked"),
         (&["cluster", "join", "127.0.0.1"], &api, 2, "port is missing"),
+        (&["cluster", "remove", "lon-1"], &api, 2, "give the node's number"),
         (&["cluster", "remove", "9"], &api, 1, "not in this cluster"),
         (&["cluster", "remove", "9", "--yes"], &api, 1, "is not in this cluster"),
         (&["contact", "list", "--queue", "nope"], &api, 1, "no queue nope"),
