@@ -176,7 +176,7 @@ impl Core {
         sip.connection = source.connection;
         sip.timer = checked.timer;
         sip.timer_policy = self.settings.session_timer;
-        let relay = self.home_relay();
+        let relay = self.relay_for_new_leg(now);
         let epoch = LegEpoch(1);
         let mut media = MediaSide::new(relay, Codec::Pcmu, now, epoch, &mut self.prng);
         media.encryption.policy = checked.policy;

@@ -73,7 +73,8 @@ impl Leg {
     }
 
     /// The numbers that a report reserves. A site whose relay the leg has left may be cut off, and not hear of that. Its
-    /// OPTIONS would then raise the peer's CSeq above ours, and the peer would refuse our BYE.
+    /// OPTIONS would then raise the peer's CSeq above ours, and the peer would refuse our BYE. Its answer to a re-INVITE
+    /// would do the same to the SDP version.
     pub(super) fn numbers_to_reserve(&self) -> Option<Reserved> {
         let ahead = Reserved::ahead(&self.sip, self.sip.dialog.as_ref()?);
         let has_left = self.view.as_ref().is_some_and(|view| {
@@ -81,7 +82,10 @@ impl Leg {
                 && view.relay.as_ref().is_some_and(|relay| relay.id != self.media.relay.id)
         });
         let left_to_site = if has_left { CSEQ_LEFT_TO_A_SITE } else { 0 };
-        Some(Reserved { cseq: ahead.cseq.saturating_add(left_to_site), ..ahead })
+        Some(Reserved {
+            cseq: ahead.cseq.saturating_add(left_to_site),
+            sdp_version: ahead.sdp_version.saturating_add(left_to_site.into()),
+        })
     }
 
     /// True when this node has got its own leg again, and knows more than its row: a caller who is not answered yet, or an

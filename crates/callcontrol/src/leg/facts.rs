@@ -83,7 +83,7 @@ impl Leg {
         if let Some(dialog) = self.sip.dialog.as_mut() {
             dialog.reserve(reserved.cseq);
         }
-        self.sip.description.reserve(reserved.sdp_version);
+        record::reserve_versions(&mut self.sip.description, reserved.sdp_version);
     }
 }
 

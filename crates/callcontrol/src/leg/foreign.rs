@@ -17,7 +17,7 @@ use tandem_sip::{
     dialog::RequestParts,
     message::{CSeq, CallId, Method, Request, Response},
     text::SipText,
-    transaction::{ClientTx, Hop, Owner, build_cancel},
+    transaction::{ClientTx, Hop, Owner, SendError, build_cancel},
 };
 
 use super::{
@@ -169,6 +169,10 @@ impl Core {
 
     fn send_foreign(&mut self, now: Now, next: ForeignRequest, owner: Owner) -> Option<ClientTx> {
         let sent = self.sip.send_request(now.instant, next.request.clone(), &next.hop, owner);
+        if matches!(sent, Err(SendError::BranchInUse)) {
+            // This node has had the leg a moment ago, and has sent the same request then.
+            return None;
+        }
         let client_tx = sent.map_err(|error| self.unexpected(next.call.leg, error)).ok()?;
         self.foreign.insert(client_tx, next);
         Some(client_tx)

@@ -123,7 +123,8 @@ impl Core {
             return;
         }
         let wanted = self.wanted_session(leg);
-        if leg.media.told.as_ref() == Some(&wanted) {
+        let has_new_pause = leg.take_new_pause();
+        if leg.media.told.as_ref() == Some(&wanted) && !has_new_pause {
             return self.report_pause(leg);
         }
         let spec = leg.media.next_revision(wanted.clone());
@@ -253,8 +254,15 @@ impl Core {
         // The caller has not been answered yet.
         if matches!(leg.stage, Stage::Allocating(_)) {
             // Our relay may have begun to shut down during the request.
-            if !own {
-                self.change_relay(now, leg, self.home_relay());
+            let relay = self.relay_for_new_leg(now);
+            if relay.id != leg.media.relay.id && leg.media.unanswered.is_none() {
+                self.change_relay(now, leg, relay);
+                return self.sync_media(leg);
+            }
+            // A cut may have come so lately that the lease still runs.
+            if leg.is_local() && leg.media.relay.id != self.settings.relay.id {
+                leg.media.unanswered =
+                    Some(self.change_relay(now, leg, self.settings.relay.clone()));
                 return self.sync_media(leg);
             }
             let status = StatusCode::SERVICE_UNAVAILABLE;

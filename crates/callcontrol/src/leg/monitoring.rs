@@ -18,12 +18,22 @@ pub(crate) struct MonitoringSide {
     pub(crate) is_unsure: bool,
     /// The last beep that the agent has heard. A new owner takes the log's.
     beep_serial: Option<u32>,
+    /// The unconfirmed pause that this node knew of when it last described the session.
+    described_pause: Option<ClusterTime>,
     reported_pause: Option<ClusterTime>,
 }
 
 impl Leg {
     fn monitoring_view(&self) -> Option<&MonitoringView> {
         self.view.as_ref()?.monitoring.as_deref()
+    }
+
+    /// True once for each pause. Even a session that is paused already is then described again, because only the relay's
+    /// reply shows that the other side of a cut has not taken it.
+    pub(crate) fn take_new_pause(&mut self) -> bool {
+        let pause = self.monitoring_view().and_then(|view| view.unconfirmed_pause);
+        let described = std::mem::replace(&mut self.monitoring.described_pause, pause);
+        pause.is_some() && pause != described
     }
 
     /// True when the caller is known to send to the leg's relay: it hears them, or they have accepted its socket. The other

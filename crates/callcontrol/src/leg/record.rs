@@ -7,7 +7,7 @@ use tandem_cluster::{
         Codec, DialogRecord, DialogStage, End, Endpoint, MediaDirection, MediaRecord, Protection,
         SdpOrigin, SessionTimer,
     },
-    limits::{CSEQ_BLOCK, SDP_VERSION_BLOCK},
+    limits::{CSEQ_BLOCK, CSEQ_LEFT_TO_A_SITE, SDP_VERSION_BLOCK},
 };
 use tandem_sip::{
     dialog::{
@@ -120,10 +120,22 @@ pub(crate) fn adopt(record: &DialogRecord) -> Result<(Dialog, LocalDescription),
             .parse()
             .unwrap_or(IpAddr::V4(std::net::Ipv4Addr::UNSPECIFIED)),
     };
-    let used = record.sdp_version_reserved.saturating_sub(SDP_VERSION_BLOCK);
-    let mut versions = SdpVersionBlock::after(used);
-    versions.reserve(record.sdp_version_reserved);
-    Ok((dialog, LocalDescription::new(origin, versions)))
+    Ok((dialog, LocalDescription::new(origin, last_block(record.sdp_version_reserved))))
+}
+
+fn last_block(until: u64) -> SdpVersionBlock {
+    let mut versions = SdpVersionBlock::after(until.saturating_sub(SDP_VERSION_BLOCK));
+    versions.reserve(until);
+    versions
+}
+
+/// Makes the SDP versions up to this one usable, but for those that are left to a lone site.
+pub(super) fn reserve_versions(description: &mut LocalDescription, until: u64) {
+    if until.saturating_sub(description.versions().reserved_until()) >= CSEQ_LEFT_TO_A_SITE.into() {
+        *description = LocalDescription::new(description.origin().clone(), last_block(until));
+    } else {
+        description.reserve(until);
+    }
 }
 
 /// The negotiated session timer of a record.

@@ -69,7 +69,7 @@ impl Core {
         sip.timer_policy = self.settings.session_timer;
         let codec = ring.codec.unwrap_or(tandem_cluster::calls::leg::Codec::Pcmu);
         let (id, epoch) = (view.leg.id, view.leg.epoch);
-        let media = MediaSide::new(self.home_relay(), codec, now, epoch, &mut self.prng);
+        let media = MediaSide::new(self.relay_for_new_leg(now), codec, now, epoch, &mut self.prng);
         self.set_timer(id, TimerKind::Ring, now.instant + Duration::from_millis(ring.ring.0));
         let owner = self.owner_of(id);
         let leg = Leg::new(id, epoch, owner, kind, sip, media);

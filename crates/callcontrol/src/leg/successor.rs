@@ -77,7 +77,12 @@ impl MediaSide {
 }
 
 impl Core {
-    /// The relay for new legs: this node's own, unless it is about to stop.
+    /// A node without a lease may reach no other relay. So its emergency calls use its own, even if that is being emptied (S5).
+    pub(crate) fn relay_for_new_leg(&self, now: Now) -> RelayRecord {
+        if self.may_act(now) { self.home_relay() } else { self.settings.relay.clone() }
+    }
+
+    /// This node's own relay, unless it is about to stop.
     pub(crate) fn home_relay(&self) -> RelayRecord {
         let own = &self.settings.relay;
         self.leaving.instead_of(&own.id).next().unwrap_or(own).clone()

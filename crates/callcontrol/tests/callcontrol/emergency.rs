@@ -5,7 +5,8 @@ use std::{net::SocketAddr, num::NonZeroU32};
 use tandem_callcontrol::io::{Note, Source, Tone};
 use tandem_cluster::{
     calls::{leg::MediaDirection, phone::PhoneCommand},
-    command::Command,
+    command::{Command, DutySpec},
+    ids::NodeId,
     outgoing::{
         CallResult, OutgoingCommand,
         emergency::{EmergencyCall, EmergencyKind, Progress},
@@ -268,6 +269,20 @@ fn a_node_alone_makes_the_call() {
             );
             play.end();
         }
+    }
+}
+
+// Goal: a drained node that is cut off uses its own relay after all, whether its lease still runs or not.
+#[test]
+fn a_drained_node_makes_the_call() {
+    for after_ms in [0, 5_000] {
+        let mut play = center();
+        play.world.command(Command::SetDuty { node: NodeId(1), duty: DutySpec::Draining }).unwrap();
+        play.run(200);
+        play.world.isolated.insert(1);
+        play.run(after_ms);
+        play.world.dial("desk", "112").unwrap();
+        assert_eq!(play.take("INVITE").to, at(LONDON));
     }
 }
 
