@@ -5,7 +5,7 @@
 //! own version, so no `_SINCE` ever changes. `docs/changing-later.md` says how to add one.
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 20 } else { 19 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 21 } else { 20 };
 
 /// The highest machine version of each release, from 0.1.0 on.
 pub const RELEASED: [u16; 3] = [2, 6, 16];
@@ -120,3 +120,5 @@ pub const OUTAGES_SINCE: u16 = 19;
 pub const REFUSALS_SINCE: u16 = 19;
 /// A command that misses a row which must exist is undone and reported as a bug. Before, it went on without the row.
 pub const MISSING_ROWS_SINCE: u16 = 19;
+/// A merge follows what a caller has done at either side while the sites were apart.
+pub const MERGED_COURSE_SINCE: u16 = 20;

@@ -8,7 +8,7 @@ use tandem_routing::{
     name::Name,
     table::Table,
     time::ClusterTime,
-    versions::{MERGED_FEATURES_SINCE, OTHER_SITES_SINCE},
+    versions::{MERGED_COURSE_SINCE, MERGED_FEATURES_SINCE, OTHER_SITES_SINCE},
 };
 
 use super::{Absence, Figure, FormerStandby, Past, Sums};
@@ -18,7 +18,7 @@ use crate::{
     ids::{ContactId, LegId, NodeId, Ordinal, SiteId, TenantId},
     limits::{CSEQ_LEFT_TO_A_SITE, WITHHELD_MAX},
     machine::Machine,
-    recording::RecordedDay,
+    recording::{RecordedDay, monitoring::CallMonitoring},
     rows::rows,
 };
 
@@ -34,10 +34,12 @@ impl Leap {
     const NONE: Self = Self { epochs: 0, numbers: 0 };
     /// Leaves room for a lone site that only asks.
     const MAJORITY: Self = Self { epochs: 32, numbers: CSEQ_LEFT_TO_A_SITE };
+    /// Passes the epoch with which a new copy would take the leg over.
+    const PAUSE: Self = Self { epochs: 1, numbers: 0 };
     /// Passes all that the majority uses for the leg.
     const CLAIM: Self = Self { epochs: 256, numbers: 1 << 16 };
 
-    /// Passes so many claims, and one that may be under way.
+    /// Skips the numbers that the site's re-INVITEs have used, including one that may be in flight.
     const fn past(claims: u32) -> Self {
         Self {
             epochs: Self::CLAIM.epochs * (claims as u64 + 1) + Self::MAJORITY.epochs,
@@ -121,6 +123,10 @@ impl Contest {
     /// True while its side has never heard the caller, and no site is known to have.
     pub(super) fn is_unheard(&self) -> bool {
         self.evidence == Evidence::None && self.claims == 0
+    }
+
+    pub(super) fn has_ended_recording(&self) -> bool {
+        self.withheld.iter().any(|(_, fact)| matches!(fact, Past::Rows(_)))
     }
 }
 
@@ -405,6 +411,30 @@ impl Machine {
         self.hand_over(&leg, leg.owner, events);
     }
 
+    /// A standby may go alone before it hears of a pause that the running command has begun, and would record on (V2). So if
+    /// another node has the caller at that site's relay, the leg gets an epoch by which the relay refuses such a copy.
+    pub(crate) fn fence_new_pause(&mut self, contact: ContactId, events: &mut Vec<Event>) {
+        let is_paused = |row: Option<&CallMonitoring>| row.is_some_and(CallMonitoring::is_paused);
+        if self.header().machine_version < MERGED_COURSE_SINCE
+            || !is_paused(self.monitorings().get(&contact))
+            || !self
+                .monitorings()
+                .changed()
+                .any(|(id, before)| *id == contact && !is_paused(before))
+        {
+            return;
+        }
+        let Some(leg) = self.line_of(contact) else { return };
+        let standby = self.site_of_audio(leg).and_then(|site| self.standby_of(site));
+        let has_leapt = self
+            .legs()
+            .changed()
+            .any(|(id, before)| *id == leg.id && before.is_none_or(|row| row.epoch != leg.epoch));
+        if standby.is_some_and(|node| node != leg.owner.node) && !has_leapt {
+            self.ask_again(leg.id, Leap::PAUSE, events);
+        }
+    }
+
     fn set_evidence(&mut self, contact: ContactId, evidence: Evidence) {
         let mut next = Some(contact);
         while let Some(contact) = next {
@@ -543,13 +573,7 @@ impl Machine {
             self.put_contest(Contest { site, absence, ..row.clone() });
             Leap::NONE
         } else {
-            self.contests.remove(&contact);
-            self.contest_origins.remove(&contact);
-            self.queue.stop_withholding(contact);
-            for (_, fact) in &row.withheld {
-                let taken = self.take_past(row.site, fact);
-                debug_assert!(taken.is_ok(), "the step that brought it has read it");
-            }
+            self.count_account(&row);
             Leap::past(row.claims)
         };
         // Its owner may have given the leg up at the relay's fence, and the site may have raised the peer's CSeq.
@@ -561,6 +585,17 @@ impl Machine {
         };
         for leg in row.legs.iter().copied().filter(is_due).collect::<Vec<_>>() {
             self.ask_again(leg, leap, events);
+        }
+    }
+
+    /// Removes an account, and counts what it has withheld.
+    pub(super) fn count_account(&mut self, row: &Contest) {
+        self.contests.remove(&row.contact);
+        self.contest_origins.remove(&row.contact);
+        self.queue.stop_withholding(row.contact);
+        for (_, fact) in &row.withheld {
+            let taken = self.take_past(row.site, fact);
+            debug_assert!(taken.is_ok(), "the step that brought it has read it");
         }
     }
 

@@ -2,12 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
-    AgentPhone, Engaged, TakenIn,
+    AgentPhone, Engaged, Listening, TakenIn,
     command::{Command as QueueCommand, Event},
     entity::{Agent, Colleague, Contact, EndReason, LoginState, Offer, QueueInterval, WorkState},
     name::Name,
     table::Row,
-    versions::MERGED_FEATURES_SINCE,
+    versions::{MERGED_COURSE_SINCE, MERGED_FEATURES_SINCE},
 };
 
 use super::{
@@ -23,7 +23,10 @@ use crate::{
     command::Rejection,
     ids::{AgentId, ContactId, LegId, Ordinal, SiteId},
     machine::Machine,
-    recording::Recording,
+    recording::{
+        Recording,
+        monitoring::{CallMonitoring, Consent},
+    },
     visits::RecordedPart,
 };
 
@@ -197,13 +200,27 @@ impl Machine {
                 let edge = is_standbys.then_some(standby);
                 rows.all()?.into_iter().for_each(|row| self.take_phone(row, edge, events));
             }
-            Part::Call(rows) => self.take_call(standby, merged, rows, events)?,
+            Part::Call(rows) => {
+                let declined = self.declined_call(rows)?;
+                self.take_call(standby, merged, rows, events)?;
+                if let Some(id) = declined {
+                    self.keep_refusal(id);
+                }
+            }
             Part::Voicemail(rows) => {
-                rows.all()?.into_iter().for_each(|row| self.take_voicemail(row))
+                rows.all()?.into_iter().for_each(|row| self.take_voicemail(standby, row))
             }
             Part::Agent(rows) => self.take_free_agent(standby, rows, events)?,
         }
         Ok(())
+    }
+
+    /// The call of these rows, if its caller has declined the recording at either side.
+    fn declined_call(&self, rows: &Rows) -> Result<Option<ContactId>, Rejection> {
+        let has_declined_there =
+            rows.one::<CallMonitoring>()?.is_some_and(|row| row.consent == Consent::Declined);
+        let call = rows.one::<Contest>()?.map(|row| row.contact);
+        Ok(call.filter(|id| has_declined_there || self.has_declined(*id)))
     }
 
     fn take_phone(&mut self, mut row: Binding, edge: Option<Owner>, events: &mut Vec<Event>) {
@@ -221,9 +238,16 @@ impl Machine {
         self.put_binding_row(row);
     }
 
-    fn take_voicemail(&mut self, row: RecordedPart) {
-        let is_merged =
-            self.contests.get(&row.contact).is_some_and(|contest| contest.step == Step::Merged);
+    fn take_voicemail(&mut self, standby: Owner, row: RecordedPart) {
+        // The account that counts may be another site's.
+        let is_this_sites = |contest: &Contest| {
+            contest.site == self.site_of(standby)
+                || self.header().machine_version < MERGED_COURSE_SINCE
+        };
+        let is_merged = self
+            .contests
+            .get(&row.contact)
+            .is_some_and(|contest| contest.step == Step::Merged && is_this_sites(contest));
         if is_merged {
             self.add_missing_part(row);
         }
@@ -255,8 +279,22 @@ impl Machine {
         };
         if !ours.has_call() {
             self.queue.take_state_of(&theirs, events);
+            self.end_pause_for_dropped_call(theirs.id, events);
         }
         self.take_seats(standby, theirs.id, rows, events)
+    }
+
+    /// The site may have kept an agent from work for a call that is over in the account that counts.
+    fn end_pause_for_dropped_call(&mut self, agent: AgentId, events: &mut Vec<Event>) {
+        if self.header().machine_version < MERGED_COURSE_SINCE {
+            return;
+        }
+        if self.internal_leg_of(agent).is_none() {
+            self.queue.end_listening(agent, Listening::InternalCall, events);
+        }
+        if self.supervisors().iter().all(|row| row.agent != agent) {
+            self.queue.end_listening(agent, Listening::Supervising, events);
+        }
     }
 
     /// True for a node of the standby's site that has not been with the majority since.
@@ -337,17 +375,24 @@ impl Machine {
         // Otherwise the cluster has ended and counted it, before it knew that the site was away.
         let is_open = is_new || claim.evidence == Evidence::Heard && claim.is_live;
         let our_claim = self.claim_to(rival, site);
-        // An earlier try has decided on all that such an account had, so it would replace ours with nothing.
+        // The call has ended at the site, and an earlier try has counted its figures. Taking it again would erase ours.
         let is_spent = !claim.is_live
             && merged.tries > 0
             && theirs.withheld.iter().all(|(of, _)| *of < merged.tries);
-        let wins = !is_spent && our_claim.map_or(is_open, |ours| claim.beats(ours));
+        let has_queued_only_here = contact.is_none() && self.has_queued_only_here(&theirs);
+        let knows_less =
+            has_queued_only_here && !claim.is_live && claim.evidence != Evidence::Heard;
+        let wins = !is_spent && !knows_less && our_claim.map_or(is_open, |ours| claim.beats(ours));
         if !wins {
             self.drop_consultations(&theirs, merged);
             self.overrule(&theirs, rival, events);
             return Ok(());
         }
+        if has_queued_only_here {
+            self.count_ended_contact(id);
+        }
         let ours = self.contests.get(&id).cloned();
+        let recording = self.recordings().get(&id).filter(|row| !row.is_ended()).cloned();
         let mut account = self.account_of(&theirs, merged, ours.as_ref(), is_new);
         self.join_consultations(&mut account, merged);
         let is_aligned = self.align_offered(&mut account, merged);
@@ -388,6 +433,11 @@ impl Machine {
         }
         self.put_contest(account);
         self.take_rows_of_call(rows)?;
+        if let Some(recording) = recording
+            && !theirs.has_ended_recording()
+        {
+            self.keep_recording(recording);
+        }
         if let Some(contact) = contact {
             self.take_contact(standby, contact, rows, events)?;
         }
@@ -565,7 +615,11 @@ impl Machine {
         };
         agents.iter().for_each(|agent| self.free_if_unreached(agent.id, events));
         let colleague = engaged.colleague;
+        let end = self.end_without_place(&contact);
         let taken = self.queue.take_in(contact, engaged, events);
+        if let (TakenIn::Ended, Some(end)) = (taken, end) {
+            self.count_of(id, end);
+        }
         if taken != TakenIn::AsItWas
             && let Some(colleague) = colleague
         {

@@ -8,8 +8,9 @@ use tandem_routing::time::{ClusterTime, Millis};
 
 use super::{Link, MergeCommand, Pace, Stint};
 use crate::{
+    calls::leg::Owner,
     command::Reply,
-    ids::{Epoch, Ordinal},
+    ids::{Epoch, NodeId, Ordinal},
     limits::{CLOCKS_APART_MS_MAX, MERGE_STEP_MS_MAX},
     machine::Machine,
 };
@@ -49,6 +50,8 @@ pub struct Merge {
     /// The number of facts that the cluster has, and its time, by its latest reply.
     taken: u64,
     cluster_time: ClusterTime,
+    /// The cluster has given this node legs that another one could serve.
+    has_stranded_legs: bool,
 }
 
 #[derive(Debug, Default)]
@@ -77,6 +80,12 @@ struct Backlog {
 }
 
 impl Merge {
+    /// Looks at this node's replica of the cluster, before each order.
+    pub fn look(&mut self, cluster: &Machine, node: NodeId) {
+        self.has_stranded_legs = matches!(self.stage, Stage::Idle)
+            && self.epoch.is_some_and(|epoch| cluster.has_stranded_legs(Owner { node, epoch }));
+    }
+
     /// The next order. `epoch` is the node's in the cluster, while it has one.
     ///
     /// # Panics
@@ -96,7 +105,10 @@ impl Merge {
         let (stage, order) = match std::mem::take(&mut self.stage) {
             Stage::Idle => {
                 // The first step of an epoch tells the cluster that this site is alone, if it does not know that.
-                let is_due = epoch != self.epoch || self.taken < facts || pace.is_steady();
+                let is_due = epoch != self.epoch
+                    || self.taken < facts
+                    || self.has_stranded_legs
+                    || pace.is_steady();
                 if !is_due || epoch.is_none() || link != Link::Leased {
                     return MergeOrder::Rest(LOOK_EVERY);
                 }

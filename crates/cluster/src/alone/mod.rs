@@ -16,6 +16,7 @@ mod phones;
 mod sent;
 mod standby;
 mod stint;
+mod stranded;
 mod succession;
 
 use std::ops::Range;
@@ -114,6 +115,7 @@ impl Machine {
                     merged.contacts += facts.iter().filter(|fact| fact.is_contact()).count() as u64;
                     self.note_merged(site, merged);
                 }
+                self.hand_stranded_legs_on(proposer, events);
                 Ok(Reply::Merged { facts: merged.facts, now: self.now() })
             }
             MergeCommand::Live { stint, parts } => {

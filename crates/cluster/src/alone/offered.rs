@@ -1,7 +1,11 @@
 //! Gives each `offered` of a contested contact one end. A flow may have put the caller into a queue, or taken them out of it,
 //! between the cut and its notice, so the two accounts need not begin alike.
 
-use tandem_routing::{entity::QueueInterval, name::Name, versions::MERGED_FEATURES_SINCE};
+use tandem_routing::{
+    entity::{Contact, ContactState, QueueInterval},
+    name::Name,
+    versions::{MERGED_COURSE_SINCE, MERGED_FEATURES_SINCE},
+};
 
 use super::{Contest, Figure, Merged, Past, Sums};
 use crate::{ids::ContactId, machine::Machine};
@@ -12,6 +16,32 @@ impl Contest {
         self.withheld.iter().find_map(|(_, fact)| {
             if let Past::OfferedIn(queue) = fact { Some(queue) } else { None }
         })
+    }
+
+    /// True when the caller has been in a queue at this side.
+    fn has_queued(&self) -> bool {
+        let is_of_a_queue = |figure: &Figure| matches!(figure.sums, Sums::Queue(_));
+        self.withheld.iter().any(|(_, fact)| match fact {
+            Past::OfferedIn(queue) => queue.is_some(),
+            Past::Figures { figures, .. } => figures.iter().any(is_of_a_queue),
+            _ => fact.is_contact(),
+        })
+    }
+
+    /// Takes one `offered` of this queue out of the account. False if it has none.
+    fn take_offer_back(&mut self, queue: &Name) -> bool {
+        for (_, fact) in &mut self.withheld {
+            let Past::Figures { figures, .. } = fact else { continue };
+            for figure in figures.iter_mut().filter(|figure| figure.name == queue.as_str()) {
+                if let Sums::Queue(sums) = &mut figure.sums
+                    && sums.offered > 0
+                {
+                    sums.offered -= 1;
+                    return true;
+                }
+            }
+        }
+        false
     }
 }
 
@@ -30,6 +60,40 @@ impl Machine {
         notes
     }
 
+    /// True for a contact that has ended here, while the site had its caller only in a flow. Its record is in the history, and
+    /// the site's account brings none in its place.
+    pub(super) fn has_queued_only_here(&self, theirs: &Contest) -> bool {
+        self.header().machine_version >= MERGED_COURSE_SINCE
+            && !theirs.has_queued()
+            && !self.queue.contacts().contains(&theirs.contact)
+            && self.contests.get(&theirs.contact).is_some_and(Contest::has_queued)
+    }
+
+    /// Counts such a contact, before the site's account replaces the cluster's.
+    pub(super) fn count_ended_contact(&mut self, id: ContactId) {
+        self.withhold_figures();
+        let ours = self.contests.get(&id).expect("the contact is contested").clone();
+        self.count_account(&ours);
+        let (talks, withheld) = (vec![(0, Vec::new())], vec![(0, Past::OfferedIn(None))]);
+        self.put_contest(Contest { talks, withheld, ..ours });
+    }
+
+    /// What its queue counts for a site's contact, if the cluster has no place for it.
+    pub(super) fn end_without_place(&self, contact: &Contact) -> Option<Figure> {
+        if self.header().machine_version < MERGED_COURSE_SINCE || contact.is_placed() {
+            return None;
+        }
+        let sums = match contact.state {
+            ContactState::Connected { .. } => QueueInterval { handled: 1, ..<_>::default() },
+            _ => QueueInterval { ended_waiting: 1, ..<_>::default() },
+        };
+        Some(Figure::new(
+            contact.tenant,
+            &self.queue.queues().get(&contact.queue)?.name,
+            Sums::Queue(sums),
+        ))
+    }
+
     /// Lets the site's account begin where the cluster's does. False if one of them does not say how it began.
     pub(super) fn align_offered(&self, account: &mut Contest, merged: Merged) -> bool {
         let theirs = account.offered_in().cloned();
@@ -42,7 +106,15 @@ impl Machine {
         account.withheld.insert(0, (0, Past::OfferedIn(ours.clone())));
         let (queue, sums) = match (theirs, ours) {
             (Some(queue), None) => (queue, QueueInterval { offered: 1, ..<_>::default() }),
-            (None, Some(queue)) => (queue, QueueInterval { ended_waiting: 1, ..<_>::default() }),
+            (None, Some(queue)) => {
+                // Both sides may have put the caller into this queue, each by itself.
+                if self.header().machine_version >= MERGED_COURSE_SINCE
+                    && account.take_offer_back(&queue)
+                {
+                    return true;
+                }
+                (queue, QueueInterval { ended_waiting: 1, ..<_>::default() })
+            }
             (Some(_), Some(_)) | (None, None) => return true,
         };
         let figure = Figure::new(account.tenant, &queue, Sums::Queue(sums));

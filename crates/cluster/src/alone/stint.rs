@@ -178,6 +178,7 @@ impl Machine {
             contacts: 0,
         });
         copy.keep_own_calls(site, &mut events);
+        copy.suspect_secrets(start.node);
         copy.keep_own_phones(site, &mut events);
         copy.keep_own_share(start.utc);
         copy.follow_command(0, &mut events);
@@ -191,7 +192,16 @@ impl Machine {
     }
 
     fn has_caller_at(&self, site: SiteId, contact: ContactId) -> bool {
-        self.line_of(contact).is_some_and(|leg| self.site_of_audio(leg) == Some(site))
+        self.line_of(contact)
+            .is_some_and(|leg| self.site_of_audio(leg) == Some(site) && !self.is_given_away(leg))
+    }
+
+    /// True for a leg of another site's node, if the standby has stopped in order. The majority does not count the site as away
+    /// then, so it contests nothing, and would serve the same caller (I1).
+    fn is_given_away(&self, leg: &Leg) -> bool {
+        let stint = self.stint().expect("only a copy chooses its calls");
+        let standby = self.nodes.get(&stint.owner.node).expect("a standby is a member");
+        matches!(standby.state, NodeState::Stopped { .. }) && self.site_of(leg.owner) != stint.site
     }
 
     /// Drops the contacts whose callers' audio passes another site, and those without a caller on the line.
@@ -200,24 +210,19 @@ impl Machine {
         let mut foreign = self.live_ids();
         foreign.retain(|(contact, _)| !self.has_caller_at(site, *contact));
         for (contact, _) in foreign {
-            let is_here = |leg: &Leg| {
-                self.site_of_audio(leg).unwrap_or_else(|| self.site_of(leg.owner)) == site
-            };
-            let legs: Vec<_> = self
-                .legs_of(contact)
-                .map(|leg| {
-                    (leg.id, is_here(leg), if leg.stands() { self.agent_on(leg) } else { None })
-                })
-                .collect();
+            let legs: Vec<_> =
+                self.legs_of(contact).map(|leg| (leg.clone(), self.agent_on(leg))).collect();
             self.forget_call(contact, events);
-            for (leg, is_here, agent) in legs {
-                if !is_here {
-                    self.drop_leg(leg);
+            for (leg, agent) in legs {
+                let is_here =
+                    self.site_of_audio(&leg).unwrap_or_else(|| self.site_of(leg.owner)) == site;
+                // A party stands until the copy opens, so that it is contested: the majority may go on with it.
+                if !is_here || self.is_given_away(&leg) {
+                    self.drop_leg(leg.id);
+                } else if !leg.stands() {
+                    self.end_leg(leg.id, EndCause::PeerLost);
                 } else if let Some(agent) = agent {
-                    // It stands until the copy opens, so that it is contested: the majority may have moved the phone.
                     self.queue.pause_to_listen(agent, Listening::LostCall, SPARED, events);
-                } else {
-                    self.end_leg(leg, EndCause::PeerLost);
                 }
             }
         }

@@ -5,6 +5,7 @@
 //! history. This room changes it, and [`playing`] tells the leg's owner what follows from it.
 
 pub(crate) mod aside;
+mod behind;
 mod direct;
 mod flow;
 mod follow;

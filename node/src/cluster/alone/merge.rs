@@ -68,6 +68,7 @@ impl Serving {
     }
 
     fn next_order(&self, merge: &mut Merge, pace: &Mutex<Pace>) -> Result<MergeOrder, Exit> {
+        self.core.store.read(|replica, _| merge.look(&replica.0, self.core.member.node));
         // A write to the journal may hang with this lock, and the task that notices that is this one.
         let Some(copy) = self.core.alone.copy.try_read_for(COPY_FREE_WITHIN) else {
             return Ok(MergeOrder::Rest(Millis(MERGE_STEP_MS_MAX)));

@@ -110,6 +110,12 @@ pub(crate) async fn stop(core: &Core) {
     }
     // Other nodes get the legs with that entry, and may act for them before this one has applied it (S2).
     core.lease.give_up();
+    if core.alone.is_serving() {
+        // It will go on with its journal. The cluster must miss it, or both would ring the site's agents (I1).
+        return tracing::info!(
+            "this node stops before its merge, and serves alone after its next start"
+        );
+    }
     match core.propose(Command::StopNode, STOP_WITHIN).await {
         Ok(Ok(_)) => {
             // A standby that does not know of its own stop would serve alone after its next start.

@@ -49,6 +49,10 @@ impl World {
     pub fn stop_node(&mut self, node: u64) {
         const STOP_WITHIN_MS: u64 = 2_000;
         let Some(process) = self.node_mut(node).process.as_mut() else { return };
+        if process.lone.is_some() {
+            // It will go on with its journal, so the cluster must miss it.
+            return self.crash_node(node, false);
+        }
         process.is_stopping = true;
         let number = process.number;
         self.input(node, number, NodeInput::Plain(Input::Slept));

@@ -73,7 +73,7 @@ impl Machine {
         }
     }
 
-    fn has_declined(&self, id: ContactId) -> bool {
+    pub(crate) fn has_declined(&self, id: ContactId) -> bool {
         self.monitorings.get(&id).is_some_and(|row| row.consent == Consent::Declined)
     }
 

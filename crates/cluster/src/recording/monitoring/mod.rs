@@ -4,6 +4,7 @@
 //! with the caller's consent and the pause. Each supervisor has a row of their own.
 
 mod follow;
+mod merged;
 mod requests;
 mod supervisors;
 mod view;

@@ -8,6 +8,7 @@ use tandem_routing::{
     settings::Value,
     table::{RowChange, Was},
     time::Millis,
+    versions::MERGED_COURSE_SINCE,
 };
 
 use super::{Mode, Supervisor, SupervisorRequest};
@@ -220,6 +221,10 @@ impl Machine {
     /// Forgets the supervisors whose legs are over, and greets those who have just come.
     pub(crate) fn follow_supervisors(&mut self, id: ContactId, events: &mut Vec<Event>) {
         for supervisor in self.supervisors_of(id).cloned().collect::<Vec<_>>() {
+            if self.has_taken_over_elsewhere(&supervisor) {
+                self.forget_supervisor(&supervisor, events);
+                continue;
+            }
             // Their agent is removed, or they have made themselves ready and got a call.
             if !self
                 .queue
@@ -246,11 +251,24 @@ impl Machine {
                 Some(LegPhase::Active | LegPhase::Inviting) => {}
                 Some(LegPhase::Ending { .. }) | None => {
                     self.tell_of_supervisor(&supervisor, SupervisorRequest::Leave);
-                    self.supervisors.remove(&(id, supervisor.leg));
-                    self.queue.end_listening(supervisor.agent, Listening::Supervising, events);
+                    self.forget_supervisor(&supervisor, events);
                 }
             }
         }
+    }
+
+    fn forget_supervisor(&mut self, supervisor: &Supervisor, events: &mut Vec<Event>) {
+        self.supervisors.remove(&(supervisor.contact, supervisor.leg));
+        self.queue.end_listening(supervisor.agent, Listening::Supervising, events);
+    }
+
+    /// True when a merge has brought a supervisor's leg as an agent's, because they took the call over at a lone site.
+    fn has_taken_over_elsewhere(&self, supervisor: &Supervisor) -> bool {
+        self.header().machine_version >= MERGED_COURSE_SINCE
+            && self
+                .legs()
+                .get(&supervisor.leg)
+                .is_some_and(|leg| matches!(leg.role, LegRole::Agent { .. }))
     }
 
     fn tell_of_supervisor(&mut self, supervisor: &Supervisor, step: SupervisorRequest) {

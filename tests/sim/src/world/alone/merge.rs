@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use tandem_callcontrol::io::{Input, Side};
 use tandem_cluster::{
     alone::{Link, MergeCommand, MergeOrder, Past, fact_key},
-    ids::Ordinal,
+    ids::{NodeId, Ordinal},
     limits::MERGE_STEP_MS_MAX,
 };
 
@@ -52,6 +52,7 @@ impl World {
             Some(Awaited::Time { .. } | Awaited::Replica { .. }) | None => {}
         }
         lone.awaited = None;
+        lone.merge.look(&process.replica.machine, NodeId(node));
         match lone.merge.next(&lone.copy, process.epoch, link, &mut process.pace) {
             MergeOrder::Rest(time) => lone.awaited = Some(Awaited::Time { at_ms: now + time.0 }),
             MergeOrder::SendFacts { stint, first } => self.send_facts(node, stint, first)?,

@@ -1,5 +1,7 @@
 //! The rules of lone sites that the simulation seldom or never meets: two registrars, two nodes at a site, two cuts in a row.
 
+mod both_sides;
+
 use tandem_cluster::{
     alone::{Asked, MergeCommand, Past, Start, fact_key},
     calls::{
@@ -37,8 +39,8 @@ fn when_cut_off(sim: &mut Sim, site: &str, choice: &str) {
     set(sim, Kind::Site, site, "when_cut_off", choice);
 }
 
-fn set(sim: &mut Sim, kind: Kind, thing: &str, key: &str, choice: &str) {
-    let changes = vec![Change { key: key.into(), edit: Edit::Set(Value::from(choice)) }];
+fn set(sim: &mut Sim, kind: Kind, thing: &str, key: &str, choice: impl Into<Value>) {
+    let changes = vec![Change { key: key.into(), edit: Edit::Set(choice.into()) }];
     let spec = SettingsSpec { kind, name: name(thing), changes, if_missing: IfMissing::Create };
     sim.queue(QueueCommand::ChangeSettings { tenant: TENANT, spec: Box::new(spec) }).unwrap();
 }
@@ -124,7 +126,10 @@ impl Lone {
 
     fn hears_bye(&mut self, leg: LegId) {
         let epoch = self.copy.legs().get(&leg).unwrap().epoch;
-        let command = Command::LegEnded(LegFact { leg, epoch, fact: LegEnd::PeerHungUp });
+        self.decide(Command::LegEnded(LegFact { leg, epoch, fact: LegEnd::PeerHungUp }));
+    }
+
+    fn decide(&mut self, command: Command) {
         let asked = Asked { command, idempotency: None, age: Millis(0) };
         self.entry(|copy| copy.decide_alone(copy.now(), vec![asked]));
     }

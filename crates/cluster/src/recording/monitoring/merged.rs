@@ -1,0 +1,30 @@
+//! What a merge keeps of a recording from the account that it drops.
+
+use tandem_routing::versions::MERGED_COURSE_SINCE;
+
+use super::{Consent, RecordingState};
+use crate::{ids::ContactId, machine::Machine, recording::Recording};
+
+impl Machine {
+    /// Goes on with a recording that only the cluster has begun. Its audio is in the stores, and would belong to nothing.
+    pub(crate) fn keep_recording(&mut self, recording: Recording) {
+        let id = recording.about.contact;
+        if self.header().machine_version < MERGED_COURSE_SINCE || self.recordings.contains(&id) {
+            return;
+        }
+        self.recordings.insert(recording);
+        self.update_monitoring(id, |row| row.recording = RecordingState::Settled);
+    }
+
+    /// A caller who has declined the recording at either side has declined it.
+    pub(crate) fn keep_refusal(&mut self, id: ContactId) {
+        if self.header().machine_version < MERGED_COURSE_SINCE {
+            return;
+        }
+        self.update_monitoring(id, |row| {
+            row.consent = Consent::Declined;
+            row.recording = RecordingState::Settled;
+        });
+        self.end_recording(id);
+    }
+}
