@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tandem_cluster::{
+    alone::Past,
     calls::leg::{LegPhase, LegRole},
     history::EndedContact,
     machine::Machine,
@@ -29,6 +30,7 @@ pub struct Figures {
     /// both has left the cluster's queue without a record.
     queued_uncontested: BTreeSet<ContactId>,
     unqueued_alone: BTreeSet<ContactId>,
+    queued_alone: BTreeSet<ContactId>,
     /// Calls that were contested under a machine version whose merge may be off by one for a consultation, for such a
     /// wait, or for a second end.
     contested_of_old: BTreeSet<ContactId>,
@@ -43,6 +45,15 @@ impl Figures {
                 self.of_cluster.insert(row.offer);
             } else if self.of_cluster.contains(&row.offer) {
                 self.inherited.insert(row.offer);
+            }
+        }
+        // A copy may end one in its very first entry.
+        for (_, fact) in machine.contests().iter().flat_map(|row| &row.withheld) {
+            if let Past::Consultation(noted) = fact
+                && machine.is_alone()
+                && self.of_cluster.contains(&noted.offer)
+            {
+                self.inherited.insert(noted.offer);
             }
         }
         if machine.header().machine_version < MERGED_FEATURES_SINCE {
@@ -68,6 +79,9 @@ impl Figures {
                 self.queued_uncontested.insert(*contact);
             }
             match event {
+                Event::ContactEnqueued(contact) if machine.is_alone() => {
+                    _ = self.queued_alone.insert(*contact)
+                }
                 Event::ContactPlaced(contact) => _ = self.placed.insert(*contact),
                 Event::ContactTransferred { contact, .. } => {
                     *self.transfers.entry(*contact).or_default() += 1
@@ -75,6 +89,11 @@ impl Figures {
                 _ => {}
             }
         }
+    }
+
+    #[must_use]
+    pub fn was_placed(&self, contact: ContactId) -> bool {
+        self.placed.contains(&contact)
     }
 
     /// What is wrong with these sums.
@@ -101,14 +120,27 @@ impl Figures {
         offered_max += self.inherited.len() as u32 + unrecorded_max;
         let mut seen = BTreeSet::new();
         let ended_twice = ended.iter().map(|row| &row.contact.id).filter(|id| !seen.insert(**id));
-        let at_risk = self.consultations.values().chain(&self.unqueued_alone).chain(ended_twice);
+        let queued_twice = self.queued_alone.intersection(&self.queued_uncontested);
+        let at_risk = self
+            .consultations
+            .values()
+            .chain(&self.unqueued_alone)
+            .chain(queued_twice)
+            .chain(ended_twice);
         let missed_max = at_risk.filter(|call| self.contested_of_old.contains(call)).count() as u32;
+        // Such a merge also drops the figures of a wait that only the cluster has had, and leaves its record.
+        let dropped_max = self.unqueued_alone.intersection(&self.contested_of_old).count() as u32;
         let left = sums.abandoned + sums.ended_waiting + sums.turned_away + sums.overflowed_out;
         let left_min = left_waiting + sums.overflowed_in;
         let rules = [
             ("offered", sums.offered, sums.offered.clamp(offered_min, offered_max), missed_max),
-            ("abandoned", sums.abandoned, abandoned, 0),
-            ("having left a line", left, left.clamp(left_min, left_min + unrecorded_max), 0),
+            ("abandoned", sums.abandoned, abandoned, dropped_max),
+            (
+                "having left a line",
+                left,
+                left.clamp(left_min, left_min + unrecorded_max),
+                dropped_max,
+            ),
             ("over", sums.handled + left, sums.offered + sums.overflowed_in, missed_max),
             (
                 "answered",

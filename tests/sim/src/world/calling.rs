@@ -76,7 +76,10 @@ impl Judge {
                 .filter(|leg| !matches!(leg.phase, LegPhase::Ending { .. }));
             if !legs.any(|leg| matches!(leg.role, LegRole::Agent { .. }))
                 && machine.conversations().get(&contact.id).is_none()
-                && machine.legs_of(contact.id).any(|leg| leg.phase == LegPhase::Inviting)
+                && machine.legs_of(contact.id).any(|leg| {
+                    leg.phase == LegPhase::Inviting
+                        && !matches!(leg.role, LegRole::Supervisor { .. })
+                })
             {
                 wrong.push(format!("alone: {} rings for no agent", contact.id));
             }

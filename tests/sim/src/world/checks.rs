@@ -131,8 +131,7 @@ impl Checks {
 /// The leg whose dialog has this Call-ID and this tag of ours.
 fn leg_of<'a>(world: &'a World, node: u64, call_id: &str, our_tag: &str) -> Option<&'a Leg> {
     world
-        .lone(node)
-        .map_or(&world.log.machine, |lone| &lone.copy)
+        .side_of(node)
         .legs()
         .iter()
         .find(|leg| leg.dialog().is_some_and(|d| d.call_id == call_id && d.local_tag == our_tag))
@@ -197,7 +196,8 @@ fn judge_request(
         }
     }
     if !again && world.lone(node).is_some() {
-        wrong.extend(leg.and_then(|leg| super::alone::judge::sent_alone(world, leg, &method)));
+        wrong
+            .extend(leg.and_then(|leg| super::alone::judge::sent_alone(world, node, leg, &method)));
     }
     wrong.extend(calling::sent(msg));
     if !again && calling::is_of_an_emergency(world, msg) {

@@ -25,6 +25,8 @@ use tandem_routing::{
 use super::{
     Ev, NodeInput, World,
     log::{TENANT, name},
+    relays::Relay,
+    text::Sdp,
 };
 
 /// Where flows ask. Nothing is sent there: [`Program`] stands for it.
@@ -146,8 +148,7 @@ impl World {
         // What a dead line swallows, nobody can know of.
         let leg = leg.filter(|_| self.uas[ua].alive);
         let Some(leg) = leg.map(|leg| leg.id) else { return };
-        let listening =
-            |relay: &super::relays::Relay| relay.sessions.get(&leg)?.player.playing(self.now);
+        let listening = |relay: &Relay| relay.sessions.get(&leg)?.player.playing(self.now);
         let playings: Vec<_> = self.relays.iter().map(listening).collect();
         let reached = self.press_at_relay(&who, &key.to_string());
         let reached = reached.filter(|(_, it)| *it == leg).and_then(|(at, _)| {
@@ -195,10 +196,15 @@ impl World {
         self.program.asked.push((question, secrets));
     }
 
-    /// The visit of a caller who is on the line.
+    /// The visit of a caller who is on the line, at the side whose playings they hear.
     pub fn visit_of(&self, caller: &str) -> Option<&Visit> {
-        let contact = self.caller_leg(caller)?.contact;
-        self.sides().find_map(|side| side.visits().get(&contact))
+        let leg = self.caller_leg(caller)?.id;
+        let socket = self.see(caller).calls.last()?.peer_sdp.as_ref().map(Sdp::socket);
+        let mut sessions = self.relays.iter().filter_map(|relay| relay.sessions.get(&leg));
+        let heard = sessions.find(|session| Some(Relay::socket(session)) == socket);
+        let mut sides =
+            heard.map(|session| self.side_of(session.owner.0)).into_iter().chain(self.sides());
+        sides.find_map(|side| side.visits().get(&side.legs().get(&leg)?.contact))
     }
 
     /// The sounds of all playings that began for a leg, in order, with spaces between them. See [`sound_name`].

@@ -29,6 +29,7 @@ use tandem_flow::trail::Mark;
 use tandem_routing::{
     entity::{Channel, ContactState, NotReadyReason, WorkState},
     time::ClusterTime,
+    versions::MERGED_COURSE_SINCE,
 };
 
 use super::{
@@ -54,6 +55,10 @@ pub struct Judge {
     pauses: BTreeMap<Option<Ordinal>, BTreeSet<(ContactId, ClusterTime)>>,
     /// Those that a side has ended. The other side may not know that.
     resumed: BTreeSet<(ContactId, ClusterTime)>,
+    /// When each pause was first seen as confirmed, in ms.
+    confirmed_at: BTreeMap<(ContactId, Option<ClusterTime>), u64>,
+    /// The callers who have declined, each with the side that knows it. A merge may drop the trail that shows it.
+    declined: BTreeSet<(ContactId, Option<Ordinal>)>,
     /// What the run has reached, so that a test can tell that the judges had work.
     pub reached: BTreeSet<&'static str>,
 }
@@ -141,10 +146,21 @@ impl Judge {
             let talks = matches!(contact.state, ContactState::Connected { .. })
                 // Calls between agents are never recorded.
                 && machine.outgoing().get(&id).is_none_or(|row| row.about.kind != CallKind::Internal);
-            if has_declined(machine, id) {
+            let side = machine.stint().map(|stint| stint.id);
+            if has_declined(machine, id) && machine.header().machine_version >= MERGED_COURSE_SINCE
+            {
+                self.declined.insert((id, side));
+            }
+            let may_have_declined = self.declined.iter().any(|(call, _)| *call == id);
+            if has_declined(machine, id) || self.declined.contains(&(id, side)) {
                 self.reached.insert("declined");
                 wrong.extend(is_recorded.then(|| format!("declined: {id} is recorded")));
-            } else if self.records_all && talks && !is_apart(machine, id) && !is_recorded {
+            } else if self.records_all
+                && talks
+                && !is_apart(machine, id)
+                && !is_recorded
+                && !may_have_declined
+            {
                 wrong.push(format!("V1: {id} talks and is not recorded"));
             }
         }
@@ -215,6 +231,7 @@ impl<'a> Place<'a> {
 
 /// What holds at any time, whatever is cut off or behind.
 pub(super) fn at_any_time(world: &mut World) {
+    let mut confirmed_at = std::mem::take(&mut world.checks.oversight.confirmed_at);
     let (machine, widest) = (&world.log.machine, &world.checks.oversight.widest);
     let (mut wrong, mut reached) = (Vec::new(), Vec::new());
     for from in places(world) {
@@ -245,28 +262,49 @@ pub(super) fn at_any_time(world: &mut World) {
     for side in world.sides() {
         for row in side.monitorings().iter().filter(is_paused) {
             reached.push("pause");
-            wrong.extend(in_a_pause(world, side, row));
+            let at_ms = confirmed_at
+                .entry((row.contact, row.pause.map(|pause| pause.since)))
+                .or_insert(world.now);
+            wrong.extend(in_a_pause(world, side, row, *at_ms));
         }
     }
     reached.extend(machine.monitorings().iter().any(|row| row.collects).then_some("collect"));
     world.checks.violations.append(&mut wrong);
     world.checks.oversight.reached.extend(reached);
+    world.checks.oversight.confirmed_at = confirmed_at;
 }
 
 fn in_a_pause(
     world: &World,
     machine: &Machine,
-    CallMonitoring { contact, .. }: &CallMonitoring,
+    CallMonitoring { contact, pause, .. }: &CallMonitoring,
+    confirmed_at_ms: u64,
 ) -> Option<String> {
     let caller = callers_leg(machine, *contact)?.id;
+    // This side's time may have stood still.
+    let has_expired =
+        pause.is_some_and(|pause| world.now > confirmed_at_ms + pause.until.since(pause.since).0);
     places(world).filter(|place| place.leg() == caller).find_map(|own| {
+        let is_this_sides = std::ptr::eq(world.side_of(own.session.owner.0), machine);
+        if !is_this_sides && (has_expired || own.session.made_at > confirmed_at_ms) {
+            // Neither the other side of a cut nor its new session can know of this side's pause.
+            return None;
+        }
         let is_supervised = places(world).any(|to| {
             is_supervisors(machine, to.leg())
                 && !world.checks.oversight.agents.contains(&to.leg())
                 && own.reaches(to)
         });
-        let hears_others =
-            places(world).any(|from| from.reaches(own) && from.hears_its_phone(world));
+        // The other side of a cut may record an agent who is not in this side's conversation, until just after the merge.
+        let is_named = running(machine, *contact)
+            .is_some_and(|row| row.relays.iter().any(|(relay, _)| *relay == own.relay.record.id));
+        let is_party = |from: &Place<'_>| {
+            is_this_sides && is_named
+                || machine.legs().get(&from.leg()).is_some_and(|leg| leg.phase == LegPhase::Active)
+        };
+        let hears_others = places(world)
+            .filter(is_party)
+            .any(|from| from.reaches(own) && from.hears_its_phone(world));
         let is_stored = running(machine, *contact)
             .is_some_and(|row| row.length(machine.now()) < row.end_at(&own.relay.record.id));
         let what = match (own.hears_its_phone(world), own.captures() && is_stored) {

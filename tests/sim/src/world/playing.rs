@@ -21,6 +21,8 @@ pub struct Began {
     /// Tells the sessions of a leg apart: the relay, and when it made this one.
     pub session: (usize, u64),
     pub epoch: LegEpoch,
+    /// The node that has asked for it.
+    pub node: u64,
 }
 
 /// One session's way through its playings.

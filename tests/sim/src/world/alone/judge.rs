@@ -20,7 +20,7 @@ use tandem_routing::{
 use super::tables;
 use crate::{
     judge::figures::Figures,
-    world::{World, checks, conversations, text::Sdp, ua::State, visits},
+    world::{World, checks, conversations, relay_of, text::Sdp, ua::State, visits},
 };
 
 /// For how long a side may go on offering a caller whose audio has left it, in ms. It takes a relay two seconds to say so,
@@ -54,7 +54,8 @@ pub struct Judge {
     /// When the contacts that only a copy has had came.
     arrivals: BTreeMap<ContactId, ClusterTime>,
     history: BTreeMap<ContactId, EndedContact>,
-
+    /// The number of callers who have called again, and taken up the contact of their callback.
+    returned: usize,
     /// Contacts that the cluster ended before it knew that a site had gone alone with them, and that the merge brought back.
     revived: Vec<EndedContact>,
     /// The contacts of the cluster whose figures were withheld after the last entry.
@@ -90,10 +91,14 @@ impl Judge {
             if let Event::ContactEnqueued(id) | Event::ContactPlaced(id) = event
                 && *self.begun.entry(*id).or_insert(side) != side
                 && !self.in_flows.contains(id)
+                // An agent's own call keeps its id when it comes to a queue.
+                && !(matches!(event, Event::ContactEnqueued(_)) && self.figures.was_placed(*id))
             {
                 wrong.push(format!("I2: two sides have given out the id {id}"));
             }
         }
+        self.returned +=
+            events.iter().filter(|event| matches!(event, Event::CallerReturned(_))).count();
         self.figures.note(machine, events);
         let visits = machine.visits().iter().map(|visit| visit.contact);
         self.in_flows.extend(visits.filter(|id| !machine.queue().contacts().contains(id)));
@@ -190,6 +195,8 @@ pub(in crate::world) fn after_entry(world: &mut World, applied: &Applied) {
         }
         if judge.arrivals.remove(&contact.id).is_some_and(|arrival| arrival != contact.arrival)
             && !applied.events.contains(&Event::ContactEnqueued(contact.id))
+            // Two lone sites may each have put a caller from a flow into a queue.
+            && world.log.calls_of.is_none_or(|node| judge.begun.get(&contact.id) == Some(&Some(node)))
         {
             wrong.push(format!("R11: {} has lost its place in the merge", contact.id));
         }
@@ -219,10 +226,19 @@ fn offers_to_others(world: &World, machine: &Machine, events: &[Event]) -> Vec<S
 }
 
 /// I1: a lone site neither moves nor hangs up a caller who has long been talking to another site.
-pub(in crate::world) fn sent_alone(world: &World, leg: &Leg, method: &str) -> Option<String> {
+pub(in crate::world) fn sent_alone(
+    world: &World,
+    node: u64,
+    leg: &Leg,
+    method: &str,
+) -> Option<String> {
     let is_disturbing = leg.role == LegRole::Caller && matches!(method, "INVITE" | "BYE");
     let goes_to = is_disturbing.then(|| other_sides_socket(world, leg))??;
-    Some(format!("I1: the caller of {} talks to the other side at {goes_to}", leg.contact))
+    // The site may be moving them off its own relay, which the other side's row still names.
+    let is_at_own_relay =
+        world.relays[relay_of(node)].record.link.address == goes_to.ip().to_string();
+    (!is_at_own_relay)
+        .then(|| format!("I1: the caller of {} talks to the other side at {goes_to}", leg.contact))
 }
 
 /// True for a request of a node that has yet to apply the merge which has taken a contested leg from it. No lease orders
@@ -304,7 +320,7 @@ pub fn unmerged(world: &World) -> Vec<String> {
 /// I2 for the history, when all contacts are over.
 #[must_use]
 pub fn history(world: &World, answered_calls: usize) -> Vec<String> {
-    let Judge { begun, history, in_flows, .. } = &world.checks.alone;
+    let Judge { begun, history, in_flows, returned, .. } = &world.checks.alone;
     // The side that has had the caller may have kept them out of the queue that the other has put them into.
     let has_visit = |id| world.checks.visits.ended.iter().any(|row| row.visit.contact == id);
     let lacking = begun
@@ -314,7 +330,7 @@ pub fn history(world: &World, answered_calls: usize) -> Vec<String> {
     // A caller who leaves a flow has had no contact.
     let visits =
         world.checks.visits.ended.iter().filter(|row| !history.contains_key(&row.visit.contact));
-    if answered_calls > history.len() + visits.count() {
+    if answered_calls > history.len() + visits.count() + returned {
         wrong.push(format!(
             "I2: {answered_calls} callers were answered, and the history has {}",
             history.len()

@@ -73,6 +73,12 @@ impl World {
         copies.chain([&self.log.machine])
     }
 
+    /// The machine that decides for this node.
+    #[must_use]
+    pub fn side_of(&self, node: u64) -> &Machine {
+        self.lone(node).map_or(&self.log.machine, |lone| &lone.copy)
+    }
+
     fn lone_mut(&mut self, node: u64) -> Option<&mut Lone> {
         self.process_mut(node)?.lone.as_mut()
     }

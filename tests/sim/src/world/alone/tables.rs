@@ -6,6 +6,7 @@ use tandem_cluster::{
     alone::Step,
     ids::ContactId,
     machine::{Applied, Machine},
+    recording::monitoring::{Consent, RecordingState},
 };
 use tandem_routing::{
     entity::contact_bytes,
@@ -64,6 +65,9 @@ pub(super) fn merged(world: &World, node: u64, applied: &Applied) -> Vec<String>
                 }
                 // The audio may follow in the next step, and the judge of messages would notice its loss.
                 _ if table == TableTag::RecordedPart as u8 => true,
+                _ if table == TableTag::CallMonitoring as u8 => {
+                    is_monitoring_kept(copy, cluster, call)
+                }
                 _ => ours.get(&key) == Some(&value),
             };
             wrong.extend((!is_kept).then(|| {
@@ -72,6 +76,22 @@ pub(super) fn merged(world: &World, node: u64, applied: &Applied) -> Vec<String>
         }
     }
     wrong
+}
+
+/// The merge may add only that the cluster has begun the recording, or that the caller has declined it there.
+fn is_monitoring_kept(copy: &Machine, cluster: &Machine, call: ContactId) -> bool {
+    let Some((theirs, ours)) = copy.monitorings().get(&call).zip(cluster.monitorings().get(&call))
+    else {
+        return false;
+    };
+    let mut due = theirs.clone();
+    if ours.consent == Consent::Declined {
+        due.consent = Consent::Declined;
+    }
+    if ours.consent == Consent::Declined || cluster.recordings().contains(&call) {
+        due.recording = RecordingState::Settled;
+    }
+    ours == theirs || *ours == due
 }
 
 /// The rows whose keys name this call, or one of its legs.

@@ -49,6 +49,14 @@ impl Keys {
         self.presses.push(press);
     }
 
+    /// The caller has come to a side that is behind, and hears its step from the beginning. What they pressed before was
+    /// meant for the other side.
+    pub(super) fn begin_again(&mut self) {
+        for reached in self.presses.iter_mut().filter_map(|press| press.reached.as_mut()) {
+            reached.playing = None;
+        }
+    }
+
     /// Where a side goes on that has got this visit from another.
     pub(super) fn counted_in(&self, visit: &Visit) -> Counted {
         let is_last = |press: &Press| press.reached.is_some_and(|at| at.number == visit.heard.key);

@@ -141,7 +141,7 @@ impl Visits {
         let mut wrong = Vec::new();
         for leg in machine.legs().iter().filter(|leg| leg.role == LegRole::Caller) {
             let visit = machine.visits().get(&leg.contact).filter(|visit| visit.leg == leg.id);
-            let standing = visit.filter(|_| leg.phase == LegPhase::Active);
+            let standing = if leg.phase == LegPhase::Active { visit } else { None };
             let keys = self.keys.entry(leg.id).or_default();
             let new_line = |visit: &Visit| Line {
                 visit: visit.clone(),
@@ -169,7 +169,7 @@ impl Visits {
                     own.map(|report| &report.fact).find(is_taken)
                 }
             };
-            let session = session_of(world, leg).map(|(at, session)| (at, session.made_at));
+            let session = session_in_use(world, leg);
             let found = keys.judge(&mut line.counted, &line.visit, visit, taken, session);
             wrong.extend(found.map(|what| format!("keys: {}: {what}", leg.id)));
             wrong.extend(deadline(machine, visit).into_iter().chain(anew(visit)));
@@ -192,6 +192,13 @@ fn session_of<'a>(world: &'a World, leg: &Leg) -> Option<(usize, &'a Session)> {
     let name = leg.media()?.relay;
     let at = world.relays.iter().position(|relay| relay.record.id == name)?;
     Some((at, world.relays[at].sessions.get(&leg.id)?))
+}
+
+/// The same, unless the leg's owner plays in another one already. What it hears there may reach the log before that news.
+fn session_in_use(world: &World, leg: &Leg) -> Option<(usize, u64)> {
+    let (relay, session) = session_of(world, leg)?;
+    let last = world.playings_of(leg.id).into_iter().rfind(|began| began.epoch == leg.epoch);
+    last.is_none_or(|began| began.session.0 == relay).then_some((relay, session.made_at))
 }
 
 /// What holds after every entry of the log.
@@ -357,6 +364,7 @@ fn is_well(world: &World, id: LegId) -> bool {
             .keys()
             .all(|other| world.reaches(node, *other) && world.reaches(*other, node))
         && world.sides().all(|side| !side.is_alone() || !side.legs().contains(&id))
+        && world.nodes.keys().any(|node| world.is_awake(*node) && world.lone(*node).is_none())
         && world.isolated.is_empty()
         && world.log_slow == 0
         && world.is_awake(node)
@@ -378,13 +386,22 @@ fn is_well_alone(world: &World, node: u64, id: LegId) -> bool {
 
 /// Judges a playing that is about to be noted. Each side of a partition numbers its playings by itself, so the first one
 /// after a session has changed sides may have any number.
-pub(super) fn begins(world: &World, leg: LegId, began: &super::playing::Began) -> Option<String> {
-    let last = world.playings_of(leg).pop().filter(|it| it.session == began.session)?;
+pub(super) fn begins(
+    world: &mut World,
+    leg: LegId,
+    began: &super::playing::Began,
+) -> Option<String> {
+    let last =
+        world.playings_of(leg).into_iter().rfind(|earlier| earlier.session == began.session)?;
     let (was, is) = (last.play.serial, began.play.serial);
     let mut alone = world.checks.visits.epochs_alone.get(&leg).into_iter().flatten();
-    let has_crossed =
-        last.epoch != began.epoch && alone.any(|epoch| (last.epoch..=began.epoch).contains(epoch));
-    (is <= was && !has_crossed).then(|| format!("playing: {leg} hears {is} after {was}"))
+    let has_crossed = (last.node, last.epoch) != (began.node, began.epoch)
+        && alone.any(|epoch| (last.epoch..=began.epoch).contains(epoch));
+    if is > was {
+        return None;
+    }
+    world.checks.visits.keys.entry(leg).or_default().begin_again();
+    (!has_crossed).then(|| format!("playing: {leg} hears {is} after {was}"))
 }
 
 /// Every sample of a part is its number, so the audio shows which parts it has.
