@@ -443,6 +443,11 @@ impl Machine {
         }
         if rival != id && self.queue.contacts().contains(&rival) {
             self.end_contact(rival, EndReason::LegLost, events);
+        } else if rival != id && self.header().machine_version >= MERGED_COURSE_SINCE {
+            // A flow had them under that id. Its next step would take their leg away again.
+            self.close_conversation(rival, events);
+            self.end_legs(rival, EndCause::PeerLost);
+            self.follow_visit(rival, events);
         }
         for leg in
             stale.into_iter().filter_map(|leg| self.legs().get(&leg).cloned()).collect::<Vec<_>>()

@@ -233,7 +233,7 @@ impl Machine {
         }
     }
 
-    fn follow_visit(&mut self, id: ContactId, events: &mut Vec<Event>) {
+    pub(crate) fn follow_visit(&mut self, id: ContactId, events: &mut Vec<Event>) {
         let treated = || {
             let contact = self.queue.contacts().get(&id).filter(|row| row.is_waiting())?;
             self.treatment_of(id).and_then(|_| self.visit_for(contact))
