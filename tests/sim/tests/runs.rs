@@ -146,7 +146,15 @@ fn seeds_that_found_faults() {
     let (ghost_of_a_flow, keys_after_a_refusal, help_in_a_merge) = (792, 956, 1_755);
     let (consultation_in_a_merge, queued_by_both, offered_twice, tone_in_a_prompt) =
         (45, 113, 231, 448);
+    let (voicemail_of_two_sites, lower_sdp_version, stale_pause) = (17_309, 17_679, 21_346);
+    let (outside_party_alone, agent_stays_paused, flow_takes_leg_back) = (23_806, 35_900, 41_676);
     for seed in [
+        voicemail_of_two_sites,
+        lower_sdp_version,
+        stale_pause,
+        outside_party_alone,
+        agent_stays_paused,
+        flow_takes_leg_back,
         ghost_of_a_flow,
         keys_after_a_refusal,
         help_in_a_merge,

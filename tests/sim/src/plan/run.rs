@@ -239,6 +239,7 @@ fn build(seed: u64, features: &Features) -> World {
     if let Some(manners) = features.carrier {
         trunks::build(&mut world, manners);
     }
+    world.checks.set_up_by = world.log.index;
     world.run(200);
     world.net = features.network.net();
     world.begin_consensus(features.adversary);

@@ -69,6 +69,8 @@ pub struct Checks {
     /// The judges of sites that serve alone.
     pub alone: super::alone::judge::Judge,
     pub(super) emergencies: Vec<super::emergency::Dialled>,
+    /// The index of the last entry that has set the center up.
+    pub set_up_by: u64,
     /// Which features have met.
     pub meetings: super::pairs::Meetings,
     /// What broke, in the words of its check.

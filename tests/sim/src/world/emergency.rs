@@ -83,6 +83,8 @@ fn is_unhindered(world: &World, call: &Dialled) -> bool {
         && phone.calls.get(call.call).is_some_and(|call| call.status != Some(CANCELLED))
         && world.net.loss == 0
         && has_node(world, call)
+        // A power loss may have taken the settings that were made a moment before.
+        && world.nodes[&call.node].process.as_ref().is_some_and(|process| process.replica.applied >= world.checks.set_up_by)
         && relay.up
         && !relay.refuses
         && !relay.leaving
