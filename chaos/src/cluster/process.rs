@@ -14,6 +14,7 @@ use anyhow::{Context, Result, bail, ensure};
 use rustix::process::{
     Pid, Signal, WaitOptions, getpid, kill_process, set_child_subreaper, waitpid,
 };
+use tandem_lab::machine::warden;
 
 /// How long a process may take to end when it is asked to.
 const END_WITHIN: Duration = Duration::from_secs(20);
@@ -31,7 +32,8 @@ pub(super) fn adopt_orphans() -> Result<()> {
 }
 
 /// Adopted processes whose command line names this folder: a relay that a dying node had just
-/// started may not have written its pid file yet.
+/// started may not have written its pid file yet. The warden of a disk in that folder has yet to
+/// unmount it, and is not among them.
 pub(super) fn orphans_of(dir: &Path) -> Vec<Process> {
     let own = std::process::id().to_string();
     let dir = dir.as_os_str().as_encoded_bytes();
@@ -40,7 +42,9 @@ pub(super) fn orphans_of(dir: &Path) -> Vec<Process> {
     let is_ours = |pid: &i32| {
         parent(*pid).is_some_and(|parent| parent == own)
             && command_line(*pid).is_some_and(|line| {
-                !dir.is_empty() && line.windows(dir.len()).any(|window| window == dir)
+                let is_warden =
+                    line.split(|byte| *byte == 0).any(|word| word == warden::NAME.as_bytes());
+                !is_warden && !dir.is_empty() && line.windows(dir.len()).any(|window| window == dir)
             })
     };
     pids.filter(is_ours)
@@ -273,6 +277,19 @@ mod tests {
 
     fn sleeper(dir: &Path) -> Process {
         Process::start(Path::new("/bin/sleep"), &["1000".as_ref()], &dir.join("log")).unwrap()
+    }
+
+    // Goal: a cluster that ends spares the wardens of its disks, which would otherwise stay mounted.
+    #[test]
+    fn a_warden_is_no_orphan() {
+        let dir = tempfile::tempdir().unwrap();
+        let mark = dir.path().join("undone");
+        let warden = warden::Warden::start("touch \"$1\"", [&mark]).unwrap();
+        for orphan in orphans_of(dir.path()) {
+            orphan.kill().unwrap();
+        }
+        drop(warden);
+        assert!(mark.exists());
     }
 
     // Goal: neither a kill, nor an end by itself before the drop, nor an orphan leaves a zombie.

@@ -12,7 +12,10 @@ use std::process::{Child, ChildStdin, Command, Stdio};
 
 use super::tool::ToolError;
 
-/// Waits for the word; anything else is the owner's death. `$0` names it in a process list.
+/// Names a warden in a list of processes.
+pub const NAME: &str = "tandem-lab-warden";
+
+/// Waits for the word; anything else is the owner's death.
 const WAIT: &str = "trap '' HUP INT QUIT TERM
 if read -r word && [ \"$word\" = done ]; then exit 0; fi
 ";
@@ -34,7 +37,7 @@ impl Warden {
         let mut child = Command::new("sh")
             .arg("-c")
             .arg([WAIT, action].concat())
-            .arg("tandem-lab-warden")
+            .arg(NAME)
             .args(args)
             .stdin(Stdio::piped())
             .stdout(Stdio::null())

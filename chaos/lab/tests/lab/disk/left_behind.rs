@@ -80,6 +80,19 @@ fn keep_unsynced_disks_when_told_to() {
 struct Holder {
     child: Child,
     folder: tempfile::TempDir,
+    /// An earlier process with the same id may have left some.
+    earlier_devices: Vec<String>,
+}
+
+/// Each loop device, with the name of its file.
+fn loop_devices() -> Vec<String> {
+    let devices = std::fs::read_dir("/sys/block").unwrap().map(|entry| entry.unwrap().path());
+    devices
+        .filter_map(|device| {
+            let file = std::fs::read_to_string(device.join("loop/backing_file")).ok()?;
+            Some(format!("{} {file}", device.display()))
+        })
+        .collect()
 }
 
 impl Holder {
@@ -122,6 +135,7 @@ impl Holder {
         require_root();
         let folder = tempfile::tempdir().unwrap();
         std::fs::create_dir(folder.path().join("mount")).unwrap();
+        let earlier_devices = loop_devices();
         let child = program
             .args(["--exact", role, "--nocapture"])
             .env(HOLD, folder.path())
@@ -129,7 +143,7 @@ impl Holder {
             .stderr(Stdio::null())
             .spawn()
             .unwrap();
-        Self { child, folder }
+        Self { child, folder, earlier_devices }
     }
 
     fn client(&self) -> Client {
@@ -143,11 +157,9 @@ impl Holder {
         let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap();
         traces.extend(mounts.lines().filter(|m| m.contains(&folder)).map(str::to_owned));
         let named = format!("tandem-lab-{}-", self.child.id());
-        for entry in std::fs::read_dir("/sys/block").unwrap() {
-            let file = entry.unwrap().path().join("loop/backing_file");
-            let backing = std::fs::read_to_string(file).unwrap_or_default();
-            traces.extend(backing.contains(&named).then_some(backing));
-        }
+        let is_its =
+            |device: &String| device.contains(&named) && !self.earlier_devices.contains(device);
+        traces.extend(loop_devices().into_iter().filter(is_its));
         for entry in std::fs::read_dir("/proc").unwrap() {
             let line = std::fs::read(entry.unwrap().path().join("cmdline")).unwrap_or_default();
             let line = String::from_utf8_lossy(&line).replace('\0', " ");
