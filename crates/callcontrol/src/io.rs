@@ -409,6 +409,18 @@ pub struct MonitoringSpec {
     pub listeners: Vec<Peer>,
     /// The parties among the source's that must not hear this leg.
     pub one_way: Vec<LegId>,
+    /// The supervisors among the parties who hear this leg.
+    pub joined: Vec<LegId>,
+    pub pause: Option<tandem_rtp::pause::PauseDescription>,
+}
+
+impl MonitoringSpec {
+    /// Keeps the leg's audio from the recording and from all supervisors.
+    pub(crate) fn withhold_audio(&mut self) {
+        self.capture.iter_mut().for_each(|capture| capture.is_paused = true);
+        self.listeners.clear();
+        self.one_way.append(&mut self.joined);
+    }
 }
 
 /// What a relay must know about an encrypted leg.

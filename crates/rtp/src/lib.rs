@@ -38,6 +38,7 @@ pub mod link;
 mod mixer;
 pub mod network;
 pub mod packet;
+pub mod pause;
 pub mod play;
 mod player;
 pub mod polish;

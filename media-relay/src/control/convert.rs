@@ -20,7 +20,9 @@ use tandem_rtp::{
     ids::{LegEpoch, LegId, NodeId, PayloadType, RelayId, Revision, Ssrc},
     keys::{KeysDescription, SignalledKey},
     latch::{Origins, Remote},
+    limits::PEERS_MAX,
     network::Network,
+    pause::PauseDescription,
     recording::RecordedDescription,
     session::{
         Beep, Direction, LegStatistics, MediaFormat, OversightDescription, Owner, Peer, RtcpMode,
@@ -73,7 +75,17 @@ pub fn session(own: &RelayId, session: Session) -> Result<WantedSession, String>
     let also = also.collect::<Result<_, _>>()?;
     let listeners =
         session.listeners.into_iter().map(|named| peer("listeners", own, named, &mut peer_links));
+    let joined = session.pause.iter().flat_map(|pause| &pause.joined);
+    if joined.clone().count() > PEERS_MAX {
+        return Err(format!("pause.joined has more than {PEERS_MAX} legs; name only peers"));
+    }
     let oversight = OversightDescription {
+        joined: joined.map(|leg| leg_from(Some(*leg))).collect::<Result<_, _>>()?,
+        pause: session.pause.map(|pause| PauseDescription {
+            recording: RecordingId(pause.recording),
+            serial: pause.serial,
+            length_ms: pause.length_ms,
+        }),
         listeners: listeners.collect::<Result<_, _>>()?,
         capture: session.capture.map(capture).transpose()?,
         one_way,

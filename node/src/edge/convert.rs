@@ -80,6 +80,15 @@ pub(super) fn session(spec: &SessionSpec, now: ClusterTime) -> wire::Session {
                 keepers: capture.keepers.iter().map(|node| node.0).collect(),
             }
         }),
+        pause: oversight.and_then(|oversight| {
+            let pause = oversight.pause?;
+            Some(wire::Pause {
+                recording: pause.recording.0,
+                serial: pause.serial,
+                length_ms: pause.length_ms,
+                joined: oversight.joined.iter().copied().map(leg_ref).collect(),
+            })
+        }),
         also: match &spec.source {
             Source::Peers(peers) => peers.iter().skip(1).map(peer).collect(),
             _ => Vec::new(),

@@ -2,6 +2,7 @@
 
 use tandem_cluster::recording::monitoring::MonitoringView;
 use tandem_routing::{name::Name, time::ClusterTime};
+use tandem_rtp::{capture::RecordingId, pause::PauseDescription};
 
 use super::{AudioState, Leg, TimerKind, facts::Fact, media::peer_at};
 use crate::{
@@ -54,16 +55,21 @@ impl Leg {
 
     /// What a session at this relay is to do.
     pub(crate) fn monitoring_spec(&self, at: &Name) -> Option<Box<MonitoringSpec>> {
-        let MonitoringView { capture, listeners, one_way, joined, .. } = self.monitoring_view()?;
-        let (mut capture, mut listeners, mut one_way) =
-            (capture.clone(), listeners.as_slice(), one_way.clone());
+        let view = self.monitoring_view()?;
+        let mut spec = MonitoringSpec {
+            capture: view.capture.clone(),
+            listeners: view.listeners.iter().filter_map(|bridge| peer_at(bridge, at)).collect(),
+            one_way: view.one_way.clone(),
+            joined: view.joined.clone(),
+            pause: view.pauses.map(|pauses| PauseDescription {
+                recording: RecordingId(pauses.contact.ordinal.0),
+                serial: pauses.serial,
+                length_ms: pauses.length.map(|ms| u32::try_from(ms.0).unwrap_or(u32::MAX)),
+            }),
+        };
         if self.monitoring.is_unsure {
-            capture.iter_mut().for_each(|capture| capture.is_paused = true);
-            listeners = &[];
-            one_way.extend(joined);
+            spec.withhold_audio();
         }
-        let listeners = listeners.iter().filter_map(|bridge| peer_at(bridge, at)).collect();
-        let spec = MonitoringSpec { capture, listeners, one_way };
         (spec != MonitoringSpec::default()).then(|| Box::new(spec))
     }
 }

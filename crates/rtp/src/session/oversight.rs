@@ -4,12 +4,13 @@
 
 use super::{MediaSession, Output, Peer, Sink};
 use crate::{
-    capture::{Capture, CaptureDescription, CapturedPiece, Side, Stamped},
+    capture::{Capture, CaptureDescription, CaptureState, CapturedPiece, Side, Stamped},
     g711::Codec,
     ids::{LegId, PayloadType, Ssrc},
     limits::{CATCH_UP_FRAMES_MAX, FRAME_SAMPLES, FRAME_US, RTP_PACKET_MAX},
     mixer::Mixer,
     packet::{self, RtpPacket, outgoing_header},
+    pause::{PauseDescription, PauseKeeper},
     sounds::Frame,
     stream::PeerPacket,
     time::{MonotonicTime, RtpTime},
@@ -23,6 +24,18 @@ pub struct OversightDescription {
     pub listeners: Vec<Peer>,
     /// The peers that the phone hears, and that must not hear it.
     pub one_way: Vec<LegId>,
+    /// The supervisors among the peers who hear the phone.
+    pub joined: Vec<LegId>,
+    pub pause: Option<PauseDescription>,
+}
+
+impl OversightDescription {
+    fn paused(mut self) -> Self {
+        self.capture.iter_mut().for_each(|capture| capture.state = CaptureState::Paused);
+        self.listeners.clear();
+        self.one_way.append(&mut self.joined);
+        self
+    }
 }
 
 #[derive(Default)]
@@ -31,6 +44,9 @@ pub(super) struct Oversight {
     captured: Vec<CapturedPiece>,
     tap: Option<Tap>,
     one_way: Vec<LegId>,
+    pauses: PauseKeeper,
+    /// What the owner wants while a pause overrules it.
+    overruled: Option<OversightDescription>,
     /// Frames that the relay has played by itself.
     frames: u32,
 }
@@ -106,8 +122,11 @@ impl MediaSession {
         if self.oversight.is_none() && wanted == OversightDescription::default() {
             return;
         }
-        let Oversight { capture, captured, tap, one_way, .. } =
+        let Oversight { capture, captured, tap, one_way, pauses, overruled, .. } =
             &mut **self.oversight.get_or_insert_default();
+        pauses.follow(now, wanted.pause);
+        *overruled = pauses.overrules(now).then(|| wanted.clone());
+        let wanted = if overruled.is_some() { wanted.paused() } else { wanted };
         let recording = wanted.capture.as_ref().map(|wanted| wanted.recording);
         if let Some(mut ended) = capture.take_if(|capture| Some(capture.recording()) != recording) {
             ended.flush(now, captured);
@@ -130,6 +149,11 @@ impl MediaSession {
     }
 
     pub(super) fn tick_oversight(&mut self, now: MonotonicTime, sink: &mut impl Sink) {
+        if let Some(Oversight { pauses, overruled, .. }) = self.oversight.as_deref_mut()
+            && let Some(wanted) = overruled.take_if(|_| !pauses.overrules(now))
+        {
+            self.follow_oversight(now, wanted);
+        }
         let Some(Oversight { capture, captured, tap, .. }) = self.oversight.as_deref_mut() else {
             return;
         };

@@ -5,6 +5,7 @@ use tandem_rtp::{
     g711::Codec,
     ids::{NodeId, Revision},
     packet::RtpPacket,
+    pause::PauseDescription,
     session::{
         Channel, MediaSession, OversightDescription, Peer, Sender, SessionDescription, Verdict,
     },
@@ -160,6 +161,38 @@ fn a_pause_keeps_everything_out() {
     }
 }
 
+// Goal: an owner who has missed a pause gets nothing recorded or supervised until its time is over. One who has ended it does.
+#[test]
+fn a_pause_outlasts_an_owner_who_has_missed_it() {
+    let pause = |recording, serial, length_ms| {
+        Some(PauseDescription { recording: RecordingId(recording), serial, length_ms })
+    };
+    for (owner, next, frames) in [
+        ("has missed it", pause(7, 4, None), 50),
+        ("is further behind", pause(7, 2, None), 50),
+        ("has ended it", pause(7, 5, None), 100),
+        ("has another call", pause(8, 0, None), 100),
+        ("is of an older release", None, 100),
+    ] {
+        let mut paused = recorded(CaptureState::Paused, 1);
+        paused.oversight.pause = pause(7, 4, Some(1_000));
+        let mut call = Call::new(paused);
+        let mut running = recorded(CaptureState::Running, 2);
+        running.oversight.pause = next;
+        running.oversight.joined = vec![leg(AGENT)];
+        running.oversight.listeners = vec![Peer { leg: leg(SUPERVISOR), relay: None }];
+        call.session.describe(ms(0), running).unwrap();
+        for number in 0..100 {
+            assert_eq!(call.arrives(number * 20 + 20, 0, number, &[0x55; 160]), Verdict::Accepted);
+            assert_eq!(call.out.to_peer.is_empty(), number < 100 - frames, "who {owner}");
+            call.tick(number * 20 + 20);
+        }
+        let [said, _] = call.end(2_000);
+        let samples = said.iter().filter(|byte| **byte == 0x55).count();
+        assert_eq!(samples as u64, frames * 160, "who {owner}");
+    }
+}
+
 // Goal: a key's tones are in no recording, wherever they fall between its pieces, and the sound around them stays.
 #[test]
 fn key_tones_are_left_out() {
@@ -191,9 +224,9 @@ fn key_tones_are_left_out() {
 #[test]
 fn one_way_is_one_way() {
     let oversight = OversightDescription {
-        capture: None,
         listeners: vec![Peer { leg: leg(SUPERVISOR), relay: None }],
         one_way: vec![leg(AGENT)],
+        ..OversightDescription::default()
     };
     let mut call = Call::new(SessionDescription { oversight, ..description(CALLER, peer(AGENT)) });
     let [said, heard] = [1_000, 3_000].map(|level| Codec::Pcmu.encode(level));

@@ -107,19 +107,8 @@ impl Machine {
         contact: ContactId,
         change: impl FnOnce(&mut CallMonitoring),
     ) {
-        let fresh = || {
-            let tenant = self.queue.contacts().get(&contact)?.tenant;
-            Some(CallMonitoring {
-                contact,
-                tenant,
-                consent: Consent::Untold,
-                recording: RecordingState::Unwanted,
-                pause: None,
-                collects: false,
-                help: None,
-                beep_serial: 0,
-            })
-        };
+        let fresh =
+            || Some(CallMonitoring::new(contact, self.queue.contacts().get(&contact)?.tenant));
         let Some(mut row) = self.monitorings.get(&contact).cloned().or_else(fresh) else { return };
         let was_paused = row.is_paused();
         self.index.remove_monitoring(&row);

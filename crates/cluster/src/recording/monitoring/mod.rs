@@ -14,13 +14,16 @@ use tandem_routing::{entity::contact_bytes, table::Table, time::ClusterTime};
 
 pub use self::{
     supervisors::SUPERVISE_CODE,
-    view::{Capture, MonitoringView},
+    view::{Capture, MonitoringView, Pauses},
 };
 use crate::{
     ids::{AgentId, ContactId, LegId, TenantId},
     machine::Machine,
     rows::rows,
 };
+
+/// The end of a pause raises a call's beep serial to the next multiple of this, which tells it from other beeps.
+const BEEPS_PER_PAUSE: u32 = 1 << 16;
 
 /// A call that is recorded or supervised, or may become so.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -128,9 +131,27 @@ rows! {
 }
 
 impl CallMonitoring {
+    const fn new(contact: ContactId, tenant: TenantId) -> Self {
+        Self {
+            contact,
+            tenant,
+            consent: Consent::Untold,
+            recording: RecordingState::Unwanted,
+            pause: None,
+            collects: false,
+            help: None,
+            beep_serial: 0,
+        }
+    }
+
     /// Has the agent hear a beep.
     pub(crate) fn beep(&mut self) {
         self.beep_serial = self.beep_serial.wrapping_add(1);
+    }
+
+    /// The serial of the beep with which the last pause has ended.
+    const fn resumed_serial(&self) -> u32 {
+        self.beep_serial - self.beep_serial % BEEPS_PER_PAUSE
     }
 
     #[must_use]

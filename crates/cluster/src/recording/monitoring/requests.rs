@@ -1,8 +1,8 @@
 //! What an agent asks about their call's recording, and their call for help.
 
-use tandem_routing::{name::Name, time::ClusterTime};
+use tandem_routing::{name::Name, time::ClusterTime, versions::MERGED_COURSE_SINCE};
 
-use super::Pause;
+use super::{BEEPS_PER_PAUSE, Pause};
 use crate::{
     calls::leg::Owner,
     command::{LegFact, Outcome, Rejection, Reply},
@@ -33,9 +33,14 @@ impl Machine {
 
     pub(crate) fn end_pause(&mut self, id: ContactId) {
         if self.monitorings.get(&id).is_some_and(|row| row.pause.is_some()) {
+            let is_counted = self.header().machine_version >= MERGED_COURSE_SINCE;
             self.update_monitoring(id, |row| {
                 row.pause = None;
-                row.beep();
+                if is_counted {
+                    row.beep_serial = row.resumed_serial().wrapping_add(BEEPS_PER_PAUSE);
+                } else {
+                    row.beep();
+                }
             });
         }
     }

@@ -9,7 +9,10 @@
 //! In a pause the caller's relay sends no mix, and a supervisor who has joined is cut off from both: the agent's relay
 //! may not have heard of the pause.
 
-use tandem_routing::time::ClusterTime;
+use tandem_routing::{
+    time::{ClusterTime, Millis},
+    versions::MERGED_COURSE_SINCE,
+};
 
 use super::{CallMonitoring, Mode, Supervisor};
 use crate::{
@@ -38,6 +41,17 @@ pub struct MonitoringView {
     pub unconfirmed_pause: Option<ClusterTime>,
     /// The agent hears a beep when this changes.
     pub beep_serial: u32,
+    pub pauses: Option<Pauses>,
+}
+
+/// Lets the caller's relay tell an owner who has ended a pause from one who has never heard of it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Pauses {
+    pub contact: ContactId,
+    /// Rises when a pause ends.
+    pub serial: u32,
+    /// The whole length of the pause that is under way, if nobody ends it.
+    pub length: Option<Millis>,
 }
 
 /// A recording as the caller's relay makes it.
@@ -59,6 +73,7 @@ impl Machine {
         let is_agents = self.agents_leg(leg.contact).is_some_and(|agents| agents.id == leg.id);
         if is_callers {
             view.capture = self.capture_of(row);
+            view.pauses = Some(self.pauses_of(row));
             view.unconfirmed_pause =
                 row.pause.filter(|pause| !pause.is_confirmed).map(|pause| pause.since);
         }
@@ -86,6 +101,18 @@ impl Machine {
             }
         }
         Some(Box::new(view))
+    }
+
+    fn pauses_of(&self, row: &CallMonitoring) -> Pauses {
+        let serial = if self.header().machine_version >= MERGED_COURSE_SINCE {
+            row.resumed_serial()
+        } else {
+            // Any beep may have ended a pause, except the one that has confirmed this one.
+            let is_confirmed = row.pause.is_some_and(|pause| pause.is_confirmed);
+            row.beep_serial.saturating_sub(is_confirmed.into())
+        };
+        let length = row.pause.map(|pause| pause.until.since(pause.since));
+        Pauses { contact: row.contact, serial, length }
     }
 
     fn capture_of(&self, row: &CallMonitoring) -> Option<Capture> {
