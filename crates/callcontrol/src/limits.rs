@@ -288,6 +288,10 @@ pub const VISIT_NEWS_MAX: usize = 512;
 pub const DIGITS_APART_MAX: Duration = Duration::from_secs(2);
 /// Bytes of a recording in one command.
 pub const RECORDED_PER_REPORT_MAX: usize = tandem_cluster::limits::COMMAND_BYTES_MAX / 2;
+/// The last parts of a voicemail that the relay keeps although the log has them, at a site that may serve alone.
+///
+/// The other side of a cut may lack them when it takes the caller over.
+pub const PARTS_FOR_THE_OTHER_SIDE: u64 = 20;
 /// Runs of `tandem trunk test` at one node at a time. At the limit: the test fails at that node.
 pub const TRIALS_MAX: usize = 4;
 /// How long the call of `tandem trunk test` may take to ring.

@@ -218,6 +218,7 @@ impl Core {
         self.sync_media(leg);
         self.next_exchange(now, leg);
         self.take_early_events(now, leg);
+        self.contested_is_silent(leg);
         true
     }
 

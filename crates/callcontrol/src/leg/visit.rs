@@ -17,7 +17,7 @@ use tandem_cluster::visits::{
     playing::{Listens, Question, VisitView},
 };
 use tandem_flow::{
-    play::Audio,
+    play::{Audio, Piece},
     walk::{Answer, HIDDEN},
 };
 
@@ -25,7 +25,7 @@ use super::{Leg, Stage, TimerKind, facts::Fact};
 use crate::{
     core::{Core, TicketUse},
     io::{Note, Now, Output, RecordedSpec, Secrets, Source, Ticket},
-    limits::{DIGITS_APART_MAX, RECORDED_PER_REPORT_MAX, VISIT_NEWS_MAX},
+    limits::{DIGITS_APART_MAX, PARTS_FOR_THE_OTHER_SIDE, RECORDED_PER_REPORT_MAX, VISIT_NEWS_MAX},
 };
 
 /// What a digit is that follows the last one soon, even if their step has ended.
@@ -178,8 +178,19 @@ impl Leg {
 
     /// What the relay must know about the recording.
     pub(crate) fn recorded_spec(&self) -> RecordedSpec {
-        let done = self.visit_view().map_or(0, |view| view.heard.recorded);
-        RecordedSpec { done, numbered: done.max(self.visit.recorded_seen) }
+        let logged = self.visit_view().map_or(0, |view| view.heard.recorded);
+        let spare = if self.may_record_on_elsewhere() { PARTS_FOR_THE_OTHER_SIDE } else { 0 };
+        RecordedSpec {
+            done: logged.saturating_sub(spare),
+            numbered: logged.max(self.visit.recorded_seen),
+        }
+    }
+
+    /// True while the other side of a cut may take over a caller who speaks a message.
+    fn may_record_on_elsewhere(&self) -> bool {
+        let mut pieces = self.visit_view().into_iter().flat_map(|view| &view.play.pieces);
+        self.view.as_ref().is_some_and(|view| view.may_be_kept_alone || view.contested.is_some())
+            && pieces.any(|piece| matches!(piece, Piece::Record { .. }))
     }
 
     /// The playing that the relay has, while the caller must hear its end before their agent.
@@ -313,6 +324,8 @@ impl Core {
     pub(crate) fn follow_visit(&mut self, leg: &mut Leg) {
         let Some(view) = leg.view.as_ref().and_then(|view| view.visit.as_deref()) else {
             leg.visit.waiting.clear();
+            // The phone of an internal call can have another visit later, which counts its reports anew.
+            leg.visit.told.reports = 0;
             return leg.visit.secrets.clear();
         };
         let side = &mut leg.visit;
