@@ -11,7 +11,7 @@ use tandem_routing::{
     versions::{MERGED_COURSE_SINCE, MERGED_FEATURES_SINCE, OTHER_SITES_SINCE},
 };
 
-use super::{Absence, Figure, FormerStandby, Past, Sums};
+use super::{Absence, Figure, FormerStandby, Past, Sums, lane};
 use crate::{
     calls::leg::{Control, EndingFrom, Leg, LegPhase, LegRole},
     command::LegEnd,
@@ -24,8 +24,8 @@ use crate::{
 
 /// How far the numbers of a leg move ahead, beyond those of a takeover.
 #[derive(Debug, Clone, Copy)]
-struct Leap {
-    epochs: u64,
+pub(super) struct Leap {
+    pub(super) epochs: u64,
     /// CSeq numbers and SDP versions.
     numbers: u32,
 }
@@ -35,12 +35,12 @@ impl Leap {
     /// Leaves room for a lone site that only asks.
     const MAJORITY: Self = Self { epochs: 32, numbers: CSEQ_LEFT_TO_A_SITE };
     /// Passes the epoch with which a new copy would take the leg over.
-    const PAUSE: Self = Self { epochs: 1, numbers: 0 };
+    const SECRET: Self = Self { epochs: 1, numbers: 0 };
     /// Passes all that the majority uses for the leg.
-    const CLAIM: Self = Self { epochs: 256, numbers: 1 << 16 };
+    pub(super) const CLAIM: Self = Self { epochs: 256, numbers: 1 << 16 };
 
     /// Skips the numbers that the site's re-INVITEs have used, including one that may be in flight.
-    const fn past(claims: u32) -> Self {
+    pub(super) const fn past(claims: u32) -> Self {
         Self {
             epochs: Self::CLAIM.epochs * (claims as u64 + 1) + Self::MAJORITY.epochs,
             numbers: Self::CLAIM
@@ -330,17 +330,6 @@ impl Machine {
             || self.line_of(id).is_some_and(|leg| !matches!(leg.phase, LegPhase::Ending { .. }))
     }
 
-    /// The site's account does not count. It may have claimed legs, so their peers are asked with higher numbers.
-    pub(super) fn overrule(&mut self, theirs: &Contest, rival: ContactId, events: &mut Vec<Event>) {
-        if self.contests.update(&rival, |row| row.claims = row.claims.max(theirs.claims)).is_none()
-        {
-            theirs
-                .legs
-                .iter()
-                .for_each(|leg| self.ask_again(*leg, Leap::past(theirs.claims), events));
-        }
-    }
-
     /// True while the absence lasts to which a contest of the majority belongs.
     pub(super) fn is_running(&self, row: &Contest) -> bool {
         self.absence_of(row.site).is_some_and(|absence| absence.id == row.absence)
@@ -402,7 +391,7 @@ impl Machine {
     }
 
     /// Gives a leg higher numbers, and has its peer asked with them.
-    fn ask_again(&mut self, id: LegId, by: Leap, events: &mut Vec<Event>) {
+    pub(super) fn ask_again(&mut self, id: LegId, by: Leap, events: &mut Vec<Event>) {
         let has_dialog = |leg: &&Leg| {
             leg.stands() || matches!(leg.phase, LegPhase::Ending { from: EndingFrom::Active, .. })
         };
@@ -411,16 +400,13 @@ impl Machine {
         self.hand_over(&leg, leg.owner, events);
     }
 
-    /// A standby may go alone before it hears of a pause that the running command has begun, and would record on (V2). So if
+    /// A standby may go alone before it hears of a `collect` that the running command has begun, and would pass the digits on. So if
     /// another node has the caller at that site's relay, the leg gets an epoch by which the relay refuses such a copy.
-    pub(crate) fn fence_new_pause(&mut self, contact: ContactId, events: &mut Vec<Event>) {
-        let is_paused = |row: Option<&CallMonitoring>| row.is_some_and(CallMonitoring::is_paused);
+    pub(crate) fn fence_new_secret(&mut self, contact: ContactId, events: &mut Vec<Event>) {
+        let collects = |row: Option<&CallMonitoring>| row.is_some_and(|row| row.collects);
         if self.header().machine_version < MERGED_COURSE_SINCE
-            || !is_paused(self.monitorings().get(&contact))
-            || !self
-                .monitorings()
-                .changed()
-                .any(|(id, before)| *id == contact && !is_paused(before))
+            || !collects(self.monitorings().get(&contact))
+            || !self.monitorings().changed().any(|(id, before)| *id == contact && !collects(before))
         {
             return;
         }
@@ -431,7 +417,7 @@ impl Machine {
             .changed()
             .any(|(id, before)| *id == leg.id && before.is_none_or(|row| row.epoch != leg.epoch));
         if standby.is_some_and(|node| node != leg.owner.node) && !has_leapt {
-            self.ask_again(leg.id, Leap::PAUSE, events);
+            self.ask_again(leg.id, Leap::SECRET, events);
         }
     }
 
@@ -604,15 +590,20 @@ impl Machine {
     fn other_claimant(&self, row: &Contest) -> Option<(SiteId, Ordinal)> {
         let first = row.earlier.unwrap_or(row.contact).ordinal;
         let arrival = self.queue.contacts().get(&row.contact).map(|contact| contact.arrival);
-        let may_know = |absence: &Absence| {
+        let may_know = |site, absence: &Absence| {
+            // A merge that has broken off has brought it from there.
+            let is_its_own = lane(site).contains(&first.0)
+                && self.header().machine_version >= MERGED_COURSE_SINCE;
             absence.is_standby_out
-                && (first < absence.id || arrival.is_some_and(|at| at <= absence.since))
+                && (is_its_own
+                    || first < absence.id
+                    || arrival.is_some_and(|at| at <= absence.since))
         };
         let others = self.standbys.iter().filter(|other| other.site != row.site);
         others
             .filter_map(|other| Some((other.site, other.absence?)))
             .chain(self.former_standbys.iter().map(|former| (former.site, former.absence)))
-            .find(|(_, absence)| row.is_unheard() && may_know(absence))
+            .find(|(site, absence)| row.is_unheard() && may_know(*site, absence))
             .map(|(site, absence)| (site, absence.id))
     }
 }

@@ -201,9 +201,9 @@ impl Machine {
                 rows.all()?.into_iter().for_each(|row| self.take_phone(row, edge, events));
             }
             Part::Call(rows) => {
-                let declined = self.declined_call(rows)?;
+                let declined = self.declined_calls(rows)?;
                 self.take_call(standby, merged, rows, events)?;
-                if let Some(id) = declined {
+                for id in declined {
                     self.keep_refusal(id);
                 }
             }
@@ -215,12 +215,19 @@ impl Machine {
         Ok(())
     }
 
-    /// The call of these rows, if its caller has declined the recording at either side.
-    fn declined_call(&self, rows: &Rows) -> Result<Option<ContactId>, Rejection> {
-        let has_declined_there =
-            rows.one::<CallMonitoring>()?.is_some_and(|row| row.consent == Consent::Declined);
-        let call = rows.one::<Contest>()?.map(|row| row.contact);
-        Ok(call.filter(|id| has_declined_there || self.has_declined(*id)))
+    /// The ids under which either side has the caller of these rows, if they have declined the recording at either.
+    fn declined_calls(&self, rows: &Rows) -> Result<Vec<ContactId>, Rejection> {
+        if self.header().machine_version < MERGED_COURSE_SINCE {
+            return Ok(Vec::new());
+        }
+        let callers = rows.all::<Leg>()?.into_iter().filter(|leg| leg.role == LegRole::Caller);
+        let ours = callers.filter_map(|leg| self.legs().get(&leg.id)).map(|leg| leg.contact);
+        let mut calls: Vec<_> = ours.chain(rows.one::<Contest>()?.map(|row| row.contact)).collect();
+        calls.dedup();
+        let has_declined =
+            rows.one::<CallMonitoring>()?.is_some_and(|row| row.consent == Consent::Declined)
+                || calls.iter().any(|id| self.has_declined(*id));
+        Ok(if has_declined { calls } else { Vec::new() })
     }
 
     fn take_phone(&mut self, mut row: Binding, edge: Option<Owner>, events: &mut Vec<Event>) {
@@ -363,7 +370,9 @@ impl Machine {
         if self.contests.get(&id).is_some_and(|row| !self.is_running(row)) {
             self.settle_contest(id, events);
         }
-        if let Some(origin) = rows.one()? {
+        let origin = rows.one()?;
+        let has_inherited = origin.is_some();
+        if let Some(origin) = origin {
             self.drop_counted_inheritance(&mut theirs, origin);
         }
         // The caller may have gone on under another id here.
@@ -381,11 +390,16 @@ impl Machine {
             && theirs.withheld.iter().all(|(of, _)| *of < merged.tries);
         let has_queued_only_here = contact.is_none() && self.has_queued_only_here(&theirs);
         let knows_less =
-            has_queued_only_here && !claim.is_live && claim.evidence != Evidence::Heard;
+            has_queued_only_here && !claim.is_live && claim.evidence != Evidence::Heard
+                || !claim.is_live && self.has_left_work_only_here(&theirs)
+                || caller.is_some_and(|leg| self.is_outdated(&theirs, leg));
         let wins = !is_spent && !knows_less && our_claim.map_or(is_open, |ours| claim.beats(ours));
         if !wins {
             self.drop_consultations(&theirs, merged);
             self.overrule(&theirs, rival, events);
+            if has_inherited {
+                self.count_inherited_claim(rival);
+            }
             return Ok(());
         }
         if has_queued_only_here {
@@ -454,6 +468,7 @@ impl Machine {
         {
             self.hand_over(&leg, standby, events);
         }
+        self.overrule_other_contacts(&theirs, events);
         Ok(())
     }
 

@@ -4,12 +4,14 @@
 //! that node's copy of the machine, and `pace` says when it begins and merges. `contest` has the calls that both sides
 //! know. The `merge` brings what is `past`, and then what is `live`. `succession` replaces a standby that is down.
 
+mod claims;
 mod consultations;
 mod contest;
 mod inherited;
 mod live;
 mod merge;
 mod offered;
+mod outside;
 mod pace;
 mod past;
 mod phones;
@@ -108,6 +110,9 @@ impl Machine {
         match command {
             MergeCommand::Past { stint, first, facts } => {
                 let mut merged = self.merged(site, *stint)?;
+                // A step that was held up may come after its merge, when the node acts for its legs again.
+                let was_apart =
+                    self.nodes.get(&proposer.node).is_some_and(|node| self.is_apart(node));
                 self.take_turn_to_merge(site, proposer.node)?;
                 if merged.facts == *first {
                     facts.iter().try_for_each(|fact| self.take_past(site, fact))?;
@@ -115,7 +120,9 @@ impl Machine {
                     merged.contacts += facts.iter().filter(|fact| fact.is_contact()).count() as u64;
                     self.note_merged(site, merged);
                 }
-                self.hand_stranded_legs_on(proposer, events);
+                if was_apart {
+                    self.hand_stranded_legs_on(proposer, events);
+                }
                 Ok(Reply::Merged { facts: merged.facts, now: self.now() })
             }
             MergeCommand::Live { stint, parts } => {

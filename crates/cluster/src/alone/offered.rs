@@ -78,6 +78,14 @@ impl Machine {
         self.put_contest(Contest { talks, withheld, ..ours });
     }
 
+    /// True for a voicemail or a callback that waits here, while the site had its caller only in a flow.
+    pub(super) fn has_left_work_only_here(&self, theirs: &Contest) -> bool {
+        self.header().machine_version >= MERGED_COURSE_SINCE
+            && !theirs.has_queued()
+            && self.queue.contacts().get(&theirs.contact).is_some_and(|row| !row.is_placed())
+            && self.line_of(theirs.contact).is_none()
+    }
+
     /// What its queue counts for a site's contact, if the cluster has no place for it.
     pub(super) fn end_without_place(&self, contact: &Contact) -> Option<Figure> {
         if self.header().machine_version < MERGED_COURSE_SINCE || contact.is_placed() {

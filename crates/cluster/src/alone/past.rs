@@ -63,6 +63,8 @@ pub enum Past {
     Consultation(Consultation),
     /// The queue, if any, that had counted a contested contact as offered when its account began.
     OfferedIn(Option<Name>),
+    /// The majority has ended an outside call that may go on at the site.
+    OutsideCall,
 }
 
 /// The sums of one queue, site, agent or number. It goes by its name, as the history does.
@@ -306,7 +308,7 @@ impl Machine {
             &Past::Minutes { tenant, agent, day, lasted } if day == self.today() => {
                 self.charge(tenant, agent, lasted)
             }
-            Past::Minutes { .. } | Past::OfferedIn(_) => {}
+            Past::Minutes { .. } | Past::OfferedIn(_) | Past::OutsideCall => {}
             Past::Consultation(noted) => self.take_figures(site, None, noted.figure().as_slice()),
             Past::Recorded(day) => self.count_recorded(day.clone()),
             Past::SignedOut(session) => self.remove_token(*session),

@@ -178,7 +178,7 @@ impl Machine {
             contacts: 0,
         });
         copy.keep_own_calls(site, &mut events);
-        copy.suspect_secrets(start.node);
+        copy.suspect_secrets();
         copy.keep_own_phones(site, &mut events);
         copy.keep_own_share(start.utc);
         copy.follow_command(0, &mut events);

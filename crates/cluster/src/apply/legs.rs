@@ -328,9 +328,11 @@ impl Machine {
 
     /// Removes a leg, and charges its time if it went outside.
     pub(crate) fn remove_leg(&mut self, id: LegId) {
-        let Some(tenant) = self.delete_leg(id) else { return };
+        let contact = self.legs().get(&id).map(|leg| leg.contact);
+        let Some((contact, tenant)) = contact.zip(self.delete_leg(id)) else { return };
         if let Some((agent, lasted)) = self.release_outside_leg((tenant, id)) {
             self.keep_for_merge(&Past::Minutes { tenant, agent, day: self.today(), lasted });
+            self.note_ended_outside_call(contact, id);
         }
     }
 

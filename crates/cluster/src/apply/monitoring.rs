@@ -83,7 +83,7 @@ impl Machine {
             self.follow_aside(&contact);
             self.begin_if_due(&contact, events);
         }
-        self.fence_new_pause(id, events);
+        self.fence_new_secret(id, events);
         self.follow_supervisors(id, events);
         self.follow_recording(id, events);
         self.forget_needless_monitoring(id);

@@ -141,7 +141,9 @@ impl Machine {
                 limit,
                 agent: agent.and_then(|id| self.name_for(exit.tenant, id)),
             };
-            if calls.is_some_and(|most| running().count() as u64 >= most) {
+            let elsewhere =
+                || if agent.is_none() { self.outside_calls_elsewhere(exit.tenant) } else { 0 };
+            if calls.is_some_and(|most| (running().count() + elsewhere()) as u64 >= most) {
                 return Err(reached(Limit::Calls));
             }
             if let Some(most) = minutes {

@@ -1,4 +1,5 @@
-//! A lone site's copy may be behind a caller's flow, if another node had their leg and could still reach the site's relay.
+//! A lone site's copy may be behind a caller's flow. Another node may have led them on at the site's relay, or the
+//! standby may have lost its last entries with its power.
 
 use tandem_flow::{
     graph::{Action, Secrecy, Step},
@@ -6,18 +7,17 @@ use tandem_flow::{
 };
 
 use super::{Visit, VisitState};
-use crate::{ids::NodeId, machine::Machine};
+use crate::machine::Machine;
 
-/// A relay begins no playing that has the serial of its last one, so the copy skips those that the other node may have used.
+/// A relay begins no playing that has the serial of its last one, so the copy skips those that may have been used since.
 const SERIALS_SKIPPED: u32 = 1_024;
 
 impl Machine {
     /// Such a caller may be amid secret digits by now. So a new copy drops the digits that come at once, and plays a menu again.
-    pub(crate) fn suspect_secrets(&mut self, standby: NodeId) {
+    pub(crate) fn suspect_secrets(&mut self) {
         let is_secret = |step: &Step| matches!(&step.action, Action::Collect(collect) if collect.secrecy == Secrecy::Secret);
         let may_be_ahead = |visit: &&Visit| {
             visit.state == VisitState::Flow
-                && self.legs().get(&visit.leg).is_some_and(|leg| leg.owner.node != standby)
                 && self
                     .queue
                     .flow_named(visit.tenant, &visit.walk.flow)

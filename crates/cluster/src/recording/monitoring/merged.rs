@@ -2,7 +2,7 @@
 
 use tandem_routing::versions::MERGED_COURSE_SINCE;
 
-use super::{Consent, RecordingState};
+use super::{CallMonitoring, Consent, RecordingState};
 use crate::{ids::ContactId, machine::Machine, recording::Recording};
 
 impl Machine {
@@ -18,8 +18,11 @@ impl Machine {
 
     /// A caller who has declined the recording at either side has declined it.
     pub(crate) fn keep_refusal(&mut self, id: ContactId) {
-        if self.header().machine_version < MERGED_COURSE_SINCE {
-            return;
+        // A caller in a flow has no contact yet.
+        if let Some(tenant) = self.line_of(id).map(|leg| leg.tenant)
+            && !self.monitorings.contains(&id)
+        {
+            self.monitorings.insert(CallMonitoring::new(id, tenant));
         }
         self.update_monitoring(id, |row| {
             row.consent = Consent::Declined;

@@ -225,6 +225,9 @@ impl Machine {
                 self.forget_supervisor(&supervisor, events);
                 continue;
             }
+            if self.is_being_merged(id) {
+                self.leave_one_of_two_calls(&supervisor, events);
+            }
             // Their agent is removed, or they have made themselves ready and got a call.
             if !self
                 .queue
@@ -259,7 +262,40 @@ impl Machine {
 
     fn forget_supervisor(&mut self, supervisor: &Supervisor, events: &mut Vec<Event>) {
         self.supervisors.remove(&(supervisor.contact, supervisor.leg));
-        self.queue.end_listening(supervisor.agent, Listening::Supervising, events);
+        if self.other_call_of(supervisor).is_none() {
+            self.queue.end_listening(supervisor.agent, Listening::Supervising, events);
+        }
+    }
+
+    /// A supervisor is in two calls only when a merge has just brought one of them.
+    fn other_call_of(&self, supervisor: &Supervisor) -> Option<&Supervisor> {
+        if self.header().machine_version < MERGED_COURSE_SINCE {
+            return None;
+        }
+        self.supervisors
+            .iter()
+            .find(|other| other.agent == supervisor.agent && other.leg != supervisor.leg)
+    }
+
+    /// They stay in the lone site's call, unless their phone has confirmed the other one (R2).
+    fn leave_one_of_two_calls(&mut self, brought: &Supervisor, events: &mut Vec<Event>) {
+        let Some(other) =
+            self.other_call_of(brought).filter(|other| other.contact != brought.contact).cloned()
+        else {
+            return;
+        };
+        let going_on =
+            |id| self.legs().get(id).filter(|leg| !matches!(leg.phase, LegPhase::Ending { .. }));
+        let (Some(_), Some(leg)) = (going_on(&brought.leg), going_on(&other.leg)) else { return };
+        if leg.phase == LegPhase::Active
+            && leg.control == Control::Held
+            && self.is_current_epoch(leg.owner)
+        {
+            self.end_leg(brought.leg, EndCause::PeerLost);
+        } else {
+            self.end_leg(other.leg, EndCause::PeerLost);
+            self.follow_supervisors(other.contact, events);
+        }
     }
 
     /// True when a merge has brought a supervisor's leg as an agent's, because they took the call over at a lone site.

@@ -24,10 +24,8 @@ fn prompt(name: &str) -> Value {
     Value::List(vec![name.into()])
 }
 
-/// A caller at node 3 hears a menu. Key 1 leads to the queue, and key 2 to secret digits.
-fn in_a_menu() -> (Sim, LegId) {
-    let mut sim = center();
-    log_out(&mut sim, &["amy", "bob", "cy"]);
+/// Key 1 of this flow leads to the queue, and key 2 to secret digits.
+fn put_menu(sim: &mut Sim) {
     let keys = table([("1", "line".into()), ("2", "pin".into())]);
     let steps = vec![
         table([
@@ -50,7 +48,14 @@ fn in_a_menu() -> (Sim, LegId) {
         ]),
         table([("name", "line".into()), ("queue", "sales".into())]),
     ];
-    set(&mut sim, Kind::Flow, "main", "step", Value::List(steps));
+    set(sim, Kind::Flow, "main", "step", Value::List(steps));
+}
+
+/// A caller at node 3 hears the menu.
+fn in_a_menu() -> (Sim, LegId) {
+    let mut sim = center();
+    log_out(&mut sim, &["amy", "bob", "cy"]);
+    put_menu(&mut sim);
     set(&mut sim, Kind::Number, "100", "flow", "main");
     let caller = sim.call(3);
     (sim, caller)
@@ -111,15 +116,13 @@ fn only_the_majority_queues_a_caller() {
     assert_eq!((sums.offered, sums.abandoned), (1, 1));
 }
 
-// Goal: a copy suspects secret digits only of a caller whom another node may have led further, and repeats their menu.
+// Goal: a copy suspects secret digits of a caller whose flow has a step for them, and repeats their menu.
 #[test]
 fn a_copy_may_be_behind_a_flow() {
-    let (mut sim, caller) = in_a_menu();
+    let (sim, caller) = in_a_menu();
     let contact = sim.leg(caller).contact;
-    let visit_alone = |sim: &Sim| Lone::begin(sim, 3).copy.visits().get(&contact).unwrap().clone();
-    let own = visit_alone(&sim);
-    give_away(&mut sim, caller);
-    let behind = visit_alone(&sim);
+    let own = sim.machine.visits().get(&contact).unwrap();
+    let behind = Lone::begin(&sim, 3).copy.visits().get(&contact).unwrap().clone();
     assert_eq!((own.may_type_secret, behind.may_type_secret), (false, true));
     assert!(behind.serial > own.serial && behind.speech == own.speech);
 }
@@ -222,10 +225,11 @@ fn a_stopped_standby_takes_no_call_back() {
     assert!(copy.legs().is_empty() && copy.queue().contacts().is_empty());
 }
 
-// Goal: at the site's relay, only a copy that knows of the majority's pause outranks the majority (V2).
+// Goal: at the site's relay, only a copy that knows of the majority's `collect` outranks the majority.
 #[test]
-fn a_pause_fences_a_copy_that_has_missed_it() {
+fn a_secret_fences_a_copy_that_has_missed_it() {
     let mut sim = center();
+    put_menu(&mut sim);
     log_out(&mut sim, &["amy", "bob"]);
     let caller = sim.call(3);
     sim.answer("cy").unwrap();
@@ -233,6 +237,25 @@ fn a_pause_fences_a_copy_that_has_missed_it() {
     hear(&mut sim, caller, 3);
     let epoch_alone = |sim: &Sim| Lone::begin(sim, 3).copy.legs().get(&caller).unwrap().epoch;
     let (behind, contact) = (epoch_alone(&sim), sim.leg(caller).contact);
-    sim.propose(1, Command::Converse { contact, ask: AgentRequest::PauseRecording }).unwrap();
+    sim.propose(1, Command::Converse { contact, ask: AgentRequest::Collect(name("main")) })
+        .unwrap();
     assert!(behind < sim.leg(caller).epoch && sim.leg(caller).epoch < epoch_alone(&sim));
+}
+
+// Goal: only the end of a pause raises the serial by which a relay gives a pause up, and no other beep does (V2).
+#[test]
+fn only_its_end_counts_a_pause() {
+    use AgentRequest::{AskForHelp, PauseRecording, ResumeRecording};
+    let mut sim = center();
+    log_out(&mut sim, &["amy", "bob"]);
+    let caller = sim.call(3);
+    sim.answer("cy").unwrap();
+    let contact = sim.leg(caller).contact;
+    let [first, paused, helped, resumed, last] =
+        [AskForHelp, PauseRecording, AskForHelp, ResumeRecording, AskForHelp].map(|ask| {
+            sim.propose(1, Command::Converse { contact, ask }).unwrap();
+            sim.machine.view(caller).unwrap().monitoring.unwrap().pauses.unwrap().serial
+        });
+    assert_eq!((paused, helped, last), (first, first, resumed));
+    assert!(resumed > first);
 }

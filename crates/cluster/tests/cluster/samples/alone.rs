@@ -71,6 +71,7 @@ fn check_version_19(absence: Absence, contact: ContactId, edge: Owner) {
         "facts_since_19",
         &(recorded, parts.map(consultation), Past::OfferedIn(Some(name("sales")))),
     );
+    check("facts_since_20", &Past::OutsideCall);
 }
 
 // Goal: these commands, rows and facts are read and written as they always were.
