@@ -167,6 +167,29 @@ fn seeds_that_found_faults() {
     }
 }
 
+// Goal: the faults that these seeds have found in calls that several sides have had do not come back.
+#[test]
+fn seeds_that_found_faults_of_contests() {
+    for (fault, seed) in [
+        ("a site records in a pause that it has missed", 42_774),
+        ("each side has a part of a voicemail", 47_118),
+        ("a caller counts as heard at a relay's successor", 61_353),
+        ("only the site has taken a phone over", 1_018_652),
+        ("the site has claimed a leg under another contact", 1_033_663),
+        ("a phone's second visit stands still", 1_039_954),
+        ("a supervisor is in two calls", 1_055_280),
+        ("a second merge drops a voicemail", 1_102_722),
+        ("an outdated account wins", 1_109_517),
+        ("a contest ends while the call's own site is away", 1_168_428),
+        ("a standby is behind its own caller's secret", 1_200_934),
+        ("an outside call goes on beyond the limit", 1_208_627),
+        ("an inherited epoch fences the majority", 1_221_437),
+    ] {
+        println!("{fault}");
+        play(swarm::FIRST_SEED + seed, 1);
+    }
+}
+
 // Goal: a first look after a change, for `cargo xtask check`: nothing breaks in two runs of each kind.
 #[test]
 fn a_few_seeds_of_each_kind() {

@@ -78,7 +78,7 @@ pub struct Checks {
     /// Until when each life may originate.
     leases: BTreeMap<(u64, Epoch), u64>,
     /// Which relay process sent a stream under a count.
-    streams: BTreeMap<StreamUse, (String, u64, LegEpoch)>,
+    streams: BTreeMap<StreamUse, (String, u64, (u64, LegEpoch))>,
     /// Branches of requests that have left already: what comes again originates nothing.
     branches: BTreeSet<(u64, String)>,
     /// Reserved CSeq and SDP version of each leg.
@@ -111,19 +111,19 @@ impl Checks {
 
     /// M1: a stream under one count belongs to one process. Not judged: a relay that runs anew, of
     /// which the owner cannot know: it had not heard of this start yet (`judged`), or took the leg over
-    /// and asks for the first time.
+    /// and asks for the first time. An owner is a node with its epoch, which both sides of a cut may give out.
     pub fn stream_used(
         &mut self,
         used: StreamUse,
         (relay, incarnation): (&str, u64),
-        epoch: LegEpoch,
+        owner: (u64, LegEpoch),
         judged: bool,
     ) {
-        let process = (relay.to_owned(), incarnation, epoch);
+        let process = (relay.to_owned(), incarnation, owner);
         let before = self.streams.insert(used, process.clone());
         let Some(before) = before else { return };
         let same = before.0 == process.0 && before.1 == process.1;
-        if !same && (before.0 != process.0 || (judged && before.2 == epoch)) {
+        if !same && (before.0 != process.0 || (judged && before.2 == owner)) {
             let text = format!("M1: stream {used:?} is sent by {before:?} and {process:?}");
             self.violations.push(text);
         }
@@ -256,7 +256,7 @@ pub fn after_apply(world: &mut World) {
     }
     old_calls.retain(|leg| machine.legs().contains(leg));
     wrong.extend(conversations::after_entry(machine, old_calls.is_empty()));
-    wrong.extend(world.checks.oversight.after_entry(machine));
+    wrong.extend(world.checks.oversight.after_entry(world.now, machine));
     wrong.extend(world.checks.calling.after_entry(machine));
     world.checks.consulting.follow(&world.log.machine);
     world.checks.violations.append(&mut wrong);

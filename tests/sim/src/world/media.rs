@@ -57,7 +57,7 @@ impl World {
         if let (Some(used), MediaOperation::Put(spec)) = (stream, &request.what) {
             let judged = knows == Some(incarnation);
             let process = (name.as_str(), incarnation);
-            self.checks.stream_used(used, process, spec.epoch, judged);
+            self.checks.stream_used(used, process, (node, spec.epoch), judged);
         }
         let after = self.chance.between(1, 8) + slow;
         if leaving {

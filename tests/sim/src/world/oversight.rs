@@ -55,6 +55,8 @@ pub struct Judge {
     pauses: BTreeMap<Option<Ordinal>, BTreeSet<(ContactId, ClusterTime)>>,
     /// Those that a side has ended. The other side may not know that.
     resumed: BTreeSet<(ContactId, ClusterTime)>,
+    /// When each pause began, in ms.
+    began_at: BTreeMap<(ContactId, ClusterTime), u64>,
     /// When each pause was first seen as confirmed, in ms.
     confirmed_at: BTreeMap<(ContactId, Option<ClusterTime>), u64>,
     /// The callers who have declined, each with the side that knows it. A merge may drop the trail that shows it.
@@ -101,13 +103,16 @@ fn has_declined(machine: &Machine, contact: ContactId) -> bool {
 
 impl Judge {
     /// What holds after every entry of the log.
-    pub(super) fn after_entry(&mut self, machine: &Machine) -> Vec<String> {
+    pub(super) fn after_entry(&mut self, now: u64, machine: &Machine) -> Vec<String> {
         let mut wrong = self.recordings(machine);
         let pauses: BTreeSet<_> = machine
             .monitorings()
             .iter()
             .filter_map(|row| Some((row.contact, row.pause?.since)))
             .collect();
+        for pause in &pauses {
+            self.began_at.entry(*pause).or_insert(now);
+        }
         let before = self
             .pauses
             .insert(machine.stint().map(|stint| stint.id), pauses.clone())
@@ -259,6 +264,18 @@ pub(super) fn at_any_time(world: &mut World) {
                 && !world.checks.oversight.resumed.contains(&(row.contact, pause.since))
         })
     };
+    if machine.standbys().is_empty() {
+        let overruled = places(world).filter(|place| place.session.keeps_a_pause(world.now));
+        let is_owners = |place: &Place<'_>| {
+            machine
+                .legs()
+                .get(&place.leg())
+                .is_some_and(|leg| leg.epoch == place.session.spec.epoch)
+        };
+        wrong.extend(
+            overruled.filter(is_owners).map(|place| format!("V1: {} stays paused", place.leg())),
+        );
+    }
     for side in world.sides() {
         for row in side.monitorings().iter().filter(is_paused) {
             reached.push("pause");
@@ -282,10 +299,15 @@ fn in_a_pause(
 ) -> Option<String> {
     let caller = callers_leg(machine, *contact)?.id;
     // This side's time may have stood still.
-    let has_expired =
-        pause.is_some_and(|pause| world.now > confirmed_at_ms + pause.until.since(pause.since).0);
+    let has_expired = pause.is_some_and(|pause| {
+        let began_at_ms = world.checks.oversight.began_at.get(&(*contact, pause.since));
+        world.now >= began_at_ms.unwrap_or(&confirmed_at_ms) + pause.until.since(pause.since).0
+    });
     places(world).filter(|place| place.leg() == caller).find_map(|own| {
         let is_this_sides = std::ptr::eq(world.side_of(own.session.owner.0), machine);
+        if own.session.keeps_a_pause(world.now) {
+            return None;
+        }
         if !is_this_sides && (has_expired || own.session.made_at > confirmed_at_ms) {
             // Neither the other side of a cut nor its new session can know of this side's pause.
             return None;

@@ -12,6 +12,7 @@ use tandem_cluster::{
     ids::{LegEpoch, LegId},
     node::RelayRecord,
 };
+use tandem_rtp::{pause::PauseKeeper, time::MonotonicTime};
 
 use super::{
     playing::{Began, Player},
@@ -72,6 +73,7 @@ pub struct Session {
     /// When the world is to look at the player next.
     pub(super) due_at: Option<u64>,
     pub(super) made_at: u64,
+    pauses: PauseKeeper,
     flow: Flow,
     /// When its peer or its owner was heard last.
     heard: u64,
@@ -90,7 +92,14 @@ impl Session {
         self.keys.push((self.numbered, key));
     }
 
+    /// True while the relay keeps a pause that the owner has missed.
+    pub(super) fn keeps_a_pause(&self, now: u64) -> bool {
+        self.pauses.overrules(MonotonicTime::from_millis(now))
+    }
+
     fn follow(&mut self, now: u64) {
+        let pause = self.spec.monitoring.as_ref().and_then(|monitoring| monitoring.pause);
+        self.pauses.follow(MonotonicTime::from_millis(now), pause);
         let spec = self.spec.keys.clone();
         self.keys.retain(|(number, _)| *number > spec.done);
         for key in spec.signalled {
@@ -265,6 +274,7 @@ impl Relay {
             player: Player::default(),
             due_at: None,
             made_at: now,
+            pauses: PauseKeeper::default(),
             flow,
             heard: now,
         };

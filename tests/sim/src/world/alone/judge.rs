@@ -130,7 +130,7 @@ pub(super) fn after_lone_entry(world: &mut World, node: u64, kind: Kind, applied
     wrong.extend(checks::talks_twice(copy));
     wrong.extend(tables::changed_alone(applied));
     wrong.extend(conversations::after_entry(copy, true));
-    wrong.extend(world.checks.oversight.after_entry(copy));
+    wrong.extend(world.checks.oversight.after_entry(world.now, copy));
     wrong.extend(world.checks.calling.after_entry(copy));
     let judge = &mut world.checks.alone;
     wrong.extend(judge.note_begun(Some(node), copy, &applied.events));

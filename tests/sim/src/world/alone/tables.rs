@@ -99,7 +99,10 @@ fn rows_of(side: &Machine, call: ContactId) -> BTreeMap<Vec<u8>, Vec<u8>> {
     let legs: Vec<_> = side.legs_of(call).map(|leg| leg.id.ordinal.0.to_be_bytes()).collect();
     let is_of_call = |key: &[u8]| {
         let id = &key[KEY_HEAD_BYTES..];
-        (id.starts_with(&contact_bytes(call)) || legs.iter().any(|leg| id.ends_with(leg)))
+        // Offers have numbers of their own, and one may equal a leg's.
+        let is_of_leg = table_byte(key) != Some(TableTag::Offer as u8)
+            && legs.iter().any(|leg| id.ends_with(leg));
+        (id.starts_with(&contact_bytes(call)) || is_of_leg)
             && REWRITTEN.iter().all(|table| table_byte(key) != Some(*table as u8))
     };
     side.rows_to_copy().into_iter().filter(|(key, _)| is_of_call(key)).collect()
