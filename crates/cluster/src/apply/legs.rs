@@ -5,7 +5,7 @@ use tandem_routing::{
     command::{Command as QueueCommand, DeclineCause, Enqueue, Event},
     entity::{ContactState, Unreached},
     time::Millis,
-    versions::UNBRIDGED_SINCE,
+    versions::{MERGED_COURSE_SINCE, UNBRIDGED_SINCE},
 };
 
 use crate::{
@@ -262,6 +262,10 @@ impl Machine {
             ) => {}
             (LegRole::Caller, Control::Deserted { .. }) => {
                 self.requeue(contact, AgentPhone::Answers, events);
+                // A merge may have taken their agent meanwhile, and left them in line unconfirmed.
+                if self.header().machine_version >= MERGED_COURSE_SINCE {
+                    self.queue.confirm(contact, events);
+                }
             }
             (LegRole::Caller, _) => self.queue.confirm(contact, events),
         }
