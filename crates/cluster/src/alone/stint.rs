@@ -178,7 +178,6 @@ impl Machine {
             contacts: 0,
         });
         copy.keep_own_calls(site, &mut events);
-        copy.suspect_secrets();
         copy.keep_own_phones(site, &mut events);
         copy.keep_own_share(start.utc);
         copy.follow_command(0, &mut events);
@@ -311,6 +310,7 @@ impl Machine {
             for contact in copy.contests.iter().map(Row::key).collect::<Vec<_>>() {
                 copy.doubt(contact, stint.site, events);
             }
+            copy.suspect_secrets();
         });
         opened.changes.splice(..0, changes);
         opened

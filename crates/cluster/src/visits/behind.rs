@@ -13,11 +13,12 @@ use crate::machine::Machine;
 const SERIALS_SKIPPED: u32 = 1_024;
 
 impl Machine {
-    /// Such a caller may be amid secret digits by now. So a new copy drops the digits that come at once, and plays a menu again.
+    /// Such a caller may be amid secret digits by now. So a copy that opens drops the digits that come at once, and plays a menu again.
     pub(crate) fn suspect_secrets(&mut self) {
         let is_secret = |step: &Step| matches!(&step.action, Action::Collect(collect) if collect.secrecy == Secrecy::Secret);
         let may_be_ahead = |visit: &&Visit| {
             visit.state == VisitState::Flow
+                && (visit.may_type_secret || self.contests().contains(&visit.contact))
                 && self
                     .queue
                     .flow_named(visit.tenant, &visit.walk.flow)
