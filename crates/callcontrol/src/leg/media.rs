@@ -13,7 +13,7 @@ use tandem_cluster::{
     node::RelayRecord,
     outgoing::CallResult,
     view::{Bridge, Goal},
-    visits::{VisitEvent, playing::Listens},
+    visits::playing::Listens,
 };
 use tandem_routing::name::Name;
 use tandem_sip::{
@@ -343,7 +343,7 @@ impl Core {
         leg.media.begin_stream(now, leg.epoch, &mut self.prng);
         let keys = leg.media.encryption.keys_for_move(&mut self.prng);
         leg.media.encryption.move_with(keys);
-        self.hear(leg, VisitEvent::KeysLost, 0);
+        self.doubt_relayed_keys(now, leg);
         from
     }
 
@@ -365,7 +365,7 @@ impl Core {
         leg.media.let_continue(now, process);
         self.sync_media(leg);
         self.media_changed(leg);
-        self.hear(leg, VisitEvent::KeysLost, 0);
+        self.doubt_relayed_keys(now, leg);
     }
 
     /// Takes an event of any of a leg's sessions. One that the leg has left says nothing about the present one.

@@ -237,7 +237,7 @@ impl Core {
         media.asking.take().map(|ticket| self.tickets.remove(&ticket));
         let (from_id, to) = (from.id.clone(), media.relay.id.clone());
         self.note(Note::MediaHandedOver { leg: leg.id, from: from_id, to });
-        self.hear(leg, tandem_cluster::visits::VisitEvent::KeysLost, 0);
+        self.doubt_relayed_keys(now, leg);
         from
     }
 }

@@ -56,6 +56,8 @@ pub(crate) struct VisitSide {
     /// The relay's numbers of the last digit that was part of a number, and of a secret.
     last_typed: Option<u64>,
     last_secret: Option<u64>,
+    /// True from a secret step until the log hears of a key or of a playing's end. An agent may break that step off.
+    awaits_secret: bool,
     /// True once a key has come by INFO.
     signals_keys: bool,
     /// The playing during which the leg was taken over, if no key had come by INFO until then.
@@ -213,6 +215,14 @@ impl Core {
         self.doubt_signalled_keys(leg);
     }
 
+    /// The leg has a new session. Its first digits may be the rest of a secret whose beginning no relay has reported.
+    pub(crate) fn doubt_relayed_keys(&mut self, now: Now, leg: &mut Leg) {
+        if leg.visit.awaits_secret {
+            self.await_digit(now, leg, Typing::Secret);
+        }
+        self.hear(leg, VisitEvent::KeysLost, 0);
+    }
+
     /// Until now, the phone has sent its INFO requests to another node.
     pub(crate) fn doubt_signalled_keys(&mut self, leg: &mut Leg) {
         let Some(view) = leg.visit_view() else { return };
@@ -342,7 +352,9 @@ impl Core {
             signals_keys: view.heard.signals_keys || side.signals_keys,
         };
         let is_done = is_over && side.waiting.is_empty();
+        side.awaits_secret |= matches!(view.listens, Listens::ToSecret { .. });
         if let Some(news) = (!is_done).then(|| side.next(view, &mut so_far)).flatten() {
+            side.awaits_secret &= !matches!(news, VisitEvent::Key(_) | VisitEvent::Played { .. });
             side.told = so_far;
             side.telling = Some(VisitReport { so_far, news });
             // Before the report of the call's end.
