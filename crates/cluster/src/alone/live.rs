@@ -392,7 +392,9 @@ impl Machine {
         let knows_less =
             has_queued_only_here && !claim.is_live && claim.evidence != Evidence::Heard
                 || !claim.is_live && self.has_left_work_only_here(&theirs)
-                || caller.is_some_and(|leg| self.is_outdated(&theirs, leg));
+                || caller.is_some_and(|leg| self.is_outdated(&theirs, leg))
+                || claim.evidence != Evidence::Heard
+                    && rows.one()?.is_some_and(|visit| self.has_longer_voicemail(&visit));
         let wins = !is_spent && !knows_less && our_claim.map_or(is_open, |ours| claim.beats(ours));
         if !wins {
             self.drop_consultations(&theirs, merged);
@@ -447,6 +449,7 @@ impl Machine {
         }
         self.put_contest(account);
         self.take_rows_of_call(rows)?;
+        self.remove_surplus_parts(id);
         if let Some(recording) = recording
             && !theirs.has_ended_recording()
         {

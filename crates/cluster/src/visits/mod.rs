@@ -11,6 +11,7 @@ mod flow;
 mod follow;
 mod listening;
 mod marks;
+mod merged;
 pub mod playing;
 mod rating;
 mod stored_message;

@@ -12,7 +12,6 @@ use tandem_routing::{
     Comes,
     command::Event,
     settings::center::QUOTA_VOICEMAIL_S,
-    table::Row,
     time::Millis,
     versions::{CALLER_LIMITS_SINCE, PATIENCE_SINCE, POLISHED_SINCE},
 };
@@ -235,19 +234,14 @@ impl Machine {
     pub(crate) fn take_recording(&mut self, contact: ContactId) -> Audio {
         self.forget_stored_message(contact);
         let audio = self.recording_of(contact);
-        let mut part = 0;
-        while let Some(row) = self.recorded.remove(&(contact, part)) {
-            self.index.remove_recorded(row);
-            part += 1;
-        }
+        self.remove_parts_from(contact, 0);
         audio
     }
 
-    /// Adds a part that was spoken at a lone site, unless its visit is over.
-    pub(crate) fn add_missing_part(&mut self, row: RecordedPart) {
-        if self.visits.contains(&row.contact) && !self.recorded.contains(&row.key()) {
-            self.index.add_recorded(&row);
-            self.recorded.insert(row);
+    pub(super) fn remove_parts_from(&mut self, contact: ContactId, mut part: u32) {
+        while let Some(row) = self.recorded.remove(&(contact, part)) {
+            self.index.remove_recorded(row);
+            part += 1;
         }
     }
 }

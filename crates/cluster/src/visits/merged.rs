@@ -1,0 +1,58 @@
+//! A voicemail that both a lone site and the majority have taken. Their parts agree only up to the cut.
+
+use tandem_flow::play::Audio;
+use tandem_routing::{table::Row, time::Millis, versions::MERGED_COURSE_SINCE};
+
+use super::{RecordedPart, Visit, VisitState, VoicemailDraft};
+use crate::{ids::ContactId, machine::Machine};
+
+impl Visit {
+    const fn spoken(&self) -> Millis {
+        match self.state {
+            VisitState::Voicemail(VoicemailDraft { length, .. })
+            | VisitState::Message { length } => length,
+            _ => Millis(0),
+        }
+    }
+}
+
+impl Machine {
+    /// True when the cluster has more of a voicemail than this visit of a lone site.
+    pub(crate) fn has_longer_voicemail(&self, theirs: &Visit) -> bool {
+        self.header().machine_version >= MERGED_COURSE_SINCE
+            && self.visits.get(&theirs.contact).is_some_and(|ours| ours.spoken() > theirs.spoken())
+    }
+
+    /// Removes the cluster's parts that begin behind the end of the voicemail that a merge has brought.
+    pub(crate) fn remove_surplus_parts(&mut self, contact: ContactId) {
+        if self.header().machine_version < MERGED_COURSE_SINCE {
+            return;
+        }
+        let Some(spoken) = self.visits.get(&contact).map(Visit::spoken) else { return };
+        let (mut part, mut bytes) = (0, 0);
+        while bytes < spoken.0 * Audio::BYTES_PER_MS
+            && let Some(row) = self.recorded.get(&(contact, part))
+        {
+            bytes += row.audio.0.len() as u64;
+            part += 1;
+        }
+        self.remove_parts_from(contact, part);
+    }
+
+    /// Adds a part that was spoken at a lone site, unless its visit is over. The site's parts come in order, and replace the
+    /// cluster's from the first one that differs.
+    pub(crate) fn add_missing_part(&mut self, row: RecordedPart) {
+        if !self.visits.contains(&row.contact) {
+            return;
+        }
+        if self.header().machine_version >= MERGED_COURSE_SINCE
+            && self.recorded.get(&row.key()).is_some_and(|ours| *ours != row)
+        {
+            self.remove_parts_from(row.contact, row.part);
+        }
+        if !self.recorded.contains(&row.key()) {
+            self.index.add_recorded(&row);
+            self.recorded.insert(row);
+        }
+    }
+}
