@@ -178,6 +178,7 @@ fn seeds_that_found_faults_of_contests() {
         ("a restarted standby drops keys, and does not ask again", 81_523),
         ("the rest of a secret counts as a rating", 96_364),
         ("the majority has more of a voicemail", 107_060),
+        ("a leg's numbers go back under its next contact", 114_515),
         ("only the site has taken a phone over", 1_018_652),
         ("the site has claimed a leg under another contact", 1_033_663),
         ("a phone's second visit stands still", 1_039_954),

@@ -255,7 +255,7 @@ impl Machine {
             .contests
             .get(&row.contact)
             .is_some_and(|contest| contest.step == Step::Merged && is_this_sites(contest));
-        if is_merged {
+        if is_merged || self.lacks_part(&row) {
             self.add_missing_part(row);
         }
     }
@@ -616,7 +616,10 @@ impl Machine {
             let (id, is_claimed) = (leg.id, theirs.step == Step::Claimed && leg.stands());
             self.drop_leg(id);
             self.insert_leg(leg);
-            if was_ended && !is_claimed {
+            // The account of the caller's earlier contact has just removed the leg, with numbers that may be beyond any claim.
+            let was_passed_on =
+                theirs.earlier.is_some() && self.header().machine_version >= MERGED_COURSE_SINCE;
+            if was_ended && (!is_claimed || was_passed_on) {
                 self.pass_own_numbers(id);
             }
         }

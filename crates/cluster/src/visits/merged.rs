@@ -39,6 +39,23 @@ impl Machine {
         self.remove_parts_from(contact, part);
     }
 
+    /// True when the cluster's voicemail has a gap for this part, because a merge has broken off before its audio came.
+    pub(crate) fn lacks_part(&self, row: &RecordedPart) -> bool {
+        let first = (row.contact, 0);
+        let bytes_with_it = || {
+            let parts =
+                self.recorded.iter_from(&first).take_while(|part| part.contact == row.contact);
+            parts.chain([row]).map(|part| part.audio.0.len() as u64).sum::<u64>()
+        };
+        self.header().machine_version >= MERGED_COURSE_SINCE
+            && !self.recorded.contains(&row.key())
+            && !self.stored_messages.contains(&row.contact)
+            && self
+                .visits
+                .get(&row.contact)
+                .is_some_and(|visit| bytes_with_it() / Audio::BYTES_PER_MS <= visit.spoken().0)
+    }
+
     /// Adds a part that was spoken at a lone site, unless its visit is over. The site's parts come in order, and replace the
     /// cluster's from the first one that differs.
     pub(crate) fn add_missing_part(&mut self, row: RecordedPart) {

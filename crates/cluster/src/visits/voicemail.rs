@@ -13,7 +13,7 @@ use tandem_routing::{
     command::Event,
     settings::center::QUOTA_VOICEMAIL_S,
     time::Millis,
-    versions::{CALLER_LIMITS_SINCE, PATIENCE_SINCE, POLISHED_SINCE},
+    versions::{CALLER_LIMITS_SINCE, MERGED_COURSE_SINCE, PATIENCE_SINCE, POLISHED_SINCE},
 };
 use tandem_rtp::polish::polish_recording;
 
@@ -239,9 +239,17 @@ impl Machine {
     }
 
     pub(super) fn remove_parts_from(&mut self, contact: ContactId, mut part: u32) {
-        while let Some(row) = self.recorded.remove(&(contact, part)) {
-            self.index.remove_recorded(row);
-            part += 1;
+        // A merge that has broken off can leave a gap.
+        let passes_gaps = self.header().machine_version >= MERGED_COURSE_SINCE;
+        let first = (contact, part);
+        let parts = self.recorded.iter_from(&first).take_while(|row| row.contact == contact);
+        for next in parts.map(|row| row.part).collect::<Vec<_>>() {
+            if (passes_gaps || next == part)
+                && let Some(row) = self.recorded.remove(&(contact, next))
+            {
+                self.index.remove_recorded(row);
+                part += 1;
+            }
         }
     }
 }
