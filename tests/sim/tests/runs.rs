@@ -170,27 +170,26 @@ fn seeds_that_found_faults() {
 // Goal: the faults that these seeds have found in calls that several sides have had do not come back.
 #[test]
 fn seeds_that_found_faults_of_contests() {
-    for (fault, seed) in [
-        ("a site records in a pause that it has missed", 42_774),
-        ("each side has a part of a voicemail", 47_118),
-        ("a caller counts as heard at a relay's successor", 61_353),
-        ("a deserted caller stays unconfirmed", 71_672),
-        ("a restarted standby drops keys, and does not ask again", 81_523),
-        ("the rest of a secret counts as a rating", 96_364),
-        ("the majority has more of a voicemail", 107_060),
-        ("a leg's numbers go back under its next contact", 114_515),
-        ("only the site has taken a phone over", 1_018_652),
-        ("the site has claimed a leg under another contact", 1_033_663),
-        ("a phone's second visit stands still", 1_039_954),
-        ("a supervisor is in two calls", 1_055_280),
-        ("a second merge drops a voicemail", 1_102_722),
-        ("an outdated account wins", 1_109_517),
-        ("a contest ends while the call's own site is away", 1_168_428),
-        ("a standby is behind its own caller's secret", 1_200_934),
-        ("an outside call goes on beyond the limit", 1_208_627),
-        ("an inherited epoch fences the majority", 1_221_437),
+    for seed in [
+        42_774,    // a site records in a pause that it has missed
+        47_118,    // each side has a part of a voicemail
+        61_353,    // a caller counts as heard at a relay's successor
+        71_672,    // a deserted caller stays unconfirmed
+        81_523,    // a restarted standby drops keys, and does not ask again
+        96_364,    // the rest of a secret counts as a rating
+        107_060,   // the majority has more of a voicemail
+        114_515,   // a leg's numbers go back under its next contact
+        1_018_652, // only the site has taken a phone over
+        1_033_663, // the site has claimed a leg under another contact
+        1_039_954, // a phone's second visit stands still
+        1_055_280, // a supervisor is in two calls
+        1_102_722, // a second merge drops a voicemail
+        1_109_517, // an outdated account wins
+        1_168_428, // a contest ends while the call's own site is away
+        1_200_934, // a standby is behind its own caller's secret
+        1_208_627, // an outside call goes on beyond the limit
+        1_221_437, // an inherited epoch fences the majority
     ] {
-        println!("{fault}");
         play(swarm::FIRST_SEED + seed, 1);
     }
 }
