@@ -89,6 +89,8 @@ impl Player {
         self.standing = Standing::Withdrawn;
         if self.end == End::Ahead {
             self.end = End::Never;
+            // A lone site's copy may be behind, and name this playing again. It would wait in vain for its end.
+            self.serial = None;
         }
         if self.pieces.iter().any(Piece::records) {
             self.cut();

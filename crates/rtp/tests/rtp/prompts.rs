@@ -246,6 +246,19 @@ fn a_cut_does_not_click() {
     }
 }
 
+// Goal: a playing that was withdrawn before its end begins anew when it is named again, and reports its end.
+#[test]
+fn a_withdrawn_playing_can_come_back() {
+    let mut leg = Leg::new(play(1, &[sound(1, 1_000)]));
+    leg.run(100);
+    leg.describe(|wanted| wanted.play = None);
+    leg.run(2_000);
+    assert_eq!(leg.told(), []);
+    leg.play(play(1, &[sound(1, 1_000)]));
+    leg.run(2_000);
+    assert!(matches!(leg.told()[..], [Told::End(1, _)]));
+}
+
 fn assert_no_step(samples: &[u8]) {
     let level = |byte| i32::from(Codec::Pcmu.decode(byte));
     let largest = samples.windows(2).map(|two| (level(two[0]) - level(two[1])).abs()).max();

@@ -63,6 +63,9 @@ impl Player {
         self.parts.retain(|(number, _)| *number > recorded.done);
         let Source::Play(play) = source else {
             self.is_described = false;
+            if self.end == End::Ahead {
+                self.serial = None;
+            }
             return self.cut(now);
         };
         self.is_described = true;
