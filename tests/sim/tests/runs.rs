@@ -189,6 +189,9 @@ fn seeds_that_found_faults_of_contests() {
         1_200_934, // a standby is behind its own caller's secret
         1_208_627, // an outside call goes on beyond the limit
         1_221_437, // an inherited epoch fences the majority
+        7_300_255, // a third site's return ends the contest of a merge that has broken off
+        7_300_499, // a copy names a playing that its relay has cut
+        7_301_763, // a power loss makes a standby forget a CSeq
     ] {
         play(swarm::FIRST_SEED + seed, 1);
     }

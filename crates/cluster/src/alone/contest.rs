@@ -36,6 +36,8 @@ impl Leap {
     const MAJORITY: Self = Self { epochs: 32, numbers: CSEQ_LEFT_TO_A_SITE };
     /// Passes the epoch with which a new copy would take the leg over.
     const SECRET: Self = Self { epochs: 1, numbers: 0 };
+    /// Passes the takeovers that a replica has forgotten in a power loss, and stays below the majority.
+    const FORGOTTEN: Self = Self { epochs: 0, numbers: CSEQ_LEFT_TO_A_SITE / 8 };
     /// Passes all that the majority uses for the leg.
     pub(super) const CLAIM: Self = Self { epochs: 256, numbers: 1 << 16 };
 
@@ -378,6 +380,13 @@ impl Machine {
         left
     }
 
+    /// A node that has restarted may have used numbers from entries that its replica has yet to apply again.
+    pub(super) fn pass_forgotten_numbers(&mut self) {
+        for leg in self.legs().iter().map(|leg| leg.id).collect::<Vec<_>>() {
+            self.leap(leg, Leap::FORGOTTEN);
+        }
+    }
+
     fn leap(&mut self, leg: LegId, by: Leap) {
         self.update_leg(leg, |row| {
             row.epoch.0 += by.epochs;
@@ -558,6 +567,9 @@ impl Machine {
         let leap = if let Some((site, absence)) = self.other_claimant(&row) {
             self.put_contest(Contest { site, absence, ..row.clone() });
             Leap::NONE
+        } else if let Some((site, absence)) = self.unfinished_merge_of(&row) {
+            self.put_contest(Contest { site, absence, claims: 0, step: Step::Open, ..row.clone() });
+            Leap::past(row.claims)
         } else {
             self.count_account(&row);
             Leap::past(row.claims)
@@ -583,6 +595,18 @@ impl Machine {
             let taken = self.take_past(row.site, fact);
             debug_assert!(taken.is_ok(), "the step that brought it has read it");
         }
+    }
+
+    /// The other site whose merge has brought this call and then broken off, and its absence. Its next try would take the
+    /// call for a new one, and count it again, if this account were gone.
+    fn unfinished_merge_of(&self, row: &Contest) -> Option<(SiteId, Ordinal)> {
+        if self.header().machine_version < MERGED_COURSE_SINCE {
+            return None;
+        }
+        self.standbys.iter().filter(|other| other.site != row.site).find_map(|other| {
+            let is_new = other.merged.last()?.is_new(other.site, row.contact);
+            is_new.then_some((other.site, other.absence?.id))
+        })
     }
 
     /// Another side that may have a caller whom neither the majority nor this site has heard, and its absence. The majority

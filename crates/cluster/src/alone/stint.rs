@@ -178,6 +178,9 @@ impl Machine {
             contacts: 0,
         });
         copy.keep_own_calls(site, &mut events);
+        if !start.has_served {
+            copy.pass_forgotten_numbers();
+        }
         copy.keep_own_phones(site, &mut events);
         copy.keep_own_share(start.utc);
         copy.follow_command(0, &mut events);
