@@ -69,6 +69,9 @@ pub struct Report {
     pub digest: u64,
     /// What broke first; empty: nothing.
     pub violations: Vec<String>,
+    /// What happened, if that was asked for.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub story: Vec<String>,
     /// The state when it broke, for a reader.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub state: String,
@@ -92,20 +95,26 @@ impl Report {
 #[cfg(feature = "planted")]
 #[must_use]
 pub fn run_planted(plan: &Plan, planted: tandem_routing::planted::Planted) -> Report {
-    run_in(plan, || planted.switch_on())
+    run_in(plan, |_| planted.switch_on())
 }
 
 /// Plays a plan. A panic in the code under test is a violation like any other.
 #[must_use]
 pub fn run(plan: &Plan) -> Report {
-    run_in(plan, || ())
+    run_in(plan, |_| ())
+}
+
+/// The same, and keeps the story of the run: the plan's steps, each side's commands and events, and the SIP datagrams.
+#[must_use]
+pub fn run_with_story(plan: &Plan) -> Report {
+    run_in(plan, |world| world.trace.story = Some(Vec::new()))
 }
 
 /// What `after_setup` returns lives until the run is over.
-fn run_in<Guard>(plan: &Plan, after_setup: impl FnOnce() -> Guard) -> Report {
+fn run_in<Guard>(plan: &Plan, after_setup: impl FnOnce(&mut World) -> Guard) -> Report {
     let played = catch_unwind(AssertUnwindSafe(|| {
         let mut world = build(plan.seed, &plan.features);
-        let _guard = after_setup();
+        let _guard = after_setup(&mut world);
         play(&mut world, plan);
         report(plan.seed, &world)
     }));
@@ -128,6 +137,7 @@ fn play(world: &mut World, plan: &Plan) {
         if !world.checks.violations.is_empty() {
             return;
         }
+        world.trace.tell(world.now, || format!("plan: {:?}", step.action));
         let done = perform::perform(world, &step.action);
         world.trace.acted(done, step.action.is_fault());
         if done && step.action.is_fault() {
@@ -161,6 +171,7 @@ fn report(seed: u64, world: &World) -> Report {
         pairs: world.checks.meetings.pairs(),
         virtual_ms: at,
         digest: trace.digest(),
+        story: trace.story.clone().unwrap_or_default(),
         state: if violations.is_empty() { String::new() } else { world.describe() },
         violations: violations.into_iter().map(|text| format!("{text} (at {at} ms)")).collect(),
     }

@@ -268,7 +268,13 @@ impl World {
                 Envelope { age, ..proposal.envelope.clone() }
             })
             .collect();
+        for envelope in &envelopes {
+            self.trace.tell(now, || format!("log: {} {:?}", envelope.node, envelope.command));
+        }
         let applied = self.log.commit(entry.time, envelopes);
+        for event in &applied.events {
+            self.trace.tell(now, || format!("log: => {event:?}"));
+        }
         let index = self.log.index;
         self.trace.committed(index, self.log.machine.digest().0);
         self.committed(&applied);

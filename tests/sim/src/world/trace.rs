@@ -16,6 +16,8 @@ pub struct Trace {
     pub entries: u64,
     /// Leaders elected.
     pub leaders: u64,
+    /// What happened, a line for each thing. It is kept only when somebody wants to read it.
+    pub story: Option<Vec<String>>,
 }
 
 impl std::fmt::Debug for Trace {
@@ -36,6 +38,13 @@ impl Trace {
         self.hash.update(&[what]);
         for part in parts {
             self.hash.update(&part.to_le_bytes());
+        }
+    }
+
+    /// Adds a line to the story, if one is kept.
+    pub(crate) fn tell(&mut self, at_ms: u64, what: impl FnOnce() -> String) {
+        if let Some(story) = &mut self.story {
+            story.push(format!("{at_ms:>7} {}", what()));
         }
     }
 
@@ -72,6 +81,9 @@ impl Trace {
     /// An event is about to be taken.
     pub(super) fn happened(&mut self, at: u64, event: &Ev) {
         self.note(0, &[at]);
+        if let Ev::Datagram { from, to, bytes } = event {
+            self.tell(at, || format!("{from} > {to} {}", head_of(bytes)));
+        }
         match event {
             Ev::Datagram { bytes, .. } => self.message(10, 0, bytes),
             Ev::Stream { conn, bytes, .. } => self.message(11, *conn, bytes),
@@ -122,6 +134,14 @@ impl Trace {
         self.events += 1;
         self.note(what, &[who, which]);
     }
+}
+
+/// The first line of a SIP message, and the headers that say which transaction it belongs to.
+fn head_of(message: &[u8]) -> String {
+    let text = String::from_utf8_lossy(message);
+    let is_telling = |line: &&str| line.starts_with("CSeq") || line.starts_with("Call-ID");
+    let lines: Vec<&str> = text.lines().take(1).chain(text.lines().filter(is_telling)).collect();
+    lines.join(" | ")
 }
 
 /// The low half of a digest: enough to tell two apart.

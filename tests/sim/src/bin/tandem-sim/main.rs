@@ -98,6 +98,9 @@ enum What {
         /// Run it twice and compare the digests.
         #[arg(long)]
         twice: bool,
+        /// First print the plan's steps, each side's commands and events, and the SIP datagrams.
+        #[arg(long, conflicts_with = "twice")]
+        story: bool,
         /// How the result is written.
         #[arg(long, value_enum, default_value_t = Format::Text)]
         output: Format,
@@ -150,9 +153,10 @@ impl SimCommand {
                 totals.print(output)?;
                 Ok(totals.is_clean())
             }
-            What::Replay { plan, twice, output } => {
+            What::Replay { plan, twice, story, output } => {
                 let plan = read_plan(&plan)?;
-                let report = runs(&plan, Times::of(twice));
+                let report =
+                    if story { run::run_with_story(&plan) } else { runs(&plan, Times::of(twice)) };
                 output::print_report(&report, output)?;
                 Ok(report.is_clean())
             }

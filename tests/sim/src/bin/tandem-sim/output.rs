@@ -114,6 +114,9 @@ pub(super) fn print_report(report: &Report, format: Format) -> io::Result<()> {
     if format == Format::Json {
         return writeln!(out, "{}", serde_json::to_string_pretty(report)?);
     }
+    for line in &report.story {
+        writeln!(out, "{line}")?;
+    }
     writeln!(out, "seed     {}", report.seed)?;
     writeln!(out, "events   {}", report.events)?;
     writeln!(out, "faults   {}", report.faults)?;

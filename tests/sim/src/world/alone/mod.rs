@@ -245,6 +245,9 @@ impl World {
         entry: impl FnOnce(&mut Machine) -> Applied,
     ) -> Option<Applied> {
         let applied = entry(&mut self.lone_mut(node)?.copy);
+        for event in &applied.events {
+            self.trace.tell(self.now, || format!("copy {node}: => {event:?}"));
+        }
         let journal = self.node_mut(node).journal.as_mut()?;
         for change in &applied.changes {
             match &change.value {
@@ -294,6 +297,9 @@ impl World {
         let (askers, asked): (Vec<_>, Vec<_>) = lone.waiting.drain(..).chain(own).map(ask).unzip();
         if asked.is_empty() {
             return None;
+        }
+        for asked in &asked {
+            self.trace.tell(now, || format!("copy {node}: {:?}", asked.command));
         }
         let applied =
             self.entry_alone(node, judge::Kind::Plain, |copy| copy.decide_alone(time, asked))?;
