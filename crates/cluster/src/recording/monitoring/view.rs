@@ -105,7 +105,8 @@ impl Machine {
 
     fn pauses_of(&self, row: &CallMonitoring) -> Pauses {
         let serial = if self.header().machine_version >= MERGED_COURSE_SINCE {
-            row.resumed_serial()
+            // This lies above the serials that a relay may still have from before the upgrade.
+            row.resumed_serial().saturating_add(super::BEEPS_PER_PAUSE)
         } else {
             // Any beep may have ended a pause, except the one that has confirmed this one.
             let is_confirmed = row.pause.is_some_and(|pause| pause.is_confirmed);
