@@ -192,6 +192,9 @@ fn seeds_that_found_faults_of_contests() {
         7_300_255, // a third site's return ends the contest of a merge that has broken off
         7_300_499, // a copy names a playing that its relay has cut
         7_301_763, // a power loss makes a standby forget a CSeq
+        7_310_791, // an upgrade lowers the serial of a pause that has just ended
+        7_311_024, // the judge takes a dead standby's session for the majority's
+        7_312_292, // a prompt comes back after the caller has accepted a new socket
     ] {
         play(swarm::FIRST_SEED + seed, 1);
     }

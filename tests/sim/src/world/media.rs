@@ -84,7 +84,15 @@ impl World {
         let (epoch, (node, process)) = (session.spec.epoch, session.owner);
         let of = (index, session.made_at);
         let began = std::mem::take(&mut session.player.began).into_iter();
-        let began = began.map(|(at, play)| Began { at, play, session: of, epoch, node });
+        let withdrawn = session.player.withdrawn;
+        let began = began.map(|(at, play)| Began {
+            at,
+            has_come_back: withdrawn == Some(play.serial),
+            play,
+            session: of,
+            epoch,
+            node,
+        });
         let hears_silence = relay.hears_silence;
         let events = if relay.cut_from.contains(&node) { vec![] } else { session.kept_events(now) };
         let before = std::mem::replace(&mut session.due_at, session.player.due_at());

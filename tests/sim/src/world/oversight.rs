@@ -304,7 +304,10 @@ fn in_a_pause(
         world.now >= began_at_ms.unwrap_or(&confirmed_at_ms) + pause.until.since(pause.since).0
     });
     places(world).filter(|place| place.leg() == caller).find_map(|own| {
-        let is_this_sides = std::ptr::eq(world.side_of(own.session.owner.0), machine);
+        let owner = own.session.owner.0;
+        // A standby that has died while it served alone has left a session of its own side.
+        let is_left_alone = world.nodes[&owner].journal.is_some() && world.lone(owner).is_none();
+        let is_this_sides = std::ptr::eq(world.side_of(owner), machine) && !is_left_alone;
         if own.session.keeps_a_pause(world.now) {
             return None;
         }

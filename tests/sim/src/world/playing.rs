@@ -23,12 +23,16 @@ pub struct Began {
     pub epoch: LegEpoch,
     /// The node that has asked for it.
     pub node: u64,
+    /// It was withdrawn before its end, and is named again.
+    pub has_come_back: bool,
 }
 
 /// One session's way through its playings.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Player {
     serial: Option<u32>,
+    /// The playing that was last withdrawn before its end.
+    pub(super) withdrawn: Option<u32>,
     is_described: bool,
     /// The current playing, until it begins.
     waiting: Option<Play>,
@@ -64,7 +68,7 @@ impl Player {
         let Source::Play(play) = source else {
             self.is_described = false;
             if self.end == End::Ahead {
-                self.serial = None;
+                self.withdrawn = self.serial.take();
             }
             return self.cut(now);
         };

@@ -401,7 +401,8 @@ pub(super) fn begins(
         return None;
     }
     world.checks.visits.keys.entry(leg).or_default().begin_again();
-    (!has_crossed).then(|| format!("playing: {leg} hears {is} after {was}"))
+    let is_allowed = has_crossed || is == was && began.has_come_back;
+    (!is_allowed).then(|| format!("playing: {leg} hears {is} after {was}"))
 }
 
 /// Every sample of a part is its number, so the audio shows which parts it has.
