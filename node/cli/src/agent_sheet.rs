@@ -60,6 +60,10 @@ pub(super) async fn import(
     };
     let center =
         center.with_sites(sites.iter().filter_map(|site| site.name.parse().ok()).collect());
+    let skills =
+        super::skill::list(session, String::new(), Consistency::Linearizable).await?.skills;
+    let center =
+        center.with_skills(skills.iter().filter_map(|skill| skill.name.parse().ok()).collect());
     let import = center.import(&text, &ignored).map_err(|faults| {
         for (line, fault) in faults.iter().take(FAULTS_MAX) {
             output::say(&format!("{name}:{line}: {fault}"));

@@ -82,7 +82,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     })
 }
 
-async fn list(
+pub(super) async fn list(
     session: &Session,
     name: String,
     consistency: Consistency,

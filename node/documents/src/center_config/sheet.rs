@@ -83,6 +83,8 @@ pub struct Center {
     whole: Whole,
     /// The export of another tenant than the default one names no sites.
     sites: Vec<Name>,
+    /// No export names the skills that nothing uses.
+    skills: Vec<Name>,
 }
 
 impl Center {
@@ -95,13 +97,23 @@ impl Center {
                 "this program cannot read the cluster's configuration ({problem}): use the version that the nodes run"
             ));
         }
-        Ok(Self { whole: said.over(&Whole::default(), Prune::Yes), sites: Vec::new() })
+        Ok(Self {
+            whole: said.over(&Whole::default(), Prune::Yes),
+            sites: Vec::new(),
+            skills: Vec::new(),
+        })
     }
 
     /// Adds the names of the cluster's sites.
     #[must_use]
     pub fn with_sites(self, sites: Vec<Name>) -> Self {
         Self { sites, ..self }
+    }
+
+    /// Adds the names of the skills that the cluster knows.
+    #[must_use]
+    pub fn with_skills(self, skills: Vec<Name>) -> Self {
+        Self { skills, ..self }
     }
 
     /// The header, and a row for each agent.
@@ -413,13 +425,17 @@ fn items(notation: &Notation, cell: &str) -> Vec<String> {
 struct Spellings(BTreeMap<(Option<Kind>, String), Vec<String>>);
 
 impl Spellings {
-    fn of(Center { whole, sites }: &Center) -> Self {
+    fn of(Center { whole, sites, skills }: &Center) -> Self {
         let sites = whole.sites.keys().chain(sites).map(|name| (Some(Kind::Site), name));
         let queues = whole.queues.keys().map(|name| (Some(Kind::Queue), name));
         let asked = whole.queues.values().flat_map(|queue| queue.requirements());
         let asked = asked.chain(whole.numbers.values().map(|number| &number.spec.requirement));
         let had = whole.agents.values().flat_map(|agent| agent.spec.skills.keys());
-        let skills = asked.flat_map(|asked| asked.skills()).chain(had).map(|name| (None, name));
+        let skills = asked
+            .flat_map(|asked| asked.skills())
+            .chain(had)
+            .chain(skills)
+            .map(|name| (None, name));
         let mut all: BTreeMap<_, Vec<String>> = BTreeMap::new();
         for (kind, name) in sites.chain(queues).chain(skills) {
             let known = all.entry((kind, name.as_str().to_ascii_lowercase())).or_default();

@@ -53,6 +53,19 @@ fn a_tenant_knows_the_sites() {
     assert!(document.contains("site = \"lon\""), "{document}");
 }
 
+// Goal: a skill that nothing uses any more keeps its spelling.
+#[test]
+fn an_unused_skill_is_known() {
+    let center = Center::read(String::new()).unwrap().with_skills(vec!["spanish".parse().unwrap()]);
+    let document = center
+        .import("NAME,SITE,SKILL:SPANISH\nana,lon,7\n", &[])
+        .unwrap()
+        .parts
+        .remove(0)
+        .document;
+    assert!(document.contains("spanish = 7"), "{document}");
+}
+
 // Goal: what has no column stays, an empty cell gives the default, and a column of one skill leaves the others.
 #[test]
 fn only_columns_change() {
