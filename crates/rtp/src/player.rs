@@ -85,12 +85,17 @@ impl Player {
         }
     }
 
+    /// A new owner may be behind, as a lone site is, and name the playing that was cut. It would wait in vain for its end.
+    pub(crate) fn owner_changes(&mut self) {
+        if !self.is_described() && self.end == End::Never {
+            self.serial = None;
+        }
+    }
+
     fn withdraw(&mut self) {
         self.standing = Standing::Withdrawn;
         if self.end == End::Ahead {
             self.end = End::Never;
-            // A lone site's copy may be behind, and name this playing again. It would wait in vain for its end.
-            self.serial = None;
         }
         if self.pieces.iter().any(Piece::records) {
             self.cut();

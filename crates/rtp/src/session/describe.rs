@@ -143,6 +143,9 @@ impl MediaSession {
     ) -> Result<(), DescribeRefused> {
         self.admit(&description)?;
         let taken_over = description.epoch != self.epoch;
+        if let Some(player) = self.player.as_mut().filter(|_| taken_over) {
+            player.owner_changes();
+        }
         self.epoch = description.epoch;
         self.revision = description.revision;
         self.owner = description.owner;

@@ -246,7 +246,7 @@ fn a_cut_does_not_click() {
     }
 }
 
-// Goal: a playing that was withdrawn before its end begins anew when it is named again, and reports its end.
+// Goal: a playing that was withdrawn before its end begins anew when another owner names it, and reports its end.
 #[test]
 fn a_withdrawn_playing_can_come_back() {
     let mut leg = Leg::new(play(1, &[sound(1, 1_000)]));
@@ -254,6 +254,7 @@ fn a_withdrawn_playing_can_come_back() {
     leg.describe(|wanted| wanted.play = None);
     leg.run(2_000);
     assert_eq!(leg.told(), []);
+    leg.wanted.epoch.0 += 1;
     leg.play(play(1, &[sound(1, 1_000)]));
     leg.run(2_000);
     assert!(matches!(leg.told()[..], [Told::End(1, _)]));

@@ -61,6 +61,13 @@ enum End {
 }
 
 impl Player {
+    /// Only a new owner gets a playing again that was withdrawn.
+    pub(super) fn owner_changes(&mut self) {
+        if !self.is_described && self.withdrawn == self.serial {
+            self.serial = None;
+        }
+    }
+
     pub(super) fn follow(&mut self, now: u64, source: &Source, recorded: RecordedSpec) {
         self.run(now);
         self.numbered = self.numbered.max(recorded.numbered).max(recorded.done);
@@ -68,7 +75,7 @@ impl Player {
         let Source::Play(play) = source else {
             self.is_described = false;
             if self.end == End::Ahead {
-                self.withdrawn = self.serial.take();
+                self.withdrawn = self.serial;
             }
             return self.cut(now);
         };

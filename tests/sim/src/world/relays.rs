@@ -236,6 +236,9 @@ impl Relay {
             if asked || taken_over {
                 session.flow = Flow::Waiting { since: now };
             }
+            if taken_over {
+                session.player.owner_changes();
+            }
             let before = stream_of(&session.spec);
             session.spec = spec.clone();
             session.owner = node;
